@@ -2,7 +2,7 @@
 
 #include <endian.h>
 
-enum { NUMBER_BYTES = 8, CHANCE_BYTES = 8, TIME_SHIFT = 16 };
+enum { NUMBER_BYTES = 8, CHANCE_BYTES = POSITION_CHANCE_BYTES, TIME_SHIFT = 16 };
 
 /* With the sign turned, negative numbers come first. */
 static void store_number(uint8_t *to, int64_t number) {
@@ -39,6 +39,22 @@ struct view position_pushed(int64_t number, struct rng *rng, struct arena *arena
     uint8_t *to = arena_take(arena, NUMBER_BYTES + CHANCE_BYTES);
     store_number(to, number);
     store_chance(to + NUMBER_BYTES, rng);
+    return view_of(to, NUMBER_BYTES + CHANCE_BYTES);
+}
+
+struct view position_in_series(struct position_series *series, int64_t number, struct rng *rng, struct arena *arena) {
+    uint64_t distance = number < 0 ? 0 - (uint64_t)number : (uint64_t)number;
+    uint64_t next = series->farthest + 1;
+    if (distance < next && distance >> TIME_SHIFT == next >> TIME_SHIFT) {
+        distance = next;
+    }
+    if (distance < next || series->farthest == 0) {
+        store_chance(series->chance, rng); /* the clock went back, or another list is ahead of it */
+    }
+    series->farthest = distance;
+    uint8_t *to = arena_take(arena, NUMBER_BYTES + CHANCE_BYTES);
+    store_number(to, (int64_t)(number < 0 ? 0 - distance : distance));
+    memcpy(to + NUMBER_BYTES, series->chance, CHANCE_BYTES);
     return view_of(to, NUMBER_BYTES + CHANCE_BYTES);
 }
 

@@ -14,6 +14,8 @@
 #include "base/identity.h"
 #include "base/rng.h"
 
+enum { POSITION_CHANCE_BYTES = 8 };
+
 /* The greatest number of that hour; what is pushed to the head takes its negative. */
 int64_t position_number_at(struct wall_time now);
 /* Of any position: that of a pushed one, or one that does not lie beyond both neighbours' of an inserted one. */
@@ -21,6 +23,17 @@ int64_t position_number(struct view position);
 /* The number of what is pushed next, at the head or at the tail, where that item is the last; NULL: there is none. */
 int64_t position_beyond(const struct view *last, bool is_head, struct wall_time now);
 struct view position_pushed(int64_t number, struct rng *rng, struct arena *arena);
+
+/* Positions that one shard gives away. No number comes twice in a series, so its bytes by chance stay the same: what
+ * names have in common takes no room in a packed page. Zeroed, it is ready for use. */
+struct position_series {
+    uint64_t farthest; /* of its numbers, from zero; 0: it has none */
+    uint8_t chance[POSITION_CHANCE_BYTES];
+};
+
+/* As position_pushed(), with that number or one of the same millisecond that lies further out. */
+struct view position_in_series(struct position_series *series, int64_t number, struct rng *rng, struct arena *arena);
+
 /* Behind `before` and in front of `after`, either of which may be empty: then there is none, and the position is closer
  * to the other than whatever is pushed there. */
 struct view position_between(struct view before, struct view after, struct rng *rng, struct arena *arena);

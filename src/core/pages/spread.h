@@ -31,6 +31,7 @@
 #include "ring/page.h"
 #include "shared/origin.h"
 #include "types/large.h"
+#include "types/list_position.h"
 
 enum {
     SPREAD_AT_ONCE = 32,                        /* parts of a job under way */
@@ -132,6 +133,7 @@ struct spread {
     struct pool doubt_pool;
     struct list unsplit; /* spread_above.c */
     struct pool unsplit_pool;
+    struct position_series positions;
     uint64_t begun, built, emptied;
 };
 

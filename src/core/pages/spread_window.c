@@ -6,7 +6,6 @@
 #include "requests/router.h"
 #include "requests/waits.h"
 #include "shared/shard_state.h"
-#include "types/list_position.h"
 
 enum {
     PUSH_MS = 100 /* a push waits so long for the order, and as long for the number of elements that it is to tell */
@@ -221,10 +220,10 @@ static void begin_pushing(struct shard *shard, struct spread_job *job, const str
     int64_t number = position_beyond(has_last ? &last.name : NULL, is_head, shard_wall(shard));
     struct view kind = large_number(job->kind, &shard->scratch);
     for (size_t at = job->command->first; at < call->count; at++) {
-        struct view position = position_pushed(number, &shard->rng, &shard->scratch);
+        struct view position = position_in_series(&shard->spread->positions, number, &shard->rng, &shard->scratch);
         const struct view arguments[] = {VIEW("gramme.put"), {0}, kind, position, call->arguments[at]};
         spread_ask_element(shard, job, position, arguments, 5, true);
-        number += is_head ? -1 : 1;
+        number = position_number(position) + (is_head ? -1 : 1);
     }
     job->state = SPREAD_PUTS;
     spread_push_on(shard, job);

@@ -142,6 +142,36 @@ static void test_names_without_room_do_no_harm(void **state) {
     assert_true(position_number(VIEW("a")) < 0);
 }
 
+static void test_a_series_moves_on_and_keeps_its_bytes_by_chance(void **state) {
+    (void)state;
+    struct position_series series = {0};
+    int64_t now = position_number_at((struct wall_time){5000});
+    struct view first = position_in_series(&series, now, &names.rng, &names.arena);
+    struct view second = position_in_series(&series, now, &names.rng, &names.arena);
+    struct view head = position_in_series(&series, -now, &names.rng, &names.arena);
+    assert_int_equal(position_number(first), now);
+    assert_int_equal(position_number(second), now + 1);
+    assert_int_equal(position_number(head), -now - 2);
+    assert_memory_equal(first.data + 8, second.data + 8, POSITION_CHANCE_BYTES);
+    assert_memory_equal(first.data + 8, head.data + 8, POSITION_CHANCE_BYTES);
+}
+
+static void test_a_series_gives_no_position_twice_whatever_the_clock_does(void **state) {
+    (void)state;
+    struct position_series series = {0};
+    for (names.count = 0; names.count < 1000; names.count++) {
+        int64_t hour = position_number_at((struct wall_time){5000 + rng_below(&names.rng, 3)});
+        int64_t wanted = hour - 2 + (int64_t)rng_below(&names.rng, 4);
+        int64_t side = rng_below(&names.rng, 2) == 0 ? 1 : -1;
+        struct view position = position_in_series(&series, side * wanted, &names.rng, &names.arena);
+        assert_in_range(side * position_number(position), wanted, wanted | 0xffff);
+        for (size_t i = 0; i < names.count; i++) {
+            assert_false(view_equal(names.items[i], position));
+        }
+        names.items[names.count] = position;
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_numbers_are_in_order, setup, teardown),
@@ -150,6 +180,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_beyond_the_ends_lies_what_is_pushed, setup, teardown),
         cmocka_unit_test_setup_teardown(test_between_names_that_are_hard_to_part, setup, teardown),
         cmocka_unit_test_setup_teardown(test_names_without_room_do_no_harm, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_series_moves_on_and_keeps_its_bytes_by_chance, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_series_gives_no_position_twice_whatever_the_clock_does, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
