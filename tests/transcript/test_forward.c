@@ -556,6 +556,54 @@ static void who_was_suspended_is_served_again(void **state) {
     rig_free(rig);
 }
 
+/* A has been away, and of the four others D is the first to be linked again. */
+static struct rig *back_with_one_link(struct rig_options options) {
+    options.members = 5;
+    struct rig *rig = rig_new(options);
+    for (char peer = 'B'; peer <= 'E'; peer++) {
+        peer_dies(rig, peer);
+    }
+    pass_ms(rig, 3000);
+    peer_returns(rig, 'D');
+    rig_forget(rig);
+    return rig;
+}
+
+/* Written here and at D, the value would be missed by the next read, at B and C. */
+static void an_owner_whose_links_are_coming_up_leaves_it_to_the_others(void **state) {
+    (void)state;
+    struct rig *rig = back_with_one_link((struct rig_options){0});
+    peer_operates(rig, 'D', true, "set k v");
+    says(rig, "D: result noreplicas");
+    peer_operates(rig, 'D', true, "get k");
+    says(rig, "D: result noreplicas");
+    peer_operates(rig, 'D', true, "setnx k v");
+    says(rig, "D: result noreplicas");
+    peer_returns(rig, 'B');
+    rig_forget(rig);
+    peer_operates(rig, 'D', true, "set k v");
+    says(rig, "disk: write k a1=v", "B: put k a1=v, name what you keep", "D: hint k a1=v, for C, name what you keep");
+    rig_free(rig);
+}
+
+static void owners_that_stay_away_are_done_without(void **state) {
+    (void)state;
+    struct rig *rig = back_with_one_link((struct rig_options){0});
+    pass_ms(rig, RELINK_MS);
+    rig_forget(rig);
+    peer_operates(rig, 'D', true, "set k v");
+    says(rig, "disk: write k a1=v", "D: hint k a1=v, for B, name what you keep");
+    rig_free(rig);
+}
+
+static void quorums_of_one_need_no_other_link(void **state) {
+    (void)state;
+    struct rig *rig = back_with_one_link((struct rig_options){.read_quorum = 1, .write_quorum = 1});
+    peer_operates(rig, 'D', true, "set k v");
+    says(rig, "disk: write k a1=v", "D: hint k a1=v, for B, name what you keep");
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(who_was_suspended_is_served_again),
@@ -595,6 +643,9 @@ int main(void) {
         cmocka_unit_test(an_inspection_shows_one_replica_s_own_record),
         cmocka_unit_test(an_inspection_does_not_hop_twice),
         cmocka_unit_test(a_fallback_for_an_owner_in_reach_is_no_copy_beside_it),
+        cmocka_unit_test(an_owner_whose_links_are_coming_up_leaves_it_to_the_others),
+        cmocka_unit_test(owners_that_stay_away_are_done_without),
+        cmocka_unit_test(quorums_of_one_need_no_other_link),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -270,6 +270,7 @@ void link_heard(struct shard *shard, struct link *link) {
     }
     if (link->silent) {
         link->silent = false;
+        link->lane->peer->returned = shard_now(shard);
         shard_trace_peer(shard, TRACE_PEER_HEARD, link->lane->peer->member, NULL);
     }
 }
@@ -568,6 +569,10 @@ bool source_is_heard(const struct source *source) {
     const struct lane *lane = source->lane;
     return lane == NULL || (lane->generation == source->generation &&
                             (lane_is_reachable(lane) || lane_is_reachable(lane->peer->lanes[0][lane->peer_shard])));
+}
+
+bool source_has_just_returned(const struct shard *shard, const struct source *source) {
+    return source->lane != NULL && shard_now(shard).ns < instant_after_ms(source->lane->peer->returned, RELINK_MS).ns;
 }
 
 struct buffer *mail_output(struct shard *shard, uint32_t to_shard) {

@@ -41,7 +41,8 @@ enum {
     ABANDON_MS = 5000,    /* nothing heard for so long: closed */
     REDIAL_LEAST_MS = 50, /* doubled at each failure */
     REDIAL_MOST_MS = 1000,
-    KNOCK_LEAST_MS = 1000, /* not dialed for so long: knock; doubled each time */
+    RELINK_MS = 2 * REDIAL_MOST_MS, /* between the first link that is back and the last */
+    KNOCK_LEAST_MS = 1000,          /* not dialed for so long: knock; doubled each time */
     KNOCK_MOST_MS = 2000,
     GREETING_MS = 2000,     /* a link whose HELLO does not come is closed */
     BULK_BYTES = 64 * 1024, /* messages from this size on go by the bulk link */
@@ -66,6 +67,7 @@ struct peer {
     int64_t time_offset_ns; /* its monotonic clock minus ours, as the least delayed of its recent words told it */
     struct instant time_offset_at;
     uint64_t pause_ns;                   /* the longest between two signs of life, fading; see peer_patience_ms() */
+    struct instant returned;             /* when it last came into reach */
     struct instant moved;                /* links/progress.h; 0: never */
     uint64_t latency_p95_ns;             /* of its answers, an estimate; see peer_observe_latency() */
     uint32_t relays_open;                /* operations that were forwarded to it, and that it has not answered */
@@ -176,7 +178,9 @@ struct buffer *lane_first_output(struct shard *shard, struct member_index member
 struct buffer *source_output(struct shard *shard, const struct source *source, size_t bytes);
 /* Whoever asked is there, and was heard lately. */
 bool source_is_heard(const struct source *source);
-/* The same for another shard of this node; never NULL. */
+/* Whoever asked came into reach less than RELINK_MS ago. */
+bool source_has_just_returned(const struct shard *shard, const struct source *source);
+/* The output to another shard of this node; never NULL. */
 struct buffer *mail_output(struct shard *shard, uint32_t to_shard);
 
 /* A node that works at large values, or shares its processors with many, says nothing while it does, and was never

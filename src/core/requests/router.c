@@ -1,15 +1,12 @@
 #include "requests/router.h"
 
-#include "base/mutant.h"
 #include "front/front.h"
 #include "links/lane.h"
 #include "links/progress.h"
 #include "members/flush.h"
 #include "members/keyspaces.h"
 #include "members/operator.h"
-#include "members/roster.h"
 #include "members/users.h"
-#include "replica/replica.h"
 #include "replica/trees.h"
 #include "requests/census.h"
 #include "requests/coordinator.h"
@@ -217,13 +214,6 @@ static struct relay *relay_find(const struct shard *shard, uint64_t id) {
     return node == NULL ? NULL : CONTAINER_OF(node, struct relay, node);
 }
 
-static bool operation_is_write(const struct operation *operation) {
-    return operation->kind == OPERATION_PUT || operation->kind == OPERATION_EXPIRE ||
-           operation->kind == OPERATION_FLUSH || operation->kind == OPERATION_KEYSPACES ||
-           operation->kind == OPERATION_MEMBERS || operation->kind == OPERATION_RESTORE ||
-           operation->kind == OPERATION_USERS || operation->kind == OPERATION_SETTLE;
-}
-
 /* Doing it twice does no harm: a read, what is merged, or a SET that says the same thing again. */
 static bool operation_may_repeat(const struct operation *operation) {
     const uint32_t conditions = OPERATION_READS | OPERATION_TOMBSTONE;
@@ -231,69 +221,6 @@ static bool operation_may_repeat(const struct operation *operation) {
            operation->kind == OPERATION_INSPECT || operation->kind == OPERATION_RESTORE ||
            (operation->kind == OPERATION_PUT && (operation->flags & OPERATION_PLAIN) != 0 &&
             (operation->flags & conditions) == 0);
-}
-
-/* SET NX and its like serialise at one place per key: the first owner in reach. Who waits for a push does so there. */
-static bool operation_is_conditional(const struct operation *operation) {
-    if (MUTANT(LIST_ANYWHERE) && (operation->flags & OPERATION_ON_TYPE) != 0) {
-        return false;
-    }
-    return operation->kind == OPERATION_EXPIRE || (operation->flags & (OPERATION_WAITS | OPERATION_AT_FIRST)) != 0 ||
-           (operation->kind == OPERATION_PUT && (operation->flags & OPERATION_READS) != 0);
-}
-
-/* ---- choice of the coordinator ---- */
-
-bool router_may_stamp(const struct shard *shard) {
-    return !lanes_clock_is_off(shard) && !shard->has_failed_store && !shard->is_rolled_back;
-}
-
-static bool may_coordinate(const struct shard *shard, const struct operation *operation) {
-    return !shard->is_rolled_back && roster_has_heard(shard) &&
-           (!operation_is_write(operation) || (router_may_stamp(shard) && load_fits_disk(shard, operation)));
-}
-
-/* How long an operation that is forwarded there is expected to take: the queue before it, and the way (after C3, NSDI
- * '15, which weighs queues more, as many coordinators choose at once). */
-static uint64_t cost_of(const struct shard *shard, struct member_index member) {
-    const struct peer *peer = &shard->peers[member.value];
-    return peer->latency_p95_ns * (1 + peer->relays_open);
-}
-
-/* The place in the preference list of the owner that shall coordinate, or -1. `tried`: places not to choose again. */
-static int choose_owner(const struct shard *shard, const struct ring *ring, const struct operation *operation,
-                        struct partition partition, uint64_t tried) {
-    const struct member_index *list = ring_preference(ring, partition);
-    int owners = (int)ring_replica_count(ring);
-    int chosen = -1;
-    for (int place = 0; place < owners; place++) {
-        bool is_self = member_index_equal(list[place], shard->self);
-        if ((tried & (UINT64_C(1) << place)) != 0 || !peer_is_reachable(shard, list[place], partition) ||
-            (is_self && !may_coordinate(shard, operation))) {
-            continue;
-        }
-        if (operation_is_conditional(operation) || is_self) {
-            return place;
-        }
-        if (chosen < 0 || cost_of(shard, list[place]) < cost_of(shard, list[chosen])) {
-            chosen = place;
-        }
-    }
-    return chosen;
-}
-
-bool router_is_first(const struct shard *shard, struct partition partition) {
-    const struct operation any = {.kind = OPERATION_PUT, .flags = OPERATION_HOLD};
-    int place = choose_owner(shard, shard->ring, &any, partition, 0);
-    return place < 0 ? !ring_is_owner(shard->ring, partition, shard->self)
-                     : member_index_equal(ring_preference(shard->ring, partition)[place], shard->self);
-}
-
-/* With no owner in reach this node, if it is none, coordinates as a fallback, if it may stamp. */
-static bool may_stand_in(const struct shard *shard, const struct operation *operation, struct partition partition) {
-    return operation->kind != OPERATION_INSPECT && !ring_is_owner(shard->ring, partition, shard->self) &&
-           !ring_is_leaving(shard->ring, shard->self) && replica_role(shard, partition) != ROLE_FORMER &&
-           may_coordinate(shard, operation);
 }
 
 static uint64_t relay_left_ms(const struct shard *shard, const struct relay *relay) {
@@ -389,7 +316,7 @@ static void relay_end_here(struct shard *shard, struct relay *relay) {
 static bool relay_may_stand_in(const struct shard *shard, const struct relay *relay,
                                const struct operation *operation) {
     return !relay->stood_in && relay_left_ms(shard, relay) > 0 && shard_now(shard).ns >= relay->retry_at.ns &&
-           operation_may_repeat(operation) && may_stand_in(shard, operation, relay->partition);
+           operation_may_repeat(operation) && router_may_stand_in(shard, operation, relay->partition);
 }
 
 /* No owner is in reach, and an earlier try of this SET may have landed, but can have no more effect: it is tried once
@@ -419,7 +346,7 @@ static void relay_try(struct shard *shard, struct relay *relay) {
     struct operation operation = relay_operation(relay);
     bool is_retry = relay->tries > 0;
     while (relay->tries < RELAY_TRIES && relay_left_ms(shard, relay) > 0) {
-        int place = choose_owner(shard, relay->ring, &operation, relay->partition, relay->tried);
+        int place = router_choose_owner(shard, relay->ring, &operation, relay->partition, relay->tried);
         if (place < 0 && relay_takes_later_ring(shard, relay)) {
             continue;
         }
@@ -445,7 +372,7 @@ static void relay_try(struct shard *shard, struct relay *relay) {
     if (relay->open != 0 && relay_left_ms(shard, relay) > 0) {
         timers_schedule(&shard->timers, &relay->alarm.timer, relay->deadline);
     } else if (relay_left_ms(shard, relay) > 0 && (is_certain || !operation_is_write(&operation)) &&
-               may_stand_in(shard, &operation, relay->partition)) {
+               router_may_stand_in(shard, &operation, relay->partition)) {
         relay_end_here(shard, relay);
     } else if (relay_may_stand_in(shard, relay, &operation)) {
         relay_stand_in(shard, relay);
@@ -716,8 +643,8 @@ static void route_to_thread(struct shard *shard, const struct operation *operati
 /* To an owner of its key that can take it: this node, another, or a stand-in where none can. */
 static void route_by_owner(struct shard *shard, const struct operation *operation, const struct origin *origin,
                            struct partition partition) {
-    int place = choose_owner(shard, shard->ring, operation, partition, 0);
-    if (place < 0 && may_stand_in(shard, operation, partition)) {
+    int place = router_choose_owner(shard, shard->ring, operation, partition, 0);
+    if (place < 0 && router_may_stand_in(shard, operation, partition)) {
         coordinator_begin(shard, operation, origin, partition);
         return;
     }
@@ -775,7 +702,7 @@ static void route_key(struct shard *shard, const struct operation *operation, co
     }
     if (!hopped) {
         route_by_owner(shard, operation, origin, partition);
-    } else if (ring_is_owner(shard->ring, partition, shard->self) && may_coordinate(shard, operation)) {
+    } else if (router_may_take_over(shard, operation, &origin->source, partition)) {
         coordinator_begin(shard, operation, origin, partition);
     } else {
         origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS,

@@ -71,4 +71,16 @@ void router_on_alarm(struct shard *shard, struct alarm *alarm);
 /* For people and for monitoring. */
 void router_figures(const struct shard *shard, const struct figure_list *list);
 
+/* ---- between the router's own files ---- */
+
+bool operation_is_write(const struct operation *operation);
+/* The place in the preference list of the owner that shall coordinate, or -1. `tried`: places not to choose again. */
+int router_choose_owner(const struct shard *shard, const struct ring *ring, const struct operation *operation,
+                        struct partition partition, uint64_t tried);
+/* With no owner in reach this node, if it is none, coordinates as a fallback, if it may stamp. */
+bool router_may_stand_in(const struct shard *shard, const struct operation *operation, struct partition partition);
+/* This node coordinates what another has forwarded. */
+bool router_may_take_over(const struct shard *shard, const struct operation *operation, const struct source *source,
+                          struct partition partition);
+
 #endif
