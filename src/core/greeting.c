@@ -143,11 +143,11 @@ static void link_join_lane(struct shard *shard, struct link *link, struct peer *
 
 static void link_come_up(struct shard *shard, struct link *link) {
     struct lane *lane = link->lane;
+    lanes_note_return(shard);
     link->state = LINK_UP;
     lane->generation++;
     lane->backoff_ms = REDIAL_LEAST_MS;
     lane->dials = 0;
-    lane->peer->returned = shard_now(shard);
     timers_cancel(&shard->timers, &lane->redial.timer);
     shard_trace_peer(shard, TRACE_LINK_UP, lane->peer->member, lane->is_bulk ? "bulk" : "small");
     if (!lane->is_bulk || lane->generation > 1) {

@@ -604,6 +604,32 @@ static void quorums_of_one_need_no_other_link(void **state) {
     rig_free(rig);
 }
 
+/* Others have been sending their pops here all along. */
+static void an_owner_that_was_never_alone_serves_who_comes_back(void **state) {
+    (void)state;
+    struct rig *rig = back_with_one_link((struct rig_options){0});
+    pass_ms(rig, RELINK_MS);
+    peer_returns(rig, 'E');
+    rig_forget(rig);
+    peer_operates(rig, 'E', true, "get k");
+    says(rig, "D: read k, an outline", "E: read k, an outline");
+    rig_free(rig);
+}
+
+static void of_five_owners_the_fourth_is_asked_too(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){.members = 5, .replicas = 5});
+    rig_key(rig, "j", "BCDE");
+    client(rig, "SET j v NX");
+    answer(rig, 'B', "noreplicas");
+    answer(rig, 'C', "noreplicas");
+    answer(rig, 'D', "noreplicas");
+    rig_forget(rig);
+    answer(rig, 'E', "done");
+    says(rig, "client: OK");
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(who_was_suspended_is_served_again),
@@ -646,6 +672,8 @@ int main(void) {
         cmocka_unit_test(an_owner_whose_links_are_coming_up_leaves_it_to_the_others),
         cmocka_unit_test(owners_that_stay_away_are_done_without),
         cmocka_unit_test(quorums_of_one_need_no_other_link),
+        cmocka_unit_test(an_owner_that_was_never_alone_serves_who_comes_back),
+        cmocka_unit_test(of_five_owners_the_fourth_is_asked_too),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

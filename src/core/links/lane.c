@@ -134,6 +134,16 @@ uint32_t lanes_reachable_members(const struct shard *shard) {
     return count;
 }
 
+void lanes_note_return(struct shard *shard) {
+    if (lanes_reachable_members(shard) == (shard->is_leaving ? 0 : 1)) {
+        shard->linked_by = instant_after_ms(shard_now(shard), RELINK_MS);
+    }
+}
+
+bool lanes_are_coming_up(const struct shard *shard) {
+    return shard_now(shard).ns < shard->linked_by.ns;
+}
+
 bool lanes_reach_all(const struct shard *shard) {
     return lanes_reachable_members(shard) == lanes_awaited_members(shard);
 }
@@ -269,8 +279,8 @@ void link_heard(struct shard *shard, struct link *link) {
         detection_heard(shard, link->lane->peer->member);
     }
     if (link->silent) {
+        lanes_note_return(shard);
         link->silent = false;
-        link->lane->peer->returned = shard_now(shard);
         shard_trace_peer(shard, TRACE_PEER_HEARD, link->lane->peer->member, NULL);
     }
 }
@@ -569,10 +579,6 @@ bool source_is_heard(const struct source *source) {
     const struct lane *lane = source->lane;
     return lane == NULL || (lane->generation == source->generation &&
                             (lane_is_reachable(lane) || lane_is_reachable(lane->peer->lanes[0][lane->peer_shard])));
-}
-
-bool source_has_just_returned(const struct shard *shard, const struct source *source) {
-    return source->lane != NULL && shard_now(shard).ns < instant_after_ms(source->lane->peer->returned, RELINK_MS).ns;
 }
 
 struct buffer *mail_output(struct shard *shard, uint32_t to_shard) {

@@ -67,7 +67,6 @@ struct peer {
     int64_t time_offset_ns; /* its monotonic clock minus ours, as the least delayed of its recent words told it */
     struct instant time_offset_at;
     uint64_t pause_ns;                   /* the longest between two signs of life, fading; see peer_patience_ms() */
-    struct instant returned;             /* when it last came into reach */
     struct instant moved;                /* links/progress.h; 0: never */
     uint64_t latency_p95_ns;             /* of its answers, an estimate; see peer_observe_latency() */
     uint32_t relays_open;                /* operations that were forwarded to it, and that it has not answered */
@@ -178,8 +177,6 @@ struct buffer *lane_first_output(struct shard *shard, struct member_index member
 struct buffer *source_output(struct shard *shard, const struct source *source, size_t bytes);
 /* Whoever asked is there, and was heard lately. */
 bool source_is_heard(const struct source *source);
-/* Whoever asked came into reach less than RELINK_MS ago. */
-bool source_has_just_returned(const struct shard *shard, const struct source *source);
 /* The output to another shard of this node; never NULL. */
 struct buffer *mail_output(struct shard *shard, uint32_t to_shard);
 
@@ -199,6 +196,8 @@ void link_end(struct shard *shard, struct link *link, const char *why);
 void link_abandon(struct shard *shard, struct link *link, const char *why);
 /* Its output is about to be written to. */
 void link_wake(struct shard *shard, struct link *link);
+/* A link is about to be up, or silent no more. */
+void lanes_note_return(struct shard *shard);
 /* Bytes came. */
 void link_heard(struct shard *shard, struct link *link);
 /* False when the link is gone. */
@@ -221,6 +220,8 @@ uint64_t peer_age_ns(const struct shard *shard, const struct peer *peer, struct 
 /* Members that fences and moves wait for; and those of them with a link that is up and not silent, self included. */
 uint32_t lanes_awaited_members(const struct shard *shard);
 uint32_t lanes_reachable_members(const struct shard *shard);
+/* This shard heard nobody until less than RELINK_MS ago: who is out of reach may just not be linked yet. */
+bool lanes_are_coming_up(const struct shard *shard);
 /* Every awaited member is in reach: proofs and fences need that. */
 bool lanes_reach_all(const struct shard *shard);
 

@@ -228,6 +228,11 @@ static uint64_t relay_left_ms(const struct shard *shard, const struct relay *rel
     return relay->deadline.ns > now ? (relay->deadline.ns - now) / NS_PER_MS : 0;
 }
 
+/* Each owner gets one: all but the last may decline. */
+static bool relay_has_tries_left(const struct relay *relay) {
+    return relay->tries < RELAY_TRIES || relay->tries < ring_replica_count(relay->ring);
+}
+
 /* When to look at the relay again if no answer comes. */
 static void relay_arm(struct shard *shard, struct relay *relay, const struct operation *operation) {
     struct instant due = instant_after_ms(relay->deadline, relay->by_mail ? RELAY_GRACE_MS : 0);
@@ -236,7 +241,7 @@ static void relay_arm(struct shard *shard, struct relay *relay, const struct ope
         next = relay->retry_at;
     }
     bool may_go_elsewhere = !relay->by_mail && operation->kind != OPERATION_INSPECT && operation_may_repeat(operation);
-    if (may_go_elsewhere && relay->tries < RELAY_TRIES && next.ns < due.ns && next.ns > shard_now(shard).ns) {
+    if (may_go_elsewhere && relay_has_tries_left(relay) && next.ns < due.ns && next.ns > shard_now(shard).ns) {
         due = next;
     }
     timers_schedule(&shard->timers, &relay->alarm.timer, due);
@@ -345,7 +350,7 @@ static bool relay_takes_later_ring(const struct shard *shard, struct relay *rela
 static void relay_try(struct shard *shard, struct relay *relay) {
     struct operation operation = relay_operation(relay);
     bool is_retry = relay->tries > 0;
-    while (relay->tries < RELAY_TRIES && relay_left_ms(shard, relay) > 0) {
+    while (relay_has_tries_left(relay) && relay_left_ms(shard, relay) > 0) {
         int place = router_choose_owner(shard, relay->ring, &operation, relay->partition, relay->tried);
         if (place < 0 && relay_takes_later_ring(shard, relay)) {
             continue;
@@ -702,7 +707,7 @@ static void route_key(struct shard *shard, const struct operation *operation, co
     }
     if (!hopped) {
         route_by_owner(shard, operation, origin, partition);
-    } else if (router_may_take_over(shard, operation, &origin->source, partition)) {
+    } else if (router_may_take_over(shard, operation, partition)) {
         coordinator_begin(shard, operation, origin, partition);
     } else {
         origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS,

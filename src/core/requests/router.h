@@ -80,7 +80,6 @@ int router_choose_owner(const struct shard *shard, const struct ring *ring, cons
 /* With no owner in reach this node, if it is none, coordinates as a fallback, if it may stamp. */
 bool router_may_stand_in(const struct shard *shard, const struct operation *operation, struct partition partition);
 /* This node coordinates what another has forwarded. */
-bool router_may_take_over(const struct shard *shard, const struct operation *operation, const struct source *source,
-                          struct partition partition);
+bool router_may_take_over(const struct shard *shard, const struct operation *operation, struct partition partition);
 
 #endif

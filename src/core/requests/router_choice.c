@@ -87,11 +87,10 @@ static bool reaches_quorum(const struct shard *shard, const struct operation *op
     return in_reach == owners || ((!reads || in_reach >= read) && (!writes || in_reach >= written));
 }
 
-/* After a start or a cut links come up one by one. If whoever asks was out of reach a moment ago, the owners that still
- * are may be well, and serving the key: they would not see what is written here and at a fallback. Whoever asks tries
- * them, and stands in itself if they are gone indeed. */
-bool router_may_take_over(const struct shard *shard, const struct operation *operation, const struct source *source,
-                          struct partition partition) {
+/* After a start or a cut links come up one by one. The owners that are still out of reach may be well, and serving the
+ * key: they would not see what is written here and at a fallback. Whoever is turned away goes on as it did a moment
+ * ago, when this node was not there. */
+bool router_may_take_over(const struct shard *shard, const struct operation *operation, struct partition partition) {
     return ring_is_owner(shard->ring, partition, shard->self) && may_coordinate(shard, operation) &&
-           (!source_has_just_returned(shard, source) || reaches_quorum(shard, operation, partition));
+           (!lanes_are_coming_up(shard) || reaches_quorum(shard, operation, partition));
 }

@@ -84,7 +84,8 @@ struct shard {
     struct pool link_pool;
     struct list lanes;
     struct list links;
-    struct alarm later; /* output that may wait has done so (links/lane.h) */
+    struct instant linked_by; /* see lanes_are_coming_up() */
+    struct alarm later;       /* output that may wait has done so (links/lane.h) */
 
     bool is_rolled_back;   /* its store: it takes nothing in any more (members/witness.h) */
     bool has_failed_store; /* it could stamp the same dot again: writes go to other coordinators */
