@@ -54,6 +54,11 @@ void arena_reset(struct arena *arena) {
     if (arena->first == NULL) {
         return;
     }
+    if (arena->current == arena->first) { /* as after most steps: the others need no look */
+        memory_poison(arena->first->data, arena->used);
+        arena->used = 0;
+        return;
+    }
     size_t further = 0;
     for (struct arena_chunk *chunk = arena->first; chunk != NULL; chunk = chunk->next) {
         further += chunk == arena->first ? 0 : chunk->capacity;

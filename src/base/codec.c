@@ -20,31 +20,6 @@ uint64_t read_varint_slowly(struct reader *reader) {
     return 0;
 }
 
-struct digest read_digest(struct reader *reader) {
-    const uint8_t *from = read_take(reader, 16);
-    if (from == NULL) {
-        return (struct digest){0, 0};
-    }
-    uint64_t words[2];
-    memcpy(words, from, sizeof(words));
-    return (struct digest){le64toh(words[0]), le64toh(words[1])};
-}
-
-struct view read_bytes(struct reader *reader, size_t bytes) {
-    const uint8_t *from = read_take(reader, bytes);
-    return from == NULL ? view_of(NULL, 0) : view_of(from, bytes);
-}
-
-struct view read_sized(struct reader *reader) {
-    uint64_t bytes = read_varint(reader);
-    if (bytes > reader_left(reader)) {
-        reader->failed = true;
-        reader->position = reader->bytes.size;
-        return view_of(NULL, 0);
-    }
-    return read_bytes(reader, (size_t)bytes);
-}
-
 void read_into(struct reader *reader, void *data, size_t bytes) {
     const uint8_t *from = read_take(reader, bytes);
     if (bytes == 0) {
