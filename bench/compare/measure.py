@@ -198,10 +198,11 @@ def measure_start(plan, system):
 
 
 def measure_large(plan, system):
-    """The same commands on collections of ten elements, and on one of each type that has them all."""
+    """The same commands on collections of ten elements, and on one of each type that has them all: one right
+    behind the other, so that the machine is as fast for both."""
     return {phase_of_elements(command, elements): throughput_by_load(
                 plan, system, command, 1, "--keys", keys, "--elements", elements)
-            for keys, elements in ((plan.keys, SMALL), (plan.large, plan.large)) for command in LARGE_COMMANDS}
+            for command in LARGE_COMMANDS for keys, elements in ((plan.keys, SMALL), (plan.large, plan.large))}
 
 
 def measure_round(plan, system):

@@ -16,8 +16,9 @@ struct scan {
     bool is_disturbed;
 };
 
-void scans_init(struct scans *scans, struct leaf_port *port, struct object_buffer *objects) {
-    *scans = (struct scans){.port = port, .objects = objects};
+void scans_init(struct scans *scans, struct leaf_port *port, struct object_buffer *objects,
+                struct memory_pages *pages) {
+    *scans = (struct scans){.port = port, .objects = objects, .pages = pages};
     list_init(&scans->waiting);
     leaf_run_init(&scans->direct, LEAF_OBJECTS, 0, 0);
     buffer_init(&scans->records);
@@ -211,6 +212,12 @@ bool scans_complete(struct scans *scans, const struct leaf_completion *completio
     return true;
 }
 
+static bool visit_direct(void *self, struct view key, struct view value) {
+    struct scans *scans = self;
+    bool is_page = scans->direct.family == LEAF_OBJECTS && leaf_key_is_page(key);
+    return leaf_run_visit(&scans->direct, key, is_page ? memory_pages_look(scans->pages, key, value) : value);
+}
+
 bool scans_direct(struct scans *scans, struct scan_result *ret_result) {
     struct list_node *node = scans->port->synchronous ? list_first(&scans->waiting) : NULL;
     if (node == NULL) {
@@ -223,7 +230,7 @@ bool scans_direct(struct scans *scans, struct scan_result *ret_result) {
     leaf_run_release(&scans->direct);
     leaf_run_init(&scans->direct, scan->family, scan->records_most, scan->bytes_most);
     enum leaf_status status = scans->port->operations->scan(scans->port, scan->family, view_of(from, PLACE_BYTES),
-                                                            view_of(to, PLACE_BYTES), leaf_run_visit, &scans->direct);
+                                                            view_of(to, PLACE_BYTES), visit_direct, scans);
     answer(scans, scan, status, &scans->direct, ret_result);
     return true;
 }

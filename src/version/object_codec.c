@@ -216,6 +216,22 @@ struct hybrid_time object_bytes_greatest(struct view bytes) {
     return reader.failed || format != OBJECT_FORMAT ? (struct hybrid_time){0} : greatest;
 }
 
+enum value_type object_bytes_kind(struct view bytes, struct arena *arena) {
+    struct reader reader = reader_of(bytes);
+    struct value value = {.type = VALUE_TOMBSTONE};
+    struct context context;
+    uint8_t format = read_u8(&reader);
+    (void)read_varint(&reader);
+    if (format != OBJECT_FORMAT || !context_decode(&reader, arena, &context)) {
+        return VALUE_TOMBSTONE;
+    }
+    (void)read_varint(&reader);
+    while (value.type == VALUE_TOMBSTONE && !reader.failed) {
+        read_value(&reader, &context, &value);
+    }
+    return reader.failed ? VALUE_TOMBSTONE : value_kind(&value);
+}
+
 bool object_decode(struct view bytes, struct arena *arena, struct object *ret_object) {
     struct reader reader = reader_of(bytes);
     uint8_t format = read_u8(&reader);

@@ -45,9 +45,10 @@ static void add(struct complete_pages *pages, uint64_t note) {
     }
 }
 
+/* Pages come in powers of 16: at one half the table would double for the last few of them. */
 static void make_room(struct complete_pages *pages) {
     size_t places = pages->notes.size / sizeof(uint64_t);
-    if (places > 0 && (pages->taken < places / 2 || places == NOTES_MOST)) {
+    if (places > 0 && (pages->taken < places / 16 * 9 || places == NOTES_MOST)) {
         return;
     }
     struct blob before = pages->notes;

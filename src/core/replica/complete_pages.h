@@ -22,7 +22,7 @@ enum { COMPLETE_PAGES_ROOTS = 1024 };
 
 struct complete_pages {
     struct blobs blobs;
-    struct blob notes; /* none before there is a page; twice as many places when half are taken */
+    struct blob notes; /* none before there is a page; twice as many places when over half are taken */
     uint32_t taken;
     uint64_t cleared;
     uint64_t changed[COMPLETE_PAGES_ROOTS]; /* by the hash of the root's name */
