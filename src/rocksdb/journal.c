@@ -16,6 +16,8 @@ enum {
     PARTING_MS = 10 * 1000,
     PARTING_IN_HASTE_MS = 1000,
     PARTING_RECORDS_LEAST = 64,
+    ZEROS_BYTES = 16 * 1024, /* in one write */
+    ZEROS_AHEAD_BYTES = 8 * ZEROS_BYTES,
 };
 
 bool journal_open(struct journal *journal, const char *path, struct journal_options options,
@@ -127,7 +129,27 @@ static int create_file(const struct journal *journal, struct journal_volume *vol
     return error;
 }
 
+/* Durably, before there is a newer file. Never ENOSPC: what became of the pages is unknown. */
+static int cut_zeros(struct journal *journal, struct journal_volume *volume) {
+    if (volume == NULL || volume->zeroed_end <= atomic_load(&volume->written)) {
+        return 0;
+    }
+    pthread_mutex_lock(&journal->sync_mutex);
+    if (journal->sync_error == 0 &&
+        (ftruncate(volume->file, (off_t)atomic_load(&volume->written)) != 0 || fdatasync(volume->file) != 0)) {
+        journal->sync_error = errno;
+    }
+    int error = journal->sync_error == 0 ? 0 : EIO;
+    pthread_mutex_unlock(&journal->sync_mutex);
+    volume->zeroed_end = error == 0 ? 0 : volume->zeroed_end;
+    return error;
+}
+
 static int begin_volume(struct journal *journal, size_t bytes, uint32_t records) {
+    int error = cut_zeros(journal, journal_newest(journal));
+    if (error != 0) {
+        return error;
+    }
     uint64_t seed;
     ssize_t got = getrandom(&seed, sizeof(seed), 0);
     ENSURE(got == sizeof(seed));
@@ -143,7 +165,7 @@ static int begin_volume(struct journal *journal, size_t bytes, uint32_t records)
                  : journal_volume_make(journal->last_number + 1, seed, least > capacity ? least : capacity,
                                        records > keys ? records : keys);
     volume->keys_most = records > keys ? records : keys;
-    int error = create_file(journal, volume);
+    error = create_file(journal, volume);
     if (error != 0) {
         journal_volume_free(volume);
         return error;
@@ -266,6 +288,21 @@ static int write_frame(struct journal *journal, struct journal_volume *volume, b
     return write_at(volume->file, frame, size, journal->frame_at);
 }
 
+/* To sync a file that has grown, the disk must write its size and its new blocks too. So it grows by zeros, once for
+ * many small syncs. For large ones that would cost more than it saves; and where there is no room, frames do without.
+ */
+static void write_zeros_ahead(struct journal_volume *volume) {
+    static const uint8_t zeros[ZEROS_BYTES];
+    size_t at = volume->generation.bytes;
+    if (at <= volume->zeroed_end || at - atomic_load(&volume->synced) > ZEROS_BYTES) {
+        return;
+    }
+    volume->zeroed_end = at + ZEROS_AHEAD_BYTES;
+    while (at < volume->zeroed_end && write_at(volume->file, zeros, sizeof(zeros), at) == 0) {
+        at += sizeof(zeros);
+    }
+}
+
 int journal_append_end(struct journal *journal, bool syncs) {
     struct journal_volume *volume = atomic_load(&journal->newest);
     bool follows_synced = are_older_synced(volume);
@@ -289,6 +326,9 @@ int journal_append_end(struct journal *journal, bool syncs) {
         atomic_store(&volume->written, volume->generation.bytes);
         if (follows_synced && atomic_load(&volume->proof_end) == 0) {
             atomic_store(&volume->proof_end, volume->generation.bytes);
+        }
+        if (syncs) {
+            write_zeros_ahead(volume);
         }
     }
     pthread_mutex_unlock(&journal->mutex);

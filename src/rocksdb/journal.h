@@ -10,6 +10,7 @@
  * - A volume goes only when all that it has is in tables, durably; its file goes durably before the next one's records
  *   reach the tables. So what is read again after a crash is never older than what it is put on.
  * - Writes become durable in order: before anything is synced in a volume, all older ones are.
+ * - The newest file alone may end in zeros: in an older one they would pass for frames that were lost.
  * - Whoever looks holds what it finds: a volume's memory outlives the last `struct journal_reader` that may see it.
  *
  * The journal knows nothing of RocksDB. Its calls return 0 or an errno. */
@@ -32,6 +33,7 @@ struct journal_volume {
     int file; /* -1: it is read only */
     struct instant begun;
     uint64_t filled_ms; /* it took so long to fill; 0: it is one of a process before */
+    size_t zeroed_end;  /* between its frames and here the file may have zeros */
     _Atomic size_t written;
     _Atomic size_t synced;
     atomic_bool is_ended;

@@ -38,7 +38,7 @@ def frames(journal):
     with open(journal, "rb") as file:
         data = file.read()
     found, at = [], 32
-    while at + 32 <= len(data):
+    while at + 32 <= len(data) and any(data[at:at + 32]):
         found.append(at)
         at += 32 + int.from_bytes(data[at + 8:at + 12], "little")
     return found

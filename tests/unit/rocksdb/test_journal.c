@@ -155,7 +155,7 @@ static void a_frame_that_was_cut_short_is_dropped(void **state) {
         char path[1][600];
         prepare(&folder, LARGE_VOLUME_BYTES, true);
         assert_int_equal(files_of(&folder, path, 1), 1);
-        assert_int_equal(truncate(path[0], (off_t)(size_of(path[0]) - cuts[i])), 0);
+        assert_int_equal(truncate(path[0], (off_t)(frame_at(FRAMES + 1) - cuts[i])), 0);
         reads(&folder, FRAMES - 1, 0, 0, true);
         folder_remove(&folder);
     }
@@ -374,6 +374,41 @@ static void what_a_start_found_outlives_the_power(void **state) {
     folder_remove(&folder);
 }
 
+static void small_syncs_seldom_make_the_file_grow(void **state) {
+    (void)state;
+    struct folder folder;
+    struct journal journal;
+    struct journal_recovery recovery;
+    char paths[2][600];
+    folder_make(&folder);
+    assert_int_equal(mkdir(folder.database, 0700), 0);
+    open_journal(&journal, &folder, LARGE_VOLUME_BYTES, &recovery);
+    assert_int_equal(append(&journal, 1, VALUE_BYTES, true), 0);
+    assert_int_equal(files_of(&folder, paths, 2), 1);
+    size_t size = size_of(paths[0]);
+    for (uint32_t i = 2; i < FRAMES; i++) {
+        assert_int_equal(append(&journal, i, VALUE_BYTES, true), 0);
+        assert_int_equal(size_of(paths[0]), size);
+    }
+    journal_end_volume(&journal);
+    assert_int_equal(append(&journal, FRAMES, VALUE_BYTES, true), 0);
+    assert_int_equal(size_of(paths[0]), frame_at(FRAMES));
+    journal_close(&journal);
+    reads(&folder, FRAMES, 0, 0, false);
+    folder_remove(&folder);
+}
+
+static void a_frame_that_ends_in_the_zeros_is_dropped(void **state) {
+    (void)state;
+    struct folder folder;
+    char path[1][600];
+    prepare(&folder, LARGE_VOLUME_BYTES, true);
+    assert_int_equal(files_of(&folder, path, 1), 1);
+    overwrite(path[0], frame_at(FRAMES + 1) - 512, 512, 0);
+    reads(&folder, FRAMES - 1, 0, 0, true);
+    folder_remove(&folder);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_was_written_is_read),
@@ -389,6 +424,8 @@ int main(void) {
         cmocka_unit_test(a_value_is_never_taken_for_a_frame),
         cmocka_unit_test(what_is_held_stays),
         cmocka_unit_test(what_a_start_found_outlives_the_power),
+        cmocka_unit_test(small_syncs_seldom_make_the_file_grow),
+        cmocka_unit_test(a_frame_that_ends_in_the_zeros_is_dropped),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
