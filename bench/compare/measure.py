@@ -47,10 +47,10 @@ class Plan:
     """What, how long and how much. `rate` is the schedule's operations a second; `sizes` are those of values that SET
     and GET are measured with, and `collections` the commands on them, after SET and GET as such if `strings`; `starts`:
     nothing but how soon a killed node is whole; `large`: elements of one collection, and nothing but commands on it and
-    on small ones."""
+    on small ones; `latency`: nothing but SETs on the schedule."""
 
     def __init__(self, build, keys, rate, phase_s, rate_s, idle_s, strings=True, sizes=(), collections=(),
-                 starts=False, large=0, shards=1):
+                 starts=False, large=0, latency=False, shards=1):
         self.load = os.path.join(build, "gramme-load")
         self.shards = shards
         self.keys = keys
@@ -64,6 +64,7 @@ class Plan:
         self.collections = collections
         self.starts = starts
         self.large = large
+        self.latency = latency
 
     def of_size(self, value_bytes):
         """The same with values of so many bytes."""
@@ -177,7 +178,7 @@ def measure_once(plan, system):
     if plan.large:
         return {"bytes_per_element": fill_large(plan, system)}
     told = measure_memory(plan, system) if plan.strings else {}
-    if plan.starts:
+    if plan.starts or plan.latency:
         run_load(plan, system, "--mix", "set", "--in-order", "--pipeline", 16, "--operations", plan.keys)
     if system.has_collections and plan.collections:
         for command in ("hset", "zadd"):
@@ -211,6 +212,8 @@ def measure_round(plan, system):
         return measure_large(plan, system)
     if plan.starts:
         return {"start": measure_start(plan, system)}
+    if plan.latency:
+        return {"set_schedule": measure_schedule(plan, system, "set")}
     if plan.strings:
         told = {name: measure_throughput(plan, system, command, pipeline) for name, command, pipeline in PHASES}
         for command in ("set", "get"):

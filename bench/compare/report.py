@@ -1,6 +1,7 @@
 """Medians of the rounds, and the tables that a person reads."""
 
 import statistics
+from collections.abc import Iterator
 
 from measure import SMALL, phase_of_elements, phase_of_size
 
@@ -71,6 +72,26 @@ def _latency(results, rate):
                               for percent in ("p50", "p99", "p99.9")] +
                     [str(sum(phase["failed"] for phase in phases)), str(sum(phase["unsent"] for phase in phases))])
     yield from _columns(rows)
+
+
+def _latency_beside_peers(results: dict, peers: dict[str, str], rate: int) -> Iterator[str]:
+    """A machine that stalls decides a round's p99.9: how often each is ahead tells what a ratio is worth."""
+    percentiles = ("p50", "p99", "p99.9")
+    rows = [[f"SET, us, at {rate:,}/s"] + [cell for label in percentiles for cell in (label, "/peer", "not above in")]]
+    for name, result in results.items():
+        peer = results.get(peers.get(name))
+        row = [name + ("!" if result["median"]["set_schedule"]["failed"] else "")]
+        for key in (f"{label}_us" for label in percentiles):
+            ours = result["median"]["set_schedule"][key]
+            if peer is None:
+                row += [_number(ours), "", ""]
+                continue
+            ahead = [one["set_schedule"][key] <= other["set_schedule"][key]
+                     for one, other in zip(result["rounds"], peer["rounds"])]
+            row += [_number(ours), _ratio(ours, peer["median"]["set_schedule"][key]), f"{sum(ahead)} of {len(ahead)}"]
+        rows.append(row)
+    yield from _columns(rows)
+    yield ""
 
 
 def _memory(results):
@@ -182,6 +203,8 @@ def lines(results, peers, rate, sizes, large):
     of a collection, if that was measured."""
     if all("set_p1" in result["median"] for result in results.values()):
         yield from _strings(results, peers, rate)
+    elif all("set_schedule" in result["median"] for result in results.values()):
+        yield from _latency_beside_peers(results, peers, rate)
     if all("start" in result["median"] for result in results.values()):
         yield from _starts(results, peers)
     if large:
