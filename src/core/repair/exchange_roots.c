@@ -73,7 +73,7 @@ static struct digest shared_roots(struct shard *shard, struct member_index peer,
     buffer_clear(&shard->encoded);
     for (uint32_t from = 0; next_shared(shard, peer, peer_shard, from, &partition); from = partition.value + 1u) {
         write_u16(&shard->encoded, partition.value);
-        write_digest(&shard->encoded, hash_tree_root(shard->trees->of[partition.value]));
+        write_digest(&shard->encoded, trees_root(shard, partition));
     }
     return hash128(buffer_view(&shard->encoded));
 }
@@ -172,7 +172,7 @@ static void add_root(const struct shard *shard, struct buffer *output, struct pa
     struct exchange_root root = {
         .partition = partition,
         .wants_answer = shard->informed->met[partition.value].ns == 0,
-        .root = hash_tree_root(shard->trees->of[partition.value]),
+        .root = trees_root(shard, partition),
     };
     message_add_root(output, &root);
 }
@@ -260,7 +260,7 @@ static uint32_t leave_empty(struct shard *shard, struct member_index peer, uint3
     uint32_t left = 0;
     for (uint32_t index = 0; index < count; index++) {
         struct partition partition = differing[index].partition;
-        bool is_empty = digest_equal(hash_tree_root(shard->trees->of[partition.value]), nothing);
+        bool is_empty = digest_equal(trees_root(shard, partition), nothing);
         if (is_empty && filling_begin_from(shard, partition, peer)) {
             continue;
         }
@@ -315,7 +315,7 @@ void exchange_on_roots(struct shard *shard, struct member_index peer, struct vie
         if (!exchange_is_comparable(shard, peer, root.partition)) {
             continue;
         }
-        if (!digest_equal(root.root, hash_tree_root(shard->trees->of[root.partition.value]))) {
+        if (!digest_equal(root.root, trees_root(shard, root.partition))) {
             if (is_worth_comparing(shard, &root, nothing)) {
                 differing[count++] = root;
             }

@@ -14,6 +14,7 @@ static void set_state(struct trees *trees, uint32_t partition, enum tree_state s
     trees->count[trees->states[partition]]--;
     trees->states[partition] = state;
     trees->count[state]++;
+    trees->has_root[partition] = false;
 }
 
 static struct kept_tree_shape shape(const struct shard *shard) {
@@ -48,6 +49,7 @@ void trees_hold(struct shard *shard, struct partition partition) {
     }
     *tree = trees->room[partition.value];
     memset(*tree, 0, sizeof(**tree));
+    trees->has_root[partition.value] = false;
     trees->states[partition.value] = TREE_IN_DOUBT;
     trees->count[TREE_IN_DOUBT]++;
     trees->owned++;
@@ -71,6 +73,8 @@ void trees_init(struct shard *shard) {
     trees->states = ARENA_ARRAY(&shard->permanent, enum tree_state, partitions);
     trees->changed = ARENA_ARRAY(&shard->permanent, struct instant, partitions);
     memset(trees->changed, 0, sizeof(*trees->changed) * partitions);
+    trees->roots = ARENA_ARRAY(&shard->permanent, struct digest, partitions);
+    trees->has_root = ARENA_ARRAY(&shard->permanent, bool, partitions);
     trees->room = ARENA_ARRAY(&shard->permanent, struct hash_tree *, partitions);
     for (uint32_t index = 0; index < partitions; index++) {
         trees->of[index] = NULL;
@@ -91,6 +95,15 @@ uint64_t trees_place(const struct shard *shard, struct view key) {
 
 const struct hash_tree *trees_known(const struct shard *shard, struct partition partition) {
     return shard->trees->states[partition.value] != TREE_IN_DOUBT ? shard->trees->of[partition.value] : NULL;
+}
+
+struct digest trees_root(const struct shard *shard, struct partition partition) {
+    struct trees *trees = shard->trees;
+    if (!trees->has_root[partition.value]) {
+        trees->roots[partition.value] = hash_tree_root(trees->of[partition.value]);
+        trees->has_root[partition.value] = true;
+    }
+    return trees->roots[partition.value];
 }
 
 bool trees_count_keys(const struct shard *shard, struct partition partition, uint8_t database, uint64_t *ret_keys) {
@@ -121,6 +134,7 @@ void trees_changed(struct shard *shard, struct partition partition, struct view 
     struct trees *trees = shard->trees;
     uint64_t place = trees_place(shard, key);
     trees->changed[partition.value] = shard_now(shard);
+    trees->has_root[partition.value] = false;
     bool is_frozen = MUTANT(TREES_KEPT_FROZEN) && trees->states[partition.value] == TREE_KEPT;
     if (trees->states[partition.value] != TREE_IN_DOUBT && !is_frozen) {
         apply(trees->of[partition.value], key, place, change);
