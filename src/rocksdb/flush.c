@@ -14,13 +14,21 @@ extern int mallctl(const char *name, void *old, size_t *old_size, void *new, siz
 
 enum { BATCH_BYTES_MOST = 4 * 1024 * 1024, YOUNG_TABLES_MOST = 24 };
 
-/* Of a sorted list, which is passed from its begin to its end. */
-static struct leaf_entry next_entry(const struct generation *generation, const uint64_t *offsets, uint32_t count,
-                                    uint32_t index) {
-    if (index + GENERATION_AHEAD < count) {
-        generation_fetch(generation, offsets[index + GENERATION_AHEAD]);
+/* The entries of one family. */
+struct sorted_list {
+    const struct generation *generation;
+    const uint64_t *offsets;
+    uint32_t count;
+    struct pace *pace;
+};
+
+/* The list is passed from its begin to its end. */
+static struct leaf_entry next_entry(const struct sorted_list *list, uint32_t index) {
+    pace_step(list->pace);
+    if (index + GENERATION_AHEAD < list->count) {
+        generation_fetch(list->generation, list->offsets[index + GENERATION_AHEAD]);
     }
-    return generation_entry(generation, offsets[index]);
+    return generation_entry(list->generation, list->offsets[index]);
 }
 
 /* ---- large values ---- */
@@ -33,14 +41,13 @@ static char *write_batch(struct rocksdb_leaf *leaf, rocksdb_writebatch_t *batch)
 }
 
 /* The journal is their log until RocksDB's memory is in files, which this waits for. */
-static char *flush_large(struct rocksdb_leaf *leaf, enum leaf_family family, const struct generation *generation,
-                         const uint64_t *offsets, uint32_t count) {
+static char *flush_large(struct rocksdb_leaf *leaf, enum leaf_family family, const struct sorted_list *list) {
     rocksdb_writebatch_t *batch = rocksdb_writebatch_create();
     char *error = NULL;
     size_t bytes = 0;
     bool has_any = false;
-    for (uint32_t i = 0; error == NULL && i < count; i++) {
-        struct leaf_entry entry = next_entry(generation, offsets, count, i);
+    for (uint32_t i = 0; error == NULL && i < list->count; i++) {
+        struct leaf_entry entry = next_entry(list, i);
         if (entry.value.size < LARGE_VALUE_BYTES) {
             continue;
         }
@@ -65,15 +72,15 @@ static char *flush_large(struct rocksdb_leaf *leaf, enum leaf_family family, con
 
 /* ---- the rest ---- */
 
-static char *write_table(struct rocksdb_leaf *leaf, const char *path, const struct generation *generation,
-                         const uint64_t *offsets, uint32_t count, bool *ret_has_any) {
+static char *write_table(struct rocksdb_leaf *leaf, const char *path, const struct sorted_list *list,
+                         bool *ret_has_any) {
     rocksdb_envoptions_t *environment = rocksdb_envoptions_create();
     rocksdb_sstfilewriter_t *writer = rocksdb_sstfilewriter_create(environment, leaf->table_options);
     char *error = NULL;
     *ret_has_any = false;
     rocksdb_sstfilewriter_open(writer, path, &error);
-    for (uint32_t i = 0; error == NULL && i < count; i++) {
-        struct leaf_entry entry = next_entry(generation, offsets, count, i);
+    for (uint32_t i = 0; error == NULL && i < list->count; i++) {
+        struct leaf_entry entry = next_entry(list, i);
         if (entry.is_delete) {
             rocksdb_sstfilewriter_delete(writer, text_of(entry.key), entry.key.size, &error);
             *ret_has_any = true;
@@ -101,24 +108,25 @@ static char *take_in(struct rocksdb_leaf *leaf, enum leaf_family family, const c
     return error;
 }
 
-static char *flush_small(struct rocksdb_leaf *leaf, enum leaf_family family, const struct generation *generation,
-                         const uint64_t *offsets, uint32_t count) {
+static char *flush_small(struct rocksdb_leaf *leaf, enum leaf_family family, const struct sorted_list *list) {
     char path[ROCKSDB_LEAF_PATH_BYTES + sizeof("/flushed.0")];
     bool has_any;
     (void)snprintf(path, sizeof(path), "%s/flushed.%d", leaf->path, (int)family);
     /* After a crash it may be another name of a table that is in use, which must not be written over. */
     (void)unlink(path);
-    char *error = write_table(leaf, path, generation, offsets, count, &has_any);
+    char *error = write_table(leaf, path, list, &has_any);
     error = error == NULL && has_any ? take_in(leaf, family, path) : error;
     (void)unlink(path);
     return error;
 }
 
-static char *flush_family(struct rocksdb_leaf *leaf, enum leaf_family family, const struct generation *generation) {
+static char *flush_family(struct rocksdb_leaf *leaf, enum leaf_family family, const struct generation *generation,
+                          struct pace *pace) {
     uint64_t *offsets = heap_take((generation->key_count + 1) * sizeof(*offsets));
-    uint32_t count = generation_sort(generation, family, offsets);
-    char *error = count == 0 ? NULL : flush_large(leaf, family, generation, offsets, count);
-    error = count == 0 || error != NULL ? error : flush_small(leaf, family, generation, offsets, count);
+    uint32_t count = generation_sort(generation, family, pace, offsets);
+    const struct sorted_list list = {generation, offsets, count, pace};
+    char *error = count == 0 ? NULL : flush_large(leaf, family, &list);
+    error = count == 0 || error != NULL ? error : flush_small(leaf, family, &list);
     heap_give(offsets);
     return error;
 }
@@ -130,9 +138,10 @@ static char *flush_volume(struct rocksdb_leaf *leaf, struct journal_volume *volu
     if (!rocksdb_leaf_sync(leaf)) {
         return strdup(strerrordesc_np(ENOSPC));
     }
+    struct pace pace = {.leisure_ns = journal_leisure_ms(&leaf->journal, volume) * NS_PER_MS};
     pthread_mutex_lock(&leaf->flush_mutex);
     for (int family = 0; error == NULL && family < LEAF_FAMILY_COUNT; family++) {
-        error = flush_family(leaf, (enum leaf_family)family, &volume->generation);
+        error = flush_family(leaf, (enum leaf_family)family, &volume->generation, &pace);
     }
     pthread_mutex_unlock(&leaf->flush_mutex);
     if (error == NULL) {

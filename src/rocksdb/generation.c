@@ -226,7 +226,7 @@ static uint64_t prefix_of(struct view key) {
 /* By three digits of eleven bits, the lowest first: a key's partition and the seventeen highest bits of its place. */
 enum { DIGIT_BITS = 11, DIGITS = 3, DIGIT_VALUES = 1 << DIGIT_BITS, LOWEST_BIT = 64 - DIGIT_BITS * DIGITS };
 
-static struct sorted *sort_by_digits(struct sorted *from, struct sorted *to, uint32_t count) {
+static struct sorted *sort_by_digits(struct sorted *from, struct sorted *to, uint32_t count, struct pace *pace) {
     for (unsigned digit = 0; digit < DIGITS; digit++) {
         unsigned shift = LOWEST_BIT + digit * DIGIT_BITS;
         uint32_t places[DIGIT_VALUES + 1] = {0};
@@ -238,6 +238,7 @@ static struct sorted *sort_by_digits(struct sorted *from, struct sorted *to, uin
         }
         for (uint32_t i = 0; i < count; i++) {
             to[places[(from[i].prefix >> shift) % DIGIT_VALUES]++] = from[i];
+            pace_step(pace);
         }
         struct sorted *sorted = to;
         to = from;
@@ -267,10 +268,12 @@ static void sort_rests(const struct generation *generation, struct sorted *sorte
     }
 }
 
-uint32_t generation_sort(const struct generation *generation, enum leaf_family family, uint64_t *ret_offsets) {
+uint32_t generation_sort(const struct generation *generation, enum leaf_family family, struct pace *pace,
+                         uint64_t *ret_offsets) {
     struct sorted *both = heap_take(2 * (size_t)generation->key_count * sizeof(*both) + 1);
     uint32_t count = 0;
     for (uint32_t at = 0; at < generation->slot_count; at++) {
+        pace_step(pace);
         fetch_ahead(generation, at);
         uint64_t slot = atomic_load_explicit(&generation->slots[at], memory_order_acquire);
         if (slot != 0) {
@@ -280,7 +283,7 @@ uint32_t generation_sort(const struct generation *generation, enum leaf_family f
             }
         }
     }
-    struct sorted *sorted = sort_by_digits(both, both + generation->key_count, count);
+    struct sorted *sorted = sort_by_digits(both, both + generation->key_count, count, pace);
     sort_rests(generation, sorted, count);
     for (uint32_t i = 0; i < count; i++) {
         ret_offsets[i] = sorted[i].offset;

@@ -11,6 +11,7 @@
 #ifndef GRAMME_ROCKSDB_GENERATION_H
 #define GRAMME_ROCKSDB_GENERATION_H
 
+#include "rocksdb/pace.h"
 #include "store/leaf.h"
 
 #include <stdatomic.h>
@@ -63,7 +64,8 @@ void generation_each(const struct generation *generation, enum leaf_family famil
 
 /* The entries of a family, sorted by key: `ret_offsets` has room for key_count. Returns how many. Nobody adds
  * meanwhile. */
-uint32_t generation_sort(const struct generation *generation, enum leaf_family family, uint64_t *ret_offsets);
+uint32_t generation_sort(const struct generation *generation, enum leaf_family family, struct pace *pace,
+                         uint64_t *ret_offsets);
 struct leaf_entry generation_entry(const struct generation *generation, uint64_t offset);
 /* The entry there will be looked at soon. Sorted ones lie all over the image: who passes them asks for each so many
  * before its turn. */

@@ -16,6 +16,9 @@ enum {
     PARTING_MS = 10 * 1000,
     PARTING_IN_HASTE_MS = 1000,
     PARTING_RECORDS_LEAST = 64,
+    LEISURE_PART = 8, /* of the time in which a volume was filled */
+    LEISURE_LEAST_MS = 250,
+    LEISURE_MOST_MS = 1000,
     ZEROS_BYTES = 16 * 1024, /* in one write */
     ZEROS_AHEAD_BYTES = 8 * ZEROS_BYTES,
 };
@@ -501,6 +504,18 @@ struct journal_volume *journal_next_full(struct journal *journal) {
     return volume != NULL && atomic_load(&volume->is_ended) ? volume : NULL;
 }
 
+/* The mutex is held. */
+static bool is_oldest_awaited(const struct journal *journal) {
+    return journal->waiting > 1 || journal->drains > 0;
+}
+
+uint64_t journal_leisure_ms(struct journal *journal, const struct journal_volume *volume) {
+    pthread_mutex_lock(&journal->mutex);
+    uint64_t ms = is_oldest_awaited(journal) || journal->is_closing ? 0 : volume->filled_ms / LEISURE_PART;
+    pthread_mutex_unlock(&journal->mutex);
+    return ms < LEISURE_LEAST_MS ? 0 : ms < LEISURE_MOST_MS ? ms : LEISURE_MOST_MS;
+}
+
 void journal_parted(struct journal *journal, struct journal_reader *reader) {
     pthread_mutex_lock(&journal->mutex);
     forget_parting(journal, reader);
@@ -543,7 +558,7 @@ void journal_part(struct journal *journal, struct journal_volume *volume) {
     }
     bool is_late = false;
     while (journal->parting_left > 0 && !is_late && !journal->is_closing && !atomic_load(&journal->gives_up)) {
-        bool is_awaited = journal->waiting > 1 || journal->drains > 0;
+        bool is_awaited = is_oldest_awaited(journal);
         atomic_store(&journal->parts_in_haste, is_awaited);
         atomic_fetch_add(&journal->parting_moment, 1);
         wake_readers(journal);

@@ -158,6 +158,8 @@ void journal_end_volume(struct journal *journal);
 struct journal_volume *journal_next_full(struct journal *journal);
 /* The same, at once. */
 struct journal_volume *journal_oldest_full(struct journal *journal);
+/* By how much its flush may take longer than it must: 0 when somebody waits for it, or volumes fill quickly. */
+uint64_t journal_leisure_ms(struct journal *journal, const struct journal_volume *volume);
 /* Gives those readers who want to the time to look through a volume that is to go, and wakes them each millisecond for
  * some more of it; not for ever, since it only spares them the tables. */
 void journal_part(struct journal *journal, struct journal_volume *volume);

@@ -24,7 +24,9 @@ foreach(source ${sources})
     endif()
     if(name STREQUAL journal)
         target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src/rocksdb/generation.c
-                                         ${CMAKE_SOURCE_DIR}/src/rocksdb/journal_frame.c)
+                                         ${CMAKE_SOURCE_DIR}/src/rocksdb/journal_frame.c
+                                         ${CMAKE_SOURCE_DIR}/src/rocksdb/pace.c
+                                         ${CMAKE_SOURCE_DIR}/src/rocksdb/work_queue.c)
         target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src)
         target_compile_definitions(${target} PRIVATE _GNU_SOURCE)
     endif()

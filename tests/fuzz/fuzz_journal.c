@@ -32,7 +32,7 @@ static void read_all(struct view file) {
     }
     uint64_t *offsets = heap_take((generation.key_count + 1) * sizeof(*offsets));
     for (int family = 0; family < LEAF_FAMILY_COUNT; family++) {
-        uint32_t count = generation_sort(&generation, (enum leaf_family)family, offsets);
+        uint32_t count = generation_sort(&generation, (enum leaf_family)family, &(struct pace){0}, offsets);
         for (uint32_t i = 0; i < count; i++) {
             struct leaf_entry entry = generation_entry(&generation, offsets[i]);
             struct leaf_entry found;

@@ -130,7 +130,7 @@ static void sorts(struct model *model, enum leaf_family family) {
     for (uint32_t i = 0; i < KEYS; i++) {
         expected += model->known[i].value != 0 && model->known[i].family == family ? 1 : 0;
     }
-    uint32_t count = generation_sort(&model->generation, family, offsets);
+    uint32_t count = generation_sort(&model->generation, family, &(struct pace){0}, offsets);
     assert_int_equal(count, expected);
     for (uint32_t i = 0; i < count; i++) {
         struct leaf_entry entry = generation_entry(&model->generation, offsets[i]);

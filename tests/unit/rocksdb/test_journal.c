@@ -409,6 +409,32 @@ static void a_frame_that_ends_in_the_zeros_is_dropped(void **state) {
     folder_remove(&folder);
 }
 
+static void a_flush_takes_its_time_only_while_there_is_some(void **state) {
+    (void)state;
+    struct folder folder;
+    struct journal journal;
+    struct journal_recovery recovery;
+    prepare(&folder, LARGE_VOLUME_BYTES, false);
+    open_journal(&journal, &folder, LARGE_VOLUME_BYTES, &recovery);
+    struct journal_volume *volume = journal_oldest_full(&journal);
+    static const uint64_t filled_and_leisure_ms[][2] = {{0, 0}, {1000, 0}, {4000, 500}, {60000, 1000}};
+    for (size_t i = 0; i < 4; i++) {
+        volume->filled_ms = filled_and_leisure_ms[i][0];
+        assert_int_equal(journal_leisure_ms(&journal, volume), filled_and_leisure_ms[i][1]);
+    }
+    assert_int_equal(append(&journal, 1, VALUE_BYTES, false), 0);
+    journal_end_volume(&journal);
+    assert_int_equal(journal_leisure_ms(&journal, volume), 0);
+
+    struct pace pace = {.leisure_ns = 1};
+    for (int step = 0; step < PACE_STEPS_A_LOOK; step++) {
+        pace_step(&pace);
+    }
+    assert_int_equal(pace.leisure_ns, 0);
+    journal_close(&journal);
+    folder_remove(&folder);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_was_written_is_read),
@@ -426,6 +452,7 @@ int main(void) {
         cmocka_unit_test(what_a_start_found_outlives_the_power),
         cmocka_unit_test(small_syncs_seldom_make_the_file_grow),
         cmocka_unit_test(a_frame_that_ends_in_the_zeros_is_dropped),
+        cmocka_unit_test(a_flush_takes_its_time_only_while_there_is_some),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
