@@ -8,10 +8,9 @@
 extern int mallctl(const char *name, void *old, size_t *old_size, void *new, size_t new_size) __attribute__((weak));
 
 /* Read by jemalloc as it starts. By itself it gives memory of 8 MiB and more back to the system at once, and has it
- * mapped and zeroed again for the next large value: of what a SET of 12 MB costs that was two thirds. And it begins
- * pieces of 16 KiB and more at a random place in a page, which costs each of them one page more. */
+ * mapped and zeroed again for the next large value: of what a SET of 12 MB costs that was two thirds. */
 extern const char *malloc_conf;
-const char *malloc_conf = "oversize_threshold:0,cache_oblivious:false";
+const char *malloc_conf = "oversize_threshold:0";
 
 /* A number that a file of the kernel begins with; 0: there is none. */
 static uint64_t number_of_file(const char *path, const char *format) {
