@@ -227,13 +227,16 @@ static void note_version(struct run *run) {
     run->version = version;
 }
 
-/* A fallback that read for owners out of reach keeps what it saw, and unless quorums are strict that counts for R. */
+/* A fallback that read for owners out of reach keeps what it saw, and unless quorums are strict that counts for R. So
+ * does the copy of an owner that misses a write while the partition moves, and is a fallback afterwards. */
 static void note_fallback(struct run *run, const struct node *node, struct view key) {
     const struct keyspace *keyspace = &run->cluster.keyspaces.keyspaces[0];
     struct partition partition = ring_partition_of_key(run->cluster.ring, key);
     bool is_strict = keyspace->primary_read_quorum >= keyspace->read_quorum;
     const struct shard *shard = node->shards[partition_shard(partition, node->shard_count)].shard;
-    if (!is_strict && replica_family(shard, partition) == STORAGE_HINTS) {
+    uint32_t other_owners;
+    (void)ring_other_owners(shard->ring, partition, &other_owners);
+    if (!is_strict && (replica_family(shard, partition) == STORAGE_HINTS || other_owners > 0)) {
         history_find_key(&run->history, key)->is_sloppy = true;
     }
 }
