@@ -179,6 +179,20 @@ static void a_page_that_is_damaged_when_an_answer_comes_ends_nothing(void **stat
     rig_free(rig);
 }
 
+/* The write that split it was lost. Until the next beat a full buffer may have dropped its record again. */
+static void what_is_above_a_page_is_said_to_be_split_as_soon_as_it_is_read(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_a_hash(small_records);
+    peer_puts(rig, 'B', "k/9", "b1=h:y", 0);
+    disk_done(rig);
+    disk_slow(rig, "k");
+    pass_ms(rig, 200);
+    disk_has(rig, "k", "a1=f:v");
+    disk_found(rig, "k");
+    disk_has(rig, "k", "split a1=f:v");
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_write_that_is_too_much_says_that_the_hash_is_split),
@@ -189,6 +203,7 @@ int main(void) {
         cmocka_unit_test(what_was_removed_from_the_root_is_gone_from_its_pages),
         cmocka_unit_test(a_node_that_stood_still_asks_whether_the_hash_is_there),
         cmocka_unit_test(a_page_that_is_damaged_when_an_answer_comes_ends_nothing),
+        cmocka_unit_test(what_is_above_a_page_is_said_to_be_split_as_soon_as_it_is_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

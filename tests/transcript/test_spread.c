@@ -407,6 +407,50 @@ static void no_key_of_a_client_ends_the_node(void **state) {
     rig_free(rig);
 }
 
+/* A leaderboard is given a new hour with every score. */
+static void an_hour_to_come_leaves_the_order_alone(void **state) {
+    (void)state;
+    struct rig *rig = rig_new(small_records);
+    EXPECT(rig, "SADD k a b c", ":3");
+    EXPECT(rig, "SADD k d", ":1");
+    EXPECT(rig, "SCARD k", ":4");
+    uint64_t built = rig->shard->spread->built;
+    EXPECT(rig, "EXPIRE k 1", ":1");
+    EXPECT(rig, "SADD k e", ":1");
+    EXPECT(rig, "PERSIST k", ":1");
+    wait_ms(rig, 1500);
+    EXPECT(rig, "SREM k e", ":1");
+    EXPECT(rig, "EXPIRE k 1", ":1");
+    EXPECT(rig, "SCARD k", ":4");
+    assert_int_equal(rig->shard->spread->built, built);
+    wait_ms(rig, 1500);
+    EXPECT(rig, "SCARD k", ":0");
+    EXPECT(rig, "SADD k f", ":1");
+    EXPECT(rig, "SCARD k", ":1");
+    rig_free(rig);
+}
+
+/* B is back before this node has found out that nothing is left, and does not know that it should look. */
+static void who_took_the_last_element_deletes_the_key_though_another_is_first_by_then(void **state) {
+    (void)state;
+    struct rig *rig = rig_new(small_records);
+    rig_key(rig, "j", "BAC");
+    peer_dies(rig, 'B');
+    EXPECT(rig, "SADD j a b c", ":3");
+    client(rig, "SREM j a b c");
+    for (size_t i = 0; rig->shard->spread->built == 0; i++) {
+        assert_true(i < rig->asked_count);
+        give_answer(rig, &rig->asked[i], rig->asked[i].kind == MESSAGE_READ ? "same" : "stored");
+        disk_done(rig);
+    }
+    peer_returns(rig, 'B');
+    pass_ms(rig, 100);
+    answer_all(rig);
+    wait_ms(rig, 1000);
+    EXPECT(rig, "EXISTS j", ":0");
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(two_who_pop_at_once_get_one_each),
@@ -432,6 +476,8 @@ int main(void) {
         cmocka_unit_test(an_index_that_is_none_is_an_error),
         cmocka_unit_test(clients_have_no_keys_named_like_pages),
         cmocka_unit_test(no_key_of_a_client_ends_the_node),
+        cmocka_unit_test(an_hour_to_come_leaves_the_order_alone),
+        cmocka_unit_test(who_took_the_last_element_deletes_the_key_though_another_is_first_by_then),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

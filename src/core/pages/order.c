@@ -185,6 +185,21 @@ static bool has_any(const struct object *object) {
     return has_any;
 }
 
+/* The same elements, none of which has expired by either hour: EXPIRE or PERSIST. */
+static bool is_new_hour_alone(const struct shard *shard, const struct object *before, const struct object *after) {
+    struct expiry hour_before = object_hour(before);
+    struct expiry hour_after = object_hour(after);
+    bool is_alone = before->value_count == after->value_count;
+    for (uint32_t i = 0; i < after->value_count && is_alone; i++) {
+        const struct value *was = &before->values[i];
+        const struct value *is = &after->values[i];
+        is_alone = dot_equal(was->dot, is->dot) &&
+                   (is->type == VALUE_TOMBSTONE || (value_is_live_in(was, hour_before, shard_wall(shard)) &&
+                                                    value_is_live_in(is, hour_after, shard_wall(shard))));
+    }
+    return is_alone;
+}
+
 /* What is written to a forebear itself, by somebody who knows nothing of its pages, may belong to any of them. */
 void orders_changed(struct shard *shard, struct view key, const struct object *before, const struct object *after) {
     struct order *order = shard->orders->map.size == 0 ? NULL : order_find(shard, page_owner(key));
@@ -203,7 +218,7 @@ void orders_changed(struct shard *shard, struct view key, const struct object *b
     }
     struct object gone = differing(shard, before, after);
     struct object come = differing(shard, after, before);
-    if (has_any(&gone) || has_any(&come)) {
+    if ((has_any(&gone) || has_any(&come)) && !is_new_hour_alone(shard, before, after)) {
         order_make_void(shard, order);
     }
 }

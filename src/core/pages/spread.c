@@ -928,6 +928,7 @@ void spread_read(struct shard *shard, struct view key) {
         doubt->looks--; /* that was no look */
         look_at(shard, doubt);
     }
+    spread_above_read(shard, key);
 }
 
 /* Of those that are deleted, or that have expired, as far as is known by now. */

@@ -209,6 +209,7 @@ void spread_put(struct shard *shard, struct spread_job *job);
 void spread_above_init(struct shard *shard);
 void spread_above_release(struct shard *shard);
 void spread_above_beat(struct shard *shard);
+void spread_above_read(struct shard *shard, struct view key);
 /* The collection is split from now on. */
 void spread_look_at_split(struct shard *shard, struct view root, enum value_type kind);
 /* Pages are below it. */

@@ -13,6 +13,7 @@ struct unsplit {
     struct partition partition;
     enum value_type kind; /* TOMBSTONE: a page is below it. Else it was split just now */
     bool has_expired;     /* or it is to be deleted */
+    bool is_read;         /* storage will tell of it, or of what is above it */
     struct instant due;
     uint32_t looks;
 };
@@ -79,7 +80,9 @@ void spread_clear_expired(struct shard *shard, struct view root) {
 static bool see_to_order(struct shard *shard, const struct unsplit *unsplit) {
     struct view key = blob_view(&unsplit->key);
     const struct order *order = order_find(shard, key);
-    if (!router_is_first(shard, unsplit->partition)) {
+    /* Who has looked in vain goes on, be it the first owner no more: the next one does not know that it may be empty.
+     */
+    if (unsplit->looks == 0 && !router_is_first(shard, unsplit->partition)) {
         return true;
     }
     enum storage_family family = replica_family(shard, unsplit->partition);
@@ -123,18 +126,34 @@ static bool say_split(struct shard *shard, const struct unsplit *unsplit) {
     return status != STORAGE_PENDING;
 }
 
-void spread_above_beat(struct shard *shard) {
+/* `read`: those alone that wait for storage to tell of that collection; NULL: all that are due. */
+static void look_at_some(struct shard *shard, const struct view *read) {
     struct list looked_at; /* what is added meanwhile has its turn later */
     struct list_node *node;
     list_init(&looked_at);
     list_append(&looked_at, &shard->spread->unsplit);
     while ((node = list_take_first(&looked_at)) != NULL) {
         struct unsplit *unsplit = CONTAINER_OF(node, struct unsplit, link);
-        if (unsplit->due.ns > shard_now(shard).ns || !say_split(shard, unsplit)) {
+        bool has_turn = read == NULL ? unsplit->due.ns <= shard_now(shard).ns
+                                     : unsplit->is_read && view_equal(page_owner(blob_view(&unsplit->key)), *read);
+        if (!has_turn || !say_split(shard, unsplit)) {
+            unsplit->is_read = unsplit->is_read || has_turn;
             list_push_back(&shard->spread->unsplit, node);
             continue;
         }
         blob_give(&shard->blobs, &unsplit->key);
         pool_give(&shard->spread->unsplit_pool, unsplit);
+    }
+}
+
+void spread_above_beat(struct shard *shard) {
+    look_at_some(shard, NULL);
+}
+
+/* By the next beat a full buffer may have dropped the record again. */
+void spread_above_read(struct shard *shard, struct view key) {
+    if (!list_empty(&shard->spread->unsplit)) {
+        struct view root = arena_copy(&shard->scratch, page_owner(key));
+        look_at_some(shard, &root);
     }
 }
