@@ -8,7 +8,8 @@ ACCEPTANCE_SECONDS (600) is how long `availability` lasts, STOPPED_SECONDS (120)
 COUNTERS_SECONDS (300) how long `counters` lasts, with its faults drawn from COUNTERS_SEED (a random one),
 PAIRS (5) how often `slow_owner` compares, MOVES (100) how many `moves_killed` makes, with everything drawn from SEED (1),
 KEYS how many keys `deletes` (100,000), `million_keys` and `ring_changes` (1,000,000), `wiped` (100,000) and
-`moves_killed` (20,000) have, RATE the operations a second of the two that change the members.
+`moves_killed` (20,000) have, RATE the operations a second of the two that change the members, JOBS (1,000,000) how long
+the queue of `backlog` is.
 """
 
 import collections
@@ -22,6 +23,7 @@ import sys
 import threading
 import time
 
+from backlog import backlog
 from counters import counters
 from growing import growing
 from harness import ROOT, Cluster, ReplyError, encode, eventually, pipelined, replies, run_each
@@ -391,10 +393,17 @@ def counters_under_faults():
     counters(number_of("COUNTERS_SECONDS", 300), 15, seed)
 
 
+# --- a long queue -----------------------------------------------------------------------------------------------------
+
+def long_queue():
+    """Fifty consumers work off a million jobs while fifty produce and a node is killed: each is done at least once."""
+    backlog(number_of("JOBS", 1_000_000))
+
+
 RUNS = {"availability": availability_under_faults, "deletes": deletes, "stopped_coordinator": stopped_coordinator,
         "million_keys": million_keys, "wiped": wiped, "slow_owner": slow_owner,
         "ring_changes": ring_changes, "moves_killed": moves_killed,
-        "counters": counters_under_faults}
+        "counters": counters_under_faults, "backlog": long_queue}
 
 
 def main():
