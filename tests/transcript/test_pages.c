@@ -1,5 +1,6 @@
 /* A hash that outgrows one record: what comes to it from then on goes to pages, and what is there stays where it is. */
 #include "core_harness.h"
+#include "pages/order.h"
 #include "replica/complete_pages.h"
 #include "ring/page.h"
 #include "shared/shard_state.h"
@@ -193,6 +194,29 @@ static void what_is_above_a_page_is_said_to_be_split_as_soon_as_it_is_read(void 
     rig_free(rig);
 }
 
+/* The page is split, and the disk takes its time to tell what it has below that. */
+static bool order_outlasts_a_split(const char *below) {
+    struct rig *rig = rig_with_a_page();
+    struct view root = rig_key_name(rig, "k");
+    order_new(rig->shard, root, rig_partition(rig, "k"), VALUE_FIELD)->is_ready = true;
+    if (below != NULL) {
+        disk_holds(rig, "k/93", below);
+    }
+    disk_slow(rig, "k/93");
+    peer_puts(rig, 'B', "k/9", "split b1=h:y", 0);
+    assert_non_null(order_find(rig->shard, root));
+    disk_found(rig, "k/93");
+    bool outlasts = order_find(rig->shard, root) != NULL;
+    rig_free(rig);
+    return outlasts;
+}
+
+static void a_split_costs_the_order_only_where_pages_were_below_already(void **state) {
+    (void)state;
+    assert_true(order_outlasts_a_split(NULL));
+    assert_false(order_outlasts_a_split("c1=i:z"));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_write_that_is_too_much_says_that_the_hash_is_split),
@@ -204,6 +228,7 @@ int main(void) {
         cmocka_unit_test(a_node_that_stood_still_asks_whether_the_hash_is_there),
         cmocka_unit_test(a_page_that_is_damaged_when_an_answer_comes_ends_nothing),
         cmocka_unit_test(what_is_above_a_page_is_said_to_be_split_as_soon_as_it_is_read),
+        cmocka_unit_test(a_split_costs_the_order_only_where_pages_were_below_already),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

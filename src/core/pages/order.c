@@ -206,12 +206,6 @@ void orders_changed(struct shard *shard, struct view key, const struct object *b
     if (order == NULL) {
         return;
     }
-    /* Pages below one that was not known to be split have come before it, and nobody has looked there. */
-    if (!before->is_split && after->is_split &&
-        forebears_are_needed(shard, replica_family(shard, order->partition), order->partition, key)) {
-        order_make_void(shard, order);
-        return;
-    }
     if (page_is(key) && !before->is_split) {
         change_page(shard, order, before, after);
         return;

@@ -849,6 +849,9 @@ void spread_doubt_again(struct shard *shard, struct view root, enum value_type k
 void spread_changes(struct shard *shard, struct view key, const struct object *before, const struct object *after) {
     struct view root = page_owner(key);
     bool is_page = page_is(key);
+    if (!before->is_split && after->is_split) {
+        spread_check_below(shard, key);
+    }
     orders_changed(shard, key, before, after);
     if (is_page && !complete_pages_has(shard, key)) {
         spread_look_above(shard, key);

@@ -216,6 +216,9 @@ void spread_look_at_split(struct shard *shard, struct view root, enum value_type
 void spread_say_split(struct shard *shard, struct view root);
 /* The same in a while, for that many times. */
 void spread_look_again(struct shard *shard, struct view root, enum value_type kind, uint32_t looks);
+/* It is about to be split. Pages below it that have come before were never looked at: the order lacks them, and goes.
+ */
+void spread_check_below(struct shard *shard, struct view key);
 /* A page is about to be written here. */
 void spread_look_above(struct shard *shard, struct view page);
 /* spread_group.c */

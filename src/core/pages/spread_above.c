@@ -13,6 +13,7 @@ struct unsplit {
     struct partition partition;
     enum value_type kind; /* TOMBSTONE: a page is below it. Else it was split just now */
     bool has_expired;     /* or it is to be deleted */
+    bool is_below;        /* or it is a page that must not be there yet, if the order is to hold */
     bool is_read;         /* storage will tell of it, or of what is above it */
     struct instant due;
     uint32_t looks;
@@ -76,6 +77,37 @@ void spread_clear_expired(struct shard *shard, struct view root) {
     look_later(shard, root, VALUE_TOMBSTONE)->has_expired = true; /* who asks is in the midst of what storage lent */
 }
 
+/* False: storage has to read it first. */
+static bool check_absence(struct shard *shard, struct view page) {
+    struct storage *storage = &shard->options.storage;
+    struct order *order = order_find(shard, page_owner(page));
+    struct view record;
+    if (order == NULL) {
+        return true;
+    }
+    enum storage_family family = replica_family(shard, order->partition);
+    enum storage_status status = storage->read(storage->self, family, order->partition, page, &record);
+    if (status != STORAGE_ABSENT && status != STORAGE_PENDING) {
+        order_make_void(shard, order);
+    }
+    return status != STORAGE_PENDING;
+}
+
+/* As a rule there are none. Where a disk has to be asked the order stays until it answers: a collection that grows
+ * splits pages faster than its order can be read anew. */
+void spread_check_below(struct shard *shard, struct view key) {
+    struct page_place place;
+    struct view root = page_root(key, &place);
+    for (uint64_t digit = 0; digit < PAGE_CHILDREN && place.digits < PAGE_DIGITS_MOST; digit++) {
+        struct view page = page_name(root, page_place_below(place, digit), &shard->scratch);
+        if (!check_absence(shard, page)) {
+            struct unsplit *unsplit = look_later(shard, page, VALUE_TOMBSTONE);
+            unsplit->is_below = true;
+            unsplit->is_read = true;
+        }
+    }
+}
+
 /* It is there, unless the collection is empty: then that is gone. False: storage has to read the root first. */
 static bool see_to_order(struct shard *shard, const struct unsplit *unsplit) {
     struct view key = blob_view(&unsplit->key);
@@ -106,6 +138,9 @@ static bool see_to_order(struct shard *shard, const struct unsplit *unsplit) {
 /* False: storage has to read it first. */
 static bool say_split(struct shard *shard, const struct unsplit *unsplit) {
     struct view key = blob_view(&unsplit->key);
+    if (unsplit->is_below) {
+        return check_absence(shard, key);
+    }
     if (unsplit->has_expired) {
         spread_begin_expired(shard, key, unsplit->partition);
         return true;
