@@ -194,12 +194,16 @@ static void end_volume(struct journal *journal, struct journal_volume *volume) {
     pthread_cond_broadcast(&journal->changed);
 }
 
-void journal_end_volume(struct journal *journal) {
-    pthread_mutex_lock(&journal->mutex);
+static void end_newest(struct journal *journal) {
     struct journal_volume *newest = atomic_load(&journal->newest);
     if (is_open(newest)) {
         end_volume(journal, newest);
     }
+}
+
+void journal_end_volume(struct journal *journal) {
+    pthread_mutex_lock(&journal->mutex);
+    end_newest(journal);
     pthread_mutex_unlock(&journal->mutex);
 }
 
@@ -621,8 +625,8 @@ void journal_free_retired(struct journal *journal) {
 }
 
 bool journal_drain(struct journal *journal) {
-    journal_end_volume(journal);
     pthread_mutex_lock(&journal->mutex);
+    end_newest(journal); /* under the same lock: a volume that a writer began in between would never be ended */
     uint64_t last = journal->last_number;
     struct journal_volume *volume = oldest(journal);
     journal->drains++;

@@ -10,6 +10,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -435,6 +436,42 @@ static void a_flush_takes_its_time_only_while_there_is_some(void **state) {
     folder_remove(&folder);
 }
 
+/* Whoever it wakes runs at once, on the core that they share. Not NULL: it is drained. */
+static void *drain_meekly(void *journal) {
+    (void)pthread_setschedparam(pthread_self(), SCHED_IDLE, &(struct sched_param){0});
+    return journal_drain(journal) ? journal : NULL;
+}
+
+/* Had it let go of the lock in between, a writer could begin a volume, and a backup would wait until that is full. */
+static void a_drain_waits_for_no_volume_that_is_begun_behind_it(void **state) {
+    (void)state;
+    struct folder folder;
+    struct journal journal;
+    struct journal_recovery recovery;
+    pthread_t drainer;
+    void *drained;
+    cpu_set_t all;
+    cpu_set_t one;
+    CPU_ZERO(&one);
+    CPU_SET((size_t)sched_getcpu(), &one);
+    assert_int_equal(sched_getaffinity(0, sizeof(all), &all), 0);
+    assert_int_equal(sched_setaffinity(0, sizeof(one), &one), 0);
+    folder_make(&folder);
+    assert_int_equal(mkdir(folder.database, 0700), 0);
+    open_journal(&journal, &folder, VOLUME_BYTES, &recovery);
+    assert_int_equal(append(&journal, 1, 1, false), 0);
+    assert_int_equal(pthread_create(&drainer, NULL, drain_meekly, &journal), 0);
+    struct journal_volume *ended = journal_next_full(&journal);
+    assert_int_equal(append(&journal, 2, 1, false), 0);
+    assert_int_equal(journal_retire(&journal, ended), 0);
+    journal_give_up(&journal);
+    assert_int_equal(pthread_join(drainer, &drained), 0);
+    assert_int_equal(sched_setaffinity(0, sizeof(all), &all), 0);
+    assert_non_null(drained);
+    journal_close(&journal);
+    folder_remove(&folder);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_was_written_is_read),
@@ -453,6 +490,7 @@ int main(void) {
         cmocka_unit_test(small_syncs_seldom_make_the_file_grow),
         cmocka_unit_test(a_frame_that_ends_in_the_zeros_is_dropped),
         cmocka_unit_test(a_flush_takes_its_time_only_while_there_is_some),
+        cmocka_unit_test(a_drain_waits_for_no_volume_that_is_begun_behind_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
