@@ -65,6 +65,13 @@ def send(tasks, number):
             pass
 
 
+def outcome(tasks, number, result):
+    """A worker whose result was on its way to the node that died is told INDOUBT, and reports that: once more then."""
+    told = result.get(timeout=WAIT_S, propagate=False)
+    was_under_way = number < 2 * TASKS // 3 and str(told).startswith("INDOUBT")
+    return send(tasks, number).get(timeout=WAIT_S) if was_under_way else told
+
+
 def test_a_worker_works_and_goes_on_when_a_node_dies():
     with harness.Cluster(3, settings={"deadline-ms": 10000}) as cluster:  # on a busy machine, too
         harness.eventually(lambda: all(node.info("cluster")["gramme_uninformed_partitions"] == "0"
@@ -85,7 +92,8 @@ def test_a_worker_works_and_goes_on_when_a_node_dies():
                     victim.start()
                     cluster.wait_ready()
                 results.append(send(tasks, number))
-            assert [result.get(timeout=WAIT_S) for result in results] == list(range(TASKS))
+            assert [outcome(tasks, *each) for each in enumerate(results)] == list(range(TASKS))
+            assert sum(result.failed() for result in results) <= 2  # one for each process of the worker
         del results
         gc.collect()  # results say goodbye to their store
 

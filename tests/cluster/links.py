@@ -10,11 +10,12 @@ As a program: LISTEN-PORT TARGET-PORT FROM TO ... in groups of four, and on stan
 """
 
 import selectors
+import signal
 import socket
 import subprocess
 import sys
 
-from harness import Cluster, free_ports
+from harness import Cluster, eventually, free_ports
 
 CHUNK = 1 << 16
 
@@ -171,7 +172,17 @@ class LinkedCluster(Cluster):
             node.rewrite_config(*((f"{self.host}:{other.peer_port}\n",
                                    f"{self.host}:{self.links.ports[node.index, other.index]}\n")
                                   for other in self.nodes if other is not node))
-        self.start()
+        # A dial that fails is made again when gossip may have told the real address, past the proxy. So the first ones
+        # wait in the proxy's backlog until all nodes listen.
+        self.links.heal()
+        self.links.process.send_signal(signal.SIGSTOP)
+        try:
+            for node in self.nodes:
+                node.start()
+            eventually(lambda: all('for="peers"' in node.log_text() for node in self.nodes), 60, "all nodes listen")
+        finally:
+            self.links.process.send_signal(signal.SIGCONT)
+        self.wait_ready()
 
     def close(self):
         super().close()
