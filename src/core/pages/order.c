@@ -1,7 +1,6 @@
 #include "pages/order.h"
 
 #include "replica/forebears.h"
-#include "replica/replica.h"
 #include "ring/page.h"
 #include "shared/shard_state.h"
 #include "types/large.h"
