@@ -23,7 +23,12 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 BINARY = os.environ.get("GRAMME", os.path.join(ROOT, "build", "release", "gramme"))
 PEER_PORT_OFFSET = 10000
 HTTP_PORT_OFFSET = 1000
-PORTS_A_BLOCK = 32
+DEV_MOVED_PORT_OFFSET = 5000
+PORT_OFFSETS = (0, HTTP_PORT_OFFSET, DEV_MOVED_PORT_OFFSET, PEER_PORT_OFFSET)  # all that a node may listen on
+# No port of one of these thousands, with any of the offsets, is that of another with any. All lie below the range from
+# which the kernel gives ports to clients.
+PORT_THOUSANDS = (10000, 12000, 18000)
+PORTS_A_BLOCK = 20
 WINDOW = 400  # requests under way on a connection
 _clusters = []
 _claims = []
@@ -196,15 +201,12 @@ def _claim(port):
 
 
 def free_ports(count):
-    """The first of `count` ports in a row that are free, as are those PEER_PORT_OFFSET above them. They lie below the
-    range from which the kernel gives ports to clients. Only every other thousand has such blocks: the one above it is
-    where the same nodes answer by HTTP."""
-    bases = [base for base in range(12000, 21000, PORTS_A_BLOCK)
-             if base // 1000 % 2 == 0 and (base + PORTS_A_BLOCK - 1) // 1000 % 2 == 0]
-    for _ in range(200):
-        base = random.choice(bases)
-        ports = range(base, base + count)
-        if _claim(base) and all(_is_free(port) and _is_free(port + PEER_PORT_OFFSET) for port in ports):
+    """The first of `count` ports in a row that are free, and that no other test is given; so are those that lie any of
+    PORT_OFFSETS above them."""
+    bases = [base for first in PORT_THOUSANDS for base in range(first, first + 1000 - max(count - 1, 0), PORTS_A_BLOCK)]
+    for base in random.sample(bases, len(bases)):
+        if (all(_claim(block) for block in range(base, base + max(count, 1), PORTS_A_BLOCK)) and
+                all(_is_free(port + offset) for port in range(base, base + count) for offset in PORT_OFFSETS)):
             return base
     raise RuntimeError("no free ports")
 

@@ -264,11 +264,13 @@ def test_gramme_dev_runs_a_cluster():
         dev = subprocess.Popen([BINARY, "dev", "--nodes", "3", "--data", cluster.folder + "/dev", "--base-port", str(port)],
                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         try:
+            said = []
             for line in dev.stdout:
                 if line.strip() == "ready":
                     break
+                said.append(line)
             else:
-                raise AssertionError("gramme dev ended before it was ready")
+                raise AssertionError(f"gramme dev ended before it was ready: {''.join(said)}")
             assert run("redis-cli", "-c", "-p", str(port), "SET", "a", "b").stdout == "OK\n"
             assert run("redis-cli", "-c", "-p", str(port + 2), "GET", "a").stdout == "b\n"
             dev.send_signal(signal.SIGINT)
