@@ -147,8 +147,8 @@ static char *flush_volume(struct rocksdb_leaf *leaf, struct journal_volume *volu
     if (error == NULL) {
         journal_part(&leaf->journal, volume);
     }
-    int number = error == NULL ? journal_retire(&leaf->journal, volume) : 0;
-    journal_free_retired(&leaf->journal);
+    int number = error == NULL ? journal_retire(&leaf->journal, volume, &pace) : 0;
+    journal_free_retired(&leaf->journal, &pace);
     if (number != 0 && asprintf(&error, "cannot delete %s: %s", volume->name, strerrordesc_np(number)) < 0) {
         error = NULL;
     }

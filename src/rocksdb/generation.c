@@ -49,6 +49,13 @@ void generation_release(struct generation *generation) {
     generation_unmap(generation->chains, generation->slot_count * sizeof(*generation->chains));
 }
 
+void generation_shed(struct generation *generation, struct pace *pace) {
+    for (size_t at = 0; at + PACE_PIECE_BYTES <= generation->capacity; at += PACE_PIECE_BYTES) {
+        (void)madvise(generation->image + at, PACE_PIECE_BYTES, MADV_DONTNEED);
+        pace_rest_if_due(pace);
+    }
+}
+
 void generation_empty(struct generation *generation) {
     generation->bytes = 0;
     generation->key_count = 0;
@@ -232,6 +239,7 @@ static struct sorted *sort_by_digits(struct sorted *from, struct sorted *to, uin
         uint32_t places[DIGIT_VALUES + 1] = {0};
         for (uint32_t i = 0; i < count; i++) {
             places[(from[i].prefix >> shift) % DIGIT_VALUES + 1]++;
+            pace_step(pace);
         }
         for (uint32_t value = 0; value < DIGIT_VALUES; value++) {
             places[value + 1] += places[value];
@@ -257,8 +265,9 @@ static int compare(const void *left, const void *right, void *self) {
 }
 
 /* What has all digits in common lies together, and is few keys where they are hashed. */
-static void sort_rests(const struct generation *generation, struct sorted *sorted, uint32_t count) {
+static void sort_rests(const struct generation *generation, struct sorted *sorted, uint32_t count, struct pace *pace) {
     for (uint32_t begin = 0, end = 0; begin < count; begin = end) {
+        pace_step(pace);
         while (end < count && sorted[end].prefix >> LOWEST_BIT == sorted[begin].prefix >> LOWEST_BIT) {
             end++;
         }
@@ -284,9 +293,10 @@ uint32_t generation_sort(const struct generation *generation, enum leaf_family f
         }
     }
     struct sorted *sorted = sort_by_digits(both, both + generation->key_count, count, pace);
-    sort_rests(generation, sorted, count);
+    sort_rests(generation, sorted, count, pace);
     for (uint32_t i = 0; i < count; i++) {
         ret_offsets[i] = sorted[i].offset;
+        pace_step(pace);
     }
     heap_give(both);
     return count;

@@ -34,6 +34,8 @@ void generation_init(struct generation *generation, size_t capacity, uint32_t ke
 /* As many keys as a run of small records has in so many bytes. */
 uint32_t generation_keys_in(size_t bytes);
 void generation_release(struct generation *generation);
+/* Before it is released: most of its memory goes back piece by piece. What it held is gone. */
+void generation_shed(struct generation *generation, struct pace *pace);
 /* As it was in the beginning. */
 void generation_empty(struct generation *generation);
 /* What an image lies in: from the kernel, and back to it. What malloc() had to give it would keep for the next one. */

@@ -36,17 +36,27 @@ bool journal_open(struct journal *journal, const char *path, struct journal_opti
     return journal_recover(journal, ret_recovery);
 }
 
-static struct journal_volume *take_spare(struct journal *journal) {
-    struct journal_volume *volume = journal->spare;
-    journal->spare = volume->buried_before;
-    journal->spares--;
+/* Volumes that can no longer be found lie on piles: buried, spare and unwanted ones. */
+static void pile_push(struct journal_volume **pile, struct journal_volume *volume) {
+    volume->buried_before = *pile;
+    *pile = volume;
+}
+
+static struct journal_volume *pile_take(struct journal_volume **pile) {
+    struct journal_volume *volume = *pile;
+    *pile = volume->buried_before;
     return volume;
 }
 
-static void free_spares(struct journal *journal) {
-    while (journal->spare != NULL) {
-        journal_volume_free(take_spare(journal));
+static void pile_free(struct journal_volume **pile) {
+    while (*pile != NULL) {
+        journal_volume_free(pile_take(pile));
     }
+}
+
+static struct journal_volume *take_spare(struct journal *journal) {
+    journal->spares--;
+    return pile_take(&journal->spare);
 }
 
 static void free_all(struct journal_volume *volume) {
@@ -59,12 +69,9 @@ static void free_all(struct journal_volume *volume) {
 
 void journal_close(struct journal *journal) {
     free_all(atomic_load(&journal->newest));
-    while (journal->buried != NULL) {
-        struct journal_volume *volume = journal->buried;
-        journal->buried = volume->buried_before;
-        journal_volume_free(volume);
-    }
-    free_spares(journal);
+    pile_free(&journal->buried);
+    pile_free(&journal->spare);
+    pile_free(&journal->unwanted);
     pthread_cond_destroy(&journal->changed);
     pthread_mutex_destroy(&journal->sync_mutex);
     pthread_mutex_destroy(&journal->mutex);
@@ -73,18 +80,34 @@ void journal_close(struct journal *journal) {
 /* ---- volumes that come and go; the mutex is held ---- */
 
 /* What memory costs is paid once: the next volume takes it over. */
-static void keep_or_free(struct journal *journal, struct journal_volume *volume) {
+static void keep_or_discard(struct journal *journal, struct journal_volume *volume) {
     uint32_t keys = generation_keys_in(journal->options.volume_bytes);
     bool is_usual =
         volume->generation.capacity == journal->options.volume_bytes && volume->generation.slot_count / 4 * 3 > keys;
     if (journal->spares == journal->options.waiting_most || !is_usual) {
-        journal_volume_free(volume);
+        pile_push(&journal->unwanted, volume);
         return;
     }
-    journal_volume_close(volume);
-    volume->buried_before = journal->spare;
-    journal->spare = volume;
+    pile_push(&journal->spare, volume);
     journal->spares++;
+}
+
+/* The mutex is let go meanwhile. */
+static void free_unwanted(struct journal *journal, struct pace *pace) {
+    while (journal->unwanted != NULL) {
+        struct journal_volume *volume = pile_take(&journal->unwanted);
+        pthread_mutex_unlock(&journal->mutex);
+        generation_shed(&volume->generation, pace);
+        journal_volume_free(volume);
+        pthread_mutex_lock(&journal->mutex);
+    }
+}
+
+static void free_spares(struct journal *journal) {
+    while (journal->spare != NULL) {
+        pile_push(&journal->unwanted, take_spare(journal));
+    }
+    free_unwanted(journal, &(struct pace){.leisure_ns = LEISURE_LEAST_MS * NS_PER_MS});
 }
 
 static void sweep(struct journal *journal) {
@@ -96,8 +119,7 @@ static void sweep(struct journal *journal) {
     for (struct journal_volume **at = &journal->buried; *at != NULL;) {
         struct journal_volume *volume = *at;
         if (volume->buried_at <= least) {
-            *at = volume->buried_before;
-            keep_or_free(journal, volume);
+            keep_or_discard(journal, pile_take(at));
         } else {
             at = &volume->buried_before;
         }
@@ -498,8 +520,10 @@ struct journal_volume *journal_next_full(struct journal *journal) {
     pthread_mutex_lock(&journal->mutex);
     struct journal_volume *volume = oldest(journal);
     while ((volume == NULL || !atomic_load(&volume->is_ended)) && !journal->is_closing) {
-        struct instant idle = journal->spare == NULL ? (struct instant){0} : instant_after_ms(instant_now(), SPARE_MS);
+        bool has_to_free = journal->spare != NULL || journal->unwanted != NULL || journal->buried != NULL;
+        struct instant idle = has_to_free ? instant_after_ms(instant_now(), SPARE_MS) : (struct instant){0};
         if (!condition_wait(&journal->changed, &journal->mutex, idle)) {
+            sweep(journal);
             free_spares(journal);
         }
         volume = oldest(journal);
@@ -583,7 +607,7 @@ static int remove_file(const struct journal *journal, const struct journal_volum
     return unlink(path) != 0 && errno != ENOENT ? errno : journal_sync_folder(journal->path);
 }
 
-int journal_retire(struct journal *journal, struct journal_volume *volume) {
+int journal_retire(struct journal *journal, struct journal_volume *volume, struct pace *pace) {
     int error = remove_file(journal, volume);
     if (error != 0) {
         return error;
@@ -604,8 +628,12 @@ int journal_retire(struct journal *journal, struct journal_volume *volume) {
     atomic_fetch_sub(&journal->memory_bytes, volume->generation.bytes);
     atomic_fetch_sub(&journal->keys, volume->generation.key_count);
     volume->buried_at = atomic_fetch_add(&journal->epoch, 1) + 1;
-    volume->buried_before = journal->buried;
-    journal->buried = volume;
+    pthread_mutex_unlock(&journal->mutex);
+
+    journal_volume_close(volume, pace);
+
+    pthread_mutex_lock(&journal->mutex);
+    pile_push(&journal->buried, volume);
     journal->waiting--;
     sweep(journal);
     pthread_cond_broadcast(&journal->changed);
@@ -613,7 +641,7 @@ int journal_retire(struct journal *journal, struct journal_volume *volume) {
     return 0;
 }
 
-void journal_free_retired(struct journal *journal) {
+void journal_free_retired(struct journal *journal, struct pace *pace) {
     enum { LOOKS_MOST = 100 };
     pthread_mutex_lock(&journal->mutex);
     sweep(journal);
@@ -621,6 +649,7 @@ void journal_free_retired(struct journal *journal) {
         (void)condition_wait(&journal->changed, &journal->mutex, instant_after_ms(instant_now(), 1));
         sweep(journal);
     }
+    free_unwanted(journal, pace);
     pthread_mutex_unlock(&journal->mutex);
 }
 

@@ -11,6 +11,7 @@
  *   reach the tables. So what is read again after a crash is never older than what it is put on.
  * - Writes become durable in order: before anything is synced in a volume, all older ones are.
  * - The newest file alone may end in zeros: in an older one they would pass for frames that were lost.
+ * - Files and memory of volumes go back to the kernel without a lock: that takes milliseconds, and writers go on.
  * - Whoever looks holds what it finds: a volume's memory outlives the last `struct journal_reader` that may see it.
  *
  * The journal knows nothing of RocksDB. Its calls return 0 or an errno. */
@@ -89,6 +90,7 @@ struct journal {
     struct journal_volume *buried;
     struct journal_volume *spare; /* whose memory the next ones take over, while there is much to write */
     uint32_t spares;
+    struct journal_volume *unwanted; /* nobody looks at them, and their memory is to go back */
     _Atomic size_t memory_bytes;
     _Atomic uint64_t keys;
 };
@@ -167,9 +169,9 @@ void journal_part(struct journal *journal, struct journal_volume *volume);
 void journal_parted(struct journal *journal, struct journal_reader *reader);
 void journal_want_parting(struct journal *journal, struct journal_reader *reader, void (*wake)(void *self), void *self);
 /* All that it has is in tables. Deletes its file. */
-int journal_retire(struct journal *journal, struct journal_volume *volume);
+int journal_retire(struct journal *journal, struct journal_volume *volume, struct pace *pace);
 /* The memory of such volumes is free for others as soon as nobody looks at them any more, in a moment. */
-void journal_free_retired(struct journal *journal);
+void journal_free_retired(struct journal *journal, struct pace *pace);
 /* No more volumes are to come: journal_next_full() ends after the last. */
 void journal_begin_close(struct journal *journal);
 /* Nobody waits for room or for flushes any more. */

@@ -59,15 +59,22 @@ struct journal_volume *journal_volume_reuse(struct journal_volume *volume, uint6
     return volume;
 }
 
-void journal_volume_close(struct journal_volume *volume) {
-    if (volume->file >= 0) {
-        close(volume->file);
+void journal_volume_close(struct journal_volume *volume, struct pace *pace) {
+    if (volume->file < 0) {
+        return;
     }
+    for (size_t at = 0; pace->leisure_ns > 0 && at < volume->generation.bytes; at += PACE_PIECE_BYTES) {
+        (void)posix_fadvise(volume->file, (off_t)at, PACE_PIECE_BYTES, POSIX_FADV_DONTNEED);
+        pace_rest_if_due(pace);
+    }
+    close(volume->file);
     volume->file = -1;
 }
 
 void journal_volume_free(struct journal_volume *volume) {
-    journal_volume_close(volume);
+    if (volume->file >= 0) {
+        close(volume->file);
+    }
     generation_release(&volume->generation);
     heap_give(volume);
 }

@@ -17,7 +17,9 @@ int journal_sync_folder(const char *path);
 struct journal_volume *journal_volume_make(uint64_t number, uint64_t seed, size_t capacity, uint32_t keys);
 /* One that is gone becomes another, in the memory that it has. */
 struct journal_volume *journal_volume_reuse(struct journal_volume *volume, uint64_t number, uint64_t seed);
-void journal_volume_close(struct journal_volume *volume); /* its file: memory stays */
+/* Of its file, which is deleted and which nobody writes or syncs any more: the kernel forgets its pages piece by piece.
+ * Memory stays. */
+void journal_volume_close(struct journal_volume *volume, struct pace *pace);
 void journal_volume_free(struct journal_volume *volume);
 /* The newest from now on. */
 void journal_add_volume(struct journal *journal, struct journal_volume *volume);

@@ -8,7 +8,7 @@ enum { WORK_US = 150, REST_US = 200 };
 
 void pace_rest_if_due(struct pace *pace) {
     uint64_t began_ns = instant_now().ns;
-    if (began_ns < pace->rest_at_ns) {
+    if (pace->leisure_ns == 0 || began_ns < pace->rest_at_ns) {
         return;
     }
     (void)nanosleep(&(struct timespec){.tv_nsec = REST_US * NS_PER_US}, NULL);

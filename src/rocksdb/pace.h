@@ -7,7 +7,10 @@
 
 #include <stdint.h>
 
-enum { PACE_STEPS_A_LOOK = 32 };
+enum {
+    PACE_STEPS_A_LOOK = 32,
+    PACE_PIECE_BYTES = 512 * 1024, /* of memory, or of a file's pages, that the kernel takes back in about 100 us */
+};
 
 /* Zeroed, it never rests. */
 struct pace {
@@ -16,6 +19,7 @@ struct pace {
     uint32_t steps;
 };
 
+/* A piece of work is done. */
 void pace_rest_if_due(struct pace *pace);
 
 /* A microsecond of work, or less, is done. */

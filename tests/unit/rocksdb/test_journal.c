@@ -25,6 +25,7 @@ enum {
     VALUE_BYTES = 3000,
     VOLUME_BYTES = 32 * 1024,
     LARGE_VOLUME_BYTES = 1024 * 1024,
+    UNUSUAL_BYTES = 4 * PACE_PIECE_BYTES,
     WAITING_MOST = 100
 };
 
@@ -336,7 +337,7 @@ static void what_is_held_stays(void **state) {
     assert_true(journal_find(&journal, LEAF_OBJECTS, key_of(1, key), &entry));
     uint64_t sum = hash64(entry.value, 0);
     journal_end_volume(&journal);
-    assert_int_equal(journal_retire(&journal, journal_oldest_full(&journal)), 0);
+    assert_int_equal(journal_retire(&journal, journal_oldest_full(&journal), &(struct pace){0}), 0);
     assert_non_null(journal.buried);
     assert_int_equal(hash64(entry.value, 0), sum);
     assert_false(has_frame(&journal, 1));
@@ -463,11 +464,53 @@ static void a_drain_waits_for_no_volume_that_is_begun_behind_it(void **state) {
     assert_int_equal(pthread_create(&drainer, NULL, drain_meekly, &journal), 0);
     struct journal_volume *ended = journal_next_full(&journal);
     assert_int_equal(append(&journal, 2, 1, false), 0);
-    assert_int_equal(journal_retire(&journal, ended), 0);
+    assert_int_equal(journal_retire(&journal, ended, &(struct pace){0}), 0);
     journal_give_up(&journal);
     assert_int_equal(pthread_join(drainer, &drained), 0);
     assert_int_equal(sched_setaffinity(0, sizeof(all), &all), 0);
     assert_non_null(drained);
+    journal_close(&journal);
+    folder_remove(&folder);
+}
+
+/* A volume too large for the next to take over: its memory goes back to the kernel. */
+static struct journal_volume *fill_unusual_volume(struct journal *journal) {
+    struct leaf_batch batch;
+    char key[16];
+    uint8_t *value = calloc(1, UNUSUAL_BYTES);
+    leaf_batch_init(&batch);
+    leaf_batch_put(&batch, LEAF_OBJECTS, key_of(1, key), view_of(value, UNUSUAL_BYTES));
+    assert_int_equal(journal_append_begin(journal, buffer_size(&batch.entries), batch.count, true), 0);
+    journal_append(journal, buffer_view(&batch.entries));
+    assert_int_equal(journal_append_end(journal, false), 0);
+    leaf_batch_release(&batch);
+    free(value);
+    journal_end_volume(journal);
+    return journal_oldest_full(journal);
+}
+
+/* To take back 32 MiB in one call keeps a core for milliseconds. */
+static void file_and_memory_of_a_volume_go_back_with_rests(void **state) {
+    (void)state;
+    struct folder folder;
+    struct journal journal;
+    struct journal_recovery recovery;
+    folder_make(&folder);
+    assert_int_equal(mkdir(folder.database, 0700), 0);
+    open_journal(&journal, &folder, VOLUME_BYTES, &recovery);
+    struct journal_volume *volume = fill_unusual_volume(&journal);
+    int file = volume->file;
+
+    struct pace pace = {.leisure_ns = NS_PER_S};
+    assert_int_equal(journal_retire(&journal, volume, &pace), 0);
+    assert_true(pace.leisure_ns < NS_PER_S);
+    assert_int_equal(fcntl(file, F_GETFD), -1);
+    assert_ptr_equal(journal.unwanted, volume);
+
+    pace = (struct pace){.leisure_ns = NS_PER_S};
+    journal_free_retired(&journal, &pace);
+    assert_true(pace.leisure_ns < NS_PER_S);
+    assert_null(journal.unwanted);
     journal_close(&journal);
     folder_remove(&folder);
 }
@@ -491,6 +534,7 @@ int main(void) {
         cmocka_unit_test(a_frame_that_ends_in_the_zeros_is_dropped),
         cmocka_unit_test(a_flush_takes_its_time_only_while_there_is_some),
         cmocka_unit_test(a_drain_waits_for_no_volume_that_is_begun_behind_it),
+        cmocka_unit_test(file_and_memory_of_a_volume_go_back_with_rests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

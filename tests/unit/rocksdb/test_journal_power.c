@@ -90,7 +90,7 @@ static bool has(const struct machine *machine, uint64_t number) {
 static void flush_one(struct machine *machine) {
     struct journal_volume *volume = journal_oldest_full(&machine->journal);
     if (volume != NULL) {
-        assert_int_equal(journal_retire(&machine->journal, volume), 0);
+        assert_int_equal(journal_retire(&machine->journal, volume, &(struct pace){0}), 0);
         while (machine->flushed < machine->written && !has(machine, machine->flushed + 1)) {
             machine->flushed++;
         }
