@@ -50,6 +50,13 @@ static void print_replay(const struct run_options *options) {
            : options->transactions == TRANSACTIONS_SOME ? " --transactions"
                                                         : "",
            options->guests == GUESTS_SOME ? " --guests" : "", options->is_quiet_network ? " --no-faults" : "");
+    const char *before = " --faults ";
+    for (int fault = 0; fault < FAULT_CLASSES; fault++) {
+        if ((options->faults >> fault & 1) != 0) {
+            printf("%s%s", before, fault_text((enum fault_class)fault));
+            before = ",";
+        }
+    }
     if (options->mutant != MUTANT_NONE) {
         printf(" --mutant %s", mutant_name(options->mutant));
     }
@@ -294,6 +301,21 @@ static bool is_of_pages(enum mutant mutant) {
     return mutant == MUTANT_PAGE_ALONE || mutant == MUTANT_PAGE_UNBOUND || mutant == MUTANT_ROOT_UNKEPT;
 }
 
+/* What shows when a replica that lost data is believed too soon: a write must have missed the third owner just before.
+ * Small clusters with short lives, and those faults alone, come to that sooner. */
+static void aim_at_losses(struct run_options *run) {
+    enum { SHORTER = 3 };
+    bool is_of_wipes = run->mutant == MUTANT_UNINFORMED_ANSWERS || run->mutant == MUTANT_INFORMED_BY_ONE;
+    if (!is_of_wipes && run->mutant != MUTANT_LOSS_STAYS_INFORMED) {
+        return;
+    }
+    run->faults = is_of_wipes ? FAULT_BIT(WIPE) : FAULT_BIT(CORRUPT);
+    run->faults |= FAULT_BIT(LOSS) | FAULT_BIT(PARTITION) | FAULT_BIT(CRASH);
+    run->node_count = 3;
+    run->shard_count = 1;
+    run->time_ns /= SHORTER;
+}
+
 /* Every other life is busier: some bugs need a write at the right moment more than they need another fault. */
 static struct run_options life_of_mutant(const struct campaign_options *options, enum mutant mutant, uint64_t seed) {
     enum { BUSIER = 3 };
@@ -309,19 +331,36 @@ static struct run_options life_of_mutant(const struct campaign_options *options,
     run.guests = is_of_users(mutant) ? GUESTS_SOME : GUESTS_NONE;
     run.pages = is_of_pages(mutant) ? PAGES_ALWAYS : PAGES_NONE;
     run.hashes = is_of_pages(mutant) ? HASHES_ALONE : run.hashes;
-    run.operations_per_s *= seed % 2 == 0 ? BUSIER : 1;
+    aim_at_losses(&run);
+    run.operations_per_s *= seed % 2 == 0 || run.faults != 0 ? BUSIER : 1;
     return run;
+}
+
+/* Of bugs that few lives show, the search begins where it ended last, with --time 30s. A change of the core may spoil
+ * such a seed: then the search goes on from there, and only takes longer. */
+static uint64_t seeds_to_skip(enum mutant mutant) {
+    static const uint16_t found_by[MUTANT_COUNT] = {
+        [MUTANT_SKIP_SECOND_ROUND] = 101,   [MUTANT_EXCHANGE_ONE_WAY] = 139, [MUTANT_INFORMED_BY_ONE] = 230,
+        [MUTANT_LOSS_STAYS_INFORMED] = 153, [MUTANT_ROOT_UNKEPT] = 224,      [MUTANT_USERS_VOTERS_STAY] = 45,
+        [MUTANT_TREES_KEPT_FROZEN] = 37,    [MUTANT_USERS_UNTOLD] = 33,
+    };
+    return found_by[mutant] == 0 ? 0 : found_by[mutant] - 1u;
 }
 
 /* True when some seed finds the bug within the budget. */
 static bool kill_mutant(const struct campaign_options *options, struct crew *crew, enum mutant mutant,
                         double *ret_took_s) {
     double start_s = now_s();
-    uint64_t seed = options->from;
+    const uint64_t first = options->from + seeds_to_skip(mutant);
+    uint64_t seed = first;
     bool killed = false;
-    while (!killed && now_s() - start_s < options->budget_s) {
+    while (!killed && (options->budget_s == 0 || now_s() - start_s < options->budget_s)) {
         uint32_t place;
-        if (crew_free_place(crew, &place)) {
+        bool has_seeds = seed - first < options->count;
+        if (!has_seeds && crew_is_idle(crew)) {
+            break;
+        }
+        if (has_seeds && crew_free_place(crew, &place)) {
             struct run_options run = life_of_mutant(options, mutant, seed++);
             job_start(crew, place, &run);
             continue;
@@ -337,7 +376,8 @@ static bool kill_mutant(const struct campaign_options *options, struct crew *cre
     }
     stop_jobs(crew);
     if (!killed) {
-        printf("SURVIVED %-24s after %u s\n", mutant_name(mutant), options->budget_s);
+        printf("SURVIVED %-24s %6.1f s, %llu seeds\n", mutant_name(mutant), now_s() - start_s,
+               (unsigned long long)(seed - first));
     }
     return killed;
 }

@@ -11,7 +11,7 @@ struct campaign_options {
     uint64_t for_s; /* no seed is begun after; 0: as long as `count` takes */
     uint32_t jobs;  /* 0: one per core */
     bool keeps_going;
-    uint32_t budget_s; /* per mutant */
+    uint32_t budget_s; /* for each mutant, as `count` is then; 0: as long as that takes */
     const char *program;
 };
 

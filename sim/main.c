@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { EXIT_USAGE = 2, EXIT_VIOLATION = 5 };
+enum { EXIT_USAGE = 2, EXIT_VIOLATION = 5, BUDGET_S = 60 };
 
 static const char *const usage_text =
     "usage: gramme-sim --seed N [options]          one seed; its last line is `seed N trace HASH ok` or `... FAILED`\n"
@@ -23,6 +23,7 @@ static const char *const usage_text =
     "  --rate N         operations per simulated second, all clients together; default 100\n"
     "  --time T         of the safety phase, as 90s, 10m or 1h; default 1m\n"
     "  --no-faults      a quiet network and no crash\n"
+    "  --faults A,B     these classes of fault and no others, by the names that --seeds prints; else drawn\n"
     "  --hashes         all keys are hashes, sets and sorted sets; else some are, in some seeds\n"
     "  --pages          collections are split when they have two or three elements; else they are in a third of the "
     "seeds\n"
@@ -34,7 +35,7 @@ static const char *const usage_text =
     "  --from N         first of --seeds; default 1\n"
     "  --jobs N         processes at once; default: one per core\n"
     "  --keep-going     do not stop at the first failure\n"
-    "  --budget S       seconds per mutant; default 60\n"
+    "  --budget S       seconds per mutant; default 60, or none where --seeds says how many each gets\n"
     "\n"
     "exit status: 0 all held; 2 usage; 5 a promise was broken; 130 interrupted, and all held until then\n";
 
@@ -84,6 +85,7 @@ enum option_code {
     OPTION_RATE,
     OPTION_TIME,
     OPTION_NO_FAULTS,
+    OPTION_FAULTS,
     OPTION_HASHES,
     OPTION_TRANSACTIONS,
     OPTION_QUEUES,
@@ -99,18 +101,31 @@ enum option_code {
 };
 
 static const struct option long_options[] = {
-    {"seed", required_argument, NULL, OPTION_SEED},     {"seeds", required_argument, NULL, OPTION_SEEDS},
-    {"for", required_argument, NULL, OPTION_FOR},       {"from", required_argument, NULL, OPTION_FROM},
-    {"jobs", required_argument, NULL, OPTION_JOBS},     {"nodes", required_argument, NULL, OPTION_NODES},
-    {"shards", required_argument, NULL, OPTION_SHARDS}, {"clients", required_argument, NULL, OPTION_CLIENTS},
-    {"rate", required_argument, NULL, OPTION_RATE},     {"time", required_argument, NULL, OPTION_TIME},
-    {"no-faults", no_argument, NULL, OPTION_NO_FAULTS}, {"hashes", no_argument, NULL, OPTION_HASHES},
-    {"trace", required_argument, NULL, OPTION_TRACE},   {"mutant", required_argument, NULL, OPTION_MUTANT},
-    {"list-mutants", no_argument, NULL, OPTION_LIST},   {"kill-mutants", no_argument, NULL, OPTION_KILL},
-    {"budget", required_argument, NULL, OPTION_BUDGET}, {"keep-going", no_argument, NULL, OPTION_KEEP_GOING},
-    {"help", no_argument, NULL, OPTION_HELP},           {"transactions", no_argument, NULL, OPTION_TRANSACTIONS},
-    {"queues", no_argument, NULL, OPTION_QUEUES},       {"guests", no_argument, NULL, OPTION_GUESTS},
-    {"pages", no_argument, NULL, OPTION_PAGES},         {NULL, 0, NULL, 0},
+    {"seed", required_argument, NULL, OPTION_SEED},
+    {"seeds", required_argument, NULL, OPTION_SEEDS},
+    {"for", required_argument, NULL, OPTION_FOR},
+    {"from", required_argument, NULL, OPTION_FROM},
+    {"jobs", required_argument, NULL, OPTION_JOBS},
+    {"nodes", required_argument, NULL, OPTION_NODES},
+    {"shards", required_argument, NULL, OPTION_SHARDS},
+    {"clients", required_argument, NULL, OPTION_CLIENTS},
+    {"rate", required_argument, NULL, OPTION_RATE},
+    {"time", required_argument, NULL, OPTION_TIME},
+    {"no-faults", no_argument, NULL, OPTION_NO_FAULTS},
+    {"hashes", no_argument, NULL, OPTION_HASHES},
+    {"trace", required_argument, NULL, OPTION_TRACE},
+    {"mutant", required_argument, NULL, OPTION_MUTANT},
+    {"list-mutants", no_argument, NULL, OPTION_LIST},
+    {"kill-mutants", no_argument, NULL, OPTION_KILL},
+    {"budget", required_argument, NULL, OPTION_BUDGET},
+    {"keep-going", no_argument, NULL, OPTION_KEEP_GOING},
+    {"help", no_argument, NULL, OPTION_HELP},
+    {"transactions", no_argument, NULL, OPTION_TRANSACTIONS},
+    {"queues", no_argument, NULL, OPTION_QUEUES},
+    {"guests", no_argument, NULL, OPTION_GUESTS},
+    {"pages", no_argument, NULL, OPTION_PAGES},
+    {"faults", required_argument, NULL, OPTION_FAULTS},
+    {NULL, 0, NULL, 0},
 };
 
 struct command {
@@ -175,6 +190,8 @@ static const char *take_option(struct command *command, int option, const char *
     case OPTION_NO_FAULTS:
         run->is_quiet_network = true;
         return NULL;
+    case OPTION_FAULTS:
+        return faults_parse(value, &run->faults) ? NULL : "--faults wants names such as wipe,partition";
     case OPTION_HASHES:
         run->hashes = HASHES_ALONE;
         return NULL;
@@ -239,7 +256,6 @@ int main(int count, char **arguments) {
         .campaign = {.from = 1,
                      .jobs = 0,
                      .count = UINT64_MAX,
-                     .budget_s = 60,
                      .program = arguments[0],
                      .run = {.client_count = 8, .operations_per_s = 100, .time_ns = UINT64_C(60000000000)}}};
     int option;
@@ -261,6 +277,8 @@ int main(int count, char **arguments) {
         return list_mutants();
     }
     if (command.kills) {
+        bool has_bound = command.campaign.budget_s != 0 || command.campaign.count != UINT64_MAX;
+        command.campaign.budget_s = has_bound ? command.campaign.budget_s : BUDGET_S;
         return campaign_kill_mutants(&command.campaign);
     }
     if (command.has_seeds) {

@@ -11,17 +11,36 @@ const char *fault_text(enum fault_class fault) {
     return texts[fault];
 }
 
+bool faults_parse(const char *text, uint32_t *ret_faults) {
+    *ret_faults = 0;
+    do {
+        struct view name = view_of(text, strcspn(text, ","));
+        int fault = 0;
+        while (fault < FAULT_CLASSES && !view_equal(name, view_of_string(fault_text((enum fault_class)fault)))) {
+            fault++;
+        }
+        if (fault == FAULT_CLASSES) {
+            return false;
+        }
+        *ret_faults |= UINT32_C(1) << fault;
+        text += name.size;
+    } while (*text++ == ',');
+    return true;
+}
+
 static void mend(struct world *world, struct world_event *event);
 static void strike(struct world *world, struct world_event *event);
 static void leave_on(struct world *world, struct world_event *event);
 
-void nemesis_init(struct nemesis *nemesis, struct world *world, struct cluster *cluster, struct rng rng) {
+void nemesis_init(struct nemesis *nemesis, struct world *world, struct cluster *cluster, uint32_t faults,
+                  struct rng rng) {
     memset(nemesis, 0, sizeof(*nemesis));
     nemesis->world = world;
     nemesis->cluster = cluster;
     nemesis->rng = rng;
     for (int fault = 0; fault < FAULT_CLASSES; fault++) {
-        nemesis->enabled[fault] = rng_chance(&nemesis->rng, 500000);
+        bool is_drawn = rng_chance(&nemesis->rng, 500000);
+        nemesis->enabled[fault] = faults == 0 ? is_drawn : (faults >> fault & 1) != 0;
     }
     nemesis->interval_ns = rng_between(&nemesis->rng, 300, 5000) * NS_PER_MS;
     struct network_faults *network = &cluster->network.faults;

@@ -28,6 +28,9 @@ enum fault_class {
     FAULT_CLASSES
 };
 
+/* Sets of classes have a bit for each. */
+#define FAULT_BIT(name) (UINT32_C(1) << FAULT_##name)
+
 /* The account of losses: WIPE, CORRUPT, FORGET and RESTORE all hit the same node in a run, so that of W holders of a
  * value one is left. */
 struct nemesis;
@@ -78,11 +81,14 @@ struct nemesis {
 };
 
 const char *fault_text(enum fault_class fault);
+/* Names with commas between them. False when one is no fault's. */
+bool faults_parse(const char *text, uint32_t *ret_faults);
 /* The node runs on what its disk once was, and nobody has told it so yet. */
 bool nemesis_tries(const struct nemesis *nemesis, const struct node *node);
 void nemesis_release(struct nemesis *nemesis);
-/* Draws the classes and sets the network's and disks' knobs. */
-void nemesis_init(struct nemesis *nemesis, struct world *world, struct cluster *cluster, struct rng rng);
+/* Draws the classes, unless `faults` has some, and sets the network's and disks' knobs. */
+void nemesis_init(struct nemesis *nemesis, struct world *world, struct cluster *cluster, uint32_t faults,
+                  struct rng rng);
 void nemesis_start(struct nemesis *nemesis);
 /* No more faults, everything mended, every node up. */
 void nemesis_heal(struct nemesis *nemesis);

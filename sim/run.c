@@ -687,7 +687,7 @@ static void run_init(struct run *run, const struct run_options *options) {
         run->cluster.mixes_protocols && hashes_of(options) != HASHES_ALONE && !has_transactions(options);
     run->cluster.watch = watch;
     run->cluster.watcher = run;
-    nemesis_init(&run->nemesis, &run->world, &run->cluster, nemesis_rng);
+    nemesis_init(&run->nemesis, &run->world, &run->cluster, options->faults, nemesis_rng);
     run->nemesis.node_gone = node_gone;
     run->nemesis.node_back = node_back;
     run->nemesis.node_wiped = node_wiped;

@@ -31,6 +31,7 @@ struct run_options {
     uint64_t time_ns;
     const char *trace_path; /* NULL: none; "-": standard output */
     bool is_quiet_network;  /* no faults at all */
+    uint32_t faults;        /* these classes and no others; 0: drawn */
     enum run_hashes hashes;
     enum run_transactions transactions;
     enum run_queues queues;
