@@ -9,7 +9,7 @@ import subprocess
 import time
 
 import processes
-from systems import LOOPBACK, ask
+from systems import LOOPBACK, System, ask
 
 VALUE_BYTES = 64
 CONNECTIONS = 50
@@ -47,10 +47,10 @@ class Plan:
     """What, how long and how much. `rate` is the schedule's operations a second; `sizes` are those of values that SET
     and GET are measured with, and `collections` the commands on them, after SET and GET as such if `strings`; `starts`:
     nothing but how soon a killed node is whole; `large`: elements of one collection, and nothing but commands on it and
-    on small ones; `latency`: nothing but SETs on the schedule."""
+    on small ones; `latency`: nothing but SETs on the schedule; `hot`: nothing but commands that wait for one key."""
 
     def __init__(self, build, keys, rate, phase_s, rate_s, idle_s, strings=True, sizes=(), collections=(),
-                 starts=False, large=0, latency=False, shards=1):
+                 starts=False, large=0, latency=False, hot=False, shards=1):
         self.load = os.path.join(build, "gramme-load")
         self.shards = shards
         self.keys = keys
@@ -65,6 +65,7 @@ class Plan:
         self.starts = starts
         self.large = large
         self.latency = latency
+        self.hot = hot
 
     def of_size(self, value_bytes):
         """The same with values of so many bytes."""
@@ -178,7 +179,7 @@ def measure_once(plan, system):
     if plan.large:
         return {"bytes_per_element": fill_large(plan, system)}
     told = measure_memory(plan, system) if plan.strings else {}
-    if plan.starts or plan.latency:
+    if plan.starts or plan.latency or plan.hot:
         run_load(plan, system, "--mix", "set", "--in-order", "--pipeline", 16, "--operations", plan.keys)
     if system.has_collections and plan.collections:
         for command in ("hset", "zadd"):
@@ -206,8 +207,26 @@ def measure_large(plan, system):
             for command in LARGE_COMMANDS for keys, elements in ((plan.keys, SMALL), (plan.large, plan.large))}
 
 
+def measure_additions(plan: Plan, system: System) -> dict:
+    """All connections add to one key, which must come to as many as were answered."""
+    ask(system.ports[0], "DEL", "count:0")
+    told = run_load(plan, system, "--mix", "incr", "--keys", 1, "--seconds", plan.phase_s)
+    total = int(ask(system.ports[0], "INCRBY", "count:0", "0")[1:])
+    if not told["operations"] <= total <= told["operations"] + told["failed"]:
+        raise RuntimeError(f"{system.name}: {told['operations']} additions came to {total}")
+    return {"by": "gramme-load", "operations_per_second": told["operations_per_second"],
+            "cpu_us": told["cpu_us_per_operation"], "failed": told["failed"], "failures": told["failures"]}
+
+
+def measure_hot(plan: Plan, system: System) -> dict:
+    return {"incr": measure_additions(plan, system),
+            **{mix: throughput_by_load(plan, system, mix, 16) for mix in ("turns", "reread")}}
+
+
 def measure_round(plan, system):
     told = {}
+    if plan.hot:
+        return measure_hot(plan, system)
     if plan.large:
         return measure_large(plan, system)
     if plan.starts:

@@ -160,6 +160,20 @@ def _starts(results, peers):
     yield ""
 
 
+def _hot(results: dict, peers: dict[str, str]) -> Iterator[str]:
+    """Commands a second. A GET that waits for the SET before it is held against one that does not."""
+    rows = [["hot keys, a second", "INCR of one key", "/peer", "SET j, GET k, P16", "SET k, GET k, P16", "times as slow"]]
+    for name, result in results.items():
+        phases = [result["median"][phase] for phase in ("incr", "turns", "reread")]
+        incr, turns, reread = (phase["operations_per_second"] for phase in phases)
+        peer = results.get(peers.get(name))
+        rows.append([name + ("!" if any(phase["failed"] for phase in phases) else ""), _number(incr),
+                     _ratio(incr, peer and peer["median"]["incr"]["operations_per_second"]), _number(turns),
+                     _number(reread), _ratio(turns, reread)])
+    yield from _columns(rows)
+    yield ""
+
+
 def _large(results, large):
     """What one element of so many costs, beside one of ten."""
     rows = [["elements, CPU us"] + [cell for name in results for cell in (name, f"of {large:,}", "times")]]
@@ -207,6 +221,8 @@ def lines(results, peers, rate, sizes, large):
         yield from _latency_beside_peers(results, peers, rate)
     if all("start" in result["median"] for result in results.values()):
         yield from _starts(results, peers)
+    if all("incr" in result["median"] for result in results.values()):
+        yield from _hot(results, peers)
     if large:
         yield from _large(results, large)
     values = [(phase_of_size(phase, size), f"{label}, {_size(size)}") for size in sizes for phase, label in THROUGHPUT]

@@ -82,6 +82,7 @@ void collections_write(struct octets *output, const struct operation *operation,
         return;
     case COMMAND_SET:
     case COMMAND_GET:
+    case COMMAND_INCR:
     case COMMAND_LOCK:
     case COMMAND_UNLOCK:
     case COMMAND_LIMIT:

@@ -17,6 +17,7 @@
 enum command {
     COMMAND_SET,
     COMMAND_GET,
+    COMMAND_INCR,
     COMMAND_HSET,
     COMMAND_HGET,
     COMMAND_SADD,

@@ -18,6 +18,9 @@ enum {
 
 enum mix {
     MIX_STRINGS, /* SET and GET, by read_share */
+    MIX_TURNS,   /* SET and GET in turns */
+    MIX_REREAD,  /* the same, each GET of the key that its connection has just set */
+    MIX_INCR,
     MIX_HSET,
     MIX_HGET,
     MIX_SADD, /* half of them SREM */

@@ -45,6 +45,7 @@ void scripts_write(struct octets *output, const struct operation *operation) {
         return;
     case COMMAND_SET:
     case COMMAND_GET:
+    case COMMAND_INCR:
     case COMMAND_HSET:
     case COMMAND_HGET:
     case COMMAND_SADD:

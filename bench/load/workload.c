@@ -21,8 +21,9 @@ struct workload {
     uint64_t random;
     uint64_t read_threshold; /* a random 32-bit number below it makes a read */
     uint64_t issued;
-    uint64_t queued; /* pushes sent, less what was popped */
-    bool *in_turn;   /* by client: it has its lock, or has pushed */
+    uint64_t queued;    /* pushes sent, less what was popped */
+    bool *in_turn;      /* by client: it has its lock, has pushed, or has set */
+    uint64_t *last_key; /* by client */
     uint64_t start_ns;
     uint64_t stop_ns;
 };
@@ -40,6 +41,12 @@ static bool is_over(const struct workload *workload, uint64_t at_ns) {
 
 static enum command choose_command(struct workload *workload, uint32_t client, uint64_t draw) {
     switch (workload->options->mix) {
+    case MIX_TURNS:
+    case MIX_REREAD:
+        workload->in_turn[client] = !workload->in_turn[client];
+        return workload->in_turn[client] ? COMMAND_SET : COMMAND_GET;
+    case MIX_INCR:
+        return COMMAND_INCR;
     case MIX_HSET:
         return COMMAND_HSET;
     case MIX_HGET:
@@ -77,13 +84,21 @@ static void write_command(struct workload *workload, const struct operation *ope
         octets_append_bulk(output, key, KEY_BYTES);
         return;
     }
+    if (operation->command == COMMAND_INCR) {
+        char counter[32];
+        octets_append_command(output, 2);
+        octets_append_bulk(output, "INCR", 4);
+        octets_append_bulk(output, counter,
+                           (size_t)snprintf(counter, sizeof counter, "count:%" PRIu64, operation->key));
+        return;
+    }
     size_t value_bytes = workload->options->value_bytes;
     value_write(workload->value, value_bytes, operation->value_id);
     if (workload->options->mix == MIX_LOCK || workload->options->mix == MIX_LIMIT) {
         scripts_write(output, operation);
         return;
     }
-    if (workload->options->mix != MIX_STRINGS) {
+    if (operation->command != COMMAND_SET) {
         collections_write(output, operation, workload->options->elements, workload->value, value_bytes);
         return;
     }
@@ -117,6 +132,10 @@ static enum next_kind workload_next(void *context, uint64_t now_ns, struct opera
         workload->queued++;
     }
     ret_operation->key = (options->in_order ? workload->issued : draw >> 32) % options->keys;
+    if (options->mix == MIX_REREAD && ret_operation->command == COMMAND_GET) {
+        ret_operation->key = workload->last_key[ret_operation->client];
+    }
+    workload->last_key[ret_operation->client] = ret_operation->key;
     ret_operation->value_id = options->seed << 40 | workload->issued;
     write_command(workload, ret_operation, output);
     workload->issued++;
@@ -195,7 +214,8 @@ static void workload_init(struct workload *workload, const struct options *optio
     workload->history = history_open(options->history_path);
     workload->value = malloc(options->value_bytes + 1);
     workload->in_turn = calloc(options->connections, sizeof *workload->in_turn);
-    if (workload->value == NULL || workload->in_turn == NULL) {
+    workload->last_key = calloc(options->connections, sizeof *workload->last_key);
+    if (workload->value == NULL || workload->in_turn == NULL || workload->last_key == NULL) {
         fprintf(stderr, "gramme-load: out of memory\n");
         exit(1);
     }
@@ -238,6 +258,7 @@ int workload_run(const struct options *options) {
     engine_release(&engine);
     free(workload.value);
     free(workload.in_turn);
+    free(workload.last_key);
     if (history_close(workload.history) != 0) {
         fprintf(stderr, "gramme-load: the history could not be written whole\n");
         return 1;
