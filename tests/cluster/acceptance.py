@@ -9,7 +9,7 @@ COUNTERS_SECONDS (300) how long `counters` lasts, with its faults drawn from COU
 PAIRS (5) how often `slow_owner` compares, MOVES (100) how many `moves_killed` makes, with everything drawn from SEED (1),
 KEYS how many keys `deletes` (100,000), `million_keys` and `ring_changes` (1,000,000), `wiped` (100,000) and
 `moves_killed` (20,000) have, RATE the operations a second of the two that change the members, JOBS (1,000,000) how long
-the queue of `backlog` is.
+the queue of `backlog` is, KILLS (100) how often `all_killed` kills.
 """
 
 import collections
@@ -23,6 +23,7 @@ import sys
 import threading
 import time
 
+from all_killed import all_killed
 from backlog import backlog
 from counters import counters
 from growing import growing
@@ -400,10 +401,17 @@ def long_queue():
     backlog(number_of("JOBS", 1_000_000))
 
 
+# --- all at once ------------------------------------------------------------------------------------------------------
+
+def all_killed_at_once():
+    """All three nodes are killed at once, a hundred times, while they write and flush: nothing acknowledged is lost."""
+    all_killed(number_of("KILLS", 100), number_of("SEED", 1))
+
+
 RUNS = {"availability": availability_under_faults, "deletes": deletes, "stopped_coordinator": stopped_coordinator,
         "million_keys": million_keys, "wiped": wiped, "slow_owner": slow_owner,
         "ring_changes": ring_changes, "moves_killed": moves_killed,
-        "counters": counters_under_faults, "backlog": long_queue}
+        "counters": counters_under_faults, "backlog": long_queue, "all_killed": all_killed_at_once}
 
 
 def main():
