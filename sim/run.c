@@ -12,6 +12,7 @@
 #include "sim/isolation.h"
 #include "sim/nemesis.h"
 #include "sim/queues.h"
+#include "sim/trace_line.h"
 #include "types/collection.h"
 #include "version/counter.h"
 
@@ -46,102 +47,6 @@ struct run {
     uint64_t hints;   /* writes that a fallback took for an owner */
     uint64_t version; /* of the membership log: the greatest that was adopted */
 };
-
-static const char *trace_kind_text(enum trace_kind kind) {
-    switch (kind) {
-    case TRACE_STAMPED:
-        return "stamps";
-    case TRACE_UNSTAMPED:
-        return "withdraws";
-    case TRACE_STORED:
-        return "stores";
-    case TRACE_REPAIRED:
-        return "repairs";
-    case TRACE_UNREAD:
-        return "writes unread";
-    case TRACE_SECOND_ROUND:
-        return "stamps again";
-    case TRACE_LINK_UP:
-        return "link up";
-    case TRACE_LINK_DOWN:
-        return "link down";
-    case TRACE_PEER_SILENT:
-        return "peer silent";
-    case TRACE_PEER_HEARD:
-        return "peer heard";
-    case TRACE_PEER_LEAVING:
-        return "peer leaving";
-    case TRACE_REFUSED:
-        return "refuses";
-    case TRACE_HINTED:
-        return "hints";
-    case TRACE_HINT_HOME:
-        return "brings a hint home";
-    case TRACE_HINT_GONE:
-        return "deletes a hint";
-    case TRACE_TREE_DIVERGED:
-        return "finds a tree that is not its data's:";
-    case TRACE_DAMAGED:
-        return "gives up the damaged record of";
-    case TRACE_LET_GO:
-        return "lets go as a former owner";
-    case TRACE_LEFT:
-        return "holds nothing of a partition any more";
-    case TRACE_MEMBERSHIP:
-        return "adopts another version of the membership log";
-    case TRACE_KEYSPACES:
-        return "goes by later keyspaces";
-    case TRACE_USERS:
-        return "goes by later users";
-    case TRACE_USERS_UNCONFIRMED:
-        return "lets clients in though later users may exist";
-    case TRACE_FLUSHED:
-        return "flushes";
-    case TRACE_PRUNED:
-        return "prunes a vector";
-    case TRACE_REAPED:
-        return "reaps";
-    case TRACE_ROLLED_BACK:
-        return "hears that it was rolled back from";
-    case TRACE_CLOCK_OFF:
-        return "clock off";
-    case TRACE_SUSPECTED:
-        return "suspects";
-    case TRACE_DIED:
-        return "holds for dead";
-    case TRACE_REFUTED:
-        return "holds for alive";
-    }
-    return "?";
-}
-
-static void trace_line(struct run *run, struct node *node, const struct trace_record *record) {
-    char values[1024];
-    size_t used = 0;
-    values[0] = 0;
-    for (uint32_t index = 0; record->object != NULL && index < record->object->value_count; index++) {
-        const struct value *value = &record->object->values[index];
-        struct view name = value_is_element(value) ? element_name(value) : (struct view){0};
-        int size = snprintf(values + used, sizeof(values) - used, " %.*s%s%s%u@(%llx,%llu)t%lld.%u", (int)name.size,
-                            name.size == 0 ? "" : (const char *)name.data, value_is_element(value) ? "=" : "",
-                            value->type == VALUE_TOMBSTONE ? "deleted"
-                            : value_is_counter(value)      ? "sum"
-                                                           : "id",
-                            value_is_counter(value) ? (uint32_t)counter_sum(value) : account_id_of(value),
-                            (unsigned long long)(value->dot.actor >> 48), (unsigned long long)value->dot.n,
-                            (long long)(hybrid_time_wall(value->time).ms - WORLD_EPOCH_MS),
-                            (unsigned)(value->time.value & 0xffff));
-        used += (size_t)size;
-        if (used >= sizeof(values)) {
-            break;
-        }
-    }
-    bool is_split = record->object != NULL && record->object->is_split;
-    world_trace(&run->world, "  node %u %s %.*s%s%s%s%s", node->index, trace_kind_text(record->kind),
-                (int)record->key.size, record->key.size == 0 ? "" : (const char *)record->key.data,
-                is_split ? " (split)" : "", values, record->text == NULL ? "" : " ",
-                record->text == NULL ? "" : record->text);
-}
 
 /* The first violation counts. */
 __attribute__((format(printf, 2, 3))) static void report(struct run *run, const char *format, ...) {
@@ -258,7 +163,7 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
     struct run *run = watcher;
     struct node *node = shard->node;
     if (world_traces(&run->world)) {
-        trace_line(run, node, record);
+        trace_line(&run->world, node->index, record);
     }
     struct workload *workload = &run->workload;
     if (!detection_holds(&run->nemesis, node, record, workload->violation, sizeof(workload->violation))) {

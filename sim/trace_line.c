@@ -1,0 +1,140 @@
+#include "sim/trace_line.h"
+
+#include "ring/page.h"
+#include "sim/account_state.h"
+#include "version/counter.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+static const char *trace_kind_text(enum trace_kind kind) {
+    switch (kind) {
+    case TRACE_STAMPED:
+        return "stamps";
+    case TRACE_UNSTAMPED:
+        return "withdraws";
+    case TRACE_STORED:
+        return "stores";
+    case TRACE_REPAIRED:
+        return "repairs";
+    case TRACE_UNREAD:
+        return "writes unread";
+    case TRACE_SECOND_ROUND:
+        return "stamps again";
+    case TRACE_LINK_UP:
+        return "link up";
+    case TRACE_LINK_DOWN:
+        return "link down";
+    case TRACE_PEER_SILENT:
+        return "peer silent";
+    case TRACE_PEER_HEARD:
+        return "peer heard";
+    case TRACE_PEER_LEAVING:
+        return "peer leaving";
+    case TRACE_REFUSED:
+        return "refuses";
+    case TRACE_HINTED:
+        return "hints";
+    case TRACE_HINT_HOME:
+        return "brings a hint home";
+    case TRACE_HINT_GONE:
+        return "deletes a hint";
+    case TRACE_TREE_DIVERGED:
+        return "finds a tree that is not its data's:";
+    case TRACE_DAMAGED:
+        return "gives up the damaged record of";
+    case TRACE_LET_GO:
+        return "lets go as a former owner";
+    case TRACE_LEFT:
+        return "holds nothing of a partition any more";
+    case TRACE_MEMBERSHIP:
+        return "adopts another version of the membership log";
+    case TRACE_KEYSPACES:
+        return "goes by later keyspaces";
+    case TRACE_USERS:
+        return "goes by later users";
+    case TRACE_USERS_UNCONFIRMED:
+        return "lets clients in though later users may exist";
+    case TRACE_FLUSHED:
+        return "flushes";
+    case TRACE_PRUNED:
+        return "prunes a vector";
+    case TRACE_REAPED:
+        return "reaps";
+    case TRACE_ROLLED_BACK:
+        return "hears that it was rolled back from";
+    case TRACE_CLOCK_OFF:
+        return "clock off";
+    case TRACE_SUSPECTED:
+        return "suspects";
+    case TRACE_DIED:
+        return "holds for dead";
+    case TRACE_REFUTED:
+        return "holds for alive";
+    }
+    return "?";
+}
+
+/* What does not fit is left out. */
+struct line {
+    char text[2048];
+    size_t used;
+};
+
+__attribute__((format(printf, 2, 3))) static void add(struct line *line, const char *format, ...) {
+    size_t room = sizeof(line->text) - line->used;
+    va_list arguments;
+    va_start(arguments, format);
+    size_t size = (size_t)vsnprintf(line->text + line->used, room, format, arguments);
+    va_end(arguments);
+    line->used += size < room ? size : room - 1;
+}
+
+static void add_name(struct line *line, struct view name) {
+    for (size_t at = 0; at < name.size; at++) {
+        add(line, name.data[at] > ' ' && name.data[at] <= '~' ? "%c" : "\\x%02x", name.data[at]);
+    }
+}
+
+static void add_key(struct line *line, struct view key) {
+    struct page_place place;
+    add_name(line, page_root(key, &place));
+    if (place.digits > 0) {
+        add(line, "/%0*llx", (int)place.digits, (unsigned long long)(place.hash >> (64 - 4 * place.digits)));
+    }
+}
+
+static void add_value(struct line *line, const struct value *value) {
+    add(line, " ");
+    if (value_is_element(value)) {
+        add_name(line, view_equal(element_name(value), page_presence()) ? VIEW("(presence)") : element_name(value));
+        add(line, "=");
+    }
+    if (value->type == VALUE_TOMBSTONE) {
+        add(line, "deleted");
+    } else if (value_is_counter(value)) {
+        add(line, "sum%u", (uint32_t)counter_sum(value));
+    } else {
+        add(line, "id%u", account_id_of(value));
+    }
+    add(line, "@(%llx,%llu)t%lld.%u", (unsigned long long)(value->dot.actor >> 48), (unsigned long long)value->dot.n,
+        (long long)(hybrid_time_wall(value->time).ms - WORLD_EPOCH_MS), (unsigned)(value->time.value & 0xffff));
+    if (value->expiry.at.ms != 0) {
+        add(line, "(until %lld)", (long long)(value->expiry.at.ms - WORLD_EPOCH_MS));
+    }
+}
+
+void trace_line(struct world *world, uint32_t node, const struct trace_record *record) {
+    struct line line = {.used = 0};
+    add_key(&line, record->key);
+    if (record->object != NULL && record->object->is_split) {
+        add(&line, " (split)");
+    }
+    for (uint32_t index = 0; record->object != NULL && index < record->object->value_count; index++) {
+        add_value(&line, &record->object->values[index]);
+    }
+    if (record->text != NULL) {
+        add(&line, " %s", record->text);
+    }
+    world_trace(world, "  node %u %s %s", node, trace_kind_text(record->kind), line.text);
+}
