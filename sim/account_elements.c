@@ -358,7 +358,7 @@ const char *account_problem_of_solo(const struct key_record *key, const struct o
     for (uint32_t field = 0; field < FIELDS; field++) {
         struct shown_field shown = shown_of(object, field);
         uint32_t count = count_of(object, field);
-        if (shown.set + shown.added != key_shows(key, field) || (count > 0) != (key->fields[field] != 0)) {
+        if (!key_may_show(key, field, shown.set + shown.added) || (count > 0) != (key->fields[field] != 0)) {
             return "a sequence of writes to a collection, none in doubt, does not leave the last of each field";
         }
         bool was_read = key->unread.ns == 0; /* or what was there may stand beside what was added unseen */

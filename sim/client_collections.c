@@ -160,7 +160,8 @@ static void check_number(struct client *client, const struct op_record *operatio
     }
     bool has_expected = expected_number(key, operation, &expected);
     bool is_blind = has_expected && may_be_blind(operation, told, expected);
-    if (!is_blind && has_expected && (uint64_t)told != expected) {
+    uint64_t unseen = operation->name == OP_FIELD_ADD ? key->unseen[__builtin_ctz(operation->fields)] : 0;
+    if (!is_blind && has_expected && ((uint64_t)told < expected || (uint64_t)told > expected + unseen)) {
         snprintf(what, sizeof(what), "it tells %lld, but the writes that were acknowledged leave %llu", (long long)told,
                  (unsigned long long)expected);
         client_violate(client->workload, "G7", operation, what);
@@ -170,6 +171,19 @@ static void check_number(struct client *client, const struct op_record *operatio
 static void forget_field(struct key_record *key, uint32_t field) {
     key->fields[field] = 0;
     key->sums[field] = 0;
+    key->added_to[field] = 0;
+    key->unseen[field] = 0;
+}
+
+/* What is set replaces the additions that its coordinator knew of: all of them, unless too few owners could be read. */
+static void note_additions(struct key_record *key, const struct op_record *operation, uint32_t field) {
+    if (operation->name == OP_FIELD_ADD) {
+        key->added_to[field] += operation->value_id;
+        return;
+    }
+    bool was_unread = key->unread.ns >= operation->start.ns;
+    key->unseen[field] = was_unread ? key->unseen[field] + key->added_to[field] : 0;
+    key->added_to[field] = 0;
 }
 
 static void note_write(struct key_record *key, const struct op_record *operation) {
@@ -178,6 +192,7 @@ static void note_write(struct key_record *key, const struct op_record *operation
         if (replaces_all || (operation->name == OP_FIELD_REMOVE && is_about(operation, field))) {
             forget_field(key, field);
         } else if (is_about(operation, field)) {
+            note_additions(key, operation, field);
             key->fields[field] = operation->value_id;
             key->sums[field] = operation->value_id + (operation->name == OP_FIELD_ADD ? key->sums[field] : 0);
         }
@@ -260,7 +275,7 @@ static void check_field(struct client *client, struct op_record *operation, uint
     uint64_t expected = key_shows(key, field);
     char what[200];
     if (client_is_certain(key) &&
-        (shown->ids[field] != expected || shown->is_there[field] != (key->fields[field] != 0))) {
+        (!key_may_show(key, field, shown->ids[field]) || shown->is_there[field] != (key->fields[field] != 0))) {
         snprintf(what, sizeof(what), "field \"%s\" shows %u, but the writes that were acknowledged leave %llu",
                  (const char *)field_name(field).data, shown->ids[field], (unsigned long long)expected);
         client_violate(workload, "G7", operation, what);

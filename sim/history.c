@@ -167,3 +167,8 @@ uint64_t key_shows(const struct key_record *key, uint32_t field) {
            : field < FIELDS_SET              ? key->fields[field]
                                              : key->sums[field];
 }
+
+bool key_may_show(const struct key_record *key, uint32_t field, uint64_t shown) {
+    uint64_t least = key_shows(key, field);
+    return shown >= least && shown <= least + key->unseen[field];
+}

@@ -111,10 +111,12 @@ struct key_record {
     bool is_paged; /* a collection or a list that is split when it has more than a few elements (ring/page.h) */
     /* Of a collection; solo: as the last acknowledged write left them. Then `last_set` is an id of which something is
      * there. */
-    uint32_t string;          /* id; 0: it is none */
-    uint32_t fields[FIELDS];  /* ids; 0: not there */
-    uint64_t sums[FIELDS];    /* of those that hold numbers */
-    uint64_t offered[FIELDS]; /* whoever did it: all that was set or added and has not certainly failed */
+    uint32_t string;           /* id; 0: it is none */
+    uint32_t fields[FIELDS];   /* ids; 0: not there */
+    uint64_t sums[FIELDS];     /* of those that hold numbers */
+    uint64_t added_to[FIELDS]; /* the part of that which was added, not set */
+    uint64_t unseen[FIELDS];   /* added before the field was set unread: it may count on top, or some of it */
+    uint64_t offered[FIELDS];  /* whoever did it: all that was set or added and has not certainly failed */
 };
 
 struct history {
@@ -159,5 +161,7 @@ uint32_t value_id_of(struct view bytes);
 /* What a read shows of a field whose collection one client alone writes: a number, an id, of members of a set 1; 0: it
  * is not there. */
 uint64_t key_shows(const struct key_record *key, uint32_t field);
+/* That, or with additions on top that were not seen by whoever set the field without a quorum to read at. */
+bool key_may_show(const struct key_record *key, uint32_t field, uint64_t shown);
 
 #endif
