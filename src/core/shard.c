@@ -43,6 +43,7 @@
 #include "requests/holds.h"
 #include "users/password.h"
 #include "requests/scripting.h"
+#include "requests/takes.h"
 #include "requests/transactions.h"
 #include "requests/waits.h"
 #include "shared/shard_state.h"
@@ -51,6 +52,7 @@
 
 static void port_submit(void *self, const struct operation *operation, uint64_t token) {
     struct origin origin = {.is_front = true, .token = token};
+    takes_watch(self, operation, &origin);
     router_route(self, operation, &origin, false);
 }
 
@@ -283,6 +285,7 @@ struct whole {
     struct coordinator coordinator;
     struct waits waits;
     struct reservations reservations;
+    struct takes takes;
     struct scripting scripting;
     struct holds holds;
     struct groups groups;
@@ -332,6 +335,7 @@ static struct shard *take_whole(struct arena *permanent) {
     shard->coordinator = &whole->coordinator;
     shard->waits = &whole->waits;
     shard->reservations = &whole->reservations;
+    shard->takes = &whole->takes;
     shard->scripting = &whole->scripting;
     shard->holds = &whole->holds;
     shard->groups = &whole->groups;
@@ -358,6 +362,17 @@ static struct shard_calls calls_up(void) {
                                 .clear_expired = spread_clear_expired,
                                 .page_changes = spread_changes,
                                 .adopt = adopt};
+}
+
+static void requests_init(struct shard *shard) {
+    router_init(shard);
+    coordinator_init(shard);
+    waits_init(shard);
+    reservations_init(shard);
+    takes_init(shard);
+    holds_init(shard);
+    groups_init(shard);
+    transactions_init(shard);
 }
 
 struct shard *shard_new(const struct shard_options *options, struct moment moment) {
@@ -393,13 +408,7 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     addresses_init(shard);
     records_init(shard);
     lanes_init(shard);
-    router_init(shard);
-    coordinator_init(shard);
-    waits_init(shard);
-    reservations_init(shard);
-    holds_init(shard);
-    groups_init(shard);
-    transactions_init(shard);
+    requests_init(shard);
     spread_init(shard);
     heads_init(shard);
     forebears_init(shard);
@@ -438,6 +447,7 @@ void shard_free(struct shard *shard) {
     coordinator_release(shard);
     waits_release(shard);
     reservations_release(shard);
+    takes_release(shard);
     scripting_release(shard);
     groups_release(shard);
     bundle_release(shard);

@@ -32,6 +32,7 @@
 #include "requests/listing.h"
 #include "requests/publish.h"
 #include "requests/router.h"
+#include "requests/takes.h"
 #include "requests/transactions.h"
 #include "requests/waits.h"
 #include "shared/shard_state.h"
@@ -67,6 +68,7 @@ static void shard_beat(struct shard *shard) {
     fence_beat(shard, coordinator_oldest_label(shard));
     reaper_beat(shard);
     spread_beat(shard);
+    takes_beat(shard);
     flush_beat(shard);
     flush_sweep_beat(shard);
     keyspaces_beat(shard);

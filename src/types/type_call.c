@@ -181,6 +181,13 @@ void type_arguments_encode(struct buffer *buffer, const struct view *arguments, 
     }
 }
 
+struct view type_arguments_name(struct view bytes) {
+    struct reader reader = reader_of(bytes);
+    (void)read_u8(&reader);
+    (void)read_varint(&reader);
+    return read_sized(&reader);
+}
+
 bool type_arguments_decode(struct view bytes, struct view key, struct arena *arena, struct type_call *call) {
     struct reader reader = reader_of(bytes);
     call->protocol = read_u8(&reader);

@@ -111,5 +111,7 @@ bool type_run(struct type_call *call, const struct type_command *command, struct
 void type_arguments_encode(struct buffer *buffer, const struct view *arguments, size_t count, int protocol);
 /* False: they are no command's. The key takes its place among them. Behind the last, empty ones can be read. */
 bool type_arguments_decode(struct view bytes, struct view key, struct arena *arena, struct type_call *call);
+/* The command's name alone. */
+struct view type_arguments_name(struct view bytes);
 
 #endif

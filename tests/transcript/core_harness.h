@@ -230,6 +230,7 @@ void disk_has(struct rig *rig, const char *key, const char *object);
 /* Answers the oldest request to the peer that has no answer:
  *     "stored"  "stored, keeps b1 c2"  "stored, uninformed"  "object b1=v"  "same"  "absent"  "absent, uninformed"
  * "refused"  "failed" and operations: "done"  "done b1=v"  "unchanged"  "noreplicas"  "indoubt"  "noquorum"  "busy"
+ * and of those on collections: "done, replies :1\r\n"
  * and of those HOLD: "held b1=v, next b2" */
 void answer(struct rig *rig, char peer, const char *text);
 /* The same for the n-th request to the peer since the test began, from 0; it may have been answered before. */

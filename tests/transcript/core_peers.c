@@ -815,6 +815,8 @@ static void encode_result(struct rig *rig, struct buffer *frames, const struct a
         struct message_result message = {.request = asked->request, .result.outcome = (enum outcome)i};
         if ((asked->flags & OPERATION_SCRIPT) != 0 && message.result.outcome == OUTCOME_DONE) {
             message.result.object = VIEW("+done\r\n");
+        } else if (after(rest, ", replies ") != NULL) {
+            message.result.object = view_of_string(after(rest, ", replies "));
         } else if (*rest == ' ') {
             message.result.object = notation_object_bytes(&rig->notation, rest + 1);
         }

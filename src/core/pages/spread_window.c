@@ -195,13 +195,13 @@ void spread_withdraw(struct shard *shard, struct spread_job *job) {
     }
 }
 
-/* What becomes of it: it is named, so nobody need know the order. */
+/* What becomes of it: it is named, so nobody need know the order. One that is taken stays reserved until it is gone. */
 void spread_settle(struct shard *shard, struct spread_job *job, const struct type_call *call) {
     struct view kind = large_number(job->kind, &shard->scratch);
     struct view item = call->arguments[call->count - 1];
     const struct view arguments[] = {VIEW("gramme.pull"), {0}, kind, item};
-    reservations_remove(shard, job->operation.key, item);
     if (job->command->form == LARGE_LEAVES) {
+        reservations_remove(shard, job->operation.key, item);
         tell(shard, job, 1);
         return;
     }
@@ -457,6 +457,7 @@ static void looked(struct shard *shard, struct spread_job *job) {
     }
     size_t count = elements_of(shard, job, &elements);
     if (form == LARGE_SETTLES) {
+        reservations_remove(shard, job->operation.key, blob_view(&spread_parts(job)[0].name));
         tell(shard, job, (int64_t)count);
         return;
     }

@@ -4,6 +4,7 @@
 #include "links/progress.h"
 #include "replica/label.h"
 #include "requests/waits.h"
+#include "requests/reservations.h"
 #include "shared/shard_state.h"
 
 /* A key held by a request that reads before it writes; the others queue here in order. */
@@ -524,6 +525,7 @@ static void request_free(struct shard *shard, struct request *request) {
     blob_give(&shard->blobs, &request->spliced);
     blob_give(&shard->blobs, &request->followed);
     blob_give(&shard->blobs, &request->answer_context);
+    blob_give(&shard->blobs, &request->taken);
     blob_give(&shard->blobs, &request->whole);
     blob_give(&shard->blobs, &request->change);
     load_ended(shard, request->bytes.size);
@@ -563,6 +565,9 @@ void request_finish(struct shard *shard, struct request *request, const struct r
     struct result told = *result;
     if (told.outcome == OUTCOME_DONE || told.outcome == OUTCOME_UNCHANGED) {
         told.detail = phases_of(shard, request);
+    }
+    if (told.outcome == OUTCOME_DONE && request->taken.size > 0) {
+        reservations_remove(shard, request->operation.key, blob_view(&request->taken));
     }
     router_answer(shard, &request->origin, &told);
     request_finish_riders(shard, request, result);

@@ -173,6 +173,7 @@ struct request {
     struct blob spliced;  /* SPLICE, EDIT: the whole new value */
     struct blob followed; /* and the encoded context that it follows */
     struct blob answer_context;
+    struct blob taken;  /* the name of an item that it removes, and that is reserved until that is done */
     uint32_t arrivals;  /* elements that a command on a collection has set */
     bool is_emptied;    /* a page: none is left there */
     struct blob whole;  /* encoded object, of which the owners were sent the change alone */
@@ -422,5 +423,8 @@ void request_count_additions(struct shard *shard, const struct request *addition
 bool request_adds_elements(const struct request *request);
 /* And what it writes is the same whatever there is. */
 bool request_sets_elements(const struct request *request);
+/* Its command ends the reservation of an item (reservations.h). Of one that it removes, that ends when the request is
+ * done: the write may yet be refused, and whoever asked for it has given the item away. */
+void request_release_item(struct shard *shard, struct request *request, struct view name, bool is_removed);
 
 #endif

@@ -51,6 +51,15 @@ static const char *problem_of(struct shard *shard, const struct request *request
     return !fits ? COLLECTION_TOO_LARGE : collection_grew(collection) ? request_problem_of_growth(shard) : NULL;
 }
 
+void request_release_item(struct shard *shard, struct request *request, struct view name, bool is_removed) {
+    blob_give(&shard->blobs, &request->taken);
+    if (is_removed) {
+        request->taken = blob_copy(&shard->blobs, name);
+    } else {
+        reservations_remove(shard, request->operation.key, name);
+    }
+}
+
 /* Runs the request's command on the object; its reply is in `told` then. False, and the request is over: it was
  * refused. */
 static bool run_command(struct shard *shard, struct request *request, const struct object *object, struct buffer *told,
@@ -94,7 +103,7 @@ static bool run_command(struct shard *shard, struct request *request, const stru
         return false;
     }
     if (call.releases.size > 0) {
-        reservations_remove(shard, key, call.releases);
+        request_release_item(shard, request, call.releases, *ret_writes);
     }
     if (call.reserves.size > 0) {
         reservations_add(shard, key, call.reserves);
@@ -103,10 +112,7 @@ static bool run_command(struct shard *shard, struct request *request, const stru
 }
 
 static enum type_use use_of(const struct request *request) {
-    struct reader reader = reader_of(request->operation.value);
-    (void)read_u8(&reader);
-    (void)read_varint(&reader);
-    const struct type_command *command = type_command_find(read_sized(&reader));
+    const struct type_command *command = type_command_find(type_arguments_name(request->operation.value));
     return command != NULL ? command->use : TYPE_READS;
 }
 

@@ -91,7 +91,7 @@ static void note_stamped(struct shard *shard, struct run *run, struct dot dot) {
 static void keep_reservations(struct shard *shard, struct request *request, struct run *run) {
     struct view key = request->operation.key;
     if (run->copy.releases.size > 0) {
-        reservations_remove(shard, key, run->copy.releases);
+        request_release_item(shard, request, run->copy.releases, run->copy.elements != NULL);
     }
     if (run->copy.reserves.size > 0) {
         reservations_add(shard, key, run->copy.reserves);

@@ -6,6 +6,7 @@
 #include "members/flush.h"
 #include "requests/coordinator.h"
 #include "requests/reservations.h"
+#include "ring/page.h"
 #include "shared/shard_state.h"
 #include "wire/group_message.h"
 
@@ -88,7 +89,8 @@ void request_hold(struct shard *shard, struct request *request, const struct cop
         .stamp = request->held.stamp,
         .object = copy->record.object_bytes,
     };
-    message.reserved_count = reservations_of(shard, request->operation.key, &message.reserved);
+    /* With a page those of its list: an item may have been offered since the root was held. */
+    message.reserved_count = reservations_of(shard, page_owner(request->operation.key), &message.reserved);
     struct buffer encoded;
     buffer_init(&encoded);
     held_message_encode(&encoded, &message);

@@ -1,6 +1,7 @@
 #include "requests/operate.h"
 
 #include "base/limits.h"
+#include "ring/page.h"
 #include "types/type_call.h"
 #include "version/counter.h"
 #include "version/object_codec.h"
@@ -173,6 +174,7 @@ static struct result edit(struct copy_in_use *copy, const struct operation *oper
     return problem == NULL ? result : refused(problem);
 }
 
+/* A page hides no item that is reserved: whoever names one of its items has chosen it already. */
 static struct result run_on_type(struct copy_in_use *copy, const struct operation *operation,
                                  const struct operate_means *means) {
     struct buffer told;
@@ -183,7 +185,7 @@ static struct result run_on_type(struct copy_in_use *copy, const struct operatio
                              .arena = means->arena,
                              .reply = &told,
                              .reserved = means->reserved,
-                             .reserved_count = means->reserved_count};
+                             .reserved_count = page_is(operation->key) ? 0 : means->reserved_count};
     const struct type_command *command = NULL;
     if (type_arguments_decode(arena_copy(means->arena, operation->value), operation->key, means->arena, &call)) {
         command = type_command_find(call.arguments[0]);

@@ -1,6 +1,7 @@
-/* Items that are being moved from one list to another (LMOVE): they lie in the old list until they are in the new one,
- * and meanwhile nobody else is given them. Kept in this shard's memory alone, and for a moment: if the node ends, or
- * whoever moves them, they are given away again. So an item may be moved twice, and is never lost. */
+/* Items that are being moved from one list to another (LMOVE), or to a client (BLPOP): they lie in the old list until
+ * they are taken from it, and until that is written nobody else is given them. Kept in this shard's memory alone, and
+ * for a moment: if the node ends, or whoever moves them, they are given away again. So an item may be moved twice, and
+ * is never lost. */
 #ifndef GRAMME_CORE_REQUESTS_RESERVATIONS_H
 #define GRAMME_CORE_REQUESTS_RESERVATIONS_H
 

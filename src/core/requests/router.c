@@ -11,6 +11,7 @@
 #include "requests/census.h"
 #include "requests/coordinator.h"
 #include "requests/holds.h"
+#include "requests/takes.h"
 #include "shared/shard_state.h"
 #include "wire/edit.h"
 #include "wire/group_message.h"
@@ -74,6 +75,10 @@ void router_release(struct shard *shard) {
 static void relay_stand_in_answered(struct shard *shard, uint64_t id, const struct result *result);
 
 void router_answer(struct shard *shard, const struct origin *origin, const struct result *result) {
+    if (origin->is_take) {
+        takes_answered(shard, origin, result);
+        return;
+    }
     if (origin->is_front) {
         front_complete(shard->front, origin->token, result, shard_now(shard), shard_wall(shard), &shard->scratch);
         return;

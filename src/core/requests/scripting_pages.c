@@ -423,12 +423,19 @@ static bool is_behind(const struct on_pages *run, const struct large_element *el
     return is_at_last_end(run) ? order < 0 : order > 0;
 }
 
-static bool is_reserved(const struct on_pages *run, struct view name) {
-    bool is_reserved = false;
-    for (size_t i = 0; i < run->root->reserved_count && !is_reserved; i++) {
-        is_reserved = view_equal(run->root->reserved[i], name);
+static bool was_reserved(const struct scripting_key *held, struct view name) {
+    bool was_reserved = false;
+    for (size_t i = 0; i < held->reserved_count && !was_reserved; i++) {
+        was_reserved = view_equal(held->reserved[i], name);
     }
-    return is_reserved;
+    return was_reserved;
+}
+
+/* Items are offered also while the root is held, but not from a page that is: so that has the last word. */
+static bool is_reserved(const struct on_pages *run, struct view name) {
+    struct page_place place;
+    const struct scripting_key *page = page_of(run, name, &place);
+    return was_reserved(run->root, name) || (page != NULL && was_reserved(page, name));
 }
 
 /* What lies at that end by now: of those told, whatever is there still, and what this run has put among them. `ranked`

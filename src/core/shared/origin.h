@@ -24,6 +24,7 @@ struct origin {
     bool is_group;        /* keys that are written together (requests/holds.h) */
     bool is_transaction;  /* one of this shard (requests/transactions.h); token 0: nobody wants to know */
     bool is_spread;       /* a part of what is asked of a large collection (pages/spread.h); token 0: likewise */
+    bool is_take;         /* of an item (requests/takes.h); with `is_front`: that is told too */
     struct source source; /* none of these */
     uint64_t token;       /* the front's token, the id of one of those, or the source's request id */
 };

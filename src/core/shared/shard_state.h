@@ -127,6 +127,7 @@ struct shard {
     struct coordinator *coordinator;
     struct waits *waits;
     struct reservations *reservations;
+    struct takes *takes;
     struct scripting *scripting;
     struct holds *holds;
     struct groups *groups;

@@ -1,0 +1,162 @@
+/* An item that BLPOP was offered goes to nobody else, whatever becomes of its removal (requests/reservations.h,
+ * requests/takes.h). */
+#include "core_harness.h"
+#include "links/lane.h"
+#include "requests/reservations.h"
+
+static bool was_said(struct rig *rig, const char *text) {
+    struct view log = buffer_view(&rig->log);
+    return log.size > 0 && memmem(log.data, log.size, text, strlen(text)) != NULL;
+}
+
+/* All that was asked from the `from`th question on, and what follows from that. */
+static void answer_from(struct rig *rig, size_t from) {
+    for (size_t i = from; i < rig->asked_count; i++) {
+        if (!rig->asked[i].is_answered) {
+            give_answer(rig, &rig->asked[i], rig->asked[i].kind == MESSAGE_READ ? "same" : "stored");
+        }
+        disk_done(rig);
+    }
+}
+
+/* ---- at the client's node ---- */
+
+/* B has offered x, and the client has it, though B may never have heard that it is to go. */
+static struct rig *rig_with_a_take_in_doubt(void) {
+    struct rig *rig = rig_new((struct rig_options){.members = 4});
+    rig_key(rig, "j", "BCD");
+    client(rig, "BLPOP j 0");
+    answer(rig, 'B', "done, replies *2\r\n$1\r\np\r\n$1\r\nx\r\n");
+    answer(rig, 'B', "indoubt");
+    rig_forget(rig);
+    return rig;
+}
+
+static bool takes_with_the_next_beat(struct rig *rig) {
+    rig_forget(rig);
+    pass_ms(rig, HEARTBEAT_MS);
+    return was_said(rig, "gramme.take");
+}
+
+static void an_item_that_was_given_in_doubt_is_taken_until_it_is_gone(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_a_take_in_doubt();
+    answer(rig, 'B', "busy");
+    assert_true(was_said(rig, ", x]"));
+    assert_true(takes_with_the_next_beat(rig));
+    assert_false(takes_with_the_next_beat(rig)); /* one at a time */
+    answer(rig, 'B', "busy");
+    assert_true(takes_with_the_next_beat(rig));
+    rig_forget(rig);
+    answer(rig, 'B', "done, replies :1\r\n");
+    says_nothing(rig);
+    assert_false(takes_with_the_next_beat(rig));
+    rig_free(rig);
+}
+
+static void the_second_try_ends_the_doubt(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_a_take_in_doubt();
+    answer(rig, 'B', "done, replies :0\r\n");
+    assert_true(was_said(rig, ", x]"));
+    assert_false(takes_with_the_next_beat(rig));
+    rig_free(rig);
+}
+
+static void nobody_asks_again_when_the_reservation_is_over(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_a_take_in_doubt();
+    answer(rig, 'B', "indoubt");
+    int tries = 0;
+    for (; takes_with_the_next_beat(rig) && tries < 1000; tries++) {
+        answer(rig, 'B', "busy");
+    }
+    assert_in_range(tries, RESERVATION_MS / HEARTBEAT_MS - 1, RESERVATION_MS / HEARTBEAT_MS);
+    rig_free(rig);
+}
+
+static void an_item_that_was_not_given_is_not_taken_later(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){.members = 4});
+    rig_key(rig, "j", "BCD");
+    client(rig, "BLPOP j 0");
+    answer(rig, 'B', "done, replies *2\r\n$1\r\np\r\n$1\r\nx\r\n");
+    answer(rig, 'B', "busy");
+    answer(rig, 'B', "busy");
+    answer(rig, 'B', "done, replies :1\r\n"); /* it is given back */
+    assert_true(was_said(rig, "client: -BUSY"));
+    assert_false(takes_with_the_next_beat(rig));
+    rig_free(rig);
+}
+
+/* ---- at the list's first owner ---- */
+
+static struct rig *rig_with_three_items(size_t collection_bytes) {
+    struct rig *rig = rig_new((struct rig_options){.collection_bytes = collection_bytes});
+    client(rig, "RPUSH k x y z");
+    answer_from(rig, 0);
+    client(rig, "LLEN k");
+    answer_from(rig, 0);
+    rig->asked_count = 0;
+    rig_forget(rig);
+    return rig;
+}
+
+static void an_item_stays_reserved_when_its_removal_is_refused(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_three_items(0);
+    client(rig, "BLPOP k 0");
+    answer(rig, 'B', "same"); /* the offer */
+    client_of(rig, 1, "LPOP k");
+    rig->disk.is_behind = true;
+    answer(rig, 'B', "same");
+    rig->disk.is_behind = false;
+    answer_from(rig, 0);
+    assert_true(was_said(rig, ", x]") && was_said(rig, "client 1: y"));
+    rig_free(rig);
+}
+
+static void so_does_one_of_a_large_list(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_three_items(100);
+    client(rig, "BLPOP k 0");
+    answer(rig, 'B', "same"); /* the offer */
+    client_of(rig, 1, "LPOP k");
+    answer(rig, 'B', "failed");
+    answer(rig, 'C', "failed");
+    answer_from(rig, 0);
+    assert_true(was_said(rig, ", x]") && was_said(rig, "client 1: y"));
+    rig_free(rig);
+}
+
+/* The transaction has the root when x is offered, and gets its page before x is taken. */
+static void a_transaction_leaves_what_was_offered_since_it_began(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_three_items(100);
+    rig_key_beside(rig, "j", "k");
+    client_of(rig, 1, "LMOVE k j LEFT LEFT");
+    while (!was_said(rig, "B: read k/")) {
+        answer(rig, 'B', "same");
+    }
+    client(rig, "BLPOP k 0");
+    size_t offer = rig->asked_count - 1;
+    rig->asked[offer].is_answered = true; /* later */
+    answer_from(rig, 0);
+    give_answer(rig, &rig->asked[offer], "same");
+    answer_from(rig, 0);
+    assert_true(was_said(rig, ", x]") && was_said(rig, "client 1: y"));
+    rig_free(rig);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_item_that_was_given_in_doubt_is_taken_until_it_is_gone),
+        cmocka_unit_test(the_second_try_ends_the_doubt),
+        cmocka_unit_test(nobody_asks_again_when_the_reservation_is_over),
+        cmocka_unit_test(an_item_that_was_not_given_is_not_taken_later),
+        cmocka_unit_test(an_item_stays_reserved_when_its_removal_is_refused),
+        cmocka_unit_test(so_does_one_of_a_large_list),
+        cmocka_unit_test(a_transaction_leaves_what_was_offered_since_it_began),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
