@@ -93,6 +93,14 @@ const struct large_command *large_command_find(struct view name) {
     return type_row_find(table, sizeof(table) / sizeof(table[0]), sizeof(table[0]), name);
 }
 
+bool large_may_add(const struct large_command *command) {
+    if (command->form != LARGE_ONE && command->form != LARGE_EACH) {
+        return command->form == LARGE_PUSHES_FIRST || command->form == LARGE_PUSHES_LAST;
+    }
+    enum type_use use = type_command_find(view_of_string(command->name))->use;
+    return use != TYPE_READS && (command->form == LARGE_ONE || use != TYPE_WRITES);
+}
+
 bool large_is_for(const struct type_call *call, const struct large_command *command, enum value_type kind) {
     uint64_t wanted = 0;
     if (command->form == LARGE_REPLACES) {

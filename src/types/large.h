@@ -59,6 +59,9 @@ const struct large_command *large_command_find(struct view name);
  * what is wrong. */
 bool large_is_for(const struct type_call *call, const struct large_command *command, enum value_type kind);
 
+/* It may add an element where there is none. */
+bool large_may_add(const struct large_command *command);
+
 /* EACH: the first argument that belongs to an element, and of how many elements the command speaks; 0: it makes no
  * sense, and any page says why. */
 size_t large_elements(const struct type_call *call, const struct large_command *command, size_t *ret_first);

@@ -451,6 +451,158 @@ static void who_took_the_last_element_deletes_the_key_though_another_is_first_by
     rig_free(rig);
 }
 
+/* ---- the last element ---- */
+
+static bool was_said(struct rig *rig, const char *text) {
+    struct view log = buffer_view(&rig->log);
+    return log.size > 0 && memmem(log.data, log.size, text, strlen(text)) != NULL;
+}
+
+/* One answer after the other, and none behind that line. */
+static void answer_until(struct rig *rig, const char *text) {
+    for (size_t i = 0; !was_said(rig, text); i++) {
+        assert_true(i < rig->asked_count);
+        if (!rig->asked[i].is_answered) {
+            give_answer(rig, &rig->asked[i], rig->asked[i].kind == MESSAGE_READ ? "same" : "stored");
+        }
+        disk_done(rig);
+    }
+}
+
+/* Of a set with an hour `d` alone is left, and the order is not known. */
+static struct rig *rig_with_one_member_and_no_order(void) {
+    struct rig *rig = rig_new(small_records);
+    EXPECT(rig, "SADD k a b c", ":3");
+    EXPECT(rig, "SADD k d", ":1");
+    EXPECT(rig, "EXPIRE k 1000", ":1");
+    EXPECT(rig, "SREM k a b c", ":3");
+    wait_ms(rig, 500);
+    orders_doubt(rig->shard);
+    rig_forget(rig);
+    return rig;
+}
+
+static void who_removes_the_last_element_finds_no_key_though_the_order_was_not_known(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_one_member_and_no_order();
+    client(rig, "SREM k d");
+    answer_until(rig, "client: :1");
+    EXPECT(rig, "TTL k", ":-2");
+    rig_free(rig);
+}
+
+static void who_removes_the_last_element_is_answered_though_the_order_is_slow(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_one_member_and_no_order();
+    client(rig, "SREM k d");
+    answer_until(rig, "B: read k/0");
+    pass_ms(rig, 700);
+    expect_reply(rig, "SREM", ":1");
+    rig_free(rig);
+}
+
+static void who_leaves_an_element_in_its_page_needs_no_order(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_one_member_and_no_order();
+    EXPECT(rig, "SADD k a l", ":2"); /* both in k/6 */
+    orders_doubt(rig->shard);
+    uint64_t built = rig->shard->spread->built;
+    EXPECT(rig, "SREM k a", ":1");
+    assert_int_equal(rig->shard->spread->built, built);
+    rig_free(rig);
+}
+
+/* This node removed `d`, and has forgotten that the set may be empty: as after a restart, or if another had done it. */
+static struct rig *rig_with_nothing_but_an_hour(void) {
+    struct rig *rig = rig_with_one_member_and_no_order();
+    struct order *order = order_new(rig->shard, rig_key_name(rig, "k"), rig_partition(rig, "k"), VALUE_MEMBER);
+    order->is_ready = true;
+    assert_true(ranked_add(&order->ranked, 0, VIEW("x")) && ranked_add(&order->ranked, 0, VIEW("y")));
+    EXPECT(rig, "SREM k d", ":1");
+    orders_doubt(rig->shard);
+    EXPECT(rig, "EXISTS k", ":1");
+    return rig;
+}
+
+static void what_is_added_to_an_emptied_collection_does_not_take_over_its_hour(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_nothing_but_an_hour();
+    EXPECT(rig, "SADD k e", ":1");
+    EXPECT(rig, "TTL k", ":-1");
+    EXPECT(rig, "SMEMBERS k", "[e]");
+    rig_free(rig);
+}
+
+static void nor_where_a_link_comes_up_while_the_root_is_read(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_nothing_but_an_hour();
+    client(rig, "SADD k e");
+    orders_doubt(rig->shard);
+    answer_all(rig);
+    expect_reply(rig, "SADD", ":1");
+    EXPECT(rig, "TTL k", ":-1");
+    rig_free(rig);
+}
+
+static void what_is_added_while_nobody_finds_out_is_refused(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_nothing_but_an_hour();
+    rig_forget(rig);
+    client(rig, "SADD k e");
+    answer_until(rig, "B: read k/0");
+    pass_ms(rig, 700);
+    assert_true(was_said(rig, "client: -BUSY"));
+    assert_false(was_said(rig, "disk: write"));
+    rig_free(rig);
+}
+
+static void what_is_added_beside_an_element_keeps_the_hour(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_one_member_and_no_order();
+    EXPECT(rig, "SADD k e", ":1");
+    EXPECT(rig, "SCARD k", ":2");
+    EXPECT(rig, "PERSIST k", ":1");
+    rig_free(rig);
+}
+
+static void what_is_added_where_nobody_can_be_read_does_not_wait(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_one_member_and_no_order();
+    rig_forget(rig);
+    client(rig, "SADD k e");
+    for (size_t i = 0; i < rig->asked_count; i++) {
+        give_answer(rig, &rig->asked[i], rig->asked[i].kind == MESSAGE_READ ? "absent, uninformed" : "stored");
+        disk_done(rig);
+    }
+    expect_reply(rig, "SADD", ":1");
+    rig_free(rig);
+}
+
+static void a_transaction_that_empties_a_collection_adds_to_a_new_one(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_one_member_and_no_order();
+    EXPECT(rig, "MULTI", "OK");
+    EXPECT(rig, "SREM k d", "QUEUED");
+    EXPECT(rig, "SADD k e", "QUEUED");
+    EXPECT(rig, "EXEC", "[:1, :1]");
+    EXPECT(rig, "TTL k", ":-1");
+    EXPECT(rig, "SMEMBERS k", "[e]");
+    rig_free(rig);
+}
+
+static void a_transaction_that_leaves_an_element_keeps_the_hour(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_one_member_and_no_order();
+    EXPECT(rig, "SADD k a", ":1");
+    EXPECT(rig, "MULTI", "OK");
+    EXPECT(rig, "SREM k d", "QUEUED");
+    EXPECT(rig, "SADD k e", "QUEUED");
+    EXPECT(rig, "EXEC", "[:1, :1]");
+    EXPECT(rig, "SCARD k", ":2");
+    EXPECT(rig, "PERSIST k", ":1");
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(two_who_pop_at_once_get_one_each),
@@ -478,6 +630,16 @@ int main(void) {
         cmocka_unit_test(no_key_of_a_client_ends_the_node),
         cmocka_unit_test(an_hour_to_come_leaves_the_order_alone),
         cmocka_unit_test(who_took_the_last_element_deletes_the_key_though_another_is_first_by_then),
+        cmocka_unit_test(who_removes_the_last_element_finds_no_key_though_the_order_was_not_known),
+        cmocka_unit_test(who_removes_the_last_element_is_answered_though_the_order_is_slow),
+        cmocka_unit_test(who_leaves_an_element_in_its_page_needs_no_order),
+        cmocka_unit_test(what_is_added_to_an_emptied_collection_does_not_take_over_its_hour),
+        cmocka_unit_test(nor_where_a_link_comes_up_while_the_root_is_read),
+        cmocka_unit_test(what_is_added_while_nobody_finds_out_is_refused),
+        cmocka_unit_test(what_is_added_beside_an_element_keeps_the_hour),
+        cmocka_unit_test(what_is_added_where_nobody_can_be_read_does_not_wait),
+        cmocka_unit_test(a_transaction_that_empties_a_collection_adds_to_a_new_one),
+        cmocka_unit_test(a_transaction_that_leaves_an_element_keeps_the_hour),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -30,8 +30,9 @@ struct order {
     enum value_type kind;
     struct hybrid_time floor; /* of the last flush when it was begun */
     bool is_ready;
-    uint32_t looks; /* at a collection that may be empty, and could not be read */
-    bool is_void;   /* it may lack something: once ready, it is of no use */
+    bool is_awaited; /* somebody waits for its first element */
+    uint32_t looks;  /* at a collection that may be empty, and could not be read */
+    bool is_void;    /* it may lack something: once ready, it is of no use */
     uint32_t key_bytes;
     uint8_t key[];
 };

@@ -15,6 +15,7 @@ void spread_init(struct shard *shard) {
     map_init(&shard->spread->jobs, 64);
     pool_init(&shard->spread->pool, sizeof(struct spread_job), 64);
     list_init(&shard->spread->doubts);
+    list_init(&shard->spread->undecided);
     pool_init(&shard->spread->doubt_pool, sizeof(struct spread_doubt), 16);
     spread_above_init(shard);
     orders_init(shard);
@@ -67,7 +68,7 @@ void spread_forget_parts(struct shard *shard, struct spread_job *job) {
     job->next = 0;
 }
 
-static void job_free(struct shard *shard, struct spread_job *job) {
+void spread_free(struct shard *shard, struct spread_job *job) {
     ENSURE(job->under_way == 0);
     spread_forget_parts(shard, job);
     load_ended(shard, job->encoded.size);
@@ -95,7 +96,7 @@ bool spread_is_being_emptied(struct shard *shard, struct view root, const struct
 static bool is_last_removal(struct shard *shard, const struct spread_job *job, const struct result *result) {
     const struct order *order = order_find(shard, job->operation.key);
     return result->outcome == OUTCOME_DONE && job->command != NULL && job->operation.kind == OPERATION_PUT &&
-           order != NULL && order->is_ready && order->ranked.count == 0 &&
+           job->state != SPREAD_TELLS && order != NULL && order->is_ready && order->ranked.count == 0 &&
            forebears_kind(shard, job->operation.key) == order->kind &&
            !spread_is_being_emptied(shard, job->operation.key, job);
 }
@@ -106,7 +107,7 @@ static void empty_first(struct shard *shard, struct spread_job *job, const struc
     const struct origin origin = job->origin;
     struct partition partition = job->partition;
     enum value_type kind = job->kind;
-    job_free(shard, job);
+    spread_free(shard, job);
     spread_empty(shard, &(struct emptying){root, partition, kind, origin, reply, 0});
 }
 
@@ -115,13 +116,19 @@ void spread_finish(struct shard *shard, struct spread_job *job, const struct res
         empty_first(shard, job, result);
         return;
     }
-    struct origin origin = job->origin;
     struct result told = *result;
+    told.object = arena_copy(&shard->scratch, result->object); /* before a page is loaded where it may lie */
+    if (result->outcome == OUTCOME_DONE && spread_may_have_emptied(shard, job)) {
+        blob_give(&shard->blobs, &job->reply);
+        job->reply = blob_copy(&shard->blobs, told.object);
+        spread_await_last(shard, job, SPREAD_TELLS);
+        return;
+    }
+    struct origin origin = job->origin;
     bool is_good = result->outcome == OUTCOME_DONE || result->outcome == OUTCOME_UNCHANGED;
     told.outcome = !is_good && job->done > 0 ? OUTCOME_INDOUBT : told.outcome; /* some of it is written */
-    told.object = arena_copy(&shard->scratch, result->object);
     told.detail = told.outcome == result->outcome ? arena_copy(&shard->scratch, result->detail) : (struct view){0};
-    job_free(shard, job);
+    spread_free(shard, job);
     origin_answer(shard, &origin, &told);
 }
 
@@ -436,6 +443,8 @@ static void go_on(struct shard *shard, struct spread_job *job) {
         break;
     }
     case SPREAD_ORDERING:
+    case SPREAD_ADDS:
+    case SPREAD_TELLS:
         break;
     }
 }
@@ -457,6 +466,16 @@ void spread_push_on(struct shard *shard, struct spread_job *job) {
     }
 }
 
+/* It has found the first element of an order, or may have deleted a root. */
+static bool may_decide(struct shard *shard, const struct spread_job *job) {
+    struct order *order = job->builds ? order_find(shard, job->operation.key) : NULL;
+    bool has_found = order != NULL && order->is_awaited && order->ranked.count > 0;
+    if (has_found) {
+        order->is_awaited = false;
+    }
+    return has_found || job->state == SPREAD_ROOT;
+}
+
 void spread_answered(struct shard *shard, uint64_t token, const struct result *result) {
     struct map_node *node = map_first(&shard->spread->jobs, token >> PART_BITS);
     if (token == 0 || node == NULL) {
@@ -476,8 +495,12 @@ void spread_answered(struct shard *shard, uint64_t token, const struct result *r
     if (is_done && (job->state == SPREAD_WALKS || job->state == SPREAD_SCANS)) {
         spread_take_page(shard, job, index);
     }
+    bool decides = !list_empty(&shard->spread->undecided) && may_decide(shard, job);
     if (!job->is_launching) {
         spread_push_on(shard, job);
+    }
+    if (decides) {
+        spread_decide(shard);
     }
 }
 
@@ -611,7 +634,7 @@ static void begin_job(struct shard *shard, struct spread_job *job, struct type_c
 static bool may_remove_last(struct shard *shard, const struct type_call *call) {
     const struct order *order = order_find(shard, call->arguments[1]);
     bool removes = type_command_find(call->arguments[0])->use == TYPE_WRITES;
-    return removes && order != NULL && order->is_ready && order->ranked.count <= 1;
+    return removes && (order == NULL || order->ranked.count <= 1);
 }
 
 /* False: the key itself says what is wrong. */
@@ -630,7 +653,9 @@ static bool begin_command(struct shard *shard, const struct operation *operation
     if (count == 0) {
         return false;
     }
-    if (command->form == LARGE_ONE || (count == 1 && command->form == LARGE_EACH && !may_remove_last(shard, &call))) {
+    bool waits = spread_may_be_over(shard, operation->key, command);
+    if (!waits &&
+        (command->form == LARGE_ONE || (count == 1 && command->form == LARGE_EACH && !may_remove_last(shard, &call)))) {
         struct view element =
             command->form == LARGE_ONE ? call.arguments[command->first] : large_element_name(&call, command, first);
         send_on(shard, operation, origin, partition, operation->key, element);
@@ -639,7 +664,9 @@ static bool begin_command(struct shard *shard, const struct operation *operation
     struct spread_job *job = spread_new(shard, operation, origin, partition);
     job->command = command;
     job->kind = kind;
-    if (command->form == LARGE_EACH && !is_wrong(shard, job)) {
+    if (waits) {
+        spread_await_last(shard, job, SPREAD_ADDS);
+    } else if (command->form == LARGE_EACH && !is_wrong(shard, job)) {
         begin_each(shard, job, &call, count, first);
     } else if (command->form != LARGE_EACH) {
         begin_job(shard, job, &call);
@@ -919,6 +946,7 @@ void spread_beat(struct shard *shard) {
     forebears_trim(shard);
     spread_give_up_late(shard);
     spread_above_beat(shard);
+    spread_last_beat(shard);
     while ((node = list_first(doubts)) != NULL &&
            CONTAINER_OF(node, struct spread_doubt, link)->due.ns <= shard_now(shard).ns) {
         look_at(shard, CONTAINER_OF(node, struct spread_doubt, link));

@@ -16,6 +16,7 @@
  *                  deletion has not seen stays, as with any key. One of many pages takes a while: it deletes what was
  *                  there when it came by
  *      ROOT        what was asked is done to the key itself
+ *      ADDS, TELLS an addition, and the answer to a removal, wait until it is known whether any element is left
  *
  * What holds: a part is an ordinary operation on an ordinary key, with its quorums and its holds; nothing here is
  * written in any other way. A job that is answered "nothing was done" has written nothing. Elements of one command may
@@ -38,6 +39,8 @@ enum {
     SPREAD_WHOLE_BYTES_MOST = 64 * 1024 * 1024, /* of a collection that is read as a whole */
 };
 
+#define SPREAD_ORDERING_DETAIL "BUSY this node is reading the order of a large collection; nothing was done, try again"
+
 enum spread_state {
     SPREAD_EACH,
     SPREAD_ORDERING, /* waits for the index */
@@ -49,6 +52,8 @@ enum spread_state {
     SPREAD_SCANS,
     SPREAD_CLEARS,
     SPREAD_ROOT,
+    SPREAD_ADDS, /* spread_last.c */
+    SPREAD_TELLS,
 };
 
 enum spread_part_kind { PART_OF_ELEMENT, PART_OF_PAGE, PART_DELETES, PART_OF_ROOT };
@@ -79,7 +84,7 @@ struct spread_job {
     const struct large_command *command; /* NULL: it is none on a collection */
     enum spread_state state;
     struct instant begun;
-    struct blob reply;   /* CHANGES: what the client is told then */
+    struct blob reply;   /* CHANGES, TELLS: what the client is told then */
     struct blob follows; /* CLEARS: what the root had seen in the beginning */
     struct blob room;    /* of struct spread_part */
     uint32_t count;
@@ -133,6 +138,7 @@ struct spread {
     struct pool doubt_pool;
     struct list unsplit; /* spread_above.c */
     struct pool unsplit_pool;
+    struct list undecided; /* struct spread_job: spread_last.c */
     struct position_series positions;
     uint64_t begun, built, emptied;
 };
@@ -176,6 +182,8 @@ void spread_figures(const struct shard *shard, const struct figure_list *list);
 
 struct spread_job *spread_new(struct shard *shard, const struct operation *operation, const struct origin *origin,
                               struct partition partition);
+/* Nobody is answered. */
+void spread_free(struct shard *shard, struct spread_job *job);
 struct spread_part *spread_add(struct shard *shard, struct spread_job *job, enum spread_part_kind kind);
 /* The command, without its name and key, for the page of that element. */
 void spread_ask_element(struct shard *shard, struct spread_job *job, struct view name, const struct view *arguments,
@@ -221,6 +229,16 @@ void spread_look_again(struct shard *shard, struct view root, enum value_type ki
 void spread_check_below(struct shard *shard, struct view key);
 /* A page is about to be written here. */
 void spread_look_above(struct shard *shard, struct view page);
+/* spread_last.c */
+/* The command would add to a key that has an hour, and of which no element is known. */
+bool spread_may_be_over(struct shard *shard, struct view root, const struct large_command *command);
+/* The job has removed something, and no order tells whether anything is left. */
+bool spread_may_have_emptied(struct shard *shard, struct spread_job *job);
+/* `state`: ADDS or TELLS. */
+void spread_await_last(struct shard *shard, struct spread_job *job, enum spread_state state);
+/* An element was found, or a root deleted: those that need wait no longer go on. */
+void spread_decide(struct shard *shard);
+void spread_last_beat(struct shard *shard);
 /* spread_group.c */
 void spread_group(struct shard *shard, struct spread_job *job);
 /* With all that goes along. */

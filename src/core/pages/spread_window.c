@@ -354,8 +354,7 @@ void spread_give_up_late(struct shard *shard) {
             tell(shard, job, order != NULL ? (int64_t)order->ranked.count : 1); /* as many as are known already */
             continue;
         }
-        spread_finish_outcome(shard, job, OUTCOME_REFUSED,
-                              "BUSY this node is reading the order of a large collection; nothing was done, try again");
+        spread_finish_outcome(shard, job, OUTCOME_REFUSED, SPREAD_ORDERING_DETAIL);
     }
 }
 

@@ -482,6 +482,18 @@ void forebears_make_sure(struct shard *shard, struct view root, uint64_t doubts)
     }
 }
 
+void forebears_note_unread(struct shard *shard, struct view root) {
+    struct forebear *forebear = find(shard, root);
+    if (forebear != NULL && !forebears_is_sure(shard, root)) {
+        forebear->sure = 0;
+    }
+}
+
+bool forebears_was_read(struct shard *shard, struct view root) {
+    const struct forebear *forebear = find(shard, root);
+    return forebear != NULL && forebear->sure != 0;
+}
+
 bool forebears_have_expired(struct shard *shard, struct view root) {
     const struct forebear *forebear = find(shard, root);
     return forebear != NULL && forebear->object.is_split && forebear->lasts_until_ms != 0 &&

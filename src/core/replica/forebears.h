@@ -50,7 +50,7 @@ struct forebear {
     enum value_type kind;     /* what the whole record shows; TOMBSTONE: nothing */
     uint64_t lasts_until_ms;  /* 0: for ever */
     bool is_absent;           /* there is no such record */
-    uint64_t sure;            /* forebears.doubts + 1 when R owners were read last */
+    uint64_t sure;            /* forebears.doubts + 1 when R owners were read last; 0: they were not */
     uint32_t usual_digits;    /* a root: how deep the page lay that was asked for last */
     uint32_t key_bytes;
     uint8_t key[];
@@ -108,6 +108,10 @@ enum value_type forebears_kind(struct shard *shard, struct view root);
 bool forebears_is_sure(struct shard *shard, struct view root);
 /* They were read since `doubts` was that. */
 void forebears_make_sure(struct shard *shard, struct view root, uint64_t doubts);
+/* The latest try to read them has failed. */
+void forebears_note_unread(struct shard *shard, struct view root);
+/* The latest try has not, whatever this node may have missed since. */
+bool forebears_was_read(struct shard *shard, struct view root);
 /* It is known to be split, and all that its record has was to last until now. */
 bool forebears_have_expired(struct shard *shard, struct view root);
 struct expiry forebears_hour(struct shard *shard, struct view root);

@@ -650,6 +650,8 @@ bool request_is_spread(struct shard *shard, struct request *request, const struc
     }
     if (request_has_read(request) && request->counted >= request->keyspace->read_quorum) {
         forebears_make_sure(shard, operation.key, request->doubts);
+    } else if (!request->is_at_once) {
+        forebears_note_unread(shard, operation.key);
     }
     struct origin origin = request->origin;
     operation.key = arena_copy(&shard->scratch, operation.key);

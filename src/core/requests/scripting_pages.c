@@ -662,6 +662,35 @@ static struct result clear_and_run(struct on_pages *run) {
     return scripting_run_on_key(run->shard, run->root, run->operation, rng_next(&run->rng));
 }
 
+/* The count may be older than the pages at hand, so it only spares the reading of all. */
+static bool is_empty(const struct on_pages *run) {
+    struct large_element *elements;
+    size_t count = 0;
+    size_t bytes;
+    int64_t counted;
+    for (size_t i = 0; i < run->page_count && count == 0; i++) {
+        const struct object *held = &page_at(run, i)->copy.object;
+        if (!held->is_split) {
+            (void)elements_in(run, held, &count);
+        }
+    }
+    return run->page_count > 0 && count == 0 && ask_count(run, &counted) && counted <= 0 &&
+           read_all(run, &elements, &count, &bytes) && count == 0;
+}
+
+/* The root outlives the last element, and with it the key's hour: what is added then must not expire by that. */
+static bool is_over(const struct on_pages *run) {
+    return object_hour(&run->root->copy.object).at.ms != 0 && large_may_add(run->command) && is_empty(run);
+}
+
+static struct result begin_anew(struct on_pages *run) {
+    const struct operation removal = {
+        .kind = OPERATION_PUT, .flags = OPERATION_PLAIN | OPERATION_TOMBSTONE, .key = run->root->key};
+    (void)scripting_run_on_key(run->shard, run->root, &removal, rng_next(&run->rng));
+    run->root->is_cleared = true;
+    return scripting_run_on_key(run->shard, run->root, run->operation, rng_next(&run->rng));
+}
+
 /* ---- which way ---- */
 
 static struct result run_by_order(struct on_pages *run) {
@@ -779,5 +808,5 @@ struct result scripting_on_pages(struct shard *shard, struct scripting_key *root
     if (run.command == NULL || !large_is_for(&run.call, run.command, run.kind)) {
         return scripting_run_on_key(shard, root, operation, seed);
     }
-    return run_command(&run);
+    return is_over(&run) ? begin_anew(&run) : run_command(&run);
 }
