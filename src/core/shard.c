@@ -356,6 +356,7 @@ static struct shard_calls calls_up(void) {
                                 .peer_lost = peer_lost,
                                 .transact = transactions_begin,
                                 .transaction_answered = transactions_answered,
+                                .take_answered = takes_answered,
                                 .spread = spread_begin,
                                 .spread_answered = spread_answered,
                                 .page_written = spread_written,

@@ -11,7 +11,6 @@
 #include "requests/census.h"
 #include "requests/coordinator.h"
 #include "requests/holds.h"
-#include "requests/takes.h"
 #include "shared/shard_state.h"
 #include "wire/edit.h"
 #include "wire/group_message.h"
@@ -76,7 +75,7 @@ static void relay_stand_in_answered(struct shard *shard, uint64_t id, const stru
 
 void router_answer(struct shard *shard, const struct origin *origin, const struct result *result) {
     if (origin->is_take) {
-        takes_answered(shard, origin, result);
+        shard->up.take_answered(shard, origin, result);
         return;
     }
     if (origin->is_front) {

@@ -39,6 +39,8 @@ struct shard_calls {
     void (*transact)(struct shard *shard, const struct operation *operation, const struct origin *origin,
                      struct view more_keys, struct view questions);
     void (*transaction_answered)(struct shard *shard, uint64_t token, const struct result *result);
+    /* The removal of an item that may have been given away (requests/takes.h). */
+    void (*take_answered)(struct shard *shard, const struct origin *origin, const struct result *result);
     /* What is asked of a collection that lies in pages (pages/spread.h). False: it is for the key itself. `is_read`: R
      * owners have told what they have of that. */
     bool (*spread)(struct shard *shard, const struct operation *operation, const struct origin *origin,
