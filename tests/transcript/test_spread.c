@@ -565,6 +565,29 @@ static void what_is_added_beside_an_element_keeps_the_hour(void **state) {
     rig_free(rig);
 }
 
+/* Of a million elements thousands of pages are split, and take longer to read than an addition may wait. */
+static void the_first_element_is_found_before_all_split_pages_are_read(void **state) {
+    (void)state;
+    struct rig *rig = rig_new(small_records);
+    enum { BRANCHES = 6, MEMBERS = 10 * BRANCHES };
+    char line[32];
+    for (int number = 0, added = 0; added < MEMBERS; number++) {
+        snprintf(line, sizeof(line), "SADD k m%d", number);
+        uint64_t digits = page_hash(view_of_string(line + strlen("SADD k "))) >> 52;
+        if (digits == ((uint64_t)(added % BRANCHES) << 8 | 0xff)) { /* none lies near the root */
+            EXPECT(rig, line, ":1");
+            added++;
+        }
+    }
+    EXPECT(rig, "EXPIRE k 1000", ":1");
+    orders_doubt(rig->shard);
+    rig_forget(rig);
+    client(rig, "SADD k e");
+    answer_until(rig, "disk: write");
+    assert_in_range(rig->asked_count, 1, 5 * SPREAD_AT_ONCE); /* what is under way, for each step down */
+    rig_free(rig);
+}
+
 static void what_is_added_where_nobody_can_be_read_does_not_wait(void **state) {
     (void)state;
     struct rig *rig = rig_with_one_member_and_no_order();
@@ -637,6 +660,7 @@ int main(void) {
         cmocka_unit_test(nor_where_a_link_comes_up_while_the_root_is_read),
         cmocka_unit_test(what_is_added_while_nobody_finds_out_is_refused),
         cmocka_unit_test(what_is_added_beside_an_element_keeps_the_hour),
+        cmocka_unit_test(the_first_element_is_found_before_all_split_pages_are_read),
         cmocka_unit_test(what_is_added_where_nobody_can_be_read_does_not_wait),
         cmocka_unit_test(a_transaction_that_empties_a_collection_adds_to_a_new_one),
         cmocka_unit_test(a_transaction_that_leaves_an_element_keeps_the_hour),

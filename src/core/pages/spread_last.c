@@ -146,7 +146,8 @@ static struct emptying emptying_of(struct shard *shard, const struct spread_job 
 void spread_await_last(struct shard *shard, struct spread_job *job, enum spread_state state) {
     const struct emptying emptying = emptying_of(shard, job);
     job->state = state;
-    if (is_decided(shard, job)) {
+    bool has_no_time = state == SPREAD_TELLS && patience_ms(job) < HEARTBEAT_MS; /* impatience is noticed at beats */
+    if (has_no_time || is_decided(shard, job)) {
         end_waiting(shard, job);
         return;
     }

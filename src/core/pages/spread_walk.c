@@ -103,6 +103,12 @@ static void note_split(struct shard *shard, const struct spread_job *job, struct
 void spread_go_below(struct shard *shard, struct spread_job *job, struct page_place place) {
     note_split(shard, job, place);
     add_children(shard, job, place);
+    if (job->builds) { /* one goes ahead: who waits for the first element need not wait for all pages that are split */
+        struct spread_part *parts = spread_parts(job);
+        const struct spread_part below = parts[job->count - 1];
+        parts[job->count - 1] = parts[job->next];
+        parts[job->next] = below;
+    }
 }
 
 static void take_for_order(struct shard *shard, struct spread_job *job, struct page_place place,
