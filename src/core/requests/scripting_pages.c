@@ -274,6 +274,9 @@ static bool read_all(const struct on_pages *run, struct large_element **ret_elem
         .read_quorum = run->operation->read_quorum,
         .primary_read_quorum = run->operation->primary_read_quorum,
         .key = run->root->key,
+        /* No read looks at it. But answers outlive a restart, in which others may write the root: then it is asked
+           anew. */
+        .addend = (int64_t)run->root->before.object.context.greatest.value,
     };
     struct object object = object_empty();
     struct view answer;
@@ -740,7 +743,7 @@ static struct result run_command(struct on_pages *run) {
     case LARGE_PUSHES_LAST:
         return push(run);
     case LARGE_SETTLES:
-        result = write_element(run, VIEW("gramme.pull"), run->call.arguments[2], NULL);
+        result = write_element(run, VIEW("gramme.pull"), run->call.arguments[run->call.count - 1], NULL);
         return number_told(run, result.object.size > 0 && result.object.data[0] == '$' ? 1 : 0);
     case LARGE_LEAVES:
         return number_told(run, 1);
