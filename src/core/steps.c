@@ -31,6 +31,7 @@
 #include "requests/coordinator.h"
 #include "requests/listing.h"
 #include "requests/publish.h"
+#include "requests/reservations.h"
 #include "requests/router.h"
 #include "requests/takes.h"
 #include "requests/transactions.h"
@@ -69,6 +70,7 @@ static void shard_beat(struct shard *shard) {
     reaper_beat(shard);
     spread_beat(shard);
     takes_beat(shard);
+    reservations_beat(shard);
     flush_beat(shard);
     flush_sweep_beat(shard);
     keyspaces_beat(shard);

@@ -26,6 +26,7 @@ static const struct type_command table[] = {
     {"gramme.peek", type_peek, TYPE_READS},
     {"gramme.pop", type_pop, TYPE_WRITES},
     {"gramme.pull", type_pull, TYPE_WRITES},
+    {"gramme.pullif", type_pull_if, TYPE_WRITES},
     {"gramme.put", type_put, TYPE_SETS},
     {"gramme.ready", type_ready, TYPE_READS},
     {"gramme.take", type_take, TYPE_WRITES},

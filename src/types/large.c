@@ -163,6 +163,8 @@ struct large_named large_named(const struct type_call *call) {
     struct large_named named = {.first = 3, .step = puts ? 2 : 1};
     if (is_own) {
         named.count = call->count > 3 ? (call->count - 3) / named.step : 0;
+    } else if (view_equal(call->arguments[0], VIEW("gramme.pullif"))) {
+        named.count = call->count > 3 ? 1 : 0;
     } else if (command != NULL && command->form == LARGE_ONE) {
         named.first = command->first;
         named.count = call->count > command->first ? 1 : 0;
@@ -179,6 +181,15 @@ struct large_named large_named(const struct type_call *call) {
 struct view large_number(uint64_t number, struct arena *arena) {
     uint8_t *text = arena_take(arena, DECIMAL_BYTES_MOST);
     return view_of(text, (size_t)(decimal_store(text, number) - text));
+}
+
+struct view large_digest(struct view bytes, struct arena *arena) {
+    return large_number(hash64(bytes, 0), arena);
+}
+
+bool large_has_digest(struct view bytes, struct view digest) {
+    uint64_t number;
+    return view_to_uint64(digest, &number) && number == hash64(bytes, 0);
 }
 
 bool large_read_number(struct view reply, int64_t *ret) {
@@ -307,6 +318,22 @@ static void look(struct type_call *call, bool removes) {
 
 void type_pull(struct type_call *call) {
     look(call, true);
+}
+
+void type_pull_if(struct type_call *call) {
+    enum value_type kind;
+    if (call->count != 5) {
+        type_syntax_error(call);
+        return;
+    }
+    struct collection *page = read_kind(call, &kind) ? type_open(call, kind) : NULL;
+    struct item *item = page == NULL ? NULL : collection_find(page, call->arguments[3]);
+    if (item != NULL && large_has_digest(item->bytes, call->arguments[4])) {
+        resp_write_bulk(call->reply, item->bytes);
+        collection_remove(page, item);
+    } else if (page != NULL) {
+        resp_write_null(call->reply, call->protocol);
+    }
 }
 
 void type_clear(struct type_call *call) {

@@ -114,11 +114,16 @@ struct object large_object_until(enum value_type kind, const struct large_elemen
 struct large_element *large_elements_of(const struct object *object, enum value_type kind, struct wall_time now,
                                         struct arena *arena, size_t *ret_count);
 
+/* Of what an element holds, as an argument: LSET changes an item and leaves it its position. */
+struct view large_digest(struct view bytes, struct arena *arena);
+bool large_has_digest(struct view bytes, struct view digest);
+
 /* ---- what pages are asked; no client can type these ----
  *
  *      gramme.put kind name bytes [name bytes ...]    sets elements, and tells how many are new
  *      gramme.pull kind name [name ...]               removes elements, and tells what each held, or null: one reply
  *                                                     behind the other
+ *      gramme.pullif kind name digest                 the same of one element, if it holds what has that digest
  *      gramme.clear kind time                         removes all that was written until then, and nothing of another
  *                                                     type
  *      gramme.peek kind name [name ...]               tells that alone
@@ -130,6 +135,7 @@ struct large_element *large_elements_of(const struct object *object, enum value_
  *      gramme.before score name                       how many a sorted set has in front of that place */
 void type_put(struct type_call *call);
 void type_pull(struct type_call *call);
+void type_pull_if(struct type_call *call);
 void type_clear(struct type_call *call);
 void type_peek(struct type_call *call);
 void type_names(struct type_call *call);

@@ -6,7 +6,8 @@
  *                                    count, of BLPOP or BZPOPMIN; a null array when there is nothing
  *      gramme.offer end              the position and the value of an item, which nobody else is given for a while; a
  *                                    null array when there is none
- *      gramme.take position          removes that item
+ *      gramme.take digest position   removes that item, unless it holds something else by now; 0 if it does not.
+ *                                    Older nodes send no digest, and look at the last argument alone
  *      gramme.leave position         gives it to others again
  *      gramme.has member             1 if the set has it, 0 if not; a null array when there is no set */
 #include "types/commands.h"
@@ -169,11 +170,12 @@ void type_take(struct type_call *call) {
     call->releases = call->arguments[call->count - 1];
     struct collection *queue = type_open(call, VALUE_ITEM);
     struct item *item = queue == NULL ? NULL : collection_find(queue, call->arguments[call->count - 1]);
-    if (item != NULL) {
+    bool is_taken = item != NULL && (call->count < 4 || large_has_digest(item->bytes, call->arguments[2]));
+    if (is_taken) {
         collection_remove(queue, item);
     }
     if (queue != NULL) {
-        resp_write_integer(call->reply, item == NULL ? 0 : 1);
+        resp_write_integer(call->reply, is_taken ? 1 : 0);
     }
 }
 

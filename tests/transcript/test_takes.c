@@ -3,6 +3,7 @@
 #include "core_harness.h"
 #include "links/lane.h"
 #include "requests/reservations.h"
+#include "shared/shard_state.h"
 
 static bool was_said(struct rig *rig, const char *text) {
     struct view log = buffer_view(&rig->log);
@@ -148,6 +149,32 @@ static void a_transaction_leaves_what_was_offered_since_it_began(void **state) {
     rig_free(rig);
 }
 
+/* x is offered, and w is in its place before the take comes. */
+static void a_take_leaves_what_was_set_in_the_place_of_its_item(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_three_items(100);
+    client_of(rig, 1, "LSET k 0 w");
+    client(rig, "BLPOP k 0");
+    size_t offer = rig->asked_count - 1;
+    give_answer(rig, &rig->asked[0], "same");
+    give_answer(rig, &rig->asked[offer], "same");
+    answer_from(rig, 0);
+    assert_true(was_said(rig, "client 1: OK"));
+    assert_true(was_said(rig, ", w]"));
+    rig_free(rig);
+}
+
+static void a_reservation_that_nobody_ends_is_forgotten(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    reservations_add(rig->shard, VIEW("k"), VIEW("p"));
+    pass_ms(rig, RESERVATION_MS - HEARTBEAT_MS);
+    assert_int_equal(rig->shard->reservations->map.size, 1);
+    pass_ms(rig, 2 * HEARTBEAT_MS);
+    assert_int_equal(rig->shard->reservations->map.size, 0);
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_item_that_was_given_in_doubt_is_taken_until_it_is_gone),
@@ -157,6 +184,8 @@ int main(void) {
         cmocka_unit_test(an_item_stays_reserved_when_its_removal_is_refused),
         cmocka_unit_test(so_does_one_of_a_large_list),
         cmocka_unit_test(a_transaction_leaves_what_was_offered_since_it_began),
+        cmocka_unit_test(a_take_leaves_what_was_set_in_the_place_of_its_item),
+        cmocka_unit_test(a_reservation_that_nobody_ends_is_forgotten),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

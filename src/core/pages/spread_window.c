@@ -199,13 +199,15 @@ void spread_withdraw(struct shard *shard, struct spread_job *job) {
 void spread_settle(struct shard *shard, struct spread_job *job, const struct type_call *call) {
     struct view kind = large_number(job->kind, &shard->scratch);
     struct view item = call->arguments[call->count - 1];
-    const struct view arguments[] = {VIEW("gramme.pull"), {0}, kind, item};
+    bool has_digest = call->count > 3;
+    const struct view arguments[] = {
+        has_digest ? VIEW("gramme.pullif") : VIEW("gramme.pull"), {0}, kind, item, call->arguments[call->count - 2]};
     if (job->command->form == LARGE_LEAVES) {
         reservations_remove(shard, job->operation.key, item);
         tell(shard, job, 1);
         return;
     }
-    spread_ask_element(shard, job, item, arguments, 4, true);
+    spread_ask_element(shard, job, item, arguments, has_digest ? 5 : 4, true);
     job->state = SPREAD_TAKES;
     spread_push_on(shard, job);
 }

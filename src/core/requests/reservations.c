@@ -45,6 +45,18 @@ void reservations_remove(struct shard *shard, struct view key, struct view name)
     }
 }
 
+void reservations_beat(struct shard *shard) {
+    const struct map *map = &shard->reservations->map;
+    struct map_cursor cursor = {0};
+    struct map_node *node;
+    while (map->size > 0 && (node = map_each(map, &cursor)) != NULL) {
+        struct reservation *reservation = CONTAINER_OF(node, struct reservation, node);
+        if (reservation->until.ns <= shard_now(shard).ns) {
+            end(shard, reservation);
+        }
+    }
+}
+
 size_t reservations_of(struct shard *shard, struct view key, const struct view **ret_names) {
     struct map *map = &shard->reservations->map;
     size_t count = 0;

@@ -23,6 +23,8 @@ void reservations_init(struct shard *shard);
 void reservations_release(struct shard *shard);
 void reservations_add(struct shard *shard, struct view key, struct view name);
 void reservations_remove(struct shard *shard, struct view key, struct view name);
+/* Those whose time is over go, though nobody asks for their key again. */
+void reservations_beat(struct shard *shard);
 /* Those of the key, in scratch memory. */
 size_t reservations_of(struct shard *shard, struct view key, const struct view **ret_names);
 

@@ -4,7 +4,7 @@
  * lost on its way there, or have met a node that was busy: then the item would be given to a second client when its
  * reservation ends (reservations.h). So the client's node asks again with each beat, until an owner says that the item
  * is gone, or the client's command gives it back, or the reservation is over. To take an item twice does no harm: no
- * other ever has its position.
+ * other is ever given its position, and what LSET has put there has another digest. A copy of the list has both.
  *
  * Kept in this shard's memory alone. */
 #ifndef GRAMME_CORE_REQUESTS_TAKES_H

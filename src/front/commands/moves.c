@@ -11,6 +11,7 @@
  * question, and where the member is no member the new place is LOOKED at: it may hold another type. */
 #include "front/commands/blocking.h"
 #include "front/commands/commands.h"
+#include "types/large.h"
 #include "types/type_call.h"
 #include "wire/resp_reader.h"
 
@@ -187,6 +188,14 @@ static struct operation step_of_set(struct answer *answer, enum move_state state
     return command_on(answer, names.from, (struct view[]){VIEW("srem"), names.from, names.member}, 3, OPERATION_PUT);
 }
 
+struct operation offer_settle(struct answer *answer, struct view key, struct view position, struct view digest,
+                              bool takes) {
+    if (takes) {
+        return command_on(answer, key, (struct view[]){VIEW("gramme.take"), key, digest, position}, 4, OPERATION_PUT);
+    }
+    return command_on(answer, key, (struct view[]){VIEW("gramme.leave"), key, position}, 3, OPERATION_PUT);
+}
+
 static struct operation step_of_list(struct answer *answer, const struct move *move) {
     struct move_names names = names_of(answer);
     if (move->state == MOVE_OFFER) {
@@ -197,8 +206,8 @@ static struct operation step_of_list(struct answer *answer, const struct move *m
         struct view push = move->to_right ? VIEW("rpush") : VIEW("lpush");
         return command_on(answer, names.to, (struct view[]){push, names.to, names.bytes}, 3, OPERATION_PUT);
     }
-    struct view verb = move->state == MOVE_LEAVE ? VIEW("gramme.leave") : VIEW("gramme.take");
-    return command_on(answer, names.from, (struct view[]){verb, names.from, names.position}, 3, OPERATION_PUT);
+    return offer_settle(answer, names.from, names.position, large_digest(names.bytes, answer->arena),
+                        move->state != MOVE_LEAVE);
 }
 
 /* Its client went away: what has begun to move goes all the way, and nothing else begins to. */

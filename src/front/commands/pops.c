@@ -12,12 +12,13 @@
 #include "front/commands/blocking.h"
 #include "front/commands/commands.h"
 #include "ring/database.h"
+#include "types/large.h"
 #include "types/type_call.h"
 
 enum pop_state { POP_ASK, POP_TAKE, POP_LEAVE, POP_OVER };
 
 /* In `extra`, behind it, for each key: the key, the key as its client names it, and the command on it, all sized. The
- * pieces are the reply, and of an offer the item's position. */
+ * pieces are the reply, and of an offer the item's position and digest. */
 struct pops {
     struct blocking blocking;
     uint32_t count; /* of keys */
@@ -65,6 +66,7 @@ static void take_offer(struct answer *answer, struct pops *pops) {
         resp_write_bulk(&told, bytes);
         pending_add_piece(answer->front, answer->pending, buffer_view(&told));
         pending_add_piece(answer->front, answer->pending, position);
+        pending_add_piece(answer->front, answer->pending, large_digest(bytes, answer->arena));
         buffer_release(&told);
         pops->state = POP_TAKE;
     } else if (reply.size > 0 && reply.data[0] == '-') {
@@ -135,12 +137,9 @@ static struct operation operation_on(struct answer *answer, struct view key, str
 static struct operation step_with_item(struct answer *answer, const struct pops *pops) {
     struct view key = keys_of(answer)[pops->next - 1].key;
     struct reader pieces = pending_pieces(answer->pending);
-    struct buffer *encoded = &answer->front->encoding;
     (void)read_sized(&pieces);
-    struct view verb = pops->state == POP_TAKE ? VIEW("gramme.take") : VIEW("gramme.leave");
-    buffer_clear(encoded);
-    type_arguments_encode(encoded, (struct view[]){verb, key, read_sized(&pieces)}, 3, answer->pending->protocol);
-    return operation_on(answer, key, buffer_view(encoded));
+    struct view position = read_sized(&pieces);
+    return offer_settle(answer, key, position, read_sized(&pieces), pops->state == POP_TAKE);
 }
 
 static bool next_pop(struct answer *answer, struct operation *ret_operation) {

@@ -125,6 +125,17 @@ static void test_what_is_surely_not_taken_is_left_to_others(void **state) {
     ask(world, "LLEN q", ":2\r\n");
 }
 
+static void test_an_item_that_is_changed_meanwhile(void **state) {
+    struct world *world = *state;
+    struct session *other = world_open(world);
+    begin_pop(world);
+    world->holds = false;
+    world_send_to(world, other, VIEW("LSET q 0 new\r\n"));
+    expect_from(world, other, "+OK\r\n");
+    world_release_all(world);
+    expect(world, "*2\r\n$1\r\nq\r\n$3\r\nnew\r\n");
+}
+
 static void test_an_item_that_is_removed_meanwhile(void **state) {
     struct world *world = *state;
     struct session *other = world_open(world);
@@ -161,6 +172,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_a_pop_tells_what_failed, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_what_may_be_taken_is_given, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_what_is_surely_not_taken_is_left_to_others, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_an_item_that_is_changed_meanwhile, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_an_item_that_is_removed_meanwhile, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_client_that_goes_away_leaves_the_item, world_setup, world_teardown),
     };
