@@ -136,6 +136,8 @@ def test_one_element_that_differs_is_mended_in_one_exchange():
         assert behind.stop() == 0
         edit_store(cluster, behind, ("put-back", page))
         third.stop()  # or it would mend the same in an exchange of its own
+        # While it reads its data it would ask for all roots eight times a period, however long this machine takes.
+        behind.rewrite_config((f"exchange-period-ms {PERIOD_S * 1000}", "exchange-period-ms 60000"))
 
         before = exchanged([right])
         behind.start()
