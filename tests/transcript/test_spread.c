@@ -626,6 +626,77 @@ static void a_transaction_that_leaves_an_element_keeps_the_hour(void **state) {
     rig_free(rig);
 }
 
+/* ---- a command in the place of the collection ---- */
+
+/* B sees the pages emptied, and deletes the root before the command comes to it. */
+static struct rig *rig_whose_root_goes_under(const char *line, const char *other_line) {
+    struct rig *rig = rig_with_one_member_and_no_order();
+    client(rig, "%s", line);
+    if (other_line != NULL) {
+        client_of(rig, 1, "%s", other_line);
+    }
+    answer_until(rig, "(deleted)");
+    peer_puts(rig, 'B', "k", "split b1=(deleted) over a4", 0);
+    answer_all(rig);
+    return rig;
+}
+
+static void a_deletion_tells_of_the_key_though_another_node_deletes_the_root(void **state) {
+    (void)state;
+    const char *const lines[] = {"DEL k", "UNLINK k", "EXPIRE k -1", "EXPIRE k -1 XX"};
+    for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+        struct rig *rig = rig_whose_root_goes_under(lines[i], NULL);
+        expect_reply(rig, lines[i], ":1");
+        EXPECT(rig, "EXISTS k", ":0");
+        rig_free(rig);
+    }
+}
+
+static void of_two_deletions_one_tells_of_the_key(void **state) {
+    (void)state;
+    struct rig *rig = rig_whose_root_goes_under("DEL k", "DEL k");
+    assert_int_not_equal(was_said(rig, "client: :1"), was_said(rig, "client 1: :1"));
+    rig_free(rig);
+
+    rig = rig_with_one_member_and_no_order();
+    client(rig, "DEL k");
+    client_of(rig, 1, "DEL k");
+    answer_all(rig);
+    assert_int_not_equal(was_said(rig, "client: :1"), was_said(rig, "client 1: :1"));
+    rig_free(rig);
+}
+
+static void a_string_that_needs_the_key_is_set_though_another_node_deletes_the_root(void **state) {
+    (void)state;
+    struct rig *rig = rig_whose_root_goes_under("SET k x XX", NULL);
+    expect_reply(rig, "SET", "OK");
+    EXPECT(rig, "GET k", "x");
+    rig_free(rig);
+}
+
+static void a_string_keeps_the_hour_though_another_node_deletes_the_root(void **state) {
+    (void)state;
+    struct rig *rig = rig_whose_root_goes_under("SET k x KEEPTTL", NULL);
+    expect_reply(rig, "SET", "OK");
+    EXPECT(rig, "PERSIST k", ":1");
+    rig_free(rig);
+}
+
+/* This node has missed that the key was given an hour. */
+static void a_condition_that_does_not_hold_deletes_no_page(void **state) {
+    (void)state;
+    struct rig *rig = rig_new(small_records);
+    EXPECT(rig, "HSET k a 1 b 2 c 3", ":3");
+    EXPECT(rig, "HSET k d 4", ":1");
+    rig_forget(rig);
+    client(rig, "EXPIRE k -1 NX");
+    peer_puts(rig, 'B', "k", "split b1=z:9~9000000", 0);
+    answer_all(rig);
+    expect_reply(rig, "EXPIRE", ":0");
+    assert_false(was_said(rig, "(deleted)"));
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(two_who_pop_at_once_get_one_each),
@@ -664,6 +735,11 @@ int main(void) {
         cmocka_unit_test(what_is_added_where_nobody_can_be_read_does_not_wait),
         cmocka_unit_test(a_transaction_that_empties_a_collection_adds_to_a_new_one),
         cmocka_unit_test(a_transaction_that_leaves_an_element_keeps_the_hour),
+        cmocka_unit_test(a_deletion_tells_of_the_key_though_another_node_deletes_the_root),
+        cmocka_unit_test(of_two_deletions_one_tells_of_the_key),
+        cmocka_unit_test(a_string_that_needs_the_key_is_set_though_another_node_deletes_the_root),
+        cmocka_unit_test(a_string_keeps_the_hour_though_another_node_deletes_the_root),
+        cmocka_unit_test(a_condition_that_does_not_hold_deletes_no_page),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,7 +4,6 @@
 #include "replica/complete_pages.h"
 #include "replica/replica.h"
 #include "requests/coordinator.h"
-#include "requests/operate.h"
 #include "requests/router.h"
 #include "shared/shard_state.h"
 #include "version/shown.h"
@@ -423,6 +422,7 @@ static void go_on(struct shard *shard, struct spread_job *job) {
             spread_deleted_expired(shard, job);
             break;
         }
+        spread_claim_root(shard, job);
         ask_root(shard, job);
         break;
     case SPREAD_ROOT: {
@@ -437,9 +437,10 @@ static void go_on(struct shard *shard, struct spread_job *job) {
             spread_finish_outcome(shard, job, OUTCOME_INDOUBT, "");
             break;
         }
-        spread_finish(shard, job,
-                      &(struct result){.outcome = tells ? OUTCOME_DONE : root->outcome,
-                                       .object = blob_view(tells ? &job->reply : &root->answer)});
+        spread_finish(
+            shard, job,
+            &(struct result){.outcome = tells ? OUTCOME_DONE : spread_claimed_outcome(shard, job, root->outcome),
+                             .object = blob_view(tells ? &job->reply : &root->answer)});
         break;
     }
     case SPREAD_ORDERING:
@@ -674,23 +675,6 @@ static bool begin_command(struct shard *shard, const struct operation *operation
     return true;
 }
 
-/* A SET or DEL that will be done, as far as what is known of the root tells: that something is there, and its hour. */
-static bool replaces(struct shard *shard, const struct operation *operation, enum value_type kind) {
-    const uint32_t looks = OPERATION_RETURN_OLD | OPERATION_SPLICE | OPERATION_ADD | OPERATION_EDIT |
-                           OPERATION_ON_TYPE | OPERATION_SCRIPT | OPERATION_HOLD;
-    const struct operate_means means = {
-        .now = shard_wall(shard), .arena = &shard->scratch, .blobs = &shard->blobs, .rng = &shard->rng};
-    struct expiry hour = forebears_hour(shard, operation->key);
-    bool is_past = hour.at.ms != 0 && hour.at.ms <= shard_wall(shard).ms; /* that of what was there before */
-    const struct value some = {
-        .dot = {1, 1}, .time = {1}, .type = kind, .expiry = is_past ? (struct expiry){{0}, {0}} : hour};
-    const struct object object = {.values = &some, .value_count = 1};
-    const struct object *root = forebears_object(shard, operation->key);
-    return kind != VALUE_TOMBSTONE && root != NULL && root->is_split && operation->kind == OPERATION_PUT &&
-           (operation->flags & OPERATION_PLAIN) != 0 && (operation->flags & looks) == 0 &&
-           operation_is_allowed(operation, &object, false, &means);
-}
-
 /* All that there is of one element, side by side: GRAMME.HGET. */
 static bool reads_element(const struct operation *operation, struct view *ret) {
     struct reader reader = reader_of(operation->value);
@@ -726,7 +710,7 @@ bool spread_begin(struct shard *shard, const struct operation *operation, const 
     if (adds && !is_read && !origin->is_spread && !forebears_is_sure(shard, operation->key)) {
         return false; /* others may know that it was deleted: then the root is written, by which it exists */
     }
-    if (origin->is_spread || (!is_collection && !begins_anew && !replaces(shard, operation, kind))) {
+    if (origin->is_spread || (!is_collection && !begins_anew && !spread_replaces(shard, operation, kind))) {
         return false;
     }
     if (begins_anew) {
@@ -743,7 +727,7 @@ bool spread_begin(struct shard *shard, const struct operation *operation, const 
         return begin_command(shard, operation, origin, partition, kind);
     }
     bool is_whole = operation->kind == OPERATION_READ && (operation->flags & OPERATION_WHOLE) != 0;
-    if (!is_whole && !replaces(shard, operation, kind)) {
+    if (!is_whole && (!spread_replaces(shard, operation, kind) || (!is_read && spread_needs_reading(operation)))) {
         return false;
     }
     struct spread_job *job = spread_new(shard, operation, origin, partition);
@@ -751,7 +735,7 @@ bool spread_begin(struct shard *shard, const struct operation *operation, const 
     if (is_whole) {
         spread_walk(shard, job);
     } else {
-        spread_clear(shard, job);
+        spread_replace(shard, job);
     }
     return true;
 }

@@ -56,6 +56,13 @@ enum spread_state {
     SPREAD_TELLS,
 };
 
+/* Whether a SET or DEL counts as having found the key, whatever is left of the root (spread_replace.c). */
+enum spread_claim {
+    CLAIM_NONE,  /* the root alone tells */
+    CLAIM_OPEN,  /* no page had an element so far */
+    CLAIM_FOUND, /* one had */
+};
+
 enum spread_part_kind { PART_OF_ELEMENT, PART_OF_PAGE, PART_DELETES, PART_OF_ROOT };
 
 struct spread_part {
@@ -100,6 +107,7 @@ struct spread_job {
     bool deletes_on;  /* CLEARS: many pages; it ends what it has begun, maybe long after its client was told INDOUBT */
     bool is_too_late; /* the same: the root is deleted, and the command not done */
     struct expiry hour;
+    enum spread_claim claim;
     bool clears;    /* WALKS: all pages are to be deleted, and then the root */
     bool doubts;    /* WALKS: whether any page has elements, of which the root knows nothing */
     bool empties;   /* the root, whose last element is gone */
@@ -239,6 +247,17 @@ void spread_await_last(struct shard *shard, struct spread_job *job, enum spread_
 /* An element was found, or a root deleted: those that need wait no longer go on. */
 void spread_decide(struct shard *shard);
 void spread_last_beat(struct shard *shard);
+/* spread_replace.c */
+/* A SET or DEL that will be done, as far as what is known of the root tells: that something is there, and its hour. */
+bool spread_replaces(struct shard *shard, const struct operation *operation, enum value_type kind);
+/* No page may be deleted for it before R owners were asked for the root. */
+bool spread_needs_reading(const struct operation *operation);
+void spread_replace(struct shard *shard, struct spread_job *job);
+/* A walk has read that page. */
+void spread_claim_page(struct shard *shard, struct spread_job *job, const struct object *page);
+/* The pages are deleted: the job's operation becomes what the root is to be asked. */
+void spread_claim_root(struct shard *shard, struct spread_job *job);
+enum outcome spread_claimed_outcome(struct shard *shard, const struct spread_job *job, enum outcome of_root);
 /* spread_group.c */
 void spread_group(struct shard *shard, struct spread_job *job);
 /* With all that goes along. */

@@ -146,6 +146,7 @@ void spread_take_page(struct shard *shard, struct spread_job *job, uint32_t inde
         spread_take_expired(shard, job, index, &object);
         return;
     }
+    spread_claim_page(shard, job, &object);
     bool is_scan = job->state == SPREAD_SCANS;
     if (object.is_split && !is_scan) {
         spread_go_below(shard, job, place);

@@ -281,9 +281,10 @@ static struct expiry expiry_of(struct shard *shard, const struct request *reques
         return first->expiry; /* an EXPIRE that came after the first stamp has set it */
     }
     uint64_t at_ms = request->operation.expires_at_ms;
+    /* KEEPTTL has no time of its own, but for that of a large collection whose root may be gone by now. */
     if (request_has(request, OPERATION_KEEP_EXPIRY)) {
         const struct value *shown = object_shown(&copy->object, shard_wall(shard), &shard->scratch);
-        at_ms = shown == NULL ? 0 : shown->expiry.at.ms;
+        at_ms = shown == NULL ? at_ms : shown->expiry.at.ms;
     }
     if (at_ms == 0 || request_has(request, OPERATION_TOMBSTONE)) {
         return (struct expiry){0};

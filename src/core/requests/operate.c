@@ -139,7 +139,7 @@ static void write_elements(struct copy_in_use *copy, struct element_write *write
 static void put(struct copy_in_use *copy, const struct operation *operation, struct view bytes,
                 const struct operate_means *means) {
     const struct value *shown = object_shown(&copy->object, means->now, means->arena);
-    uint64_t kept_ms = shown == NULL ? 0 : shown->expiry.at.ms;
+    uint64_t kept_ms = shown == NULL ? operation->expires_at_ms : shown->expiry.at.ms;
     uint64_t at_ms = has(operation, OPERATION_KEEP_EXPIRY) ? kept_ms : operation->expires_at_ms;
     bool expires = at_ms != 0 && !has(operation, OPERATION_TOMBSTONE);
     struct value value = {
