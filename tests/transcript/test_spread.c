@@ -697,6 +697,22 @@ static void a_condition_that_does_not_hold_deletes_no_page(void **state) {
     rig_free(rig);
 }
 
+/* Each level of pages would be given a deadline of its own, though the answer is known. */
+static void a_walk_that_has_failed_goes_no_deeper(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_many_pages("SADD k %d*30");
+    rig_forget(rig);
+    client(rig, "DEL k");
+    size_t first_level = rig->asked_count;
+    give_answer(rig, &rig->asked[0], "failed");
+    assert_int_equal(rig->asked_count, first_level + 1); /* the third owner */
+    give_answer(rig, &rig->asked[first_level], "failed");
+    answer_some(rig, SIZE_MAX);
+    assert_int_equal(rig->asked_count, first_level + 1);
+    assert_true(was_said(rig, "client: -NOQUORUM"));
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(two_who_pop_at_once_get_one_each),
@@ -740,6 +756,7 @@ int main(void) {
         cmocka_unit_test(a_string_that_needs_the_key_is_set_though_another_node_deletes_the_root),
         cmocka_unit_test(a_string_keeps_the_hour_though_another_node_deletes_the_root),
         cmocka_unit_test(a_condition_that_does_not_hold_deletes_no_page),
+        cmocka_unit_test(a_walk_that_has_failed_goes_no_deeper),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

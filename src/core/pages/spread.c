@@ -302,6 +302,8 @@ static void send_part(struct shard *shard, struct spread_job *job, uint32_t inde
                          !forebears_have_expired(shard, job->operation.key);
     if (is_new_by_now) {
         spread_answered(shard, origin.token, &(struct result){.outcome = OUTCOME_DONE});
+    } else if (job->is_in_vain) {
+        spread_answered(shard, origin.token, &(struct result){.outcome = OUTCOME_NOQUORUM});
     } else if ((spread_parts(job)[index].kind != PART_OF_ELEMENT || knows_root(shard, job)) &&
                part_operation(shard, job, &spread_parts(job)[index], &operation)) {
         coordinator_begin(shard, &operation, &origin, job->partition);
@@ -490,6 +492,8 @@ void spread_answered(struct shard *shard, uint64_t token, const struct result *r
     part->answer = blob_copy(&shard->blobs, is_done ? result->object : result->detail);
     job->done += is_done && part->writes && job->state != SPREAD_LOOKS ? 1 : 0;
     job->under_way--;
+    /* Who looks for elements has a use for some of the pages; all others need each. */
+    job->is_in_vain = job->is_in_vain || (!is_done && job->state == SPREAD_WALKS && !job->builds && !job->doubts);
     if (part->leads_on) {
         spread_share_answer(shard, job, index);
     }

@@ -108,13 +108,14 @@ struct spread_job {
     bool is_too_late; /* the same: the root is deleted, and the command not done */
     struct expiry hour;
     enum spread_claim claim;
-    bool clears;    /* WALKS: all pages are to be deleted, and then the root */
-    bool doubts;    /* WALKS: whether any page has elements, of which the root knows nothing */
-    bool empties;   /* the root, whose last element is gone */
-    size_t bytes;   /* of what a walk has read */
-    uint64_t hash;  /* SCANS: where it goes on */
-    uint32_t looks; /* of a root in doubt */
-    uint64_t found; /* SCANS: elements */
+    bool clears;     /* WALKS: all pages are to be deleted, and then the root */
+    bool doubts;     /* WALKS: whether any page has elements, of which the root knows nothing */
+    bool is_in_vain; /* WALKS: a page could not be read, so no more are asked for */
+    bool empties;    /* the root, whose last element is gone */
+    size_t bytes;    /* of what a walk has read */
+    uint64_t hash;   /* SCANS: where it goes on */
+    uint32_t looks;  /* of a root in doubt */
+    uint64_t found;  /* SCANS: elements */
     uint64_t wanted;
 };
 
