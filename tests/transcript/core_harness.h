@@ -198,7 +198,8 @@ struct partition rig_partition(struct rig *rig, const char *alias);
 /* The lines written down since the last time, all of them, in this order. A line that ends in "..." stands for all that
  * begin so. */
 void rig_says(struct rig *rig, const char *file, int line, const char *const *lines, size_t count);
-void rig_forget(struct rig *rig); /* what was written down until now is not of interest */
+void rig_forget(struct rig *rig);                 /* what was written down until now is not of interest */
+bool was_said(struct rig *rig, const char *text); /* somewhere in what was written down since */
 
 /* ---- clients ---- */
 

@@ -627,6 +627,11 @@ void rig_forget(struct rig *rig) {
     buffer_clear(&rig->log);
 }
 
+bool was_said(struct rig *rig, const char *text) {
+    struct view log = buffer_view(&rig->log);
+    return log.size > 0 && memmem(log.data, log.size, text, strlen(text)) != NULL;
+}
+
 void rig_says(struct rig *rig, const char *file, int line, const char *const *lines, size_t count) {
     struct view text = buffer_view(&rig->log);
     bool fits = true;

@@ -453,11 +453,6 @@ static void who_took_the_last_element_deletes_the_key_though_another_is_first_by
 
 /* ---- the last element ---- */
 
-static bool was_said(struct rig *rig, const char *text) {
-    struct view log = buffer_view(&rig->log);
-    return log.size > 0 && memmem(log.data, log.size, text, strlen(text)) != NULL;
-}
-
 /* One answer after the other, and none behind that line. */
 static void answer_until(struct rig *rig, const char *text) {
     for (size_t i = 0; !was_said(rig, text); i++) {

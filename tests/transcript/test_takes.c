@@ -5,11 +5,6 @@
 #include "requests/reservations.h"
 #include "shared/shard_state.h"
 
-static bool was_said(struct rig *rig, const char *text) {
-    struct view log = buffer_view(&rig->log);
-    return log.size > 0 && memmem(log.data, log.size, text, strlen(text)) != NULL;
-}
-
 /* All that was asked from the `from`th question on, and what follows from that. */
 static void answer_from(struct rig *rig, size_t from) {
     for (size_t i = from; i < rig->asked_count; i++) {
