@@ -5,6 +5,7 @@
 #include "replica/replica.h"
 #include "requests/coordinator.h"
 #include "requests/router.h"
+#include "shared/kept_operation.h"
 #include "shared/shard_state.h"
 #include "version/shown.h"
 
@@ -37,12 +38,7 @@ struct spread_job *spread_new(struct shard *shard, const struct operation *opera
     job->origin = *origin;
     job->partition = partition;
     job->begun = shard_now(shard);
-    buffer_clear(&shard->encoded);
-    operation_encode(&shard->encoded, operation);
-    job->encoded = blob_copy(&shard->blobs, buffer_view(&shard->encoded));
-    struct reader reader = reader_of(blob_view(&job->encoded));
-    bool is_ours = operation_decode(&reader, &job->operation);
-    ENSURE(is_ours);
+    job->encoded = operation_keep(shard, operation, &job->operation);
     map_insert(&shard->spread->jobs, &job->node, job->id);
     load_began(shard, job->encoded.size);
     shard->spread->begun++;

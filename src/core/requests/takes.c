@@ -2,6 +2,7 @@
 
 #include "requests/reservations.h"
 #include "requests/router.h"
+#include "shared/kept_operation.h"
 #include "shared/shard_state.h"
 #include "types/type_call.h"
 
@@ -67,12 +68,7 @@ static void send_off(struct shard *shard, struct take *take, struct origin *orig
 
 static struct take *take_new(struct shard *shard, const struct operation *operation) {
     struct take *take = pool_take(&shard->takes->pool);
-    buffer_clear(&shard->encoded);
-    operation_encode(&shard->encoded, operation);
-    take->encoded = blob_copy(&shard->blobs, buffer_view(&shard->encoded));
-    struct reader reader = reader_of(blob_view(&take->encoded));
-    bool is_ours = operation_decode(&reader, &take->operation);
-    ENSURE(is_ours);
+    take->encoded = operation_keep(shard, operation, &take->operation);
     take->position = position_of(shard, &take->operation);
     take->until = instant_after_ms(shard_now(shard), RESERVATION_MS);
     return take;

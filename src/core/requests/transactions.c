@@ -7,6 +7,7 @@
 #include "requests/router.h"
 #include "requests/scripting.h"
 #include "ring/database.h"
+#include "shared/kept_operation.h"
 #include "shared/shard_state.h"
 #include "wire/group_message.h"
 
@@ -723,15 +724,6 @@ void transactions_on_alarm(struct shard *shard, struct alarm *alarm) {
 
 /* ---- the beginning ---- */
 
-static void keep_operation(struct shard *shard, struct transaction *transaction, const struct operation *operation) {
-    buffer_clear(&shard->encoded);
-    operation_encode(&shard->encoded, operation);
-    transaction->bytes = blob_copy(&shard->blobs, buffer_view(&shard->encoded));
-    struct reader reader = reader_of(blob_view(&transaction->bytes));
-    bool is_ours = operation_decode(&reader, &transaction->operation);
-    ENSURE(is_ours);
-}
-
 void transactions_begin(struct shard *shard, const struct operation *operation, const struct origin *origin,
                         struct view more, struct view questions) {
     struct script_message message;
@@ -741,7 +733,7 @@ void transactions_begin(struct shard *shard, const struct operation *operation, 
     }
     struct transaction *transaction = pool_take(&shard->transactions->pool);
     transaction->origin = *origin;
-    keep_operation(shard, transaction, operation);
+    transaction->bytes = operation_keep(shard, operation, &transaction->operation);
     list_init(&transaction->keys);
     list_init(&transaction->questions);
     list_push_back(&shard->transactions->all, &transaction->all);
