@@ -33,6 +33,17 @@ static double now_s(void) {
     return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
 }
 
+static void print_workload(const struct run_options *options) {
+    static const char *const pages[] = {[PAGES_DRAWN] = "", [PAGES_NONE] = " --no-pages", [PAGES_ALWAYS] = " --pages"};
+    static const char *const guests[] = {
+        [GUESTS_DRAWN] = "", [GUESTS_NONE] = " --no-guests", [GUESTS_SOME] = " --guests"};
+    static const char *const transactions[] = {
+        [TRANSACTIONS_DRAWN] = "", [TRANSACTIONS_NONE] = " --no-transactions", [TRANSACTIONS_SOME] = " --transactions"};
+    printf("%s%s%s%s", options->hashes == HASHES_ALONE ? " --hashes" : "", pages[options->pages],
+           options->queues == QUEUES_ALONE ? " --queues" : transactions[options->transactions],
+           guests[options->guests]);
+}
+
 static void print_replay(const struct run_options *options) {
     printf("replay: gramme-sim%s --seed %llu", options->mutant == MUTANT_NONE ? "" : "-mutant",
            (unsigned long long)options->seed);
@@ -44,12 +55,8 @@ static void print_replay(const struct run_options *options) {
     }
     printf(" --clients %u --rate %llu --time %llus", options->client_count,
            (unsigned long long)options->operations_per_s, (unsigned long long)(options->time_ns / 1000000000));
-    printf("%s%s%s%s%s", options->hashes == HASHES_ALONE ? " --hashes" : "",
-           options->pages == PAGES_ALWAYS ? " --pages" : "",
-           options->queues == QUEUES_ALONE              ? " --queues"
-           : options->transactions == TRANSACTIONS_SOME ? " --transactions"
-                                                        : "",
-           options->guests == GUESTS_SOME ? " --guests" : "", options->is_quiet_network ? " --no-faults" : "");
+    print_workload(options);
+    printf("%s", options->is_quiet_network ? " --no-faults" : "");
     const char *before = " --faults ";
     for (int fault = 0; fault < FAULT_CLASSES; fault++) {
         if ((options->faults >> fault & 1) != 0) {
@@ -347,14 +354,34 @@ static uint64_t seeds_to_skip(enum mutant mutant) {
     return found_by[mutant] == 0 ? 0 : found_by[mutant] - 1u;
 }
 
+/* The life at that place has failed. It is lived once more without the bug: one that fails then too proves nothing of
+ * the checkers, and is a finding of its own. All other lives end. */
+static bool fails_by_its_bug(struct crew *crew, uint32_t place, double took_s) {
+    const struct run_options with_bug = crew->jobs[place].options;
+    const struct run_result finding = crew->results[place];
+    struct run_options without = with_bug;
+    without.mutant = MUTANT_NONE;
+    stop_jobs(crew);
+    job_start(crew, place, &without);
+    while (!job_wait(crew, &place)) {
+    }
+    if (!crew->results[place].passed) {
+        printf("UNPROVED %-24s this life fails without the bug:\n", mutant_name(with_bug.mutant));
+        campaign_print_result(&without, &crew->results[place]);
+        return false;
+    }
+    printf("killed   %-24s %6.1f s, seed %llu at rate %llu: %s\n", mutant_name(with_bug.mutant), took_s,
+           (unsigned long long)with_bug.seed, (unsigned long long)with_bug.operations_per_s, finding.violation);
+    return true;
+}
+
 /* True when some seed finds the bug within the budget. */
 static bool kill_mutant(const struct campaign_options *options, struct crew *crew, enum mutant mutant,
                         double *ret_took_s) {
     double start_s = now_s();
     const uint64_t first = options->from + seeds_to_skip(mutant);
     uint64_t seed = first;
-    bool killed = false;
-    while (!killed && (options->budget_s == 0 || now_s() - start_s < options->budget_s)) {
+    while (options->budget_s == 0 || now_s() - start_s < options->budget_s) {
         uint32_t place;
         bool has_seeds = seed - first < options->count;
         if (!has_seeds && crew_is_idle(crew)) {
@@ -363,23 +390,15 @@ static bool kill_mutant(const struct campaign_options *options, struct crew *cre
         if (has_seeds && crew_free_place(crew, &place)) {
             struct run_options run = life_of_mutant(options, mutant, seed++);
             job_start(crew, place, &run);
-            continue;
-        }
-        if (job_wait(crew, &place) && !crew->results[place].passed) {
-            killed = true;
+        } else if (job_wait(crew, &place) && !crew->results[place].passed) {
             *ret_took_s = now_s() - start_s;
-            const struct run_options *run = &crew->jobs[place].options;
-            printf("killed   %-24s %6.1f s, seed %llu at rate %llu: %s\n", mutant_name(mutant), *ret_took_s,
-                   (unsigned long long)run->seed, (unsigned long long)run->operations_per_s,
-                   crew->results[place].violation);
+            return fails_by_its_bug(crew, place, *ret_took_s);
         }
     }
     stop_jobs(crew);
-    if (!killed) {
-        printf("SURVIVED %-24s %6.1f s, %llu seeds\n", mutant_name(mutant), now_s() - start_s,
-               (unsigned long long)(seed - first));
-    }
-    return killed;
+    printf("SURVIVED %-24s %6.1f s, %llu seeds\n", mutant_name(mutant), now_s() - start_s,
+           (unsigned long long)(seed - first));
+    return false;
 }
 
 int campaign_kill_mutants(const struct campaign_options *options) {

@@ -30,6 +30,7 @@ static const char *const usage_text =
     "  --guests         users come and go; else they do in a quarter of the seeds\n"
     "  --transactions   some clients run transactions and scripts; else they do in half of the seeds\n"
     "  --queues         the same clients push, pop and move items of lists; else they do in a third of those\n"
+    "  --no-pages, --no-guests, --no-transactions    none of these, whatever the seed\n"
     "  --trace FILE     a readable trace; - is the standard output\n"
     "  --mutant NAME    plant a bug (gramme-sim-mutant only)\n"
     "  --from N         first of --seeds; default 1\n"
@@ -91,6 +92,9 @@ enum option_code {
     OPTION_QUEUES,
     OPTION_GUESTS,
     OPTION_PAGES,
+    OPTION_NO_TRANSACTIONS,
+    OPTION_NO_GUESTS,
+    OPTION_NO_PAGES,
     OPTION_TRACE,
     OPTION_MUTANT,
     OPTION_LIST,
@@ -101,31 +105,20 @@ enum option_code {
 };
 
 static const struct option long_options[] = {
-    {"seed", required_argument, NULL, OPTION_SEED},
-    {"seeds", required_argument, NULL, OPTION_SEEDS},
-    {"for", required_argument, NULL, OPTION_FOR},
-    {"from", required_argument, NULL, OPTION_FROM},
-    {"jobs", required_argument, NULL, OPTION_JOBS},
-    {"nodes", required_argument, NULL, OPTION_NODES},
-    {"shards", required_argument, NULL, OPTION_SHARDS},
-    {"clients", required_argument, NULL, OPTION_CLIENTS},
-    {"rate", required_argument, NULL, OPTION_RATE},
-    {"time", required_argument, NULL, OPTION_TIME},
-    {"no-faults", no_argument, NULL, OPTION_NO_FAULTS},
-    {"hashes", no_argument, NULL, OPTION_HASHES},
-    {"trace", required_argument, NULL, OPTION_TRACE},
-    {"mutant", required_argument, NULL, OPTION_MUTANT},
-    {"list-mutants", no_argument, NULL, OPTION_LIST},
-    {"kill-mutants", no_argument, NULL, OPTION_KILL},
-    {"budget", required_argument, NULL, OPTION_BUDGET},
-    {"keep-going", no_argument, NULL, OPTION_KEEP_GOING},
-    {"help", no_argument, NULL, OPTION_HELP},
-    {"transactions", no_argument, NULL, OPTION_TRANSACTIONS},
-    {"queues", no_argument, NULL, OPTION_QUEUES},
-    {"guests", no_argument, NULL, OPTION_GUESTS},
-    {"pages", no_argument, NULL, OPTION_PAGES},
-    {"faults", required_argument, NULL, OPTION_FAULTS},
-    {NULL, 0, NULL, 0},
+    {"seed", required_argument, NULL, OPTION_SEED},     {"seeds", required_argument, NULL, OPTION_SEEDS},
+    {"for", required_argument, NULL, OPTION_FOR},       {"from", required_argument, NULL, OPTION_FROM},
+    {"jobs", required_argument, NULL, OPTION_JOBS},     {"nodes", required_argument, NULL, OPTION_NODES},
+    {"shards", required_argument, NULL, OPTION_SHARDS}, {"clients", required_argument, NULL, OPTION_CLIENTS},
+    {"rate", required_argument, NULL, OPTION_RATE},     {"time", required_argument, NULL, OPTION_TIME},
+    {"no-faults", no_argument, NULL, OPTION_NO_FAULTS}, {"hashes", no_argument, NULL, OPTION_HASHES},
+    {"trace", required_argument, NULL, OPTION_TRACE},   {"mutant", required_argument, NULL, OPTION_MUTANT},
+    {"list-mutants", no_argument, NULL, OPTION_LIST},   {"kill-mutants", no_argument, NULL, OPTION_KILL},
+    {"budget", required_argument, NULL, OPTION_BUDGET}, {"keep-going", no_argument, NULL, OPTION_KEEP_GOING},
+    {"help", no_argument, NULL, OPTION_HELP},           {"transactions", no_argument, NULL, OPTION_TRANSACTIONS},
+    {"queues", no_argument, NULL, OPTION_QUEUES},       {"guests", no_argument, NULL, OPTION_GUESTS},
+    {"pages", no_argument, NULL, OPTION_PAGES},         {"no-transactions", no_argument, NULL, OPTION_NO_TRANSACTIONS},
+    {"no-guests", no_argument, NULL, OPTION_NO_GUESTS}, {"no-pages", no_argument, NULL, OPTION_NO_PAGES},
+    {"faults", required_argument, NULL, OPTION_FAULTS}, {NULL, 0, NULL, 0},
 };
 
 struct command {
@@ -173,10 +166,38 @@ static const char *take_number_option(struct command *command, int option, uint6
     }
 }
 
+/* What the clients do. False: the option is about something else. */
+static bool take_workload_option(struct run_options *run, int option) {
+    switch (option) {
+    case OPTION_HASHES:
+        run->hashes = HASHES_ALONE;
+        return true;
+    case OPTION_TRANSACTIONS:
+    case OPTION_NO_TRANSACTIONS:
+    case OPTION_QUEUES:
+        run->transactions = option == OPTION_NO_TRANSACTIONS ? TRANSACTIONS_NONE : TRANSACTIONS_SOME;
+        run->queues = option == OPTION_QUEUES ? QUEUES_ALONE : QUEUES_NONE;
+        return true;
+    case OPTION_GUESTS:
+    case OPTION_NO_GUESTS:
+        run->guests = option == OPTION_GUESTS ? GUESTS_SOME : GUESTS_NONE;
+        return true;
+    case OPTION_PAGES:
+    case OPTION_NO_PAGES:
+        run->pages = option == OPTION_PAGES ? PAGES_ALWAYS : PAGES_NONE;
+        return true;
+    default:
+        return false;
+    }
+}
+
 /* NULL, or what is wrong. */
 static const char *take_option(struct command *command, int option, const char *value) {
     struct run_options *run = &command->campaign.run;
     uint64_t number;
+    if (take_workload_option(run, option)) {
+        return NULL;
+    }
     switch (option) {
     case OPTION_TIME:
         return parse_time(value, &run->time_ns) ? NULL : "--time wants a number with s, m or h";
@@ -192,23 +213,6 @@ static const char *take_option(struct command *command, int option, const char *
         return NULL;
     case OPTION_FAULTS:
         return faults_parse(value, &run->faults) ? NULL : "--faults wants names such as wipe,partition";
-    case OPTION_HASHES:
-        run->hashes = HASHES_ALONE;
-        return NULL;
-    case OPTION_TRANSACTIONS:
-        run->transactions = TRANSACTIONS_SOME;
-        run->queues = QUEUES_NONE;
-        return NULL;
-    case OPTION_QUEUES:
-        run->transactions = TRANSACTIONS_SOME;
-        run->queues = QUEUES_ALONE;
-        return NULL;
-    case OPTION_GUESTS:
-        run->guests = GUESTS_SOME;
-        return NULL;
-    case OPTION_PAGES:
-        run->pages = PAGES_ALWAYS;
-        return NULL;
     case OPTION_TRACE:
         run->trace_path = value;
         return NULL;
