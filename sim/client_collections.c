@@ -159,7 +159,8 @@ static void check_number(struct client *client, const struct op_record *operatio
         client_violate(client->workload, "G7", operation, "a command on a collection was done on a string");
     }
     bool has_expected = expected_number(key, operation, &expected);
-    bool is_blind = has_expected && may_be_blind(operation, told, expected);
+    /* Who could not read may also have a field that others were told to remove. */
+    bool is_blind = has_expected && (was_unread || may_be_blind(operation, told, expected));
     uint64_t unseen = operation->name == OP_FIELD_ADD ? key->unseen[__builtin_ctz(operation->fields)] : 0;
     if (!is_blind && has_expected && ((uint64_t)told < expected || (uint64_t)told > expected + unseen)) {
         snprintf(what, sizeof(what), "it tells %lld, but the writes that were acknowledged leave %llu", (long long)told,

@@ -362,6 +362,7 @@ static struct shard_calls calls_up(void) {
                                 .page_written = spread_written,
                                 .clear_expired = spread_clear_expired,
                                 .page_changes = spread_changes,
+                                .write_missed = orders_missed,
                                 .adopt = adopt};
 }
 

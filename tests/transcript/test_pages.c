@@ -217,6 +217,70 @@ static void a_split_costs_the_order_only_where_pages_were_below_already(void **s
     assert_false(order_outlasts_a_split("c1=i:z"));
 }
 
+/* The flush took the root and k/9, and not what was written below them just behind it. */
+static void a_page_that_outlasts_a_flush_gets_forebears_again(void **state) {
+    (void)state;
+    struct rig *rig = rig_new(small_records);
+    peer_fence_flushed(rig, 'B', -10);
+    disk_done(rig);
+    peer_puts(rig, 'B', "k/93", "b1=h:y", 0);
+    disk_done(rig);
+    rig_forget(rig);
+    pass_ms(rig, 100);
+    says(rig, "B: read k/9");
+    answer(rig, 'B', "absent");
+    pass_ms(rig, 100);
+    both_store(rig);
+    pass_ms(rig, 100);
+    disk_has(rig, "k/9", "split a1=(deleted)");
+    rig_free(rig);
+}
+
+static void a_forebear_that_others_have_is_read_and_not_written(void **state) {
+    (void)state;
+    struct rig *rig = rig_new(small_records);
+    peer_fence_flushed(rig, 'B', -10);
+    disk_done(rig);
+    peer_puts(rig, 'B', "k/93", "b1=h:y", 0);
+    pass_ms(rig, 100);
+    answer(rig, 'B', "object split c1=i:z");
+    pass_ms(rig, 300);
+    disk_has(rig, "k/9", "split c1=i:z");
+    rig_free(rig);
+}
+
+/* Other owners take what this one cannot: its order would count what is gone, and lack what has come. */
+static void a_write_that_is_missed_costs_the_order(void **state) {
+    (void)state;
+    for (int way = 0; way < 3; way++) {
+        struct rig *rig = rig_with_a_page();
+        struct view root = rig_key_name(rig, "k");
+        order_new(rig->shard, root, rig_partition(rig, "k"), VALUE_FIELD)->is_ready = true;
+        rig->shard->load.disk_is_full = way == 0;
+        rig->disk.is_behind = way == 1;
+        if (way == 2) {
+            disk_unreadable(rig, "k/9");
+        }
+        peer_puts(rig, 'B', "k/9", "b1=h:y", 0);
+        assert_true(was_said(rig, "B: failed"));
+        assert_null(order_find(rig->shard, root));
+        rig_free(rig);
+    }
+}
+
+static void elements_are_counted_where_they_are_written(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_a_page();
+    order_new(rig->shard, rig_key_name(rig, "k"), rig_partition(rig, "k"), VALUE_FIELD)->is_ready = true;
+    rig->shard->has_failed_store = true;
+    rig_forget(rig);
+    client(rig, "HLEN k");
+    assert_false(was_said(rig, "client: "));
+    answer(rig, 'B', "done, replies :3\r\n");
+    assert_true(was_said(rig, "client: :3"));
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_write_that_is_too_much_says_that_the_hash_is_split),
@@ -229,6 +293,10 @@ int main(void) {
         cmocka_unit_test(a_page_that_is_damaged_when_an_answer_comes_ends_nothing),
         cmocka_unit_test(what_is_above_a_page_is_said_to_be_split_as_soon_as_it_is_read),
         cmocka_unit_test(a_split_costs_the_order_only_where_pages_were_below_already),
+        cmocka_unit_test(a_page_that_outlasts_a_flush_gets_forebears_again),
+        cmocka_unit_test(a_forebear_that_others_have_is_read_and_not_written),
+        cmocka_unit_test(a_write_that_is_missed_costs_the_order),
+        cmocka_unit_test(elements_are_counted_where_they_are_written),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -216,6 +216,13 @@ void orders_changed(struct shard *shard, struct view key, const struct object *b
     }
 }
 
+void orders_missed(struct shard *shard, struct view key) {
+    struct order *order = order_find(shard, page_owner(key));
+    if (order != NULL) {
+        order_make_void(shard, order);
+    }
+}
+
 static void make_all_void(struct shard *shard, const struct partition *partition) {
     struct orders *orders = shard->orders;
     struct list_node *next;

@@ -60,6 +60,8 @@ uint64_t orders_elements(const struct shard *shard);
 void order_add_page(struct shard *shard, struct order *order, const struct object *object);
 /* This node's record of the key, a root or a page, is about to become something else. */
 void orders_changed(struct shard *shard, struct view key, const struct object *before, const struct object *after);
+/* A write of the key, be it a root, a page or neither, was not stored here. */
+void orders_missed(struct shard *shard, struct view key);
 /* Others were out of reach, or this node was for them: it may not have heard of all that was written. */
 void orders_doubt(struct shard *shard);
 void orders_partition_lost(struct shard *shard, struct partition partition);

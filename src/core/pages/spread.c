@@ -865,7 +865,7 @@ void spread_changes(struct shard *shard, struct view key, const struct object *b
     }
     orders_changed(shard, key, before, after);
     if (is_page && !complete_pages_has(shard, key)) {
-        spread_look_above(shard, key);
+        spread_look_above(shard, key, after);
     }
     if (is_page && forebears_kind(shard, root) != VALUE_TOMBSTONE) {
         return; /* as nearly always */
@@ -873,7 +873,7 @@ void spread_changes(struct shard *shard, struct view key, const struct object *b
     const struct value *shown = object_shown(after, shard_wall(shard), &shard->scratch);
     if (is_page && shown != NULL) {
         spread_doubt_again(shard, root, value_kind(shown), 0);
-    } else if (!is_page && shown == NULL) {
+    } else if (shown == NULL && (!is_page || (after->is_split && !before->is_split))) {
         spread_doubt_again(shard, root, VALUE_TOMBSTONE, 0);
     } else if (!is_page && after->is_split && !before->is_split) {
         spread_look_at_split(shard, key, value_kind(shown));

@@ -145,8 +145,8 @@ struct spread {
     struct pool pool;
     struct list doubts;
     struct pool doubt_pool;
-    struct list unsplit; /* spread_above.c */
-    struct pool unsplit_pool;
+    struct list errands; /* spread_above.c */
+    struct pool errand_pool;
     struct list undecided; /* struct spread_job: spread_last.c */
     struct position_series positions;
     uint64_t begun, built, emptied;
@@ -236,8 +236,8 @@ void spread_look_again(struct shard *shard, struct view root, enum value_type ki
 /* It is about to be split. Pages below it that have come before were never looked at: the order lacks them, and goes.
  */
 void spread_check_below(struct shard *shard, struct view key);
-/* A page is about to be written here. */
-void spread_look_above(struct shard *shard, struct view page);
+/* That is about to be written to the page here. */
+void spread_look_above(struct shard *shard, struct view page, const struct object *object);
 /* spread_last.c */
 /* The command would add to a key that has an hour, and of which no element is known. */
 bool spread_may_be_over(struct shard *shard, struct view root, const struct large_command *command);

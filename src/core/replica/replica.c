@@ -407,10 +407,13 @@ struct view replica_written(const struct shard *shard, struct partition partitio
 
 /* A store that refuses a write has failed for good, or its disk is too far behind just now; the first refuses
  * everything. */
-static void note_refusal(struct shard *shard, enum storage_status status) {
+static void note_refusal(struct shard *shard, struct view key, enum storage_status status) {
     struct storage *storage = &shard->options.storage;
-    bool has_failed = status == STORAGE_ERROR && storage->barrier(storage->self, DURABILITY_NONE, 0) == STORAGE_ERROR;
-    shard->has_failed_store = shard->has_failed_store || has_failed;
+    if (status == STORAGE_ERROR) {
+        bool has_failed = storage->barrier(storage->self, DURABILITY_NONE, 0) == STORAGE_ERROR;
+        shard->has_failed_store = shard->has_failed_store || has_failed;
+        shard->up.write_missed(shard, key);
+    }
 }
 
 static void tell_complete_pages(struct shard *shard, struct view key, const struct copy *copy,
@@ -452,7 +455,7 @@ enum storage_status replica_store(struct shard *shard, struct partition partitio
     }
     enum storage_status status = storage->write(storage->self, family, partition, key, buffer_view(&shard->record),
                                                 durability, (uint64_t)(uintptr_t)waiting);
-    note_refusal(shard, status);
+    note_refusal(shard, key, status);
     if (family == STORAGE_HINTS && status != STORAGE_ERROR) {
         hint_count_stored(shard, partition, &owners, is_new);
     }

@@ -29,6 +29,12 @@ static void answer_put(struct shard *shard, const struct source *source, uint64_
     }
 }
 
+static void turn_down(struct shard *shard, const struct source *source, const struct message_put *put,
+                      enum answer_status status) {
+    shard->up.write_missed(shard, put->key);
+    answer_put(shard, source, put->request, status, false, (struct view){0});
+}
+
 static bool placement_holds(const struct shard *shard, struct view key, struct partition partition, uint64_t mark) {
     return partition.value < ring_partition_count(shard->ring) &&
            ring_partition_of_key(shard->ring, key).value == partition.value &&
@@ -185,7 +191,7 @@ static void put_store(struct shard *shard, const struct source *source, const st
     if ((grows && !load_takes_put(shard)) || !put_fits(shard, put, copy, &merged, &changes) ||
         !context_fits(&merged.context)) {
         shard->replica->refusals++;
-        answer_put(shard, source, put->request, ANSWER_FAILED, false, (struct view){0});
+        turn_down(shard, source, put, ANSWER_FAILED);
         return;
     }
     bool wants_answer = (put->flags & PUT_REPAIR) == 0;
@@ -251,7 +257,7 @@ static void take_put(struct shard *shard, const struct source *source, const str
     }
     if (!put_is_acceptable(shard, &put, &incoming)) {
         shard->replica->refusals++;
-        answer_put(shard, source, put.request, ANSWER_REFUSED, false, (struct view){0});
+        turn_down(shard, source, &put, ANSWER_REFUSED);
         return;
     }
     if (MUTANT(REFUSE_FAR_TIME) && hybrid_time_wall(incoming.context.greatest).ms > shard_wall(shard).ms + 20) {
@@ -270,7 +276,7 @@ static void take_put(struct shard *shard, const struct source *source, const str
         return;
     case STORAGE_DAMAGED:
     case STORAGE_ERROR:
-        answer_put(shard, source, put.request, ANSWER_FAILED, false, (struct view){0});
+        turn_down(shard, source, &put, ANSWER_FAILED);
         return;
     case STORAGE_FOUND:
     case STORAGE_ABSENT:
@@ -339,7 +345,7 @@ void replica_on_group(struct shard *shard, const struct source *source, struct v
             load_asked(shard);
             take_put(shard, source, &put, true);
         } else if (is_put) {
-            answer_put(shard, source, put.request, ANSWER_FAILED, false, (struct view){0});
+            turn_down(shard, source, &put, ANSWER_FAILED);
         }
     }
 }

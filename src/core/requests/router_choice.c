@@ -26,8 +26,14 @@ bool router_may_stamp(const struct shard *shard) {
     return !lanes_clock_is_off(shard) && !shard->has_failed_store && !shard->is_rolled_back;
 }
 
+/* It is to see all that was written, as the one does that coordinates the writes. */
+static bool follows_writes(const struct shard *shard, const struct operation *operation) {
+    return (operation->flags & OPERATION_AT_FIRST) != 0 && ring_replica_count(shard->ring) > 1;
+}
+
 static bool may_coordinate(const struct shard *shard, const struct operation *operation) {
     return !shard->is_rolled_back && roster_has_heard(shard) &&
+           (!follows_writes(shard, operation) || router_may_stamp(shard)) &&
            (!operation_is_write(operation) || (router_may_stamp(shard) && load_fits_disk(shard, operation)));
 }
 

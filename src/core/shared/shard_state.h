@@ -52,6 +52,8 @@ struct shard_calls {
     void (*clear_expired)(struct shard *shard, struct view root);
     /* This node's record of a page, or of a key above pages, is about to change. */
     void (*page_changes)(struct shard *shard, struct view key, const struct object *before, const struct object *after);
+    /* A write of that key was not stored here, though others may have it. */
+    void (*write_missed)(struct shard *shard, struct view key);
     /* Takes over the ring, a successor of the present one, with all that follows from it. */
     void (*adopt)(struct shard *shard, struct ring *ring);
 };
