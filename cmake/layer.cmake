@@ -26,7 +26,7 @@ function(gramme_layer name)
         file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*.c)
     endif()
     list(REMOVE_ITEM sources ${folder}/main.c)
-    set_property(GLOBAL PROPERTY GRAMME_SOURCES_${name} ${sources})
+    set_property(GLOBAL APPEND PROPERTY GRAMME_SOURCES ${sources})
 
     list(TRANSFORM LAYER_DEPENDS PREPEND gramme_)
     if(sources)

@@ -6,14 +6,12 @@
 # are is found out here: `scripts/test mutants` configures anew.
 
 set(mutant_sources)
-foreach(layer base users ring version wire types script front shared links replica members repair requests core store sim)
-    get_property(sources GLOBAL PROPERTY GRAMME_SOURCES_${layer})
-    foreach(source ${sources})
-        file(STRINGS ${source} switches REGEX "MUTANT\\(|GRAMME_MUTANTS|mutant_active" LIMIT_COUNT 1)
-        if(switches)
-            list(APPEND mutant_sources ${source})
-        endif()
-    endforeach()
+get_property(sources GLOBAL PROPERTY GRAMME_SOURCES) # of all layers so far: the pure ones, and the simulator
+foreach(source ${sources})
+    file(STRINGS ${source} switches REGEX "MUTANT\\(|GRAMME_MUTANTS|mutant_active" LIMIT_COUNT 1)
+    if(switches)
+        list(APPEND mutant_sources ${source})
+    endif()
 endforeach()
 
 if(TARGET gramme-sim)

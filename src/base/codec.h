@@ -75,17 +75,27 @@ static inline uint64_t read_u64(struct reader *reader) {
     return le64toh(value);
 }
 
-uint64_t read_varint_slowly(struct reader *reader);
+struct varint {
+    uint64_t value;
+    size_t bytes; /* 0: there is none */
+};
+
+/* It gets no reader: one whose address is never handed on stays in registers. */
+struct varint varint_load(const uint8_t *from, size_t left);
 
 static inline uint64_t read_varint(struct reader *reader) {
-    if (__builtin_expect(reader_left(reader) > 0, 1)) {
-        uint8_t first = reader->bytes.data[reader->position];
-        if (first < 0x80 && !reader->failed) {
+    struct varint varint = {0, 0};
+    if (__builtin_expect(reader_left(reader) > 0 && !reader->failed, 1)) {
+        const uint8_t *from = reader->bytes.data + reader->position;
+        if (*from < 0x80) {
             reader->position++;
-            return first;
+            return *from;
         }
+        varint = varint_load(from, reader_left(reader));
     }
-    return read_varint_slowly(reader);
+    reader->failed = varint.bytes == 0;
+    reader->position = varint.bytes == 0 ? reader->bytes.size : reader->position + varint.bytes;
+    return varint.value;
 }
 
 static inline struct digest read_digest(struct reader *reader) {

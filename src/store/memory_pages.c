@@ -123,7 +123,7 @@ static void pack_below_anew(const struct page *page, struct leaf_batch *batch, s
         struct view record =
             page_unpack(&pages->unpacked, packed, &(struct page_lender){find_given, &before}, &pages->scratch);
         buffer_clear(&pages->packed);
-        page_pack(&pages->packed, record, &(struct page_lender){find_given, &after}, &pages->scratch);
+        page_pack(&pages->packed, record, (struct view){0}, &(struct page_lender){find_given, &after}, &pages->scratch);
         leaf_batch_put(batch, LEAF_OBJECTS, key, buffer_view(&pages->packed));
     }
 }
@@ -134,7 +134,7 @@ void memory_pages_change(struct memory_pages *pages, struct leaf_batch *batch, s
     struct view before = find(pages, key);
     buffer_clear(&recent_place(pages, key)->key);
     if (record != NULL) {
-        page_pack(&pages->packed, *record, &(struct page_lender){find_above, &page}, &pages->scratch);
+        page_pack(&pages->packed, *record, before, &(struct page_lender){find_above, &page}, &pages->scratch);
         leaf_batch_put(batch, LEAF_OBJECTS, key, buffer_view(&pages->packed));
     } else {
         leaf_batch_delete(batch, LEAF_OBJECTS, key);

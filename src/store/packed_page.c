@@ -24,6 +24,7 @@ enum {
 };
 
 enum { NUMBER_BYTES = 8, COUNT_BITS = 16 /* of a time, below its milliseconds */ };
+enum { ENTRY_BYTES_MOST = 2 + 11 * VARINT_BYTES_MOST /* without the rest of its position, and its body */ };
 enum { LINE_BYTES = 64, FETCHED_BYTES_MOST = 4096 };
 
 #define NUMBER_ZERO (UINT64_C(1) << 63)
@@ -57,13 +58,12 @@ static struct entry entry_before_all(const struct context *context) {
 }
 
 /* Milliseconds from a time that is near, with the sign in the lowest bit; then the count within the millisecond. */
-static void write_step(struct buffer *packed, uint64_t near_ms, uint64_t time) {
+static uint8_t *store_step(uint8_t *to, uint64_t near_ms, uint64_t time) {
     uint64_t step = (time >> COUNT_BITS) - near_ms;
-    write_varint(packed, step << 1 ^ (0 - (step >> 63)));
-    write_varint(packed, (uint16_t)time);
+    return varint_store(varint_store(to, step << 1 ^ (0 - (step >> 63))), (uint16_t)time);
 }
 
-static uint64_t read_step(struct reader *reader, uint64_t near_ms) {
+static inline uint64_t read_step(struct reader *reader, uint64_t near_ms) {
     uint64_t step = read_varint(reader);
     return (near_ms + (step >> 1 ^ (0 - (step & 1)))) << COUNT_BITS | read_varint(reader);
 }
@@ -126,13 +126,13 @@ static void cursor_open_above(struct cursor *cursor, bool is_split, const struct
     struct view above = is_split ? (struct view){0} : lender->find(lender->self);
     *cursor = (struct cursor){.left = 0};
     if (packed_page_lends(above)) {
-        fetch(above);
         cursor_open(cursor, above, &(struct context){.vector_count = 0}, arena);
     }
 }
 
 static void cursor_next(struct cursor *cursor) {
-    struct reader *reader = &cursor->reader;
+    struct reader copy = cursor->reader; /* which stays in registers */
+    struct reader *reader = &copy;
     struct entry *entry = &cursor->entry;
     uint64_t lag = lag_ms(entry);
     uint8_t flags = read_u8(reader);
@@ -157,9 +157,12 @@ static void cursor_next(struct cursor *cursor) {
     } else {
         entry->body.data = read_take(reader, entry->body.size);
     }
+    cursor->reader.position = copy.position;
+    cursor->reader.failed = copy.failed;
 }
 
-static struct view item_bytes(const struct entry *entry, struct arena *arena) {
+/* Puts its bytes together, all but the body; that is where it belongs. */
+static uint8_t *begin_item(const struct entry *entry, struct arena *arena, struct view *ret_bytes) {
     bool is_at_head = (entry->flags & ENTRY_AT_HEAD) != 0;
     uint64_t number = htobe64(is_at_head ? NUMBER_ZERO - entry->distance : NUMBER_ZERO + entry->distance);
     size_t name_bytes = NUMBER_BYTES + entry->rest.size;
@@ -167,15 +170,40 @@ static struct view item_bytes(const struct entry *entry, struct arena *arena) {
     uint8_t *name = varint_store(bytes, name_bytes);
     memcpy(name, &number, NUMBER_BYTES);
     memcpy(name + NUMBER_BYTES, entry->rest.data, entry->rest.size);
-    memcpy(name + name_bytes, entry->body.data, entry->body.size);
-    return view_of(bytes, (size_t)(name - bytes) + name_bytes + entry->body.size);
+    *ret_bytes = view_of(bytes, (size_t)(name - bytes) + name_bytes + entry->body.size);
+    return name + name_bytes;
+}
+
+/* What is borrowed lies far from the cache: bodies are copied when all have been asked for. */
+struct body {
+    struct view from;
+    uint8_t *to; /* NULL: it is all of the value's bytes, and stays where it is */
+};
+
+static void take_entry(const struct cursor *cursor, struct view above, struct arena *arena, struct value *ret_value,
+                       struct body *ret_body) {
+    const struct entry *entry = &cursor->entry;
+    struct view body = entry->body;
+    if ((entry->flags & ENTRY_BORROWED) != 0) {
+        ENSURE(cursor->borrowed_at + body.size <= above.size);
+        body.data = above.data + cursor->borrowed_at;
+        __builtin_prefetch(body.data);
+        __builtin_prefetch(body.data + body.size);
+    }
+    ret_value->dot = (struct dot){entry->dot.actor, entry->dot.n};
+    ret_value->time.value = entry->time;
+    ret_value->expiry = entry->expiry;
+    ret_value->type = entry->type;
+    ret_value->format = VALUE_FORMAT;
+    ret_value->bytes = body;
+    ret_body->from = body;
+    ret_body->to = (entry->flags & ENTRY_UNNAMED) != 0 ? NULL : begin_item(entry, arena, &ret_value->bytes);
 }
 
 struct view page_unpack(struct buffer *room, struct view packed, const struct page_lender *lender,
                         struct arena *arena) {
     struct cursor cursor;
     struct cursor above;
-    struct entry *entry = &cursor.entry;
     struct view record;
     if (packed_page_shows(packed, &record)) {
         return record;
@@ -184,22 +212,20 @@ struct view page_unpack(struct buffer *room, struct view packed, const struct pa
     cursor_open_above(&above, packed_page_lends(packed), lender, arena);
     cursor_open(&cursor, packed, &above.object.context, arena);
     struct value *values = ARENA_ARRAY(arena, struct value, cursor.left);
-    while (cursor.left > 0) {
+    struct body *bodies = ARENA_ARRAY(arena, struct body, cursor.left);
+    for (uint32_t i = 0; cursor.left > 0; i++) {
         cursor_next(&cursor);
-        if ((entry->flags & ENTRY_BORROWED) != 0) {
-            ENSURE(cursor.borrowed_at + entry->body.size <= above.reader.bytes.size);
-            entry->body.data = above.reader.bytes.data + cursor.borrowed_at;
+        take_entry(&cursor, above.reader.bytes, arena, &values[i], &bodies[i]);
+        cursor.object.value_count++;
+    }
+    for (uint32_t i = 0; i < cursor.object.value_count; i++) {
+        if (bodies[i].to != NULL) {
+            memcpy(bodies[i].to, bodies[i].from.data, bodies[i].from.size);
         }
-        struct view bytes = (entry->flags & ENTRY_UNNAMED) != 0 ? entry->body : item_bytes(entry, arena);
-        values[cursor.object.value_count++] = (struct value){
-            .dot = entry->dot,
-            .time = {entry->time},
-            .expiry = entry->expiry,
-            .type = entry->type,
-            .format = VALUE_FORMAT,
-            .hash = hash128(bytes),
-            .bytes = bytes,
-        };
+    }
+    /* Not right behind the pieces that an item is put together of: reading across them waits until they are stored. */
+    for (uint32_t i = 0; i < cursor.object.value_count; i++) {
+        values[i].hash = hash128(values[i].bytes);
     }
     ENSURE(reader_finished(&cursor.reader));
     cursor.object.values = values;
@@ -210,88 +236,110 @@ struct view page_unpack(struct buffer *room, struct view packed, const struct pa
 
 /* ---- writing ---- */
 
-static struct entry entry_of(const struct value *value, const struct entry *before) {
-    struct entry entry = {
-        .flags = ENTRY_UNNAMED,
-        .type = value->type,
-        .dot = value->dot,
-        .expiry = value->expiry,
-        .distance = value->time.value,
-        .time = value->time.value,
-        .rest = before->rest,
-        .body = value->bytes,
-    };
+static void take_apart(const struct value *value, const struct entry *before, struct entry *entry) {
     struct view name = value->type == VALUE_ITEM ? element_name(value) : (struct view){0};
+    uint8_t flags = ENTRY_UNNAMED;
+    entry->type = value->type;
+    entry->dot = value->dot;
+    entry->expiry = value->expiry;
+    entry->distance = value->time.value;
+    entry->time = value->time.value;
+    entry->rest = before->rest;
+    entry->body = value->bytes;
     if (name.size > NUMBER_BYTES) {
+        size_t named_bytes = (size_t)(name.data + name.size - value->bytes.data);
         uint64_t number;
         memcpy(&number, name.data, NUMBER_BYTES);
         number = be64toh(number);
-        entry.flags = number < NUMBER_ZERO ? ENTRY_AT_HEAD : 0;
-        entry.distance = number < NUMBER_ZERO ? NUMBER_ZERO - number : number - NUMBER_ZERO;
-        entry.rest = view_slice(name, NUMBER_BYTES, name.size - NUMBER_BYTES);
-        entry.body = element_bytes(value);
+        flags = number < NUMBER_ZERO ? ENTRY_AT_HEAD : 0;
+        entry->distance = number < NUMBER_ZERO ? NUMBER_ZERO - number : number - NUMBER_ZERO;
+        entry->rest = view_slice(name, NUMBER_BYTES, name.size - NUMBER_BYTES);
+        entry->body = view_slice(value->bytes, named_bytes, value->bytes.size - named_bytes);
     }
     bool expires_alike =
-        entry.expiry.at.ms == before->expiry.at.ms && entry.expiry.stamp.value == before->expiry.stamp.value;
-    entry.flags |= dot_equal(entry.dot, (struct dot){before->dot.actor, before->dot.n + 1}) ? 0 : ENTRY_OTHER_DOT;
-    entry.flags |= expires_alike ? 0 : ENTRY_OTHER_EXPIRY;
-    entry.flags |= view_equal(entry.rest, before->rest) ? 0 : ENTRY_OTHER_REST;
-    entry.flags |= entry.body.size == before->body.size ? 0 : ENTRY_OTHER_SIZE;
-    return entry;
+        value->expiry.at.ms == before->expiry.at.ms && value->expiry.stamp.value == before->expiry.stamp.value;
+    flags |= dot_equal(value->dot, (struct dot){before->dot.actor, before->dot.n + 1}) ? 0 : ENTRY_OTHER_DOT;
+    flags |= expires_alike ? 0 : ENTRY_OTHER_EXPIRY;
+    flags |= view_equal(entry->rest, before->rest) ? 0 : ENTRY_OTHER_REST;
+    flags |= entry->body.size == before->body.size ? 0 : ENTRY_OTHER_SIZE;
+    entry->flags = flags;
 }
 
-/* All but its body. */
-static void write_entry(struct buffer *packed, const struct entry *entry, const struct entry *before, uint32_t place) {
-    write_u8(packed, entry->flags);
-    if ((entry->flags & ENTRY_OTHER_DOT) != 0) {
-        write_varint(packed, place);
-        write_varint(packed, entry->dot.n);
+static uint8_t *store_bytes(uint8_t *to, struct view bytes) {
+    if (bytes.size > 0) {
+        memcpy(to, bytes.data, bytes.size);
     }
-    if ((entry->flags & ENTRY_UNNAMED) != 0) {
-        write_u8(packed, (uint8_t)entry->type);
-    }
-    if ((entry->flags & ENTRY_OTHER_EXPIRY) != 0) {
-        write_varint(packed, entry->expiry.at.ms);
-        write_varint(packed, entry->expiry.stamp.value);
-    }
-    if ((entry->flags & ENTRY_OTHER_REST) != 0) {
-        write_sized(packed, entry->rest);
-    }
-    if ((entry->flags & ENTRY_OTHER_SIZE) != 0) {
-        write_varint(packed, entry->body.size);
-    }
-    write_step(packed, before->distance >> COUNT_BITS, entry->distance);
-    write_step(packed, (entry->distance >> COUNT_BITS) + lag_ms(before), entry->time);
+    return to + bytes.size;
 }
 
-/* Both pages are sorted by dot, so the cursor only moves on. */
-static bool cursor_finds(struct cursor *cursor, const struct entry *entry) {
-    if (!context_contains(&cursor->object.context, entry->dot)) {
-        return false;
+/* All but its body. Returns one past the last byte written. */
+static uint8_t *store_entry(uint8_t *to, const struct entry *entry, const struct entry *before, uint32_t place) {
+    const uint8_t flags = entry->flags;
+    *to++ = flags;
+    if ((flags & ENTRY_OTHER_DOT) != 0) {
+        to = varint_store(varint_store(to, place), entry->dot.n);
     }
+    if ((flags & ENTRY_UNNAMED) != 0) {
+        *to++ = (uint8_t)entry->type;
+    }
+    if ((flags & ENTRY_OTHER_EXPIRY) != 0) {
+        to = varint_store(varint_store(to, entry->expiry.at.ms), entry->expiry.stamp.value);
+    }
+    if ((flags & ENTRY_OTHER_REST) != 0) {
+        to = store_bytes(varint_store(to, entry->rest.size), entry->rest);
+    }
+    if ((flags & ENTRY_OTHER_SIZE) != 0) {
+        to = varint_store(to, entry->body.size);
+    }
+    to = store_step(to, before->distance >> COUNT_BITS, entry->distance);
+    return store_step(to, (entry->distance >> COUNT_BITS) + lag_ms(before), entry->time);
+}
+
+/* What tells where the page above has an entry: the page as it was packed before, which was just read and has few; or,
+ * if there is none, that page itself. */
+struct loans {
+    struct cursor cursor;
+    struct view above;
+    const struct context *context; /* of the page above */
+    bool is_by_before;
+};
+
+/* Pages are sorted by dot, so the cursor only moves on. 0: it is not there. */
+static size_t loan_of(struct loans *loans, const struct entry *entry) {
+    struct cursor *cursor = &loans->cursor;
     while (cursor->left > 0 && dot_compare(cursor->entry.dot, entry->dot) < 0) {
         cursor_next(cursor);
     }
-    return dot_equal(cursor->entry.dot, entry->dot) && view_equal(cursor->entry.body, entry->body);
+    if (!dot_equal(cursor->entry.dot, entry->dot) ||
+        (loans->is_by_before && (cursor->entry.flags & ENTRY_BORROWED) == 0)) {
+        return 0;
+    }
+    size_t at = loans->is_by_before ? cursor->borrowed_at : (size_t)(cursor->entry.body.data - loans->above.data);
+    return view_equal(view_slice(loans->above, at, cursor->entry.body.size), entry->body) ? at : 0;
 }
 
-static void write_entries(struct buffer *packed, const struct object *object, struct cursor *above) {
-    struct entry before = entry_before_all(&object->context);
+static void write_entries(struct buffer *packed, const struct object *object, struct loans *loans) {
+    struct entry entries[2] = {entry_before_all(&object->context)}; /* one and the one before, in turns */
     uint32_t place = 0;
+    bool may_borrow = false; /* of this actor */
     write_varint(packed, object->value_count);
     for (uint32_t i = 0; i < object->value_count; i++) {
-        struct entry entry = entry_of(&object->values[i], &before);
-        while (object->context.vector[place].actor != entry.dot.actor) {
+        const struct value *value = &object->values[i];
+        const struct entry *before = &entries[i % 2];
+        struct entry *entry = &entries[1 - i % 2];
+        take_apart(value, before, entry);
+        while (object->context.vector[place].actor != value->dot.actor) {
             place++;
         }
-        entry.flags |= cursor_finds(above, &entry) ? ENTRY_BORROWED : 0;
-        write_entry(packed, &entry, &before, place);
-        if ((entry.flags & ENTRY_BORROWED) != 0) {
-            write_varint(packed, (uint64_t)(above->entry.body.data - above->reader.bytes.data));
-        } else {
-            write_bytes(packed, entry.body);
+        if (may_borrow || i == 0 || value->dot.actor != before->dot.actor) {
+            may_borrow = context_contains(loans->context, value->dot);
         }
-        before = entry;
+        size_t borrowed_at = may_borrow ? loan_of(loans, entry) : 0;
+        entry->flags |= borrowed_at != 0 ? ENTRY_BORROWED : 0;
+        uint8_t *first = buffer_reserve(packed, ENTRY_BYTES_MOST + value->bytes.size);
+        uint8_t *to = store_entry(first, entry, before, place);
+        to = borrowed_at != 0 ? varint_store(to, borrowed_at) : store_bytes(to, entry->body);
+        buffer_commit(packed, (size_t)(to - first));
     }
 }
 
@@ -320,7 +368,8 @@ static bool decode_usual(struct view bytes, struct arena *arena, struct record *
            object->context.reset_count == 0 && object_is_whole(object);
 }
 
-void page_pack(struct buffer *packed, struct view bytes, const struct page_lender *lender, struct arena *arena) {
+void page_pack(struct buffer *packed, struct view bytes, struct view before, const struct page_lender *lender,
+               struct arena *arena) {
     struct record record;
     struct object object;
     struct cursor above;
@@ -339,5 +388,12 @@ void page_pack(struct buffer *packed, struct view bytes, const struct page_lende
     write_varint(packed, object.mark);
     write_u64(packed, object.context.greatest.value);
     write_vector(packed, &object.context, &above.object.context);
-    write_entries(packed, &object, &above);
+    struct loans loans = {.cursor = above, .above = above.reader.bytes, .context = &above.object.context};
+    loans.is_by_before = loans.above.size > 0 && before.size > 0 && before.data[0] == FORM_PACKED;
+    if (loans.is_by_before) {
+        cursor_open(&loans.cursor, before, loans.context, arena);
+    } else {
+        fetch(loans.above);
+    }
+    write_entries(packed, &object, &loans);
 }

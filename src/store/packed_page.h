@@ -20,8 +20,10 @@ struct page_lender {
     void *self;
 };
 
-/* Appends to `packed`. */
-void page_pack(struct buffer *packed, struct view bytes, const struct page_lender *lender, struct arena *arena);
+/* Appends to `packed`. `before`: the same page as it was last packed, below the same page above; empty: there is none.
+ */
+void page_pack(struct buffer *packed, struct view bytes, struct view before, const struct page_lender *lender,
+               struct arena *arena);
 /* The record, which lies in `packed` or in `room`. The page above must be what it was for page_pack(). */
 struct view page_unpack(struct buffer *room, struct view packed, const struct page_lender *lender, struct arena *arena);
 

@@ -51,12 +51,11 @@ static void write_dots(struct buffer *buffer, const struct dot *dots, uint32_t c
     }
 }
 
-static void write_dot_of_context(struct buffer *buffer, const struct context *context, struct dot dot) {
+/* `to` has room for two varints. Returns one past the last byte written. */
+static inline uint8_t *store_dot_of_context(uint8_t *to, const struct context *context, struct dot dot) {
     for (uint32_t i = 0; i < context->vector_count && context->vector[i].actor <= dot.actor; i++) {
         if (context->vector[i].actor == dot.actor && context->vector[i].n >= dot.n) {
-            write_varint(buffer, i);
-            write_varint(buffer, context->vector[i].n - dot.n);
-            return;
+            return varint_store(varint_store(to, i), context->vector[i].n - dot.n);
         }
     }
     uint32_t place = 0;
@@ -64,10 +63,10 @@ static void write_dot_of_context(struct buffer *buffer, const struct context *co
         place++;
     }
     ENSURE(place < context->detached_count);
-    write_varint(buffer, (uint64_t)context->vector_count + place);
+    return varint_store(to, (uint64_t)context->vector_count + place);
 }
 
-static struct dot read_dot_of_context(struct reader *reader, const struct context *context) {
+static inline struct dot read_dot_of_context(struct reader *reader, const struct context *context) {
     uint64_t place = read_varint(reader);
     if (place < context->vector_count) {
         struct dot entry = context->vector[place];
@@ -92,7 +91,8 @@ void context_encode(struct buffer *buffer, const struct context *context) {
         write_varint(buffer, context->reset_count);
     }
     for (uint32_t i = 0; i < context->reset_count; i++) {
-        write_dot_of_context(buffer, context, context->resets[i].dot);
+        uint8_t *to = buffer_reserve(buffer, RESET_BYTES_MOST);
+        buffer->end += (size_t)(store_dot_of_context(to, context, context->resets[i].dot) - to);
         write_u64(buffer, context->resets[i].sum);
     }
 }
@@ -153,21 +153,29 @@ bool context_decode(struct reader *reader, struct arena *arena, struct context *
     return true;
 }
 
-static void write_value(struct buffer *buffer, const struct context *context, const struct value *value) {
+/* `to` has room for VALUE_BYTES_MOST and the value's bytes. Returns one past the last byte written. */
+static uint8_t *store_value(uint8_t *to, const struct context *context, const struct value *value) {
     bool expires = value->expiry.at.ms != 0 || value->expiry.stamp.value != 0;
-    write_dot_of_context(buffer, context, value->dot);
-    write_varint(buffer, context->greatest.value - value->time.value);
-    write_u8(buffer, (uint8_t)(value->type | (expires ? TYPE_EXPIRES : 0)));
-    write_u8(buffer, value->format);
+    const uint64_t hash[2] = {htole64(value->hash.low), htole64(value->hash.high)};
+    const struct view bytes = value->bytes;
+    to = store_dot_of_context(to, context, value->dot);
+    to = varint_store(to, context->greatest.value - value->time.value);
+    *to++ = (uint8_t)(value->type | (expires ? TYPE_EXPIRES : 0));
+    *to++ = value->format;
     if (expires) {
-        write_varint(buffer, value->expiry.at.ms);
-        write_varint(buffer, value->expiry.stamp.value);
+        to = varint_store(varint_store(to, value->expiry.at.ms), value->expiry.stamp.value);
     }
-    write_digest(buffer, value->hash);
-    write_sized(buffer, value->bytes);
+    memcpy(to, hash, sizeof(hash));
+    to = varint_store(to + sizeof(hash), bytes.size);
+    if (bytes.size > 0) {
+        memcpy(to, bytes.data, bytes.size);
+    }
+    return to + bytes.size;
 }
 
-static void read_value(struct reader *reader, const struct context *context, struct value *ret) {
+/* All but its bytes. */
+__attribute__((always_inline)) static inline void read_value_head(struct reader *reader, const struct context *context,
+                                                                  struct value *ret) {
     ret->dot = read_dot_of_context(reader, context);
     uint64_t older = read_varint(reader);
     uint8_t type = read_u8(reader);
@@ -182,8 +190,17 @@ static void read_value(struct reader *reader, const struct context *context, str
     ret->type = type <= VALUE_TYPE_LAST ? (enum value_type)type : VALUE_STRING;
     ret->time.value = context->greatest.value - older;
     ret->hash = read_digest(reader);
-    ret->bytes = read_sized(reader);
     reader->failed |= older > context->greatest.value || type != (uint8_t)ret->type || ret->format != VALUE_FORMAT;
+}
+
+/* Reader and context are copies, which stay in registers. */
+static struct reader read_values(struct reader reader, struct context context, struct value *values, size_t count) {
+    for (size_t i = 0; i < count && !reader.failed; i++) {
+        read_value_head(&reader, &context, &values[i]);
+        values[i].bytes = read_sized(&reader);
+        reader.failed |= i > 0 && dot_compare(values[i - 1].dot, values[i].dot) >= 0;
+    }
+    return reader;
 }
 
 void object_encode(struct buffer *buffer, const struct object *object) {
@@ -196,9 +213,13 @@ void object_encode(struct buffer *buffer, const struct object *object) {
     write_varint(buffer, object->mark);
     context_encode(buffer, &object->context);
     write_varint(buffer, object->value_count | (object->is_split ? OBJECT_IS_SPLIT : 0));
+    const struct context context = object->context; /* a copy, which no byte that is stored can change */
+    uint8_t *first = buffer->data + buffer->end;
+    uint8_t *to = first;
     for (uint32_t i = 0; i < object->value_count; i++) {
-        write_value(buffer, &object->context, &object->values[i]);
+        to = store_value(to, &context, &object->values[i]);
     }
+    buffer->end += (size_t)(to - first);
 }
 
 uint64_t object_bytes_mark(struct view bytes) {
@@ -227,9 +248,37 @@ enum value_type object_bytes_kind(struct view bytes, struct arena *arena) {
     }
     (void)read_varint(&reader);
     while (value.type == VALUE_TOMBSTONE && !reader.failed) {
-        read_value(&reader, &context, &value);
+        reader = read_values(reader, context, &value, 1);
     }
     return reader.failed ? VALUE_TOMBSTONE : value_kind(&value);
+}
+
+struct view object_bytes_outline(struct view bytes, struct arena *arena) {
+    struct reader head = reader_of(bytes);
+    struct context context;
+    uint8_t format = read_u8(&head);
+    (void)read_varint(&head);
+    if (format != OBJECT_FORMAT || !context_decode(&head, arena, &context)) {
+        return (struct view){0};
+    }
+    uint64_t count = read_varint(&head) & ~OBJECT_IS_SPLIT;
+    struct reader reader = head;
+    if (count > reader_left(&reader) / VALUE_BYTES_LEAST) {
+        return (struct view){0};
+    }
+    uint8_t *outline = arena_take(arena, reader.position + (size_t)count * VALUE_BYTES_MOST);
+    uint8_t *to = outline + reader.position;
+    memcpy(outline, bytes.data, reader.position);
+    for (uint64_t i = 0; i < count && !reader.failed; i++) {
+        struct value value;
+        size_t begin = reader.position;
+        read_value_head(&reader, &context, &value);
+        size_t size = reader.failed ? 0 : reader.position - begin;
+        memcpy(to, bytes.data + begin, size);
+        to = varint_store(to + size, 0);
+        (void)read_sized(&reader);
+    }
+    return reader_finished(&reader) ? view_of(outline, (size_t)(to - outline)) : (struct view){0};
 }
 
 bool object_decode(struct view bytes, struct arena *arena, struct object *ret_object) {
@@ -251,10 +300,7 @@ bool object_decode(struct view bytes, struct arena *arena, struct object *ret_ob
     }
     if (count > 0) {
         struct value *values = ARENA_ARRAY(arena, struct value, (size_t)count);
-        for (uint64_t i = 0; i < count && !reader.failed; i++) {
-            read_value(&reader, &object.context, &values[i]);
-            reader.failed |= i > 0 && dot_compare(values[i - 1].dot, values[i].dot) >= 0;
-        }
+        reader = read_values(reader, object.context, values, (size_t)count);
         object.values = values;
         object.value_count = (uint32_t)count;
     }

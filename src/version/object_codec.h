@@ -24,6 +24,8 @@ bool object_decode(struct view bytes, struct arena *arena, struct object *ret_ob
 struct hybrid_time object_bytes_greatest(struct view bytes);
 /* The kind of its first value that is no tombstone, without a look at the others; TOMBSTONE: none is to be read. */
 enum value_type object_bytes_kind(struct view bytes, struct arena *arena);
+/* What object_outline() would be encoded as. Empty: these are not the bytes of an object. */
+struct view object_bytes_outline(struct view bytes, struct arena *arena);
 /* The mark alone; 0 when there is none to be read. */
 uint64_t object_bytes_mark(struct view bytes);
 /* Each value's bytes are those that its hash was made of, and a counter's as many as it has: not so of an outline. */

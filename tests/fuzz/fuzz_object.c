@@ -33,8 +33,11 @@ static void check_elements(const struct object *object, struct arena *arena) {
 
 static void check_whole(struct view bytes, struct arena *arena, struct buffer *buffer) {
     struct object object;
+    struct view outline = object_bytes_outline(bytes, arena);
     if (object_decode(bytes, arena, &object)) {
         check_spelling(&object, bytes, buffer);
+        const struct object outlined = object_outline(&object, arena);
+        check_spelling(&outlined, outline, buffer);
         if (object_is_whole(&object)) {
             check_elements(&object, arena);
         }
@@ -87,8 +90,12 @@ static void check_packing(const struct object *above, const struct object *below
         buffer_clear(buffer);
         record_encode(buffer, &(struct local_actor){0}, &page);
         struct view record = arena_copy(arena, buffer_view(buffer));
-        page_pack(&packed[depth], record, &lender, arena);
-        ENSURE(view_equal(page_unpack(buffer, buffer_view(&packed[depth]), &lender, arena), record));
+        page_pack(&packed[depth], record, (struct view){0}, &lender, arena);
+        struct view before = arena_copy(arena, buffer_view(&packed[depth]));
+        buffer_clear(&packed[depth]);
+        page_pack(&packed[depth], record, before, &lender, arena);
+        ENSURE(view_equal(buffer_view(&packed[depth]), before));
+        ENSURE(view_equal(page_unpack(buffer, before, &lender, arena), record));
     }
     buffer_release(&packed[1]);
     buffer_release(&packed[2]);

@@ -119,34 +119,54 @@ static struct object differing(struct shard *shard, const struct object *object,
     struct object differing = *object;
     differing.values = values;
     differing.value_count = 0;
+    uint32_t at = 0; /* both are sorted by dot */
     for (uint32_t i = 0; i < object->value_count; i++) {
-        const struct value *same = object_find(other, object->values[i].dot);
-        if (same == NULL || same->expiry.stamp.value != object->values[i].expiry.stamp.value) {
-            values[differing.value_count++] = object->values[i];
+        const struct value *value = &object->values[i];
+        while (at < other->value_count && dot_compare(other->values[at].dot, value->dot) < 0) {
+            at++;
+        }
+        bool is_same = at < other->value_count && dot_equal(other->values[at].dot, value->dot) &&
+                       other->values[at].expiry.stamp.value == value->expiry.stamp.value;
+        if (!is_same) {
+            values[differing.value_count++] = *value;
         }
     }
     return differing;
 }
 
-static bool names(const struct object *object, struct view name) {
-    bool names = false;
-    for (uint32_t i = 0; i < object->value_count && !names; i++) {
-        names = value_is_element(&object->values[i]) && view_equal(element_name(&object->values[i]), name);
+struct names {
+    struct view *of;
+    uint32_t count;
+};
+
+static void add_names(struct names *names, const struct object *object) {
+    for (uint32_t i = 0; i < object->value_count; i++) {
+        if (value_is_element(&object->values[i])) {
+            names->of[names->count++] = element_name(&object->values[i]);
+        }
     }
-    return names;
 }
 
-/* All values of the elements that either of the two names. */
-static struct object about(struct shard *shard, const struct object *object, const struct object *one,
-                           const struct object *two) {
+/* Names in one page are often of one size, and differ at their end. */
+static bool is_among(const struct names *names, struct view name) {
+    bool is_among = false;
+    for (uint32_t i = 0; i < names->count && !is_among; i++) {
+        struct view one = names->of[i];
+        is_among = one.size == name.size && (name.size == 0 || one.data[one.size - 1] == name.data[name.size - 1]) &&
+                   view_equal(one, name);
+    }
+    return is_among;
+}
+
+/* All values of those elements. */
+static struct object about(struct shard *shard, const struct object *object, const struct names *names) {
     struct value *values = ARENA_ARRAY(&shard->scratch, struct value, object->value_count);
     struct object about = *object;
     about.values = values;
     about.value_count = 0;
     for (uint32_t i = 0; i < object->value_count; i++) {
         const struct value *value = &object->values[i];
-        struct view name = value_is_element(value) ? element_name(value) : (struct view){0};
-        if (value_is_element(value) && (names(one, name) || names(two, name))) {
+        if (value_is_element(value) && is_among(names, element_name(value))) {
             values[about.value_count++] = *value;
         }
     }
@@ -157,8 +177,11 @@ static void change_page(struct shard *shard, struct order *order, const struct o
                         const struct object *after) {
     struct object gone = differing(shard, before, after);
     struct object come = differing(shard, after, before);
-    struct object then = about(shard, before, &gone, &come);
-    struct object now = about(shard, after, &gone, &come);
+    struct names changed = {ARENA_ARRAY(&shard->scratch, struct view, gone.value_count + come.value_count), 0};
+    add_names(&changed, &gone);
+    add_names(&changed, &come);
+    struct object then = about(shard, before, &changed);
+    struct object now = about(shard, after, &changed);
     const struct collection *old = open_page(shard, order, &then);
     const struct collection *new = open_page(shard, order, &now);
     for (uint32_t i = 0; i < old->count; i++) {
@@ -170,7 +193,10 @@ static void change_page(struct shard *shard, struct order *order, const struct o
     }
     for (uint32_t i = 0; i < new->count; i++) {
         const struct item *item = new->items[i];
-        (void)ranked_add(&order->ranked, large_score(order->kind, item), item->name);
+        /* A field keeps its place. Any other element may have left the order for whoever is taking it. */
+        if (order->kind != VALUE_FIELD || collection_find(old, item->name) == NULL) {
+            (void)ranked_add(&order->ranked, large_score(order->kind, item), item->name);
+        }
     }
 }
 

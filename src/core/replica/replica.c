@@ -359,17 +359,9 @@ void replica_discard(struct shard *shard, enum storage_family family, struct par
 }
 
 struct view replica_compared(struct shard *shard, struct view object_bytes) {
-    struct object object;
-    if (object_bytes.size < shard->options.outline_bytes || !object_decode(object_bytes, &shard->scratch, &object)) {
-        return object_bytes;
-    }
-    struct buffer outline;
-    object = object_outline(&object, &shard->scratch);
-    buffer_init(&outline);
-    object_encode(&outline, &object);
-    struct view compared = arena_copy(&shard->scratch, buffer_view(&outline));
-    buffer_release(&outline);
-    return compared;
+    bool is_large = object_bytes.size >= shard->options.outline_bytes;
+    struct view outline = is_large ? object_bytes_outline(object_bytes, &shard->scratch) : (struct view){0};
+    return outline.size > 0 ? outline : object_bytes;
 }
 
 struct digest replica_digest(struct shard *shard, struct view object_bytes) {

@@ -44,6 +44,15 @@ static uint64_t decode_varint(struct view bytes, bool *ret_valid) {
     struct reader reader = reader_of(bytes);
     uint64_t value = read_varint(&reader);
     *ret_valid = reader_finished(&reader);
+    /* With bytes behind it, it is read by the word. */
+    for (uint8_t behind = 0; behind < 2 && bytes.size > 0 && bytes.data[bytes.size - 1] < 0x80; behind++) {
+        uint8_t longer[2 * VARINT_BYTES_MOST];
+        memset(longer, behind == 0 ? 0 : 0xff, sizeof(longer));
+        memcpy(longer, bytes.data, bytes.size);
+        reader = reader_of(view_of(longer, sizeof(longer)));
+        assert_true(read_varint(&reader) == value);
+        assert_int_equal(!reader.failed && reader.position == bytes.size, *ret_valid);
+    }
     return value;
 }
 

@@ -54,6 +54,19 @@ static void assert_algebra(struct history *history) {
     assert_true(same_bytes(&nothing_a.object, &a.object));
 }
 
+/* Nodes compare its digest, so it has one spelling however it is made. */
+static void assert_outline_of_bytes(const struct object *object, const struct object *outline, struct arena *arena) {
+    struct buffer bytes;
+    buffer_init(&bytes);
+    object_encode(&bytes, object);
+    struct view made = object_bytes_outline(buffer_view(&bytes), arena);
+    assert_int_equal(object_bytes_outline(view_slice(buffer_view(&bytes), 0, buffer_size(&bytes) - 1), arena).size, 0);
+    buffer_clear(&bytes);
+    object_encode(&bytes, outline);
+    assert_true(view_equal(made, buffer_view(&bytes)));
+    buffer_release(&bytes);
+}
+
 /* An outline that could be filled is as good as the object; one that could not lacks a value that would be kept. True
  * when it was filled. */
 static bool assert_outline(struct history *history) {
@@ -61,6 +74,7 @@ static bool assert_outline(struct history *history) {
     struct copy b = history_pick(history);
     struct object outline = object_outline(&b.object, &history->arena);
     struct object filled;
+    assert_outline_of_bytes(&b.object, &outline, &history->arena);
     if (!object_fill(&outline, &a.object, &history->arena, &filled)) {
         assert_true(object_uncovered_count(&b.object, &a.object.context) > 0);
         return false;
