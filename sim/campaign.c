@@ -348,8 +348,8 @@ static struct run_options life_of_mutant(const struct campaign_options *options,
 static uint64_t seeds_to_skip(enum mutant mutant) {
     static const uint16_t found_by[MUTANT_COUNT] = {
         [MUTANT_SKIP_SECOND_ROUND] = 101,   [MUTANT_EXCHANGE_ONE_WAY] = 139, [MUTANT_INFORMED_BY_ONE] = 230,
-        [MUTANT_LOSS_STAYS_INFORMED] = 153, [MUTANT_ROOT_UNKEPT] = 224,      [MUTANT_USERS_VOTERS_STAY] = 45,
-        [MUTANT_TREES_KEPT_FROZEN] = 37,    [MUTANT_USERS_UNTOLD] = 33,
+        [MUTANT_LOSS_STAYS_INFORMED] = 153, [MUTANT_USERS_VOTERS_STAY] = 45, [MUTANT_TREES_KEPT_FROZEN] = 37,
+        [MUTANT_USERS_UNTOLD] = 33,
     };
     return found_by[mutant] == 0 ? 0 : found_by[mutant] - 1u;
 }

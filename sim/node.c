@@ -469,7 +469,7 @@ void node_start(struct node *node) {
     bool is_next = node->cluster->mixes_protocols && rng_chance(&node->cluster->protocol_rng, 500000);
     bool is_last = node->cluster->mixes_protocols && !is_next && rng_chance(&node->cluster->protocol_rng, 500000) &&
                    !node->cluster->has_users;
-    node->protocol = is_next ? PROTOCOL_VERSION_NEXT : is_last ? PROTOCOL_VERSION - 1 : PROTOCOL_VERSION;
+    node->protocol = is_next ? PROTOCOL_VERSION_NEXT : is_last ? PROTOCOL_WITH_PAGES - 1 : PROTOCOL_VERSION;
     world_trace(node->cluster->world, "node %u starts, run %llu, protocol %u", node->index,
                 (unsigned long long)node->runs, node->protocol);
     for (uint32_t index = 0; index < node->shard_count; index++) {

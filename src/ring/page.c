@@ -9,7 +9,16 @@ static const uint8_t mark[PAGE_MARK_BYTES] = {0xfc, 0x91, 0x3e, 0xd7, 0x08, 0xb5
 enum { HASH_SEED = 0x5eed, HASH_BITS = 64, DIGIT_BITS = 4 };
 
 uint64_t page_hash(struct view element) {
-    return hash64(element, HASH_SEED);
+    uint64_t hash = hash64(element, HASH_SEED);
+    if (element.size != PAGE_RUN_AT + PAGE_RUN_BYTES || memcmp(element.data + PAGE_RUN_AT, mark, sizeof(mark)) != 0) {
+        return hash;
+    }
+    uint64_t of_run = hash64(view_slice(element, PAGE_RUN_AT, PAGE_RUN_BYTES), HASH_SEED);
+    return (of_run & ~(uint64_t)UINT32_MAX) | (hash & UINT32_MAX);
+}
+
+struct view page_mark(void) {
+    return view_of(mark, sizeof(mark));
 }
 
 struct page_place page_place_at(uint64_t hash, uint32_t digits) {
@@ -37,7 +46,7 @@ static size_t place_bytes(uint32_t digits) {
 }
 
 struct view page_presence(void) {
-    return view_of(mark, sizeof(mark));
+    return page_mark();
 }
 
 struct view page_name(struct view root, struct page_place place, struct arena *arena) {

@@ -7,7 +7,11 @@
  *      MARK 1 3 visits             elements whose hash begins with 3
  *      MARK 2 3f visits            with 3f, once that page was full too
  *
- * So the pages of a root form a tree, of which each node may hold elements (replica/forebears.h). */
+ * So the pages of a root form a tree, of which each node may hold elements (replica/forebears.h).
+ *
+ * Items that are pushed one after the other are popped so too, and one write can do for all that share a page. They
+ * form a *run*: names of 8 bytes of their own, MARK, and 8 bytes of the run. The first half of their hash is the run's.
+ */
 #ifndef GRAMME_RING_PAGE_H
 #define GRAMME_RING_PAGE_H
 
@@ -19,6 +23,8 @@ enum {
     PAGE_DIGITS_MOST = 16,
     PAGE_NAME_BYTES_MOST = PAGE_MARK_BYTES + 1 + PAGE_DIGITS_MOST / 2, /* in front of the root's name */
     PAGE_CHILDREN = 16,
+    PAGE_RUN_AT = 8,                      /* in a name: where the mark stands, ... */
+    PAGE_RUN_BYTES = PAGE_MARK_BYTES + 8, /* ... and how much follows from there */
 };
 
 /* Where in the tree: the first `digits` hexadecimal digits of a hash, the rest of which is zero. The root has none. */
@@ -28,6 +34,7 @@ struct page_place {
 };
 
 uint64_t page_hash(struct view element);
+struct view page_mark(void);
 /* The place so deep on the way to that hash. */
 struct page_place page_place_at(uint64_t hash, uint32_t digits);
 struct page_place page_place_below(struct page_place place, uint64_t digit);

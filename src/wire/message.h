@@ -30,19 +30,22 @@
  *          was, who speaks less is refused, since anybody could come in by it.
  *      7   pages of large collections (ring/page.h). No collection is split while a member is known to speak less;
  *          once there is one, who speaks less cannot read it.
- *      8   PING and PONG tell the requests that their sender has under way. Spoken by gramme-next, which exists to show
+ *      8   runs of items, which share a page (ring/page.h). None is made while a member is known to speak less; once
+ *          there is one, who speaks less looks for its items in other pages.
+ *      9   PING and PONG tell the requests that their sender has under way. Spoken by gramme-next, which exists to show
  *          that an upgrade works, and by some nodes of the simulator; the next change of the protocol takes its place.
  */
 enum {
     PROTOCOL_VERSION_LEAST = 1,
-    PROTOCOL_VERSION = 7,
-    PROTOCOL_VERSION_NEXT = 8,
+    PROTOCOL_VERSION = 8,
+    PROTOCOL_VERSION_NEXT = 9,
     PROTOCOL_WITH_COUNTERS = 2,
     PROTOCOL_WITH_DATABASES = 3,
     PROTOCOL_WITH_ELEMENTS = 4,
     PROTOCOL_WITH_GROUPS = 5,
     PROTOCOL_WITH_USERS = 6,
     PROTOCOL_WITH_PAGES = 7,
+    PROTOCOL_WITH_RUNS = 8,
 };
 
 /* What both ends speak; 0: there is none. */

@@ -2,7 +2,7 @@
 """What older versions stored opens whole: tests/cluster/old_data/VERSION.tar.xz is the data of four nodes that one wrote.
 
 GRAMME=PROGRAM test_old_data.py --write VERSION makes such an archive with another program, of what Data says below, or
-Collections for protocol-6, the last that knew no large ones."""
+Collections for protocol-6, the last that knew no large ones, and protocol-7, whose lists have no runs."""
 
 import io
 import json
@@ -63,7 +63,7 @@ class Data:
 
 
 class Collections:
-    """Each as large as it could be, in one object."""
+    """Each as large as it could be in one object; from protocol 7 on that is in pages."""
     COUNT = 800
     MORE = 1600
     AT_ONCE = 50
@@ -113,10 +113,12 @@ class Collections:
     def grow(cls, node):
         say(node, cls.adding(cls.COUNT, cls.MORE))
         cls.check(node, cls.MORE)
+        assert cls.tell(node, [("LPOP", "list", cls.COUNT + 1)]) == [list(map(cls.element, range(cls.COUNT + 1)))]
+        assert cls.tell(node, [("LLEN", "list")]) == [cls.MORE - cls.COUNT - 1]
 
 
 def data_of(name):
-    return Collections if name.startswith("protocol-6") else Data
+    return Collections if name.startswith("protocol-") else Data
 
 
 def say(node, requests):

@@ -47,6 +47,15 @@ static void expect_reply(struct rig *rig, const char *line, const char *expected
     }
 }
 
+static size_t count_page_writes(struct rig *rig) {
+    struct view log = buffer_view(&rig->log);
+    size_t writes = 0;
+    for (size_t at = 0; at < log.size; at++) {
+        writes += view_starts_with(view_slice(log, at, log.size - at), VIEW("disk: write k/")) ? 1 : 0;
+    }
+    return writes;
+}
+
 /* The pull of b is still under way when the last page but its own is emptied: the order is empty, the root is deleted,
  * and b with it, since it lies there. */
 static void two_who_pop_at_once_get_one_each(void **state) {
@@ -104,12 +113,7 @@ static void what_has_expired_is_deleted_in_every_page(void **state) {
     struct rig *rig = rig_with_an_hour();
     rig_forget(rig);
     wait_ms(rig, 4 * 60000);
-    struct view log = buffer_view(&rig->log);
-    size_t deletions = 0;
-    for (size_t at = 0; at < log.size; at++) {
-        deletions += view_starts_with(view_slice(log, at, log.size - at), VIEW("disk: write k/")) ? 1 : 0;
-    }
-    assert_int_equal(deletions, 3); /* once each; of a and b too, which lie in the root */
+    assert_int_equal(count_page_writes(rig), 3); /* once each; of a and b too, which lie in the root */
     rig_free(rig);
 }
 
@@ -708,6 +712,24 @@ static void a_walk_that_has_failed_goes_no_deeper(void **state) {
     rig_free(rig);
 }
 
+static size_t writes_of_twelve_items(uint16_t protocol) {
+    struct rig *rig = rig_new((struct rig_options){.collection_bytes = 100, .page_bytes = 4000, .protocol = protocol});
+    EXPECT(rig, "RPUSH k x*80", ":1");
+    EXPECT(rig, "LPOP k 0", "[]");
+    EXPECT(rig, "RPUSH k a b c d e f g h i j l m", ":13");
+    size_t writes = count_page_writes(rig);
+    EXPECT(rig, "RPOP k 12", "[m, l, j, i, h, g, f, e, d, c, b, a]");
+    writes += count_page_writes(rig);
+    rig_free(rig);
+    return writes;
+}
+
+static void items_of_one_run_come_and_go_in_one_write_each_way(void **state) {
+    (void)state;
+    assert_int_equal(writes_of_twelve_items(PROTOCOL_WITH_RUNS), 2);
+    assert_true(writes_of_twelve_items(PROTOCOL_WITH_RUNS - 1) > 8);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(two_who_pop_at_once_get_one_each),
@@ -752,6 +774,7 @@ int main(void) {
         cmocka_unit_test(a_string_keeps_the_hour_though_another_node_deletes_the_root),
         cmocka_unit_test(a_condition_that_does_not_hold_deletes_no_page),
         cmocka_unit_test(a_walk_that_has_failed_goes_no_deeper),
+        cmocka_unit_test(items_of_one_run_come_and_go_in_one_write_each_way),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -14,6 +14,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/ranked.h"
+#include "types/list_position.h"
 #include "version/object.h"
 
 struct shard;
@@ -26,6 +27,7 @@ struct order {
     struct blob self;
     struct list waiting; /* struct spread_job: until it is ready */
     struct ranked ranked;
+    struct position_series positions; /* of a list */
     struct partition partition;
     enum value_type kind;
     struct hybrid_time floor; /* of the last flush when it was begun */

@@ -147,8 +147,8 @@ struct spread {
     struct pool doubt_pool;
     struct list errands; /* spread_above.c */
     struct pool errand_pool;
-    struct list undecided; /* struct spread_job: spread_last.c */
-    struct position_series positions;
+    struct list undecided;            /* struct spread_job: spread_last.c */
+    struct position_series positions; /* of pushes that go on without an order */
     uint64_t begun, built, emptied;
 };
 

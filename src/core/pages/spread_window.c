@@ -1,5 +1,6 @@
 /* Commands for which the order of a large collection matters, and those that look at some of its elements (spread.h).
  */
+#include "links/lane.h"
 #include "pages/spread.h"
 #include "replica/replica.h"
 #include "requests/reservations.h"
@@ -10,6 +11,9 @@
 enum {
     PUSH_MS = 100 /* a push waits so long for the order, and as long for the number of elements that it is to tell */
 };
+
+/* Runs come to pages by chance: with longer ones, many a page would be split while others stay empty. */
+enum { RUNS_A_PAGE = 3 };
 
 /* ---- choosing ---- */
 
@@ -214,15 +218,18 @@ void spread_settle(struct shard *shard, struct spread_job *job, const struct typ
 
 /* Positions go by the time (types/list_position.h): so a push need not wait long for the order; NULL: it does no more.
  */
-static void begin_pushing(struct shard *shard, struct spread_job *job, const struct order *order,
+static void begin_pushing(struct shard *shard, struct spread_job *job, struct order *order,
                           const struct type_call *call) {
     bool is_head = job->command->form == LARGE_PUSHES_FIRST;
     struct ranked_entry last;
     bool has_last = order != NULL && ranked_at(&order->ranked, is_head ? 0 : order->ranked.count - 1, &last);
     int64_t number = position_beyond(has_last ? &last.name : NULL, is_head, shard_wall(shard));
     struct view kind = large_number(job->kind, &shard->scratch);
+    struct position_series *series = order != NULL ? &order->positions : &shard->spread->positions;
+    size_t run_bytes = lanes_all_speak(shard, PROTOCOL_WITH_RUNS) ? shard->options.page_bytes / RUNS_A_PAGE : 0;
     for (size_t at = job->command->first; at < call->count; at++) {
-        struct view position = position_in_series(&shard->spread->positions, number, &shard->rng, &shard->scratch);
+        const struct position_wish wish = {number, call->arguments[at].size, run_bytes};
+        struct view position = position_in_series(series, wish, &shard->rng, &shard->scratch);
         const struct view arguments[] = {VIEW("gramme.put"), {0}, kind, position, call->arguments[at]};
         spread_ask_element(shard, job, position, arguments, 5, true);
         number = position_number(position) + (is_head ? -1 : 1);
