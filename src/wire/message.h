@@ -31,7 +31,8 @@
  *      7   pages of large collections (ring/page.h). No collection is split while a member is known to speak less;
  *          once there is one, who speaks less cannot read it.
  *      8   runs of items, which share a page (ring/page.h). None is made while a member is known to speak less; once
- *          there is one, who speaks less looks for its items in other pages.
+ *          there is one, who speaks less looks for its items in other pages. And the root of a hash tree is the sum of
+ *          its segments, not their hash (shared/hash_tree.h).
  *      9   PING and PONG tell the requests that their sender has under way. Spoken by gramme-next, which exists to show
  *          that an upgrade works, and by some nodes of the simulator; the next change of the protocol takes its place.
  */
@@ -46,6 +47,7 @@ enum {
     PROTOCOL_WITH_USERS = 6,
     PROTOCOL_WITH_PAGES = 7,
     PROTOCOL_WITH_RUNS = 8,
+    PROTOCOL_WITH_SUMS = 8,
 };
 
 /* What both ends speak; 0: there is none. */

@@ -68,12 +68,16 @@ static bool next_shared(const struct shard *shard, struct member_index peer, uin
     return false;
 }
 
+static struct digest root_for(struct shard *shard, struct member_index peer, struct partition partition) {
+    return trees_root(shard, partition, peer_of(shard, peer)->version);
+}
+
 static struct digest shared_roots(struct shard *shard, struct member_index peer, uint32_t peer_shard) {
     struct partition partition;
     buffer_clear(&shard->encoded);
     for (uint32_t from = 0; next_shared(shard, peer, peer_shard, from, &partition); from = partition.value + 1u) {
         write_u16(&shard->encoded, partition.value);
-        write_digest(&shard->encoded, trees_root(shard, partition));
+        write_digest(&shard->encoded, root_for(shard, peer, partition));
     }
     return hash128(buffer_view(&shard->encoded));
 }
@@ -168,11 +172,11 @@ void exchange_begin_round(struct shard *shard) {
     }
 }
 
-static void add_root(const struct shard *shard, struct buffer *output, struct partition partition) {
+static void add_root(struct shard *shard, struct member_index peer, struct buffer *output, struct partition partition) {
     struct exchange_root root = {
         .partition = partition,
         .wants_answer = shard->informed->met[partition.value].ns == 0,
-        .root = trees_root(shard, partition),
+        .root = root_for(shard, peer, partition),
     };
     message_add_root(output, &root);
 }
@@ -193,7 +197,7 @@ static void send_roots(struct shard *shard, const struct source *source, uint32_
     for (uint32_t from = 0; next_shared(shard, peer, source->lane->peer_shard, from, &partition);
          from = partition.value + 1u) {
         if (exchange_is_comparable(shard, peer, partition)) {
-            add_root(shard, output, partition);
+            add_root(shard, peer, output, partition);
         }
     }
     message_end(output, begun);
@@ -260,7 +264,7 @@ static uint32_t leave_empty(struct shard *shard, struct member_index peer, uint3
     uint32_t left = 0;
     for (uint32_t index = 0; index < count; index++) {
         struct partition partition = differing[index].partition;
-        bool is_empty = digest_equal(trees_root(shard, partition), nothing);
+        bool is_empty = digest_equal(root_for(shard, peer, partition), nothing);
         if (is_empty && filling_begin_from(shard, partition, peer)) {
             continue;
         }
@@ -277,7 +281,7 @@ static uint32_t leave_empty(struct shard *shard, struct member_index peer, uint3
                                                                         .losses = shard->exchange->losses,
                                                                         .your_losses = their_losses});
         }
-        add_root(shard, output, partition);
+        add_root(shard, peer, output, partition);
     }
     if (output != NULL) {
         message_end(output, begun);
@@ -304,8 +308,7 @@ void exchange_on_roots(struct shard *shard, struct member_index peer, struct vie
     if (!message_decode_roots(body, &message) || !digest_equal(message.ring, ring_digest(shard->ring))) {
         return;
     }
-    static const struct hash_tree empty;
-    struct digest nothing = hash_tree_root(&empty);
+    struct digest nothing = trees_empty_root(peer_of(shard, peer)->version);
     differing = ARENA_ARRAY(&shard->scratch, struct exchange_root, reader_left(&message.roots) / 19 + 1);
     buffer_clear(&shard->encoded);
     size_t begun = message_begin_same(&shard->encoded, message.losses);
@@ -315,7 +318,7 @@ void exchange_on_roots(struct shard *shard, struct member_index peer, struct vie
         if (!exchange_is_comparable(shard, peer, root.partition)) {
             continue;
         }
-        if (!digest_equal(root.root, trees_root(shard, root.partition))) {
+        if (!digest_equal(root.root, root_for(shard, peer, root.partition))) {
             if (is_worth_comparing(shard, &root, nothing)) {
                 differing[count++] = root;
             }

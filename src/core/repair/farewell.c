@@ -158,7 +158,7 @@ static void ask(struct shard *shard, struct partition partition) {
         begin_deleting(shard);
         return;
     }
-    farewell->root = hash_tree_root(tree);
+    farewell->root = hash_tree_hashed(tree);
     struct message_farewell message = {
         .partition = partition, .version = roster_version(shard), .attempt = farewell->attempt, .root = farewell->root};
     for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
@@ -188,7 +188,7 @@ static void on_farewell(struct shard *shard, const struct source *source, const 
     }
     struct message_farewell_answer answer = {
         .attempt = message->attempt,
-        .is_same = digest_equal(hash_tree_root(tree), message->root),
+        .is_same = digest_equal(hash_tree_hashed(tree), message->root),
     };
     for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
         answer.segments[segment] = tree->segments[segment].low;
@@ -223,7 +223,7 @@ static void on_answer(struct shard *shard, const struct peer *peer, const struct
         return;
     }
     const struct hash_tree *tree = trees_known(shard, farewell->partition);
-    if (tree == NULL || !digest_equal(hash_tree_root(tree), farewell->root)) {
+    if (tree == NULL || !digest_equal(hash_tree_hashed(tree), farewell->root)) {
         begin_anew(shard);
         return;
     }

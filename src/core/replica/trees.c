@@ -97,13 +97,21 @@ const struct hash_tree *trees_known(const struct shard *shard, struct partition 
     return shard->trees->states[partition.value] != TREE_IN_DOUBT ? shard->trees->of[partition.value] : NULL;
 }
 
-struct digest trees_root(const struct shard *shard, struct partition partition) {
+struct digest trees_root(const struct shard *shard, struct partition partition, uint16_t protocol) {
     struct trees *trees = shard->trees;
+    if (protocol >= PROTOCOL_WITH_SUMS) {
+        return trees->of[partition.value]->sum;
+    }
     if (!trees->has_root[partition.value]) {
-        trees->roots[partition.value] = hash_tree_root(trees->of[partition.value]);
+        trees->roots[partition.value] = hash_tree_hashed(trees->of[partition.value]);
         trees->has_root[partition.value] = true;
     }
     return trees->roots[partition.value];
+}
+
+struct digest trees_empty_root(uint16_t protocol) {
+    static const struct hash_tree empty;
+    return protocol >= PROTOCOL_WITH_SUMS ? empty.sum : hash_tree_hashed(&empty);
 }
 
 bool trees_count_keys(const struct shard *shard, struct partition partition, uint8_t database, uint64_t *ret_keys) {

@@ -36,7 +36,7 @@ struct trees {
     struct hash_tree **room;     /* by partition: for when it does; NULL: not needed yet */
     enum tree_state *states;     /* by partition */
     struct instant *changed;     /* by partition: when it was last written */
-    struct digest *roots;        /* by partition, ... */
+    struct digest *roots;        /* hashed ones, which take milliseconds for all: by partition, ... */
     bool *has_root;              /* ... unless it has changed since */
     uint32_t owned;              /* trees that there are */
     uint32_t count[TREE_STATES]; /* of those owned */
@@ -69,8 +69,10 @@ void trees_expect(const struct shard *shard, struct partition partition, struct 
 void trees_changed(struct shard *shard, struct partition partition, struct view key, const struct tree_change *change);
 /* NULL: in doubt, or not this shard's. */
 const struct hash_tree *trees_known(const struct shard *shard, struct partition partition);
-/* Of one that is known. A round of exchange asks for all of them several times, and to hash them takes milliseconds. */
-struct digest trees_root(const struct shard *shard, struct partition partition);
+/* Of one that is known, as that version of the protocol has it. */
+struct digest trees_root(const struct shard *shard, struct partition partition, uint16_t protocol);
+/* The same of a tree without any key. */
+struct digest trees_empty_root(uint16_t protocol);
 /* How many keys of that database the partition has; false: no tree tells. */
 bool trees_count_keys(const struct shard *shard, struct partition partition, uint8_t database, uint64_t *ret_keys);
 

@@ -20,12 +20,16 @@ void hash_tree_add(struct hash_tree *tree, uint64_t place, struct digest entry) 
     struct digest *segment = &tree->segments[hash_tree_segment(place)];
     segment->low += entry.low;
     segment->high += entry.high;
+    tree->sum.low += entry.low;
+    tree->sum.high += entry.high;
 }
 
 void hash_tree_subtract(struct hash_tree *tree, uint64_t place, struct digest entry) {
     struct digest *segment = &tree->segments[hash_tree_segment(place)];
     segment->low -= entry.low;
     segment->high -= entry.high;
+    tree->sum.low -= entry.low;
+    tree->sum.high -= entry.high;
 }
 
 static uint32_t expires(struct key_life life) {
@@ -42,6 +46,6 @@ void hash_tree_count(struct hash_tree *tree, struct view key, struct key_life wa
     count->expires_at_ms += is.expires_at_ms - was.expires_at_ms;
 }
 
-struct digest hash_tree_root(const struct hash_tree *tree) {
+struct digest hash_tree_hashed(const struct hash_tree *tree) {
     return hash128(view_of(tree->segments, sizeof(tree->segments)));
 }

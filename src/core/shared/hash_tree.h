@@ -1,6 +1,6 @@
 /* A Merkle tree over the keys of one partition (Dynamo, section 4.7), two levels deep:
  *
- *                      root: hash of the segments
+ *                      root: the sum of the segments
  *          _____________/      |        \_____________
  *     segment 0            segment 1   ...        segment 255      by the top eight bits of a key's place
  *     = the sum of its entries, one for each key
@@ -27,6 +27,7 @@ struct key_count {
 
 struct hash_tree {
     struct digest segments[HASH_TREE_SEGMENTS];
+    struct digest sum; /* the root */
     struct key_count counts[DATABASE_COUNT];
 };
 
@@ -48,6 +49,7 @@ void hash_tree_add(struct hash_tree *tree, uint64_t place, struct digest entry);
 void hash_tree_subtract(struct hash_tree *tree, uint64_t place, struct digest entry);
 /* The key was one thing, and is another now. */
 void hash_tree_count(struct hash_tree *tree, struct view key, struct key_life was, struct key_life is);
-struct digest hash_tree_root(const struct hash_tree *tree);
+/* A hash of the segments: the root for farewells, and for who speaks less than PROTOCOL_WITH_SUMS. */
+struct digest hash_tree_hashed(const struct hash_tree *tree);
 
 #endif

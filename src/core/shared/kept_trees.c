@@ -101,7 +101,7 @@ bool kept_tree_open(struct view bytes, struct kept_tree_shape shape, struct hash
     read_into(&reader, map, sizeof(map));
     for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
         if ((map[segment / 8] >> segment % 8 & 1u) != 0) {
-            tree.segments[segment] = read_digest(&reader);
+            hash_tree_add(&tree, hash_tree_first_place(segment), read_digest(&reader));
         }
     }
     if (!fits || !reader_finished(&reader)) {

@@ -21,7 +21,8 @@ static struct hash_tree tree_of(uint64_t seed, uint32_t segments) {
     rng_init(&rng, seed);
     for (uint32_t count = 0; count < segments; count++) {
         uint32_t segment = segments == HASH_TREE_SEGMENTS ? count : (uint32_t)rng_below(&rng, HASH_TREE_SEGMENTS);
-        tree.segments[segment] = (struct digest){rng_next(&rng), count % 3 == 0 ? 0 : rng_next(&rng)};
+        struct digest entry = {rng_next(&rng), count % 3 == 0 ? 0 : rng_next(&rng)};
+        hash_tree_add(&tree, hash_tree_first_place(segment), entry);
     }
     return tree;
 }
