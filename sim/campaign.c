@@ -347,9 +347,12 @@ static struct run_options life_of_mutant(const struct campaign_options *options,
  * such a seed: then the search goes on from there, and only takes longer. */
 static uint64_t seeds_to_skip(enum mutant mutant) {
     static const uint16_t found_by[MUTANT_COUNT] = {
-        [MUTANT_SKIP_SECOND_ROUND] = 101,   [MUTANT_EXCHANGE_ONE_WAY] = 139, [MUTANT_INFORMED_BY_ONE] = 230,
-        [MUTANT_LOSS_STAYS_INFORMED] = 153, [MUTANT_USERS_VOTERS_STAY] = 45, [MUTANT_TREES_KEPT_FROZEN] = 37,
-        [MUTANT_USERS_UNTOLD] = 33,
+        [MUTANT_SKIP_SECOND_ROUND] = 101, [MUTANT_FALLBACK_IS_OWNER] = 24,    [MUTANT_FIELD_KEEPS_OLDEST] = 14,
+        [MUTANT_TREES_KEPT_FROZEN] = 37,  [MUTANT_EXCHANGE_ONE_WAY] = 139,    [MUTANT_UNINFORMED_ANSWERS] = 30,
+        [MUTANT_INFORMED_BY_ONE] = 230,   [MUTANT_LOSS_STAYS_INFORMED] = 153, [MUTANT_FENCE_BEFORE_PROOF] = 14,
+        [MUTANT_PRUNE_ALONE] = 21,        [MUTANT_FLUSH_UNHELD] = 18,         [MUTANT_FLUSH_TAKES_OLD] = 18,
+        [MUTANT_JOINT_WRITES_ONE] = 12,   [MUTANT_HINT_FOR_NOBODY] = 15,      [MUTANT_REAP_IN_A_MOVE] = 19,
+        [MUTANT_USERS_UNTOLD] = 33,       [MUTANT_USERS_VOTERS_STAY] = 45,    [MUTANT_ROOT_UNKEPT] = 56,
     };
     return found_by[mutant] == 0 ? 0 : found_by[mutant] - 1u;
 }

@@ -1,0 +1,77 @@
+/* Seeds that once found a bug, replayed for ever. What each found: 2, 3 a dot stamped twice after a store had failed;
+ * 30 a forwarded write told "not done" though it was; 338 a failed store refusing a batch while others were under way;
+ * 396, 2074 sequences of SETs through slow first coordinators. Under sanitizers they take minutes, so the `simulator`
+ * suite runs them without. */
+#include "lives.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+static void seeds_that_found_bugs_pass(void **state) {
+    static const struct {
+        uint64_t seed;
+        uint64_t seconds;
+    } found[] = {{2, 60},       {3, 60},        {5, 60},        {30, 60},       {58, 30},
+                 {338, 60},     {396, 60},      {2074, 30},     {2162, 30},     {60017, 60},
+                 {302679, 60},  {800343, 60},   {801852, 60},   {3004245, 60},  {3004905, 60},
+                 {4005438, 60}, {41000419, 60}, {41000663, 60}, {42000942, 60}, {42001991, 60}};
+    (void)state;
+    for (size_t index = 0; index < sizeof(found) / sizeof(found[0]); index++) {
+        uint64_t time_ns = found[index].seconds * UINT64_C(1000000000);
+        assert_true(run_with(found[index].seed, time_ns, false, HASHES_NONE, TRANSACTIONS_NONE, QUEUES_NONE).passed);
+    }
+}
+
+/* A field that had been replaced was back at an owner that had missed a write in between. */
+static void seeds_that_found_bugs_in_collections_pass(void **state) {
+    static const uint64_t found[] = {7, 41};
+    (void)state;
+    for (size_t index = 0; index < sizeof(found) / sizeof(found[0]); index++) {
+        assert_true(
+            run_with(found[index], 2 * TEN_SECONDS_NS, false, HASHES_ALONE, TRANSACTIONS_NONE, QUEUES_NONE).passed);
+    }
+}
+
+/* A peer was lost while a group waited for one of its keys to be read from the disk. */
+static void seeds_that_found_bugs_in_transactions_pass(void **state) {
+    static const uint64_t found[] = {23, 43, 67};
+    (void)state;
+    for (size_t index = 0; index < sizeof(found) / sizeof(found[0]); index++) {
+        assert_true(
+            run_with(found[index], 2 * TEN_SECONDS_NS, false, HASHES_DRAWN, TRANSACTIONS_SOME, QUEUES_NONE).passed);
+    }
+}
+
+/* 80066: a node took it for told that its peer had a table, which had come while their link was coming up. 111039: a
+ * new node let clients in by the table of a side that was cut off. */
+static void seeds_that_found_bugs_in_users_pass(void **state) {
+    static const struct {
+        uint64_t seed;
+        uint32_t clients;
+        uint64_t operations_per_s;
+        uint64_t seconds;
+    } found[] = {{80066, 8, 100, 20}, {111039, 3, 20, 15}};
+    (void)state;
+    for (size_t index = 0; index < sizeof(found) / sizeof(found[0]); index++) {
+        struct run_options options = {.seed = found[index].seed,
+                                      .client_count = found[index].clients,
+                                      .operations_per_s = found[index].operations_per_s,
+                                      .time_ns = found[index].seconds * UINT64_C(1000000000),
+                                      .guests = GUESTS_SOME};
+        assert_true(live(&options).passed);
+    }
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(seeds_that_found_bugs_pass),
+        cmocka_unit_test(seeds_that_found_bugs_in_collections_pass),
+        cmocka_unit_test(seeds_that_found_bugs_in_transactions_pass),
+        cmocka_unit_test(seeds_that_found_bugs_in_users_pass),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
