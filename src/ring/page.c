@@ -6,7 +6,7 @@
 /* Drawn at random, but for the first byte, which is in no UTF-8 text; without a brace. */
 static const uint8_t mark[PAGE_MARK_BYTES] = {0xfc, 0x91, 0x3e, 0xd7, 0x08, 0xb5, 0x62};
 
-enum { HASH_SEED = 0x5eed, HASH_BITS = 64, DIGIT_BITS = 4 };
+enum { HASH_SEED = 0x5eed, HASH_BITS = 64, DIGIT_BITS = 4, RUN_DIGITS = 5 };
 
 uint64_t page_hash(struct view element) {
     uint64_t hash = hash64(element, HASH_SEED);
@@ -14,7 +14,7 @@ uint64_t page_hash(struct view element) {
         return hash;
     }
     uint64_t of_run = hash64(view_slice(element, PAGE_RUN_AT, PAGE_RUN_BYTES), HASH_SEED);
-    return (of_run & ~(uint64_t)UINT32_MAX) | (hash & UINT32_MAX);
+    return page_place_at(of_run, RUN_DIGITS).hash | hash >> (DIGIT_BITS * RUN_DIGITS);
 }
 
 struct view page_mark(void) {

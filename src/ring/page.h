@@ -10,8 +10,8 @@
  * So the pages of a root form a tree, of which each node may hold elements (replica/forebears.h).
  *
  * Items that are pushed one after the other are popped so too, and one write can do for all that share a page. They
- * form a *run*: names of 8 bytes of their own, MARK, and 8 bytes of the run. The first half of their hash is the run's.
- */
+ * form a *run*: names of 8 bytes of their own, MARK, and 8 bytes of the run. The first five digits of their hash are
+ * the run's: no list has more pages than those tell apart, and items that were made large must part at some depth. */
 #ifndef GRAMME_RING_PAGE_H
 #define GRAMME_RING_PAGE_H
 

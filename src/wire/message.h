@@ -30,7 +30,7 @@
  *          was, who speaks less is refused, since anybody could come in by it.
  *      7   pages of large collections (ring/page.h). No collection is split while a member is known to speak less;
  *          once there is one, who speaks less cannot read it.
- *      8   runs of items, which share a page (ring/page.h). None is made while a member is known to speak less; once
+ *      8   runs of items, which share a page (ring/page.h). None is made until each member was heard to speak it; once
  *          there is one, who speaks less looks for its items in other pages. And the root of a hash tree is the sum of
  *          its segments, not their hash (shared/hash_tree.h).
  *      9   PING and PONG tell the requests that their sender has under way. Spoken by gramme-next, which exists to show

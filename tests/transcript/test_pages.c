@@ -5,6 +5,8 @@
 #include "ring/page.h"
 #include "shared/shard_state.h"
 
+#include <stdio.h>
+
 static const struct rig_options small_records = {.collection_bytes = 100, .page_bytes = 100};
 
 static void both_store(struct rig *rig) {
@@ -281,6 +283,33 @@ static void elements_are_counted_where_they_are_written(void **state) {
     rig_free(rig);
 }
 
+/* The field that lies in the same page of the first level as h, from that number on. */
+static int field_beside(int from, char *name, size_t size) {
+    struct page_place place = page_place_at(page_hash(VIEW("h")), 1);
+    do {
+        snprintf(name, size, "f%d", from++);
+    } while (!page_place_contains(place, page_hash(view_of_string(name))));
+    return from;
+}
+
+static void who_waits_for_a_page_that_is_split_goes_below_at_once(void **state) {
+    (void)state;
+    char names[4][16];
+    struct rig *rig = rig_with_a_page();
+    for (int i = 0, from = 0; i < 4; i++) {
+        from = field_beside(from, names[i], sizeof(names[i]));
+    }
+    client(rig, "HSET k %s v %s w*80", names[0], names[1]);
+    client_of(rig, 1, "HDEL k %s", names[2]);
+    client_of(rig, 2, "HDEL k %s", names[3]);
+    rig_forget(rig);
+    both_store(rig);
+    assert_true(was_said(rig, "disk: write k/9 split"));
+    assert_false(was_said(rig, "read k/9\n"));
+    assert_true(was_said(rig, "read k/9"));
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_write_that_is_too_much_says_that_the_hash_is_split),
@@ -297,6 +326,7 @@ int main(void) {
         cmocka_unit_test(a_forebear_that_others_have_is_read_and_not_written),
         cmocka_unit_test(a_write_that_is_missed_costs_the_order),
         cmocka_unit_test(elements_are_counted_where_they_are_written),
+        cmocka_unit_test(who_waits_for_a_page_that_is_split_goes_below_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

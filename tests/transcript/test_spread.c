@@ -1,5 +1,6 @@
 /* Large collections answer as small ones do, also where commands meet, an hour has passed, or nothing is left. */
 #include "core_harness.h"
+#include "links/lane.h"
 #include "pages/spread.h"
 #include "replica/forebears.h"
 #include "shared/shard_state.h"
@@ -712,8 +713,9 @@ static void a_walk_that_has_failed_goes_no_deeper(void **state) {
     rig_free(rig);
 }
 
-static size_t writes_of_twelve_items(uint16_t protocol) {
-    struct rig *rig = rig_new((struct rig_options){.collection_bytes = 100, .page_bytes = 4000, .protocol = protocol});
+static size_t writes_of_twelve_items(uint16_t protocol_of_c) {
+    struct rig *rig = rig_new((struct rig_options){.collection_bytes = 100, .page_bytes = 4000});
+    rig->shard->peers[2].version = protocol_of_c;
     EXPECT(rig, "RPUSH k x*80", ":1");
     EXPECT(rig, "LPOP k 0", "[]");
     EXPECT(rig, "RPUSH k a b c d e f g h i j l m", ":13");
@@ -728,6 +730,7 @@ static void items_of_one_run_come_and_go_in_one_write_each_way(void **state) {
     (void)state;
     assert_int_equal(writes_of_twelve_items(PROTOCOL_WITH_RUNS), 2);
     assert_true(writes_of_twelve_items(PROTOCOL_WITH_RUNS - 1) > 8);
+    assert_true(writes_of_twelve_items(0) > 8); /* not heard since this node's start */
 }
 
 int main(void) {

@@ -92,14 +92,22 @@ void peer_observe_latency(struct peer *peer, uint64_t took_ns) {
     }
 }
 
-bool lanes_all_speak(const struct shard *shard, uint16_t version) {
-    bool all_speak = shard_protocol(shard) >= version;
-    for (uint16_t index = 0; all_speak && index < ring_member_count(shard->ring); index++) {
+static bool all_speak(const struct shard *shard, uint16_t version, bool trusts_unheard) {
+    bool do_all = shard_protocol(shard) >= version;
+    for (uint16_t index = 0; do_all && index < ring_member_count(shard->ring); index++) {
         const struct peer *peer = &shard->peers[index];
         bool is_other = index != shard->self.value && ring_is_present(shard->ring, (struct member_index){index});
-        all_speak = !is_other || peer->version == 0 || peer->version >= version;
+        do_all = !is_other || (peer->version == 0 && trusts_unheard) || peer->version >= version;
     }
-    return all_speak;
+    return do_all;
+}
+
+bool lanes_all_speak(const struct shard *shard, uint16_t version) {
+    return all_speak(shard, version, true);
+}
+
+bool lanes_all_surely_speak(const struct shard *shard, uint16_t version) {
+    return all_speak(shard, version, false);
 }
 
 bool lanes_clock_is_off(const struct shard *shard) {

@@ -1,5 +1,6 @@
 #include "pages/order.h"
 
+#include "base/name_index.h"
 #include "replica/forebears.h"
 #include "ring/page.h"
 #include "shared/shard_state.h"
@@ -134,39 +135,23 @@ static struct object differing(struct shard *shard, const struct object *object,
     return differing;
 }
 
-struct names {
-    struct view *of;
-    uint32_t count;
-};
-
-static void add_names(struct names *names, const struct object *object) {
+static void add_names(struct name_index *names, const struct object *object) {
     for (uint32_t i = 0; i < object->value_count; i++) {
         if (value_is_element(&object->values[i])) {
-            names->of[names->count++] = element_name(&object->values[i]);
+            (void)name_index_add(names, element_name(&object->values[i]));
         }
     }
 }
 
-/* Names in one page are often of one size, and differ at their end. */
-static bool is_among(const struct names *names, struct view name) {
-    bool is_among = false;
-    for (uint32_t i = 0; i < names->count && !is_among; i++) {
-        struct view one = names->of[i];
-        is_among = one.size == name.size && (name.size == 0 || one.data[one.size - 1] == name.data[name.size - 1]) &&
-                   view_equal(one, name);
-    }
-    return is_among;
-}
-
 /* All values of those elements. */
-static struct object about(struct shard *shard, const struct object *object, const struct names *names) {
+static struct object about(struct shard *shard, const struct object *object, const struct name_index *names) {
     struct value *values = ARENA_ARRAY(&shard->scratch, struct value, object->value_count);
     struct object about = *object;
     about.values = values;
     about.value_count = 0;
     for (uint32_t i = 0; i < object->value_count; i++) {
         const struct value *value = &object->values[i];
-        if (value_is_element(value) && is_among(names, element_name(value))) {
+        if (value_is_element(value) && name_index_find(names, element_name(value)) < names->count) {
             values[about.value_count++] = *value;
         }
     }
@@ -177,7 +162,8 @@ static void change_page(struct shard *shard, struct order *order, const struct o
                         const struct object *after) {
     struct object gone = differing(shard, before, after);
     struct object come = differing(shard, after, before);
-    struct names changed = {ARENA_ARRAY(&shard->scratch, struct view, gone.value_count + come.value_count), 0};
+    struct name_index changed =
+        name_index_new((size_t)gone.value_count + come.value_count, after->context.greatest.value, &shard->scratch);
     add_names(&changed, &gone);
     add_names(&changed, &come);
     struct object then = about(shard, before, &changed);

@@ -226,7 +226,7 @@ static void begin_pushing(struct shard *shard, struct spread_job *job, struct or
     int64_t number = position_beyond(has_last ? &last.name : NULL, is_head, shard_wall(shard));
     struct view kind = large_number(job->kind, &shard->scratch);
     struct position_series *series = order != NULL ? &order->positions : &shard->spread->positions;
-    size_t run_bytes = lanes_all_speak(shard, PROTOCOL_WITH_RUNS) ? shard->options.page_bytes / RUNS_A_PAGE : 0;
+    size_t run_bytes = lanes_all_surely_speak(shard, PROTOCOL_WITH_RUNS) ? shard->options.page_bytes / RUNS_A_PAGE : 0;
     for (size_t at = job->command->first; at < call->count; at++) {
         const struct position_wish wish = {number, call->arguments[at].size, run_bytes};
         struct view position = position_in_series(series, wish, &shard->rng, &shard->scratch);

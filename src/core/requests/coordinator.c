@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "links/progress.h"
+#include "replica/complete_pages.h"
 #include "replica/label.h"
 #include "requests/waits.h"
 #include "requests/reservations.h"
@@ -243,7 +244,21 @@ static void hold_key(struct shard *shard, struct request *request) {
     request->holds_key = true;
 }
 
+/* The page was split by the write that it waited for. To learn that by a reading, all that wait would take a round
+ * trip each, one after the other. */
+static bool goes_below(struct shard *shard, struct request *request) {
+    struct view key = request->operation.key;
+    struct copy copy;
+    return request->has_waited && !request->holds_key && !request->is_large && page_is(key) &&
+           request_has(request, OPERATION_ON_TYPE) && !request_has(request, OPERATION_HOLD) &&
+           !complete_pages_has(shard, key) && replica_load(shard, request->partition, key, &copy) == STORAGE_FOUND &&
+           request_is_spread(shard, request, &copy);
+}
+
 static void request_start(struct shard *shard, struct request *request) {
+    if (goes_below(shard, request)) {
+        return;
+    }
     request->queued_us += (uint32_t)((shard_now(shard).ns - request->begun.ns) / NS_PER_US);
     if (operation_holds_key(&request->operation)) {
         if (!request->holds_key && !(MUTANT(KEY_UNHELD) && request_has(request, OPERATION_HOLD))) {

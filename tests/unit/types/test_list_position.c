@@ -179,7 +179,7 @@ static void test_a_series_gives_no_position_twice_whatever_the_clock_does(void *
 }
 
 /* An item counts for 100 bytes here. */
-static void test_the_items_of_a_run_share_their_first_eight_pages(void **state) {
+static void test_the_items_of_a_run_share_their_first_five_pages(void **state) {
     (void)state;
     static const struct {
         size_t run_bytes;
@@ -190,7 +190,7 @@ static void test_the_items_of_a_run_share_their_first_eight_pages(void **state) 
         struct view before = in_series(&series, 1, cases[c].run_bytes);
         for (size_t i = 1; i < 100; i++) {
             struct view position = in_series(&series, 1, cases[c].run_bytes);
-            bool shares = page_place_contains(page_place_at(page_hash(before), 8), page_hash(position));
+            bool shares = page_place_contains(page_place_at(page_hash(before), 5), page_hash(position));
             assert_int_equal(shares, i % cases[c].items != 0);
             assert_true(page_hash(before) != page_hash(position) && view_compare(before, position) < 0);
             struct view inserted = position_between(before, position, &names.rng, &names.arena);
@@ -210,7 +210,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_names_without_room_do_no_harm, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_series_moves_on_and_keeps_its_bytes_by_chance, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_series_gives_no_position_twice_whatever_the_clock_does, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_the_items_of_a_run_share_their_first_eight_pages, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_the_items_of_a_run_share_their_first_five_pages, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
