@@ -21,7 +21,7 @@ def spoken(node):
 
 
 def protocol_of(binary):
-    return 8 if binary == NEXT else 7
+    return 9 if binary == NEXT else 8
 
 
 def check_links(cluster):
