@@ -429,17 +429,17 @@ static void give_back(struct shard *shard, struct spread_job *job) {
     struct view root = job->operation.key;
     for (uint32_t index = 0; index < job->count; index++) {
         const struct spread_part *part = &spread_parts(job)[index];
-        struct order *order = part->outcome == OUTCOME_DONE ? NULL : order_find(shard, root);
-        if (order == NULL) {
+        if (part->outcome == OUTCOME_DONE || order_find(shard, root) == NULL) {
             continue;
         }
         struct copy copy;
         struct page_place place = forebears_place(shard, root, page_hash(blob_view(&part->name)));
         enum storage_status status =
             replica_load(shard, job->partition, page_name(root, place, &shard->scratch), &copy);
-        if (status == STORAGE_FOUND) {
+        struct order *order = order_find(shard, root); /* a record that is found damaged takes it along */
+        if (order != NULL && status == STORAGE_FOUND) {
             order_add_page(shard, order, &copy.object);
-        } else if (status != STORAGE_ABSENT) {
+        } else if (order != NULL && status != STORAGE_ABSENT) {
             order_make_void(shard, order);
         }
     }

@@ -66,12 +66,27 @@ static void seeds_that_found_bugs_in_users_pass(void **state) {
     }
 }
 
+/* A pop failed, and the page from which its item was to be offered again was found damaged. */
+static void seeds_that_found_bugs_in_pages_pass(void **state) {
+    (void)state;
+    const struct run_options options = {.seed = 48009292,
+                                        .node_count = 3,
+                                        .shard_count = 1,
+                                        .client_count = 8,
+                                        .operations_per_s = 100,
+                                        .time_ns = TEN_SECONDS_NS,
+                                        .hashes = HASHES_ALONE,
+                                        .pages = PAGES_ALWAYS};
+    assert_true(live(&options).passed);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(seeds_that_found_bugs_pass),
         cmocka_unit_test(seeds_that_found_bugs_in_collections_pass),
         cmocka_unit_test(seeds_that_found_bugs_in_transactions_pass),
         cmocka_unit_test(seeds_that_found_bugs_in_users_pass),
+        cmocka_unit_test(seeds_that_found_bugs_in_pages_pass),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
