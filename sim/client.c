@@ -539,7 +539,7 @@ static void check_list(struct client *client, struct op_record *operation) {
     for (uint32_t index = 0; index < history->key_count; index++) {
         const struct key_record *key = &history->keys[index];
         bool is_own = key->owner == client->index && is_listed(history, operation, key);
-        if (!is_own || !client_is_certain(key) || key->has_expiry) {
+        if (!is_own || !client_is_certain(key) || key->has_expiry || (key->lingers && key->last_set == 0)) {
             continue;
         }
         if (client->listed[index] != (key->last_set != 0)) {

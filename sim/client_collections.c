@@ -3,6 +3,7 @@
  * answer is known beforehand. Of the others a read must show, of each field, a value that somebody wrote to it, and
  * nothing that an earlier answer rules out. */
 #include "sim/client_parts.h"
+#include "sim/isolation.h"
 
 #include <stdio.h>
 
@@ -142,6 +143,20 @@ static bool is_adding(enum operation_name name) {
     return name == OP_FIELD_SET || name == OP_FIELD_ADD;
 }
 
+/* Who could not read may lack a field, or have one that others were told to remove; but no more than there are. */
+static bool may_be_unread(const struct key_record *key, const struct op_record *operation, int64_t told) {
+    return operation->name == OP_FIELD_SET ? (uint64_t)told <= count_fields(operation)
+                                           : (uint64_t)told <= key->offered[__builtin_ctz(operation->fields)];
+}
+
+/* It is answered by an order in memory, which may lag (docs/types.md). */
+static bool may_lag(const struct client *client, const struct op_record *operation) {
+    const struct key_record *key = &client->workload->history->keys[operation->key];
+    bool is_by_order = operation->name == OP_COLLECTION_COUNT ||
+                       (operation->name == OP_COLLECTION_READ && key->collection == COLLECTION_SORTED_SET);
+    return key->is_paged && is_by_order && isolation_is_bridged(client->workload->cluster, view_of_string(key->name));
+}
+
 static void check_number(struct client *client, const struct op_record *operation, const struct resp_reply *reply) {
     int64_t told = number_told(reply);
     struct key_record *key = &client->workload->history->keys[operation->key];
@@ -159,10 +174,12 @@ static void check_number(struct client *client, const struct op_record *operatio
         client_violate(client->workload, "G7", operation, "a command on a collection was done on a string");
     }
     bool has_expected = expected_number(key, operation, &expected);
-    /* Who could not read may also have a field that others were told to remove. */
-    bool is_blind = has_expected && (was_unread || may_be_blind(operation, told, expected));
+    bool is_blind = has_expected &&
+                    ((was_unread && may_be_unread(key, operation, told)) || may_be_blind(operation, told, expected) ||
+                     (operation->name == OP_EXPIRE && key->lingers && told == 1));
     uint64_t unseen = operation->name == OP_FIELD_ADD ? key->unseen[__builtin_ctz(operation->fields)] : 0;
-    if (!is_blind && has_expected && ((uint64_t)told < expected || (uint64_t)told > expected + unseen)) {
+    if (!is_blind && has_expected && ((uint64_t)told < expected || (uint64_t)told > expected + unseen) &&
+        !may_lag(client, operation)) {
         snprintf(what, sizeof(what), "it tells %lld, but the writes that were acknowledged leave %llu", (long long)told,
                  (unsigned long long)expected);
         client_violate(client->workload, "G7", operation, what);
@@ -204,6 +221,7 @@ static void note_write(struct key_record *key, const struct op_record *operation
         key->last_set = key->last_set == 0 ? key->fields[field] : key->last_set;
     }
     key->has_expiry = key->has_expiry && !replaces_all && key->last_set != 0;
+    key->lingers = key->lingers && !replaces_all;
 }
 
 /* ---- what is read ---- */
@@ -276,7 +294,8 @@ static void check_field(struct client *client, struct op_record *operation, uint
     uint64_t expected = key_shows(key, field);
     char what[200];
     if (client_is_certain(key) &&
-        (!key_may_show(key, field, shown->ids[field]) || shown->is_there[field] != (key->fields[field] != 0))) {
+        (!key_may_show(key, field, shown->ids[field]) || shown->is_there[field] != (key->fields[field] != 0)) &&
+        !may_lag(client, operation)) {
         snprintf(what, sizeof(what), "field \"%s\" shows %u, but the writes that were acknowledged leave %llu",
                  (const char *)field_name(field).data, shown->ids[field], (unsigned long long)expected);
         client_violate(workload, "G7", operation, what);

@@ -32,7 +32,9 @@ void queue_begin(struct client *client, uint32_t key) {
         struct view other = client_name_of(&history->keys[history_first_queue(history)]);
         client_ask(client, (struct view[]){side == 0 ? VIEW("BLPOP") : VIEW("BRPOP"), own, other, VIEW("0.4")}, 4);
     } else if (name == OP_MOVE) {
-        struct view target = client_name_of(&history->keys[draw_target(client, key)]);
+        uint32_t drawn = draw_target(client, key);
+        struct view target = client_name_of(&history->keys[drawn]);
+        operation->is_rotation = drawn == key;
         client_ask(client, (struct view[]){VIEW("LMOVE"), own, target, sides[side], VIEW("RIGHT")}, 5);
     } else {
         client_ask(client, (struct view[]){VIEW("LRANGE"), own, VIEW("0"), VIEW("-1")}, 4);

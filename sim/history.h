@@ -67,6 +67,7 @@ struct op_record {
     uint8_t fields;      /* of a collection, those that it is about: a bit for each */
     bool removes;        /* DEL, FIELD_REMOVE: it was told that all of that had been there */
     uint64_t number;     /* COUNT_UP: what it wrote */
+    bool is_rotation;    /* MOVE: to the list from which it takes, which is done in one piece */
     bool is_at_right;    /* of a list */
     const char *suspect; /* what is wrong with its answer, unless one in doubt explains it (sim/isolation.h); or NULL */
 };
@@ -101,11 +102,13 @@ struct key_record {
     uint64_t begun;      /* by additions that were begun and have not certainly failed */
     bool has_expiry;     /* solo: as the last acknowledged EXPIRE or PERSIST left it */
     enum key_part part;
-    struct instant unread; /* a write of it went on though too few owners could be read, the last time */
-    struct instant mended; /* by a hint or a read, at some owner, the last time */
-    uint32_t twin;         /* of a pair: the other counter. What was added stands at the first of them */
-    bool is_apart;         /* the two of a pair lie in different slots */
-    uint32_t holder;       /* of a lock: the client that knows that it has it, and one more; 0: nobody */
+    struct instant unread;  /* a write of it went on though too few owners could be read, the last time */
+    struct instant damaged; /* a record of it turned bad or vanished, or a disk was lost, the last time */
+    bool lingers;           /* paged: its root may have outlived its last element; until a SET or DEL */
+    struct instant mended;  /* by a hint or a read, at some owner, the last time */
+    uint32_t twin;          /* of a pair: the other counter. What was added stands at the first of them */
+    bool is_apart;          /* the two of a pair lie in different slots */
+    uint32_t holder;        /* of a lock: the client that knows that it has it, and one more; 0: nobody */
     enum collection_kind collection;
     bool is_mixed; /* and sometimes it is a string: plain SETs are among the writes */
     bool is_paged; /* a collection or a list that is split when it has more than a few elements (ring/page.h) */

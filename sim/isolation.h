@@ -34,6 +34,9 @@ void isolation_watch(struct isolation *isolation, const struct trace_record *rec
 void isolation_look_again(struct isolation *isolation);
 /* Nodes disagreed, or something was in doubt, while the operation may have met it. */
 bool isolation_explains(const struct isolation *isolation, const struct op_record *operation);
+/* Just now one owner of the key lacks another, and some node has both in reach: the one may write with its help, and
+ * the order of a large collection that the other keeps does not hear of it. */
+bool isolation_is_bridged(struct cluster *cluster, struct view key);
 /* The first suspect that nothing explains, or NULL. */
 const struct op_record *isolation_find_breach(const struct isolation *isolation);
 

@@ -71,6 +71,12 @@ static bool may_be_taken_twice(const struct history *history, const struct isola
     return false;
 }
 
+/* It writes two pages in one piece. One node alone may have had them, and lost the one to which the item went. */
+static bool may_be_torn(const struct history *history, const struct op_record *move) {
+    const struct key_record *list = &history->keys[move->key];
+    return move->is_rotation && list->is_paged && list->damaged.ns >= move->start.ns;
+}
+
 /* Pops whose end nobody knows, and which may have taken something that was pushed by then, or a moment later: what a
  * node has forwarded before it stopped is done for as long as its deadline allows. */
 static uint32_t count_doubtful(const struct history *history, struct instant since) {
@@ -81,7 +87,7 @@ static uint32_t count_doubtful(const struct history *history, struct instant sin
         bool is_over = operation->outcome == OP_OK || operation->outcome == OP_FAILED;
         bool is_before = is_over || (operation->outcome == OP_IN_DOUBT &&
                                      instant_after_ms(operation->end, DEADLINE_MS).ns < since.ns);
-        count += takes_for_good(operation->name) && !is_before ? 1 : 0;
+        count += (takes_for_good(operation->name) || may_be_torn(history, operation)) && !is_before ? 1 : 0;
     }
     return count;
 }

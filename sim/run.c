@@ -179,6 +179,8 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
         run->hints++;
     } else if (record->kind == TRACE_UNREAD) {
         history_find_key(&run->history, record->key)->unread = run->world.now;
+    } else if (record->kind == TRACE_LINGERS) {
+        history_find_key(&run->history, record->key)->lingers = true;
     } else if (record->kind == TRACE_STORED) {
         note_fallback(run, node, record->key);
     } else if (record->kind == TRACE_STAMPED) {
@@ -264,9 +266,13 @@ static void node_wiped(void *self, struct node *node) {
     account_wipe_node(&run->account, node->index);
     /* Unless quorums are strict, what an uninformed owner has counts for R, be it old. */
     bool is_strict = keyspace->primary_read_quorum >= keyspace->read_quorum;
-    for (uint32_t index = 0; !is_strict && index < run->history.key_count; index++) {
-        run->history.keys[index].is_sloppy = true;
-        note_lost(run, &run->history.keys[index]);
+    for (uint32_t index = 0; index < run->history.key_count; index++) {
+        struct key_record *key = &run->history.keys[index];
+        key->damaged = run->world.now;
+        if (!is_strict) {
+            key->is_sloppy = true;
+            note_lost(run, key);
+        }
     }
 }
 
@@ -274,6 +280,7 @@ static void record_lost(void *self, struct node *node, struct view name, bool is
     struct run *run = self;
     struct key_record *key = history_find_key(&run->history, name);
     const struct keyspace *keyspace = &run->cluster.keyspaces.keyspaces[0];
+    key->damaged = run->world.now;
     if (!key->is_paged) {
         account_lose_record(&run->account, node->index, name, is_forgotten);
     }

@@ -19,6 +19,8 @@ static const char *trace_kind_text(enum trace_kind kind) {
         return "repairs";
     case TRACE_UNREAD:
         return "writes unread";
+    case TRACE_LINGERS:
+        return "leaves, maybe empty,";
     case TRACE_SECOND_ROUND:
         return "stamps again";
     case TRACE_LINK_UP:

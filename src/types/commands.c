@@ -19,6 +19,7 @@ static const struct type_command table[] = {
     {"gramme.fill", type_fill, TYPE_ADDS},
     {"gramme.has", type_has, TYPE_READS},
     {"gramme.hset", type_gramme_hset, TYPE_ADDS},
+    {"gramme.keep", type_keep, TYPE_SETS},
     {"gramme.leave", type_leave, TYPE_WRITES},
     {"gramme.names", type_names, TYPE_READS},
     {"gramme.news", type_news, TYPE_READS},

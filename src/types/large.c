@@ -1,6 +1,7 @@
 #include "types/large.h"
 
 #include "base/codec.h"
+#include "ring/page.h"
 #include "types/commands.h"
 
 /* Sorted by name. What is not here is for streams, which are never large, or is asked of several keys. */
@@ -333,6 +334,28 @@ void type_pull_if(struct type_call *call) {
         collection_remove(page, item);
     } else if (page != NULL) {
         resp_write_null(call->reply, call->protocol);
+    }
+}
+
+void type_keep(struct type_call *call) {
+    static const uint8_t no_score[SCORE_BYTES];
+    enum value_type kind;
+    uint64_t known = 0;
+    if (!read_kind(call, &kind)) {
+        return;
+    }
+    if (call->count != 4 || !view_to_uint64(call->arguments[3], &known)) {
+        type_syntax_error(call);
+        return;
+    }
+    if (call->object->value_count > 0 && call->object->context.greatest.value > known) {
+        resp_write_integer(call->reply, 0);
+        return;
+    }
+    struct collection *root = type_open(call, kind);
+    if (root != NULL) {
+        (void)collection_set(root, page_presence(), view_of(no_score, kind == VALUE_SCORE ? SCORE_BYTES : 0));
+        resp_write_integer(call->reply, 1);
     }
 }
 

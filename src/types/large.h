@@ -124,6 +124,7 @@ bool large_has_digest(struct view bytes, struct view digest);
  *      gramme.pull kind name [name ...]               removes elements, and tells what each held, or null: one reply
  *                                                     behind the other
  *      gramme.pullif kind name digest                 the same of one element, if it holds what has that digest
+ *      gramme.keep kind time                          puts page_presence(), unless the key was written since
  *      gramme.clear kind time                         removes all that was written until then, and nothing of another
  *                                                     type
  *      gramme.peek kind name [name ...]               tells that alone
@@ -136,6 +137,7 @@ bool large_has_digest(struct view bytes, struct view digest);
 void type_put(struct type_call *call);
 void type_pull(struct type_call *call);
 void type_pull_if(struct type_call *call);
+void type_keep(struct type_call *call);
 void type_clear(struct type_call *call);
 void type_peek(struct type_call *call);
 void type_names(struct type_call *call);

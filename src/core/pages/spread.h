@@ -107,6 +107,7 @@ struct spread_job {
     bool deletes_on;  /* CLEARS: many pages; it ends what it has begun, maybe long after its client was told INDOUBT */
     bool is_too_late; /* the same: the root is deleted, and the command not done */
     struct expiry hour;
+    struct hybrid_time known; /* WALKS that doubt: of the root, in the beginning */
     enum spread_claim claim;
     bool clears;     /* WALKS: all pages are to be deleted, and then the root */
     bool doubts;     /* WALKS: whether any page has elements, of which the root knows nothing */
@@ -215,8 +216,15 @@ void spread_run(struct shard *shard, struct spread_job *job, const struct large_
 /* By others than this job: its pages are emptied on purpose, and the root goes last; or elements are on their way out,
  * of which the index knows nothing any more. */
 bool spread_is_being_emptied(struct shard *shard, struct view root, const struct spread_job *self);
-/* The key exists, by an element that nobody is shown. */
-void spread_keep_root(struct shard *shard, struct view root, struct partition partition, enum value_type kind);
+/* spread_root.c */
+/* Of the latest write of the root that is known here. */
+struct hybrid_time spread_root_time(struct shard *shard, struct view root);
+/* The key exists, by an element that nobody is shown; unless the root was written later than `known`, its time before
+ * the pages were looked at: what they had may be deleted by now. If the root is, that is a new doubt. */
+void spread_keep_root(struct shard *shard, struct view root, struct partition partition, enum value_type kind,
+                      struct hybrid_time known);
+/* Somebody may have added an element while the job deleted the root. */
+void spread_restore_root(struct shard *shard, const struct spread_job *job);
 /* spread_window.c */
 void spread_order(struct shard *shard, struct spread_job *job);
 void spread_looked(struct shard *shard, struct spread_job *job);

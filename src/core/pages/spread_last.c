@@ -85,6 +85,9 @@ static void begin_again(struct shard *shard, struct spread_job *job) {
 
 static void end_waiting(struct shard *shard, struct spread_job *job) {
     if (job->state == SPREAD_TELLS) {
+        if (!is_decided(shard, job)) {
+            shard_trace(shard, &(struct trace_record){.kind = TRACE_LINGERS, .key = job->operation.key});
+        }
         spread_finish_reply(shard, job, blob_view(&job->reply));
     } else if (is_impatient(shard, job)) {
         spread_finish_outcome(shard, job, OUTCOME_REFUSED, SPREAD_ORDERING_DETAIL);

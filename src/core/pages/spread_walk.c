@@ -18,7 +18,6 @@ void spread_walk(struct shard *shard, struct spread_job *job) {
     spread_push_on(shard, job);
 }
 
-/* The root itself is the last to be deleted, or written anew. */
 /* What a deletion follows that comes much later. */
 struct blob spread_past(struct shard *shard, const struct object *object) {
     struct context past = object_past(object, &shard->scratch);
@@ -27,6 +26,7 @@ struct blob spread_past(struct shard *shard, const struct object *object) {
     return blob_copy(&shard->blobs, buffer_view(&shard->encoded));
 }
 
+/* The root itself is the last to be deleted, or written anew. */
 void spread_clear(struct shard *shard, struct spread_job *job) {
     struct copy copy;
     enum storage_status status = replica_load(shard, job->partition, job->operation.key, &copy);
@@ -54,6 +54,7 @@ void spread_look_below(struct shard *shard, struct view root, struct partition p
     job->kind = VALUE_TOMBSTONE;
     job->doubts = true;
     job->looks = looks;
+    job->known = spread_root_time(shard, root);
     spread_walk(shard, job);
 }
 
@@ -263,6 +264,9 @@ static void run_on_all(struct shard *shard, struct spread_job *job) {
         }
         count += more;
     }
+    if (count == 0) { /* whoever removed the last one may have ended before the root was deleted */
+        spread_look_again(shard, job->operation.key, job->kind, 1);
+    }
     if (job->command != NULL) {
         spread_run(shard, job, all, count, false, 0);
         return;
@@ -287,7 +291,7 @@ static bool is_complete(struct spread_job *job) {
 static void finish_doubt(struct shard *shard, struct spread_job *job) {
     struct view root = job->operation.key;
     if (job->kind != VALUE_TOMBSTONE) {
-        spread_keep_root(shard, root, job->partition, job->kind);
+        spread_keep_root(shard, root, job->partition, job->kind, job->known);
         if (job->looks < SPREAD_LOOKS_MOST) {
             spread_doubt_again(shard, root, job->kind, job->looks + 1); /* that may have been refused */
         }

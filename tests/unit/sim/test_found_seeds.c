@@ -66,18 +66,23 @@ static void seeds_that_found_bugs_in_users_pass(void **state) {
     }
 }
 
-/* A pop failed, and the page from which its item was to be offered again was found damaged. */
+/* 48009292: a pop failed, and the page from which its item was to be offered again was found damaged. 48011199: a slow
+ * walk found an element that was deleted before it ended, and wrote the root again. The others are at the limits that
+ * docs/types.md names: an emptied key that lingers, an order that lags, a move that a disk tears. */
 static void seeds_that_found_bugs_in_pages_pass(void **state) {
+    static const uint64_t found[] = {48009292, 48011199, 48004455, 48008057, 48020197, 48005766};
     (void)state;
-    const struct run_options options = {.seed = 48009292,
-                                        .node_count = 3,
-                                        .shard_count = 1,
-                                        .client_count = 8,
-                                        .operations_per_s = 100,
-                                        .time_ns = TEN_SECONDS_NS,
-                                        .hashes = HASHES_ALONE,
-                                        .pages = PAGES_ALWAYS};
-    assert_true(live(&options).passed);
+    for (size_t index = 0; index < sizeof(found) / sizeof(found[0]); index++) {
+        const struct run_options options = {.seed = found[index],
+                                            .node_count = 3,
+                                            .shard_count = 1,
+                                            .client_count = 8,
+                                            .operations_per_s = 100,
+                                            .time_ns = TEN_SECONDS_NS,
+                                            .hashes = HASHES_ALONE,
+                                            .pages = PAGES_ALWAYS};
+        assert_true(live(&options).passed);
+    }
 }
 
 int main(void) {

@@ -593,6 +593,23 @@ static void what_came_later_is_not_cleared(void **state) {
     rig_end(&rig);
 }
 
+/* Whoever found an element in a page had not seen that deletion, which may have taken it along. */
+static void a_root_that_was_deleted_since_is_not_kept(void **state) {
+    (void)state;
+    struct type_rig rig;
+    char keep[64];
+    rig_begin(&rig, 1);
+    RIG_EXPECT(&rig, "HSET k f v", "1");
+    (void)snprintf(keep, sizeof(keep), "gramme.keep k 3 %" PRIu64, object_greatest_time(&rig.object).value);
+    RIG_EXPECT(&rig, "HDEL k f", "1");
+    RIG_EXPECT(&rig, keep, "0");
+    assert_false(object_is_key(&rig.object));
+    (void)snprintf(keep, sizeof(keep), "gramme.keep k 3 %" PRIu64, object_greatest_time(&rig.object).value);
+    RIG_EXPECT(&rig, keep, "1");
+    assert_true(object_is_key(&rig.object));
+    rig_end(&rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_window_is_as_good_as_the_whole),
@@ -602,6 +619,7 @@ int main(void) {
         cmocka_unit_test(an_object_of_elements_shows_what_was_written),
         cmocka_unit_test(what_pages_are_asked),
         cmocka_unit_test(what_came_later_is_not_cleared),
+        cmocka_unit_test(a_root_that_was_deleted_since_is_not_kept),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
