@@ -55,9 +55,11 @@ class Growing:
         return history
 
 
-def was_taken_along(operation, killed):
-    """A DEL that another member had forwarded to the one that was killed then: nobody can tell whether it was done."""
-    return operation.name == "DEL" and operation.outcome == IN_DOUBT and operation.start < killed < operation.end
+def was_taken_along(operation, killed, missed):
+    """A DEL that another member forwarded to the one that was killed, before it missed that one: nobody can tell
+    whether it was done."""
+    ran_beside = operation.start < missed and killed < operation.end
+    return operation.name == "DEL" and operation.outcome == IN_DOUBT and ran_beside
 
 
 def live_through(kind):
@@ -78,15 +80,18 @@ def live_through(kind):
         time.sleep(0.2)
         killed = time.monotonic()
         dead.kill()
-        eventually(lambda: not all(m["reachable"] for m in told(members[0])["members"]), 10, "it is missed")
+        eventually(lambda: not any(all(m["reachable"] for m in told(node)["members"])
+                                   for node in members if node is not dead), 10, "it is missed")
+        missed = time.monotonic()
         members = replace_dead(cluster, members, dead, newcomer_settings(kind))
         growing.at_rest(members)
         history = growing.finish(members)
         figures = availability(history)
         print(f"     {kind}: {figures}")
         failed = [operation for operation in history if operation.outcome != OK and
-                  not was_taken_along(operation, killed)]
-        assert not failed, [(operation.name, operation.detail, operation.first_failure) for operation in failed][:10]
+                  not was_taken_along(operation, killed, missed)]
+        assert not failed, [(operation.name, operation.detail, operation.first_failure,
+                             f"{operation.start - killed:.3f} s after the kill") for operation in failed][:10]
         dead.start()
         assert dead.process.wait(20) == 3, dead.log_text()[-1500:]
         assert "another node-id and an empty data folder" in dead.log_text()
