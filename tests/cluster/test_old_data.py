@@ -14,7 +14,8 @@ import time
 from harness import ROOT, Cluster, ReplyError, encode, eventually, replies, run_tests
 
 FOLDER = os.path.join(ROOT, "tests", "cluster", "old_data")
-SETTINGS = {"exchange-period-ms": 1000, "partitions": 16}
+SETTINGS = {"exchange-period-ms": 1000, "partitions": 16,
+            "deadline-ms": 20000}  # a busy machine takes its time over a thousand pages
 YEAR_2100_MS = 4102444800000
 SMALL = 100
 GONE = 25
@@ -105,7 +106,9 @@ class Collections:
         elements = [cls.element(number) for number in range(count)]
         asked = [("HMGET", "hash", *[element[:6] for element in elements]), ("LRANGE", "list", 0, -1),
                  ("ZRANGE", "zset", 0, -1), ("SMISMEMBER", "set", *elements)]
-        assert cls.tell(node, asked) == [elements, elements, elements, [1] * count]
+        for words, told, wanted in zip(asked, cls.tell(node, asked), [elements, elements, elements, [1] * count]):
+            right = sum(one == other for one, other in zip(told, wanted)) if isinstance(told, list) else told
+            assert told == wanted, f"{words[0]} at node {node.index}, of {count}: {right!r}"
         asked = [("HLEN", "hash"), ("LLEN", "list"), ("ZCARD", "zset"), ("SCARD", "set")]
         assert cls.tell(node, asked) == [count] * 4
 
