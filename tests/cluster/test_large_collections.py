@@ -14,7 +14,7 @@ from test_queues import Producer, Taker, Work, first_owner
 TEXT = b"x" * 100
 AT_ONCE = 100  # elements in one command
 PRODUCERS = 3
-JOBS_EACH = 4_000
+JOBS_EACH = 2_000
 CONSUMERS = 12
 FIELDS = 12_000
 

@@ -139,11 +139,11 @@ def load_with_all_killed(nodes, share, kills):
 
 
 def test_what_three_nodes_acknowledged_outlives_the_death_of_all():
-    load_with_all_killed(nodes=3, share=1, kills=2)
+    load_with_all_killed(nodes=3, share=4, kills=2)
 
 
 def test_what_five_nodes_acknowledged_outlives_the_death_of_all():
-    load_with_all_killed(nodes=5, share=3, kills=1)
+    load_with_all_killed(nodes=5, share=6, kills=1)
 
 
 if __name__ == "__main__":

@@ -23,9 +23,9 @@ _package = []
 
 
 def package():
-    """Built once."""
+    """Built once, and unoptimised, in a third of the time: installing.py has the program as it ships."""
     if not _package:
-        _package.append(build_package(BUILT))
+        _package.append(build_package(BUILT, "noopt"))
     return _package[0]
 
 

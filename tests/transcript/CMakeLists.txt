@@ -16,6 +16,7 @@ test_program(transcript_tests LIBRARIES gramme_core_harness SOURCES ${tests})
 foreach(source ${tests})
     get_filename_component(name ${source} NAME_WE)
     add_test(NAME transcript/${name} COMMAND transcript_tests ${name})
+    test_labels(labels transcript/${name} unit transcript)
     set_tests_properties(transcript/${name} PROPERTIES
-        LABELS "unit;transcript" TIMEOUT 900 ENVIRONMENT "${GRAMME_SANITIZER_OPTIONS}")
+        LABELS "${labels}" TIMEOUT 900 ENVIRONMENT "${GRAMME_SANITIZER_OPTIONS}")
 endforeach()

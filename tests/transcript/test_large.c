@@ -1,5 +1,6 @@
 /* A large collection answers as a small one. Two shards are told the same, and one of them splits all that has more
  * than a hundred bytes; the peers of both have what they have. */
+#include "budget.h"
 #include "base/rng.h"
 #include "core_harness.h"
 #include "pages/spread.h"
@@ -9,7 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { RUNS = 600, COMMANDS = 60, LINE_BYTES = 160, REPLY_BYTES = 2048, WORDS_MOST = 128 };
+enum { RUNS = BUDGET(600), COMMANDS = 60, LINE_BYTES = 160, REPLY_BYTES = 2048, WORDS_MOST = 128 };
 
 static const uint64_t SEED = UINT64_C(0x6772616d6d650012);
 

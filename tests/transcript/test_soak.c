@@ -1,6 +1,7 @@
 /* Random clients, and peers, disks and links that do anything at all: answers late, twice, of the wrong kind and to
  * questions never asked, objects that contradict each other, garbage in good frames. Each command has exactly one
  * reply, at the latest a little after its deadline, and in the end nothing is left behind. */
+#include "budget.h"
 #include "core_harness.h"
 
 #include "base/mutant.h"
@@ -379,8 +380,8 @@ static void run(uint64_t seed, struct rig_options options) {
 }
 
 static void soak(struct rig_options options) {
-    print_message("seeds 1 to 12\n");
-    for (uint64_t seed = 1; seed <= 12; seed++) {
+    print_message("seeds 1 to %d\n", BUDGET(12));
+    for (uint64_t seed = 1; seed <= BUDGET(12); seed++) {
         run(seed, options);
     }
 }

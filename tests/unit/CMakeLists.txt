@@ -30,7 +30,8 @@ foreach(layer base users http ring version wire types script front core store si
     foreach(source ${tests})
         get_filename_component(name ${source} NAME_WE)
         add_test(NAME ${layer}/${name} COMMAND ${layer}_tests ${name})
+        test_labels(labels ${layer}/${name} unit ${layer})
         set_tests_properties(${layer}/${name} PROPERTIES
-            LABELS "unit;${layer}" TIMEOUT 900 ENVIRONMENT "${GRAMME_SANITIZER_OPTIONS}")
+            LABELS "${labels}" TIMEOUT 900 ENVIRONMENT "${GRAMME_SANITIZER_OPTIONS}")
     endforeach()
 endforeach()

@@ -1,3 +1,4 @@
+#include "budget.h"
 #include "base/ranked.h"
 
 #include <setjmp.h>
@@ -215,7 +216,7 @@ static void test_against_an_array(void **state) {
     for (size_t i = 0; i < sizeof(shapes) / sizeof(shapes[0]); i++) {
         struct trial *trial =
             trial_new(100 + i, shapes[i].names, shapes[i].name_bytes_most, mixed_scores, shapes[i].scores);
-        run(trial, 30000);
+        run(trial, 9000 + BUDGET(21000));
         trial_free(trial);
     }
 }

@@ -3,6 +3,7 @@
  *
  * The fold is followed from within, step by step, since folding the whole log anew for each event would take hours; and
  * from time to time a fresh fold of the whole log must give the same, entry by entry. */
+#include "budget.h"
 #include "ring/placement.h"
 #include "ring/walk.h"
 
@@ -484,7 +485,7 @@ static void test_every_kind(void **state) {
     for (size_t kind = 0; kind < sizeof(kinds) / sizeof(kinds[0]); kind++) {
         struct cost costs[CHANGE_COUNT] = {0};
         struct evenness even = {0};
-        for (uint32_t i = 0; i < 27; i++) {
+        for (uint32_t i = 0; i < BUDGET(27); i++) {
             uint32_t partitions = (uint32_t)16 << i % 9;
             follow((struct shape){.seed = 1000 * (kind + 1) + i,
                                   .changes = partitions > 1024 ? 30 : 150,
@@ -526,7 +527,7 @@ static void check_three_zones(const struct membership *log, uint32_t partitions)
  * empty), in whatever order they came, and when any one that is not the last of its zone has left. */
 static void test_eight_nodes_in_three_zones(void **state) {
     (void)state;
-    for (uint64_t seed = 1; seed <= 60; seed++) {
+    for (uint64_t seed = 1; seed <= BUDGET(60); seed++) {
         struct rng rng;
         rng_init(&rng, seed);
         char zones[8] = {0, 1, 2};

@@ -1,5 +1,6 @@
 /* The properties of ring.h over long random histories, and what placement costs: how much moves, how even the
  * replicas are, how well neighbours mix, how long a fold takes. */
+#include "budget.h"
 #include "ring/ring.h"
 
 #include <setjmp.h>
@@ -107,7 +108,7 @@ static struct movement follow(struct plan plan) {
 /* With equal weights a step moves exactly what the newcomer gets or the leaver had. */
 static void test_equal_weights(void **state) {
     (void)state;
-    for (uint64_t seed = 1; seed <= 24; seed++) {
+    for (uint64_t seed = 1; seed <= BUDGET(24); seed++) {
         struct plan plan = {.seed = seed,
                             .events = 60,
                             .most_members = 4 + seed % 20,
@@ -125,7 +126,7 @@ static void test_equal_weights(void **state) {
 static void test_weights(void **state) {
     (void)state;
     struct movement all = {0};
-    for (uint64_t seed = 101; seed <= 124; seed++) {
+    for (uint64_t seed = 101; seed <= 100 + BUDGET(24); seed++) {
         struct plan plan = {.seed = seed,
                             .events = 60,
                             .most_members = 4 + seed % 20,
@@ -149,7 +150,7 @@ static void test_weights(void **state) {
 /* Concurrent events in any order of arrival: the same ring. */
 static void test_order_of_arrival(void **state) {
     (void)state;
-    for (uint64_t seed = 201; seed <= 220; seed++) {
+    for (uint64_t seed = 201; seed <= 200 + BUDGET(20); seed++) {
         struct rng rng;
         rng_init(&rng, seed);
         struct history history;

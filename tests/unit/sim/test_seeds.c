@@ -1,4 +1,5 @@
 /* A seed replays to the identical trace; and lives of each kind, for the sanitizers to watch. */
+#include "budget.h"
 #include "lives.h"
 
 #include <setjmp.h>
@@ -14,7 +15,7 @@ static struct run_result run(uint64_t seed, uint64_t time_ns, bool is_quiet) {
 
 static void a_seed_replays_to_the_identical_trace(void **state) {
     (void)state;
-    for (uint64_t seed = 1; seed <= 5; seed++) {
+    for (uint64_t seed = 1; seed <= BUDGET(5); seed++) {
         struct run_result first = run(seed, TEN_SECONDS_NS, false);
         struct run_result second = run(seed, TEN_SECONDS_NS, false);
         assert_true(first.passed);

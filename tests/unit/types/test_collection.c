@@ -1,3 +1,4 @@
+#include "budget.h"
 #include "types/collection.h"
 
 #include "base/rng.h"
@@ -15,7 +16,7 @@
 
 /* ---- random histories, beside a model that knows sets of events alone ---- */
 
-enum { REPLICAS = 4, EVENTS_MOST = 160, NAMES = 5, STEPS = 60, NOTES = 4, SEEDS = 3000 };
+enum { REPLICAS = 4, EVENTS_MOST = 160, NAMES = 5, STEPS = 60, NOTES = 4, SEEDS = BUDGET(3000) };
 
 struct event_set {
     bool has[EVENTS_MOST];
