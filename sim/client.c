@@ -84,12 +84,24 @@ static uint64_t patience_ns(const struct client *client) {
     return (client->transacts ? 5 : 1) * (uint64_t)CLIENT_TIMEOUT_MS * NS_PER_MS;
 }
 
+/* A command on a large collection reads its pages level by level, and each level has the time of one request. */
+static bool may_have_rounds_left(const struct client *client, const struct op_record *operation) {
+    const struct workload *workload = client->workload;
+    return workload->history->keys[operation->key].is_paged &&
+           workload->world->now.ns - operation->start.ns < 3 * (uint64_t)CLIENT_TIMEOUT_MS * NS_PER_MS;
+}
+
 static void client_time_out(struct world *world, struct world_event *event) {
     struct client *client = CONTAINER_OF(event, struct client, timeout);
     struct op_record *operation = &client->workload->history->operations[client->operation];
     struct node *node = client->session.node;
     bool was_paused = node != NULL && node->resumed.ns + patience_ns(client) > world->now.ns && node->resumed.ns > 0;
-    if (node != NULL && !node->is_paused && !was_paused) {
+    bool is_owed = node != NULL && !node->is_paused && !was_paused;
+    if (is_owed && may_have_rounds_left(client, operation)) {
+        world_schedule(world, &client->timeout, patience_ns(client));
+        return;
+    }
+    if (is_owed) {
         client_violate(client->workload, "G19", operation, "no answer long after the deadline, from a node that is up");
     }
     node_session_close(&client->session);

@@ -179,7 +179,7 @@ static void check_number(struct client *client, const struct op_record *operatio
                      (operation->name == OP_EXPIRE && key->lingers && told == 1));
     uint64_t unseen = operation->name == OP_FIELD_ADD ? key->unseen[__builtin_ctz(operation->fields)] : 0;
     if (!is_blind && has_expected && ((uint64_t)told < expected || (uint64_t)told > expected + unseen) &&
-        !may_lag(client, operation)) {
+        !((uint64_t)told <= FIELDS && may_lag(client, operation))) {
         snprintf(what, sizeof(what), "it tells %lld, but the writes that were acknowledged leave %llu", (long long)told,
                  (unsigned long long)expected);
         client_violate(client->workload, "G7", operation, what);

@@ -223,6 +223,7 @@ struct hybrid_time spread_root_time(struct shard *shard, struct view root);
  * the pages were looked at: what they had may be deleted by now. If the root is, that is a new doubt. */
 void spread_keep_root(struct shard *shard, struct view root, struct partition partition, enum value_type kind,
                       struct hybrid_time known);
+#define SPREAD_AT_ANY_RATE ((struct hybrid_time){UINT64_MAX})
 /* Somebody may have added an element while the job deleted the root. */
 void spread_restore_root(struct shard *shard, const struct spread_job *job);
 /* spread_window.c */

@@ -9,9 +9,6 @@
 #include "shared/shard_state.h"
 #include "version/shown.h"
 
-/* For spread_keep_root(): the element is there just now. */
-static const struct hybrid_time AT_ANY_RATE = {UINT64_MAX};
-
 struct hybrid_time spread_root_time(struct shard *shard, struct view root) {
     const struct object *held = forebears_object(shard, root);
     return held == NULL ? (struct hybrid_time){0} : held->context.greatest;
@@ -49,7 +46,7 @@ void spread_written(struct shard *shard, struct view page, struct partition part
             may_look && kind == VALUE_TOMBSTONE && replica_load(shard, partition, page, &copy) == STORAGE_FOUND;
         const struct value *shown = is_missing ? object_shown(&copy.object, shard_wall(shard), &shard->scratch) : NULL;
         if (shown != NULL) {
-            spread_keep_root(shard, root, partition, value_kind(shown), AT_ANY_RATE);
+            spread_keep_root(shard, root, partition, value_kind(shown), SPREAD_AT_ANY_RATE);
         }
         return;
     }
@@ -96,7 +93,7 @@ void spread_empty(struct shard *shard, const struct emptying *emptying) {
 void spread_restore_root(struct shard *shard, const struct spread_job *job) {
     const struct order *order = order_find(shard, job->operation.key);
     if (order != NULL && order->ranked.count > 0) {
-        spread_keep_root(shard, job->operation.key, job->partition, order->kind, AT_ANY_RATE);
+        spread_keep_root(shard, job->operation.key, job->partition, order->kind, SPREAD_AT_ANY_RATE);
     } else if (order == NULL) {
         spread_look_below(shard, job->operation.key, job->partition, 0); /* the index was dropped by that very write */
     }
@@ -122,11 +119,12 @@ void spread_doubt_again(struct shard *shard, struct view root, enum value_type k
         doubt->root = blob_copy(&shard->blobs, root);
         doubt->partition = ring_partition_of_key(shard->ring, root);
         doubt->kind = VALUE_TOMBSTONE;
+        doubt->looks = looks;
         doubt->due = instant_after_ms(shard_now(shard), SPREAD_DOUBT_MS);
         list_push_back(&shard->spread->doubts, &doubt->link);
     }
     doubt->kind = kind != VALUE_TOMBSTONE ? kind : doubt->kind;
-    doubt->looks = looks;
+    doubt->looks = looks < doubt->looks ? looks : doubt->looks;
 }
 
 void spread_changes(struct shard *shard, struct view key, const struct object *before, const struct object *after) {

@@ -54,7 +54,9 @@ void spread_look_below(struct shard *shard, struct view root, struct partition p
     job->kind = VALUE_TOMBSTONE;
     job->doubts = true;
     job->looks = looks;
-    job->known = spread_root_time(shard, root);
+    /* Better a key that is empty for a while than elements that are hidden. */
+    bool is_at_hand = forebears_take(shard, replica_family(shard, partition), partition, root) == STORAGE_FOUND;
+    job->known = is_at_hand ? spread_root_time(shard, root) : SPREAD_AT_ANY_RATE;
     spread_walk(shard, job);
 }
 
@@ -265,7 +267,7 @@ static void run_on_all(struct shard *shard, struct spread_job *job) {
         count += more;
     }
     if (count == 0) { /* whoever removed the last one may have ended before the root was deleted */
-        spread_look_again(shard, job->operation.key, job->kind, 1);
+        spread_look_again(shard, job->operation.key, job->kind, 0);
     }
     if (job->command != NULL) {
         spread_run(shard, job, all, count, false, 0);

@@ -68,9 +68,10 @@ static void seeds_that_found_bugs_in_users_pass(void **state) {
 
 /* 48009292: a pop failed, and the page from which its item was to be offered again was found damaged. 48011199: a slow
  * walk found an element that was deleted before it ended, and wrote the root again. The others are at the limits that
- * docs/types.md names: an emptied key that lingers, an order that lags, a move that a disk tears. */
+ * docs/types.md names: an emptied key that lingers, an order that lags, a move that a disk tears, a DEL that takes
+ * long. */
 static void seeds_that_found_bugs_in_pages_pass(void **state) {
-    static const uint64_t found[] = {48009292, 48011199, 48004455, 48008057, 48020197, 48005766};
+    static const uint64_t found[] = {48009292, 48011199, 48004455, 48008057, 48020197, 48005766, 50004630};
     (void)state;
     for (size_t index = 0; index < sizeof(found) / sizeof(found[0]); index++) {
         const struct run_options options = {.seed = found[index],
