@@ -524,6 +524,42 @@ static struct rig *rig_with_nothing_but_an_hour(void) {
     return rig;
 }
 
+static void an_emptied_collection_goes_when_it_is_read(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_nothing_but_an_hour();
+    EXPECT(rig, "SMEMBERS k", "[]");
+    wait_ms(rig, 500);
+    EXPECT(rig, "EXISTS k", ":0");
+    rig_free(rig);
+}
+
+static void what_is_added_while_the_root_is_deleted_is_shown_at_once(void **state) {
+    (void)state;
+    struct rig *rig = rig_new(small_records);
+    EXPECT(rig, "SADD k a b c", ":3");
+    EXPECT(rig, "SADD k d", ":1");
+    EXPECT(rig, "SREM k a b c", ":3");
+    wait_ms(rig, 500);
+    EXPECT(rig, "SCARD k", ":1");
+    client(rig, "SREM k d");
+    size_t next = 0;
+    for (; rig->shard->spread->emptied == 0; next++) {
+        assert_true(next < rig->asked_count);
+        give_answer(rig, &rig->asked[next], rig->asked[next].kind == MESSAGE_READ ? "same" : "stored");
+        disk_done(rig);
+    }
+    next = rig->asked_count; /* what is asked about the root is answered later */
+    client_of(rig, 1, "SADD k e");
+    for (; !was_said(rig, "client 1: :1"); next++) {
+        assert_true(next < rig->asked_count);
+        give_answer(rig, &rig->asked[next], rig->asked[next].kind == MESSAGE_READ ? "same" : "stored");
+        disk_done(rig);
+    }
+    answer_all(rig);
+    EXPECT(rig, "SMEMBERS k", "[e]");
+    rig_free(rig);
+}
+
 static void what_is_added_to_an_emptied_collection_does_not_take_over_its_hour(void **state) {
     (void)state;
     struct rig *rig = rig_with_nothing_but_an_hour();
@@ -763,6 +799,8 @@ int main(void) {
         cmocka_unit_test(who_removes_the_last_element_finds_no_key_though_the_order_was_not_known),
         cmocka_unit_test(who_removes_the_last_element_is_answered_though_the_order_is_slow),
         cmocka_unit_test(who_leaves_an_element_in_its_page_needs_no_order),
+        cmocka_unit_test(an_emptied_collection_goes_when_it_is_read),
+        cmocka_unit_test(what_is_added_while_the_root_is_deleted_is_shown_at_once),
         cmocka_unit_test(what_is_added_to_an_emptied_collection_does_not_take_over_its_hour),
         cmocka_unit_test(nor_where_a_link_comes_up_while_the_root_is_read),
         cmocka_unit_test(what_is_added_while_nobody_finds_out_is_refused),
