@@ -51,6 +51,13 @@ gramme_layer(pages SOURCE src/core/pages DEPENDS requests)
 gramme_layer(core FLAT DEPENDS repair pages)
 gramme_layer(store DEPENDS shared)
 
+# The tests of threads link these, and hardly run them: to optimise them would take longer than all of those tests.
+if(GRAMME_SANITIZE STREQUAL thread)
+    foreach(layer users http types script front links replica members repair requests pages core)
+        target_compile_options(gramme_${layer} PRIVATE -O0)
+    endforeach()
+endif()
+
 gramme_layer(sim SOURCE sim DEPENDS core store PACKAGES m)
 gramme_main(gramme-sim SOURCE sim/main.c LAYER sim)
 include(cmake/mutant.cmake)
