@@ -169,6 +169,9 @@ void spread_written(struct shard *shard, struct view page, struct partition part
 
 /* Before a record of a page, or of a key above pages, changes. */
 void spread_changes(struct shard *shard, struct view key, const struct object *before, const struct object *after);
+/* The reaper has come by that page. Doubts end with their process, or give up; a deleted root keeps the reaper coming
+ * for as long as pages are below it. */
+void spread_found(struct shard *shard, struct view page, const struct object *object);
 void spread_beat(struct shard *shard);
 /* Storage has answered for the key. That it is absent is known in this step alone. */
 void spread_read(struct shard *shard, struct view key);

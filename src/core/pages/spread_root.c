@@ -150,6 +150,15 @@ void spread_changes(struct shard *shard, struct view key, const struct object *b
     }
 }
 
+void spread_found(struct shard *shard, struct view page, const struct object *object) {
+    struct view root = page_owner(page);
+    bool may_be_hidden = !object->is_split && forebears_kind(shard, root) == VALUE_TOMBSTONE;
+    const struct value *shown = may_be_hidden ? object_shown(object, shard_wall(shard), &shard->scratch) : NULL;
+    if (shown != NULL && value_is_element(shown) && find_doubt(shard, root) == NULL) {
+        spread_doubt_again(shard, root, value_kind(shown), 0);
+    }
+}
+
 /* False: it is to be looked at again. */
 static bool settle(struct shard *shard, struct spread_doubt *doubt) {
     struct view root = blob_view(&doubt->root);

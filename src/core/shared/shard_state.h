@@ -50,6 +50,8 @@ struct shard_calls {
     void (*page_written)(struct shard *shard, struct view page, struct partition partition, bool is_empty);
     /* All of a large collection has expired, surely and long ago: its pages are to go. */
     void (*clear_expired)(struct shard *shard, struct view root);
+    /* A scan has come by a page. */
+    void (*page_found)(struct shard *shard, struct view page, const struct object *object);
     /* This node's record of a page, or of a key above pages, is about to change. */
     void (*page_changes)(struct shard *shard, struct view key, const struct object *before, const struct object *after);
     /* A write of that key was not stored here, though others may have it. */
