@@ -1,5 +1,5 @@
 /* How many seeds a long test goes through. All of them run in the release build (the label `long`,
- * tests/programs.cmake); sanitizers, under which each takes five to ten times as long, watch a quarter. */
+ * tests/programs.cmake); sanitizers, under which each takes much longer, watch a quarter. */
 #ifndef GRAMME_BUDGET_H
 #define GRAMME_BUDGET_H
 

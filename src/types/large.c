@@ -337,15 +337,22 @@ void type_pull_if(struct type_call *call) {
     }
 }
 
+static bool read_kind_and_time(struct type_call *call, enum value_type *ret_kind, uint64_t *ret_time) {
+    if (!read_kind(call, ret_kind)) {
+        return false;
+    }
+    if (call->count != 4 || !view_to_uint64(call->arguments[3], ret_time)) {
+        type_syntax_error(call);
+        return false;
+    }
+    return true;
+}
+
 void type_keep(struct type_call *call) {
     static const uint8_t no_score[SCORE_BYTES];
     enum value_type kind;
     uint64_t known = 0;
-    if (!read_kind(call, &kind)) {
-        return;
-    }
-    if (call->count != 4 || !view_to_uint64(call->arguments[3], &known)) {
-        type_syntax_error(call);
+    if (!read_kind_and_time(call, &kind, &known)) {
         return;
     }
     if (call->object->value_count > 0 && call->object->context.greatest.value > known) {
@@ -362,11 +369,7 @@ void type_keep(struct type_call *call) {
 void type_clear(struct type_call *call) {
     enum value_type kind;
     uint64_t until = 0;
-    if (!read_kind(call, &kind)) {
-        return;
-    }
-    if (call->count != 4 || !view_to_uint64(call->arguments[3], &until)) {
-        type_syntax_error(call);
+    if (!read_kind_and_time(call, &kind, &until)) {
         return;
     }
     if (type_open(call, kind) == NULL) {

@@ -23,7 +23,7 @@ _package = []
 
 
 def package():
-    """Built once, and unoptimised, in a third of the time: installing.py has the program as it ships."""
+    """Built once, and unoptimised, which is quicker: installing.py has the program as it ships."""
     if not _package:
         _package.append(build_package(BUILT, "noopt"))
     return _package[0]
