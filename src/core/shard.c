@@ -361,6 +361,7 @@ static struct shard_calls calls_up(void) {
                                 .spread_answered = spread_answered,
                                 .page_written = spread_written,
                                 .clear_expired = spread_clear_expired,
+                                .clear_under = spread_clear_under,
                                 .page_found = spread_found,
                                 .page_changes = spread_changes,
                                 .write_missed = orders_missed,

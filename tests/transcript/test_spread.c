@@ -733,6 +733,50 @@ static void a_condition_that_does_not_hold_deletes_no_page(void **state) {
     rig_free(rig);
 }
 
+/* B tells of the split ahead of its answer, and has a page of the collection. */
+static struct rig *rig_that_has_missed_the_collection(void) {
+    struct rig *rig = rig_new(small_records);
+    client(rig, "SET k x");
+    disk_done(rig);
+    peer_puts(rig, 'B', "k", "split a1=x", PUT_REPAIR);
+    peer_puts(rig, 'B', "k/c", "b2=n:1", PUT_REPAIR);
+    answer(rig, 'B', "stored, keeps b1");
+    return rig;
+}
+
+static void a_string_clears_pages_of_which_its_coordinator_knew_nothing(void **state) {
+    (void)state;
+    struct rig *rig = rig_that_has_missed_the_collection();
+    answer_all(rig);
+    expect_reply(rig, "SET", "OK");
+    EXPECT(rig, "GETDEL k", "x");
+    wait_ms(rig, 3 * SPREAD_DOUBT_MS);
+    EXPECT(rig, "HGETALL k", "[]");
+    rig_free(rig);
+}
+
+static void nor_does_it_take_what_was_added_after_it_was_deleted(void **state) {
+    (void)state;
+    struct rig *rig = rig_that_has_missed_the_collection();
+    peer_puts(rig, 'B', "k", "split b3=(deleted) over a1 b2", 0);
+    peer_puts(rig, 'B', "k/c", "b4=n:2 over a1 b3", 0);
+    answer_all(rig);
+    expect_reply(rig, "SET", "OK");
+    wait_ms(rig, 3 * SPREAD_DOUBT_MS);
+    EXPECT(rig, "HGETALL k", "[n, 2]");
+    rig_free(rig);
+}
+
+static void an_owner_tells_of_the_split_to_whoever_sets_a_string_without_it(void **state) {
+    (void)state;
+    struct rig *rig = rig_new(small_records);
+    EXPECT(rig, "HSET k a 1 b 2 c 3", ":3");
+    rig_forget(rig);
+    peer_puts(rig, 'B', "k", "b1=x", PUT_NAME_KEPT);
+    assert_true(was_said(rig, "B: repair k split b1=x"));
+    rig_free(rig);
+}
+
 /* Each level of pages would be given a deadline of its own, though the answer is known. */
 static void a_walk_that_has_failed_goes_no_deeper(void **state) {
     (void)state;
@@ -814,6 +858,9 @@ int main(void) {
         cmocka_unit_test(a_string_that_needs_the_key_is_set_though_another_node_deletes_the_root),
         cmocka_unit_test(a_string_keeps_the_hour_though_another_node_deletes_the_root),
         cmocka_unit_test(a_condition_that_does_not_hold_deletes_no_page),
+        cmocka_unit_test(a_string_clears_pages_of_which_its_coordinator_knew_nothing),
+        cmocka_unit_test(nor_does_it_take_what_was_added_after_it_was_deleted),
+        cmocka_unit_test(an_owner_tells_of_the_split_to_whoever_sets_a_string_without_it),
         cmocka_unit_test(a_walk_that_has_failed_goes_no_deeper),
         cmocka_unit_test(items_of_one_run_come_and_go_in_one_write_each_way),
     };

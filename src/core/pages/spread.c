@@ -103,7 +103,23 @@ static void empty_first(struct shard *shard, struct spread_job *job, const struc
     spread_empty(shard, &(struct emptying){root, partition, kind, origin, reply, 0});
 }
 
+/* A collection that was made anew meanwhile may be empty by now: whoever emptied it left that to this job. */
+static void finish_for_set(struct shard *shard, struct spread_job *job, const struct result *result) {
+    uint64_t request = job->for_set;
+    bool is_done = result->outcome == OUTCOME_DONE;
+    enum value_type kind = forebears_kind(shard, job->operation.key);
+    if (kind != VALUE_TOMBSTONE && kind != VALUE_STRING) {
+        spread_look_at_split(shard, job->operation.key, kind);
+    }
+    spread_free(shard, job);
+    coordinator_pages_cleared(shard, request, is_done);
+}
+
 void spread_finish(struct shard *shard, struct spread_job *job, const struct result *result) {
+    if (job->for_set != 0) {
+        finish_for_set(shard, job, result);
+        return;
+    }
     if (is_last_removal(shard, job, result)) {
         empty_first(shard, job, result);
         return;
@@ -413,10 +429,12 @@ static void go_on(struct shard *shard, struct spread_job *job) {
     case SPREAD_CLEARS:
         if (job->gives_back) {
             spread_deleted_expired(shard, job);
-            break;
+        } else if (job->for_set != 0) {
+            spread_finish_reply(shard, job, (struct view){0});
+        } else {
+            spread_claim_root(shard, job);
+            ask_root(shard, job);
         }
-        spread_claim_root(shard, job);
-        ask_root(shard, job);
         break;
     case SPREAD_ROOT: {
         const struct spread_part *root = &spread_parts(job)[0];

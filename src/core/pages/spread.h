@@ -106,6 +106,7 @@ struct spread_job {
     bool has_live;    /* and it has not, after all */
     bool deletes_on;  /* CLEARS: many pages; it ends what it has begun, maybe long after its client was told INDOUBT */
     bool is_too_late; /* the same: the root is deleted, and the command not done */
+    uint64_t for_set; /* CLEARS: what is under the string of that request, which waits; else 0 */
     struct expiry hour;
     struct hybrid_time known; /* WALKS that doubt: of the root, in the beginning */
     enum spread_claim claim;
@@ -177,6 +178,9 @@ void spread_beat(struct shard *shard);
 void spread_read(struct shard *shard, struct view key);
 /* All of a large collection has expired, surely and long ago: it is deleted soon. */
 void spread_clear_expired(struct shard *shard, struct view root);
+/* The SET was stamped by a coordinator that knew nothing of the collection. Its request is told when the pages are
+ * cleared (coordinator_pages_cleared()), maybe at once. */
+void spread_clear_under(struct shard *shard, const struct operation *set, struct partition partition, uint64_t request);
 /* A collection's last element is gone: so is the key, unless it is something else by now. */
 struct emptying {
     struct view root;
@@ -271,6 +275,8 @@ void spread_claim_page(struct shard *shard, struct spread_job *job, const struct
 /* The pages are deleted: the job's operation becomes what the root is to be asked. */
 void spread_claim_root(struct shard *shard, struct spread_job *job);
 enum outcome spread_claimed_outcome(struct shard *shard, const struct spread_job *job, enum outcome of_root);
+/* Of a job `for_set`: that page, as it was read, is to be deleted. */
+bool spread_is_under_string(const struct object *page);
 /* spread_group.c */
 void spread_group(struct shard *shard, struct spread_job *job);
 /* With all that goes along. */

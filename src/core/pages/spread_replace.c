@@ -4,7 +4,10 @@
  * deleted elements is never told that there was no key.
  *
  * Of those that clear one collection here at the same time, that is true of the first to come to the root. The others
- * come behind it, and find what it has left. */
+ * come behind it, and find what it has left.
+ *
+ * A SET reads nothing, so a coordinator that has missed the collection has stamped the string before the other owners
+ * tell it. Then the pages go between that stamp and the second. */
 #include "pages/spread.h"
 #include "replica/replica.h"
 #include "requests/operate.h"
@@ -86,4 +89,28 @@ void spread_claim_root(struct shard *shard, struct spread_job *job) {
 enum outcome spread_claimed_outcome(struct shard *shard, const struct spread_job *job, enum outcome of_root) {
     bool has_deleted = job->claim == CLAIM_FOUND && !forebears_have_expired(shard, job->operation.key);
     return of_root == OUTCOME_UNCHANGED && has_deleted ? OUTCOME_DONE : of_root;
+}
+
+/* ---- under a string that is stamped already ---- */
+
+void spread_clear_under(struct shard *shard, const struct operation *set, struct partition partition,
+                        uint64_t request) {
+    struct operation operation = *set;
+    operation.value = (struct view){0};
+    operation.stamp_ms = 0; /* each deletion names what it takes, so none can come too late */
+    struct spread_job *job = spread_new(shard, &operation, &(struct origin){.is_transaction = true}, partition);
+    job->for_set = request;
+    job->clears = true;
+    job->deletes_on = true;
+    spread_walk(shard, job);
+}
+
+/* Others may have seen the string, deleted it and added elements since: a page that has those has the string no more.
+ */
+bool spread_is_under_string(const struct object *page) {
+    bool has_string = false;
+    for (uint32_t index = 0; index < page->value_count && !has_string; index++) {
+        has_string = !value_is_element(&page->values[index]) && page->values[index].type != VALUE_TOMBSTONE;
+    }
+    return has_string;
 }

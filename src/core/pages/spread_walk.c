@@ -172,6 +172,7 @@ void spread_take_page(struct shard *shard, struct spread_job *job, uint32_t inde
     job->kind = shown != NULL ? value_kind(shown) : job->kind;
     /* What has expired is cleared too: its hour is the root's, which begins anew. */
     bool is_needed = !job->builds && !job->doubts && (job->clears ? has_elements(&object) : !object.is_split);
+    is_needed = is_needed && (job->for_set == 0 || spread_is_under_string(&object));
     struct spread_part *part = &spread_parts(job)[index];
     part->is_needed = is_needed;
     job->bytes += is_needed && !job->clears ? part->answer.size : 0;

@@ -93,6 +93,24 @@ static struct view kept_context(struct shard *shard, struct view key, const stru
     return arena_copy(&shard->scratch, buffer_view(&shard->encoded));
 }
 
+/* Whoever put that has missed that the key has pages, which a context cannot tell. It gets its own object back, split,
+ * ahead of the answer. */
+static void tell_split(struct shard *shard, const struct source *source, const struct message_put *put,
+                       const struct object *incoming) {
+    struct buffer *output = source->lane != NULL ? source_output(shard, source, put->object.size) : NULL;
+    if (output == NULL) {
+        return;
+    }
+    struct object split = *incoming;
+    split.is_split = true;
+    buffer_clear(&shard->encoded);
+    object_encode(&shard->encoded, &split);
+    struct message_put repair =
+        replica_put_message(shard, shard->ring, put->partition, put->key, buffer_view(&shard->encoded));
+    repair.flags = PUT_REPAIR;
+    message_encode_put(output, &repair);
+}
+
 static bool put_is_acceptable(struct shard *shard, const struct message_put *put, struct object *ret_object) {
     label_hear_from_afar(shard, put->fence);
     return placement_holds(shard, put->key, put->partition, put->placement_mark) && role_holds(shard, put) &&
@@ -198,6 +216,9 @@ static void put_store(struct shard *shard, const struct source *source, const st
     struct view kept = {0};
     if (wants_answer && (put->flags & PUT_NAME_KEPT) != 0) {
         kept = kept_context(shard, put->key, &copy->object, &merged, incoming);
+    }
+    if (kept.size > 0 && merged.is_split && !incoming->is_split && !page_is(put->key)) {
+        tell_split(shard, source, put, incoming);
     }
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, put->key);
     bool informed = (put->flags & PUT_HINT) == 0 && replica_is_informed(shard, keyspace, put->partition);

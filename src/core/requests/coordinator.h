@@ -145,7 +145,7 @@ struct request {
     bool is_proposed;         /* ... and is not written here yet */
     bool is_large;            /* it has its turn, ... */
     size_t turn_bytes;        /* for so many bytes; its value may grow by what was there */
-    bool is_parked;           /* goes on when storage answers, and not before */
+    bool is_parked;           /* goes on when storage answers, or pages are cleared, and not before */
     bool is_hinting;          /* parked for what a fallback is to be sent, not for another stamp */
     struct list_node waiting; /* QUEUED: behind the key's holder, or for its turn; STORING: among the unstamped */
 
@@ -173,11 +173,12 @@ struct request {
     struct blob spliced;  /* SPLICE, EDIT: the whole new value */
     struct blob followed; /* and the encoded context that it follows */
     struct blob answer_context;
-    struct blob taken;  /* the name of an item that it removes, and that is reserved until that is done */
-    uint32_t arrivals;  /* elements that a command on a collection has set */
-    bool is_emptied;    /* a page: none is left there */
-    struct blob whole;  /* encoded object, of which the owners were sent the change alone */
-    struct blob change; /* encoded, as it was proposed */
+    struct blob taken;      /* the name of an item that it removes, and that is reserved until that is done */
+    uint32_t arrivals;      /* elements that a command on a collection has set */
+    bool is_emptied;        /* a page: none is left there */
+    bool has_cleared_pages; /* or has begun to, between its rounds */
+    struct blob whole;      /* encoded object, of which the owners were sent the change alone */
+    struct blob change;     /* encoded, as it was proposed */
 
     struct held held;   /* HOLD; and of a proposal, the record's actor before and after it */
     struct list riders; /* struct request: ran on the same copy, and are written with this one */
@@ -234,6 +235,8 @@ void coordinator_on_hedge(struct shard *shard, struct alarm *alarm);
 
 /* Storage answered the key for which the request was parked. */
 void request_resume(struct shard *shard, uint64_t id);
+/* The pages for which the request was parked have no elements any more, or that has failed. */
+void coordinator_pages_cleared(struct shard *shard, uint64_t id, bool is_done);
 /* The clock's bound is later than it was, or the fence's number was learnt: those that waited for it are stamped. */
 void coordinator_stamps_again(struct shard *shard);
 /* No request under way goes by an earlier version. */
@@ -311,6 +314,9 @@ bool request_may_lead(const struct shard *shard, const struct request *request);
 void request_store_together(struct shard *shard, struct request *request, struct copy *copy);
 /* The key's elements lie in pages, and the request goes on there: this one is over. */
 bool request_is_spread(struct shard *shard, struct request *request, const struct copy *copy);
+/* A SET has learnt by its first round that it takes the place of a large collection: it is parked, and stamps again
+ * when the pages are cleared. */
+bool request_clears_pages(struct shard *shard, struct request *request, const struct copy *copy);
 bool request_may_split(struct shard *shard, const struct request *request);
 /* A write makes a collection too large for one record: what comes from now on goes into pages. */
 bool request_splits(struct shard *shard, const struct request *request, const struct object *object);

@@ -841,7 +841,7 @@ static void store_over(struct shard *shard, struct request *request, struct copy
          * kept is that write's business now. */
         blob_give(&shard->blobs, &request->kept);
         storing_check(shard, request);
-    } else if (request_is_spread(shard, request, copy)) {
+    } else if (request_is_spread(shard, request, copy) || request_clears_pages(shard, request, copy)) {
         return;
     } else if (is_expire) {
         store_expiry(shard, request, copy);

@@ -50,6 +50,8 @@ struct shard_calls {
     void (*page_written)(struct shard *shard, struct view page, struct partition partition, bool is_empty);
     /* All of a large collection has expired, surely and long ago: its pages are to go. */
     void (*clear_expired)(struct shard *shard, struct view root);
+    /* The elements under the string of that SET are to go; then its request goes on. */
+    void (*clear_under)(struct shard *shard, const struct operation *set, struct partition partition, uint64_t request);
     /* A scan has come by a page. */
     void (*page_found)(struct shard *shard, struct view page, const struct object *object);
     /* This node's record of a page, or of a key above pages, is about to change. */
