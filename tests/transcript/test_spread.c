@@ -736,9 +736,9 @@ static void a_condition_that_does_not_hold_deletes_no_page(void **state) {
 /* B tells of the split ahead of its answer, and has a page of the collection. */
 static struct rig *rig_that_has_missed_the_collection(void) {
     struct rig *rig = rig_new(small_records);
-    client(rig, "SET k x");
+    client(rig, "SET k 5");
     disk_done(rig);
-    peer_puts(rig, 'B', "k", "split a1=x", PUT_REPAIR);
+    peer_puts(rig, 'B', "k", "split a1=5", PUT_REPAIR);
     peer_puts(rig, 'B', "k/c", "b2=n:1", PUT_REPAIR);
     answer(rig, 'B', "stored, keeps b1");
     return rig;
@@ -749,9 +749,8 @@ static void a_string_clears_pages_of_which_its_coordinator_knew_nothing(void **s
     struct rig *rig = rig_that_has_missed_the_collection();
     answer_all(rig);
     expect_reply(rig, "SET", "OK");
-    EXPECT(rig, "GETDEL k", "x");
-    wait_ms(rig, 3 * SPREAD_DOUBT_MS);
-    EXPECT(rig, "HGETALL k", "[]");
+    assert_int_equal(count_page_writes(rig), 2); /* as it came, and its deletion */
+    EXPECT(rig, "GET k", "5");
     rig_free(rig);
 }
 
@@ -759,11 +758,39 @@ static void nor_does_it_take_what_was_added_after_it_was_deleted(void **state) {
     (void)state;
     struct rig *rig = rig_that_has_missed_the_collection();
     peer_puts(rig, 'B', "k", "split b3=(deleted) over a1 b2", 0);
-    peer_puts(rig, 'B', "k/c", "b4=n:2 over a1 b3", 0);
+    for (size_t i = 0, reads = 0; i < rig->asked_count; i++) {
+        if (rig->asked[i].kind == MESSAGE_READ && reads++ == 0xc) {
+            give_answer(rig, &rig->asked[i], "object b4=n:2 over a1 b3");
+        }
+    }
     answer_all(rig);
     expect_reply(rig, "SET", "OK");
     wait_ms(rig, 3 * SPREAD_DOUBT_MS);
     EXPECT(rig, "HGETALL k", "[n, 2]");
+    rig_free(rig);
+}
+
+static void nor_what_was_added_to_its_number_meanwhile(void **state) {
+    (void)state;
+    struct rig *rig = rig_that_has_missed_the_collection();
+    peer_puts(rig, 'B', "k", "split a1=5 & c1=(+1) over b1", 0);
+    answer_all(rig);
+    expect_reply(rig, "SET", "OK");
+    EXPECT(rig, "GET k", "6");
+    rig_free(rig);
+}
+
+/* B has set the string, and died before it had cleared a page. */
+static void who_takes_a_string_takes_the_elements_under_it(void **state) {
+    (void)state;
+    struct rig *rig = rig_new(small_records);
+    EXPECT(rig, "HSET k a 1 b 2 c 3", ":3");
+    EXPECT(rig, "HSET k n 4", ":1");
+    wait_ms(rig, 500);
+    peer_puts(rig, 'B', "k", "split b1=x over a3", 0);
+    EXPECT(rig, "GETDEL k", "x");
+    wait_ms(rig, 3 * SPREAD_DOUBT_MS);
+    EXPECT(rig, "HGETALL k", "[]");
     rig_free(rig);
 }
 
@@ -860,6 +887,8 @@ int main(void) {
         cmocka_unit_test(a_condition_that_does_not_hold_deletes_no_page),
         cmocka_unit_test(a_string_clears_pages_of_which_its_coordinator_knew_nothing),
         cmocka_unit_test(nor_does_it_take_what_was_added_after_it_was_deleted),
+        cmocka_unit_test(nor_what_was_added_to_its_number_meanwhile),
+        cmocka_unit_test(who_takes_a_string_takes_the_elements_under_it),
         cmocka_unit_test(an_owner_tells_of_the_split_to_whoever_sets_a_string_without_it),
         cmocka_unit_test(a_walk_that_has_failed_goes_no_deeper),
         cmocka_unit_test(items_of_one_run_come_and_go_in_one_write_each_way),

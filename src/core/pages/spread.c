@@ -253,7 +253,7 @@ static void ask_part(struct shard *shard, struct spread_job *job, const struct s
         ret->expires_at_ms = 0;
     }
     ret->offset = part->kind == PART_OF_ROOT ? ret->offset : 0;
-    bool goes_on = part->kind == PART_DELETES && (job->gives_back || job->deletes_on);
+    bool goes_on = part->kind == PART_DELETES && (job->gives_back || job->deletes_on || job->is_under_string);
     if (goes_on && part->command.size > 0) {
         delete_then(ret, blob_view(&part->command));
     } else if (goes_on) {
@@ -261,11 +261,16 @@ static void ask_part(struct shard *shard, struct spread_job *job, const struct s
     }
 }
 
+/* It does more than delete the key, or tells what was there. */
+static bool is_more_than_deletion(const struct operation *operation) {
+    return (operation->flags & (OPERATION_TOMBSTONE | OPERATION_RETURN_OLD)) != OPERATION_TOMBSTONE;
+}
+
 /* Many pages take longer than whoever asked may wait: what has begun is ended, but for a command that is to leave
  * something. That must not come behind what its client did next. */
 static void ask_late(const struct shard *shard, struct spread_job *job, const struct spread_part *part,
                      struct operation *ret) {
-    bool is_command = part->kind == PART_OF_ROOT && (ret->flags & OPERATION_TOMBSTONE) == 0;
+    bool is_command = part->kind == PART_OF_ROOT && is_more_than_deletion(ret);
     ret->stamp_ms = 0;
     if (part->kind != PART_OF_ROOT || !may_give_up(job)) {
         return;
@@ -393,7 +398,7 @@ static void ask_root(struct shard *shard, struct spread_job *job) {
 
 /* The command that was to be done to the root; it was in time when it was sent. */
 static bool came_too_late(const struct shard *shard, struct spread_job *job) {
-    bool is_command = job->state == SPREAD_ROOT && (job->operation.flags & OPERATION_TOMBSTONE) == 0;
+    bool is_command = job->state == SPREAD_ROOT && is_more_than_deletion(&job->operation);
     return is_command && job->deletes_on && !job->is_too_late && spread_is_late(shard, job) &&
            spread_parts(job)[0].outcome == OUTCOME_NOREPLICAS;
 }
@@ -723,6 +728,10 @@ bool spread_begin(struct shard *shard, const struct operation *operation, const 
     bool adds = operation->kind == OPERATION_PUT && (operation->flags & OPERATION_ON_TYPE) != 0;
     if (adds && !is_read && !origin->is_spread && !forebears_is_sure(shard, operation->key)) {
         return false; /* others may know that it was deleted: then the root is written, by which it exists */
+    }
+    if (is_read && !origin->is_spread && spread_takes_string(operation, kind)) {
+        spread_take_string(shard, spread_new(shard, operation, origin, partition));
+        return true;
     }
     if (origin->is_spread || (!is_collection && !begins_anew && !spread_replaces(shard, operation, kind))) {
         return false;

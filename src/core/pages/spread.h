@@ -100,13 +100,14 @@ struct spread_job {
     uint32_t done;   /* parts that wrote */
     uint32_t shared; /* arguments with which all parts' commands begin */
     bool is_launching;
-    bool builds;      /* the index, for whoever waits for it */
-    bool begins_anew; /* CLEARS: what has expired, before something is added */
-    bool gives_back;  /* CLEARS: what has expired, for its space alone (spread_expired.c) */
-    bool has_live;    /* and it has not, after all */
+    bool builds;          /* the index, for whoever waits for it */
+    bool begins_anew;     /* CLEARS: what has expired, before something is added */
+    bool gives_back;      /* CLEARS: what has expired, for its space alone (spread_expired.c) */
+    bool is_under_string; /* CLEARS: only pages that have the key's string, and of them what was read */
+    bool has_live;        /* and it has not, after all */
     bool deletes_on;  /* CLEARS: many pages; it ends what it has begun, maybe long after its client was told INDOUBT */
     bool is_too_late; /* the same: the root is deleted, and the command not done */
-    uint64_t for_set; /* CLEARS: what is under the string of that request, which waits; else 0 */
+    uint64_t for_set; /* CLEARS: the request that waits for it, and writes the root itself; else 0 */
     struct expiry hour;
     struct hybrid_time known; /* WALKS that doubt: of the root, in the beginning */
     enum spread_claim claim;
@@ -275,8 +276,10 @@ void spread_claim_page(struct shard *shard, struct spread_job *job, const struct
 /* The pages are deleted: the job's operation becomes what the root is to be asked. */
 void spread_claim_root(struct shard *shard, struct spread_job *job);
 enum outcome spread_claimed_outcome(struct shard *shard, const struct spread_job *job, enum outcome of_root);
-/* Of a job `for_set`: that page, as it was read, is to be deleted. */
-bool spread_is_under_string(const struct object *page);
+/* GETDEL of a string that has taken the place of a large collection. */
+bool spread_takes_string(const struct operation *operation, enum value_type kind);
+void spread_take_string(struct shard *shard, struct spread_job *job);
+bool spread_has_string(const struct object *page);
 /* spread_group.c */
 void spread_group(struct shard *shard, struct spread_job *job);
 /* With all that goes along. */

@@ -101,13 +101,25 @@ void spread_clear_under(struct shard *shard, const struct operation *set, struct
     struct spread_job *job = spread_new(shard, &operation, &(struct origin){.is_transaction = true}, partition);
     job->for_set = request;
     job->clears = true;
-    job->deletes_on = true;
+    job->is_under_string = true;
     spread_walk(shard, job);
+}
+
+bool spread_takes_string(const struct operation *operation, enum value_type kind) {
+    const uint32_t takes = OPERATION_PLAIN | OPERATION_TOMBSTONE | OPERATION_RETURN_OLD;
+    return kind == VALUE_STRING && operation->kind == OPERATION_PUT && (operation->flags & takes) == takes &&
+           (operation->flags & (OPERATION_SCRIPT | OPERATION_HOLD)) == 0;
+}
+
+/* Its SET may have ended before it had cleared the pages, or may still be at it. */
+void spread_take_string(struct shard *shard, struct spread_job *job) {
+    job->is_under_string = true;
+    spread_clear(shard, job);
 }
 
 /* Others may have seen the string, deleted it and added elements since: a page that has those has the string no more.
  */
-bool spread_is_under_string(const struct object *page) {
+bool spread_has_string(const struct object *page) {
     bool has_string = false;
     for (uint32_t index = 0; index < page->value_count && !has_string; index++) {
         has_string = !value_is_element(&page->values[index]) && page->values[index].type != VALUE_TOMBSTONE;

@@ -172,13 +172,14 @@ void spread_take_page(struct shard *shard, struct spread_job *job, uint32_t inde
     job->kind = shown != NULL ? value_kind(shown) : job->kind;
     /* What has expired is cleared too: its hour is the root's, which begins anew. */
     bool is_needed = !job->builds && !job->doubts && (job->clears ? has_elements(&object) : !object.is_split);
-    is_needed = is_needed && (job->for_set == 0 || spread_is_under_string(&object));
+    is_needed = is_needed && (!job->is_under_string || spread_has_string(&object));
     struct spread_part *part = &spread_parts(job)[index];
     part->is_needed = is_needed;
     job->bytes += is_needed && !job->clears ? part->answer.size : 0;
-    /* What is read late may have what a client added since, unless all has expired. */
+    /* What is read late may have what a client added since, unless all has expired or is under a string. */
     bool is_named =
-        is_needed && job->clears && (!spread_is_late(shard, job) || forebears_have_expired(shard, job->operation.key));
+        is_needed && job->clears &&
+        (job->is_under_string || !spread_is_late(shard, job) || forebears_have_expired(shard, job->operation.key));
     struct blob past = is_named ? spread_past(shard, &object) : (struct blob){0};
     if (!is_needed || job->clears) {
         blob_give(&shard->blobs, &part->answer);

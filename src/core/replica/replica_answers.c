@@ -94,10 +94,10 @@ static struct view kept_context(struct shard *shard, struct view key, const stru
 }
 
 /* Whoever put that has missed that the key has pages, which a context cannot tell. It gets its own object back, split,
- * ahead of the answer. */
+ * ahead of the answer: so on the link for small messages, whatever its size. */
 static void tell_split(struct shard *shard, const struct source *source, const struct message_put *put,
                        const struct object *incoming) {
-    struct buffer *output = source->lane != NULL ? source_output(shard, source, put->object.size) : NULL;
+    struct buffer *output = source->lane != NULL ? source_output(shard, source, 0) : NULL;
     if (output == NULL) {
         return;
     }

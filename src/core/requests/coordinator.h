@@ -314,9 +314,10 @@ bool request_may_lead(const struct shard *shard, const struct request *request);
 void request_store_together(struct shard *shard, struct request *request, struct copy *copy);
 /* The key's elements lie in pages, and the request goes on there: this one is over. */
 bool request_is_spread(struct shard *shard, struct request *request, const struct copy *copy);
-/* A SET has learnt by its first round that it takes the place of a large collection: it is parked, and stamps again
- * when the pages are cleared. */
-bool request_clears_pages(struct shard *shard, struct request *request, const struct copy *copy);
+/* A SET has learnt by its first round that it takes the place of a large collection. */
+bool request_must_clear_pages(const struct request *request, const struct copy *copy);
+/* It is parked, and stamps again when that is done. */
+void request_clear_pages(struct shard *shard, struct request *request);
 bool request_may_split(struct shard *shard, const struct request *request);
 /* A write makes a collection too large for one record: what comes from now on goes into pages. */
 bool request_splits(struct shard *shard, const struct request *request, const struct object *object);

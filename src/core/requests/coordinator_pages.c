@@ -39,17 +39,17 @@ bool request_is_spread(struct shard *shard, struct request *request, const struc
     return true;
 }
 
-bool request_clears_pages(struct shard *shard, struct request *request, const struct copy *copy) {
+bool request_must_clear_pages(const struct request *request, const struct copy *copy) {
     bool is_blind_set = request->operation.kind == OPERATION_PUT && request_has(request, OPERATION_PLAIN) &&
                         !request_has(request, OPERATION_TOMBSTONE);
     bool are_cleared = request->origin.is_spread || request->has_cleared_pages;
-    if (request->round != 1 || !copy->object.is_split || !is_blind_set || are_cleared) {
-        return false;
-    }
+    return request->round == 1 && copy->object.is_split && is_blind_set && !are_cleared;
+}
+
+void request_clear_pages(struct shard *shard, struct request *request) {
     request->has_cleared_pages = true;
     request->is_parked = true;
     shard->up.clear_under(shard, &request->operation, request->partition, request->id);
-    return true;
 }
 
 void coordinator_pages_cleared(struct shard *shard, uint64_t id, bool is_done) {

@@ -227,6 +227,22 @@ static bool decode_context(struct shard *shard, struct view bytes, struct contex
     return bytes.size == 0 || (context_decode(&reader, &shard->scratch, ret_context) && reader_finished(&reader));
 }
 
+/* The second stamp is to cover that too. */
+static void keep(struct shard *shard, struct request *request, const struct context *named) {
+    struct context before;
+    if (!decode_context(shard, blob_view(&request->kept), &before)) {
+        return;
+    }
+    struct context joined = context_join(&before, named, &shard->scratch);
+    if (!context_fits(&joined)) {
+        return;
+    }
+    buffer_clear(&shard->encoded);
+    context_encode(&shard->encoded, &joined);
+    blob_give(&shard->blobs, &request->kept);
+    request->kept = blob_copy(&shard->blobs, buffer_view(&shard->encoded));
+}
+
 /* For a planted bug: the context without the latest event of its actor. */
 static struct context context_without(const struct context *context, struct dot dot, struct arena *arena) {
     struct dot *vector = ARENA_ARRAY(arena, struct dot, context->vector_count + 1);
@@ -262,8 +278,9 @@ static bool past_of(struct shard *shard, struct request *request, const struct c
     }
     bool is_ours = decode_context(shard, blob_view(&request->kept), &named);
     ENSURE(is_ours);
-    struct context whole = request->round == 0 ? object_past(&copy->object, &shard->scratch)
-                                               : past_until(&copy->object, request->dot, &shard->scratch);
+    struct context whole = request->round == 0          ? object_past(&copy->object, &shard->scratch)
+                           : request->has_cleared_pages ? named
+                                                        : past_until(&copy->object, request->dot, &shard->scratch);
     *ret_past = context_join(&whole, &named, &shard->scratch);
     if (request->round == 1) {
         *ret_past = context_until(ret_past, request->dot, &shard->scratch);
@@ -841,8 +858,12 @@ static void store_over(struct shard *shard, struct request *request, struct copy
          * kept is that write's business now. */
         blob_give(&shard->blobs, &request->kept);
         storing_check(shard, request);
-    } else if (request_is_spread(shard, request, copy) || request_clears_pages(shard, request, copy)) {
+    } else if (request_is_spread(shard, request, copy)) {
         return;
+    } else if (request_must_clear_pages(request, copy)) {
+        const struct context past = past_until(&copy->object, request->dot, &shard->scratch);
+        keep(shard, request, &past); /* that takes a while: what others write meanwhile has followed the first stamp */
+        request_clear_pages(shard, request);
     } else if (is_expire) {
         store_expiry(shard, request, copy);
     } else if (request->operation.kind == OPERATION_RESTORE) {
@@ -912,23 +933,6 @@ void request_store_over(struct shard *shard, struct request *request, const stru
 
 /* ---- answers ---- */
 
-static void keep_named(struct shard *shard, struct request *request, struct view bytes) {
-    struct context named;
-    struct context before;
-    if (bytes.size == 0 || !decode_context(shard, bytes, &named) ||
-        !decode_context(shard, blob_view(&request->kept), &before)) {
-        return;
-    }
-    struct context joined = context_join(&before, &named, &shard->scratch);
-    if (!context_fits(&joined)) {
-        return;
-    }
-    buffer_clear(&shard->encoded);
-    context_encode(&shard->encoded, &joined);
-    blob_give(&shard->blobs, &request->kept);
-    request->kept = blob_copy(&shard->blobs, buffer_view(&shard->encoded));
-}
-
 void coordinator_on_put_answer(struct shard *shard, const struct source *source,
                                const struct message_put_answer *answer) {
     struct request *request = request_find_wire(shard, answer->request);
@@ -956,7 +960,10 @@ void coordinator_on_put_answer(struct shard *shard, const struct source *source,
         if (answer->informed && may_name(request, (uint32_t)(owner - request->owners))) {
             request->named++;
         }
-        keep_named(shard, request, answer->kept);
+        struct context named;
+        if (answer->kept.size > 0 && decode_context(shard, answer->kept, &named)) {
+            keep(shard, request, &named);
+        }
     }
     storing_check(shard, request);
 }
