@@ -34,7 +34,10 @@ static double now_s(void) {
 }
 
 static void print_workload(const struct run_options *options) {
-    static const char *const pages[] = {[PAGES_DRAWN] = "", [PAGES_NONE] = " --no-pages", [PAGES_ALWAYS] = " --pages"};
+    static const char *const pages[] = {[PAGES_DRAWN] = "",
+                                        [PAGES_NONE] = " --no-pages",
+                                        [PAGES_ALWAYS] = " --pages",
+                                        [PAGES_WITH_FLOORS] = " --floors"};
     static const char *const guests[] = {
         [GUESTS_DRAWN] = "", [GUESTS_NONE] = " --no-guests", [GUESTS_SOME] = " --guests"};
     static const char *const transactions[] = {
@@ -304,8 +307,13 @@ static bool is_of_users(enum mutant mutant) {
     return mutant >= MUTANT_USERS_UNSPREAD && mutant <= MUTANT_USERS_VOTERS_STAY;
 }
 
+static bool is_of_floors(enum mutant mutant) {
+    return mutant == MUTANT_FLOOR_UNASKED || mutant == MUTANT_FLOOR_UNSWEPT;
+}
+
 static bool is_of_pages(enum mutant mutant) {
-    return mutant == MUTANT_PAGE_ALONE || mutant == MUTANT_PAGE_UNBOUND || mutant == MUTANT_ROOT_UNKEPT;
+    return is_of_floors(mutant) || mutant == MUTANT_PAGE_ALONE || mutant == MUTANT_PAGE_UNBOUND ||
+           mutant == MUTANT_ROOT_UNKEPT;
 }
 
 /* What shows when a replica that lost data is believed too soon: a write must have missed the third owner just before.
@@ -336,7 +344,7 @@ static struct run_options life_of_mutant(const struct campaign_options *options,
     run.transactions = is_of_transactions(mutant) || is_of_queues ? TRANSACTIONS_SOME : TRANSACTIONS_NONE;
     run.queues = is_of_queues ? QUEUES_ALONE : QUEUES_NONE;
     run.guests = is_of_users(mutant) ? GUESTS_SOME : GUESTS_NONE;
-    run.pages = is_of_pages(mutant) ? PAGES_ALWAYS : PAGES_NONE;
+    run.pages = is_of_floors(mutant) ? PAGES_WITH_FLOORS : is_of_pages(mutant) ? PAGES_ALWAYS : PAGES_NONE;
     run.hashes = is_of_pages(mutant) ? HASHES_ALONE : run.hashes;
     aim_at_losses(&run);
     run.operations_per_s *= seed % 2 == 0 || run.faults != 0 ? BUSIER : 1;

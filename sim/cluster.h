@@ -96,6 +96,7 @@ struct cluster_options {
     uint32_t exchange_period_ms;
     uint32_t outline_bytes;
     size_t collection_bytes; /* of one record */
+    uint32_t floor_pages;    /* 0: no collection gets a floor */
     uint32_t scan_records;
     bool slow_reads; /* gets take time too */
 };

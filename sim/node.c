@@ -424,6 +424,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .outline_bytes = cluster->options.outline_bytes,
         .collection_bytes = cluster->options.collection_bytes,
         .page_bytes = cluster->options.collection_bytes,
+        .floor_pages = cluster->options.floor_pages != 0 ? cluster->options.floor_pages : UINT32_MAX,
         .heads_bytes = 16 * 1024, /* too little for all keys of a life */
         .scan_records = cluster->options.scan_records,
         .answers_for_cluster = true,

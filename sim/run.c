@@ -419,7 +419,7 @@ static void add_usual_keys(struct run *run, uint32_t client_count) {
 /* Collections are split when they have two or three elements: in a third of the seeds. */
 static bool has_pages(const struct run_options *options) {
     bool is_drawn = hash64(view_of(&options->seed, sizeof(options->seed)), 4) % 3 == 0;
-    return options->pages == PAGES_DRAWN ? is_drawn : options->pages == PAGES_ALWAYS;
+    return options->pages == PAGES_DRAWN ? is_drawn : options->pages != PAGES_NONE;
 }
 
 /* Half of them hashes. */
@@ -586,6 +586,7 @@ static void run_init(struct run *run, const struct run_options *options) {
         .exchange_period_ms = (uint32_t)rng_between(&run->rng, 1000, 12000),
         .outline_bytes = rng_chance(&run->rng, 500000) ? 1 : 4096,
         .collection_bytes = has_pages(options) ? PAGED_BYTES : LIMIT_COLLECTION_BYTES,
+        .floor_pages = options->pages == PAGES_WITH_FLOORS ? 1 : 0,
         .scan_records = (uint32_t)rng_between(&run->rng, 1, 4),
         .max_requests = rng_chance(&run->rng, 200000) ? (uint32_t)rng_between(&run->rng, 2, 6) : 4096,
         .slow_reads = rng_chance(&run->rng, 500000),

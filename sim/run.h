@@ -19,8 +19,8 @@ enum run_queues { QUEUES_DRAWN, QUEUES_NONE, QUEUES_ALONE };
 enum run_guests { GUESTS_DRAWN, GUESTS_NONE, GUESTS_SOME };
 
 /* Whether collections and lists are split when they have two or three elements. Drawn from the seed: in a third of
- * them. */
-enum run_pages { PAGES_DRAWN, PAGES_NONE, PAGES_ALWAYS };
+ * them. WITH_FLOORS: always, and they are deleted as those of very many pages are. */
+enum run_pages { PAGES_DRAWN, PAGES_NONE, PAGES_ALWAYS, PAGES_WITH_FLOORS };
 
 struct run_options {
     uint64_t seed;

@@ -132,6 +132,9 @@ void trace_line(struct world *world, uint32_t node, const struct trace_record *r
     if (record->object != NULL && record->object->is_split) {
         add(&line, " (split)");
     }
+    if (record->object != NULL && record->object->floor.value != 0) {
+        add(&line, " (floor t%lld)", (long long)(hybrid_time_wall(record->object->floor).ms - WORLD_EPOCH_MS));
+    }
     for (uint32_t index = 0; record->object != NULL && index < record->object->value_count; index++) {
         add_value(&line, &record->object->values[index]);
     }

@@ -87,6 +87,8 @@
     X(PAGE_ALONE, "page-alone", "a page is read without what the records above it have for it")                        \
     X(PAGE_UNBOUND, "page-unbound", "a page is forgotten though a record above it has what it removed")                \
     X(ROOT_UNKEPT, "root-unkept", "a large collection is gone when the elements of its first record are")              \
+    X(FLOOR_UNASKED, "floor-unasked", "a large collection is deleted by its coordinator's clock alone")                \
+    X(FLOOR_UNSWEPT, "floor-unswept", "what lies below the floor of a large collection stays on the disks")            \
     X(REPAIR_OVERWRITES, "repair-overwrites", "read repair replaces the replica's object instead of merging")
 
 /* clang-format off */

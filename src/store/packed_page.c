@@ -4,8 +4,8 @@
 #include "version/object_codec.h"
 
 /* page  = u8 AS_IT_IS, record
- *       | u8 PACKED or LENDS, varint n, [u64 run, u64 actor], varint mark, u64 greatest, varint vector, dot*,
- *         varint values, entry*
+ *       | u8 PACKED or LENDS, varint n, [u64 run, u64 actor], varint mark, u64 greatest, varint floor,
+ *         varint vector, dot*, varint values, entry*
  * dot   = varint 0, u64 actor, varint n | varint 1 + its place in the vector of the page above
  * entry = u8 flags, [varint actor's place, varint n], [u8 type], [varint expiry, varint stamp], [sized rest],
  *         [varint size], step to the distance, step to the time, body or varint where it lies in the page above
@@ -108,6 +108,7 @@ static void cursor_open(struct cursor *cursor, struct view packed, const struct 
     }
     cursor->object.mark = read_varint(reader);
     cursor->object.context.greatest.value = read_u64(reader);
+    cursor->object.floor.value = read_varint(reader);
     read_vector(reader, &cursor->object.context, above, arena);
     cursor->left = (uint32_t)read_varint(reader);
     cursor->entry = entry_before_all(&cursor->object.context);
@@ -387,6 +388,7 @@ void page_pack(struct buffer *packed, struct view bytes, struct view before, con
     }
     write_varint(packed, object.mark);
     write_u64(packed, object.context.greatest.value);
+    write_varint(packed, object.floor.value);
     write_vector(packed, &object.context, &above.object.context);
     struct loans loans = {.cursor = above, .above = above.reader.bytes, .context = &above.object.context};
     loans.is_by_before = loans.above.size > 0 && before.size > 0 && before.data[0] == FORM_PACKED;

@@ -454,5 +454,6 @@ struct object elements_write(const struct object *object, const struct stamp *st
         .value_count = rewriting.kept_count,
         .mark = lowers_mark ? stamp->mark : object->mark,
         .is_split = object->is_split,
+        .floor = object->floor,
     };
 }

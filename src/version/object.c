@@ -63,8 +63,9 @@ size_t object_value_bytes(const struct object *object) {
 }
 
 bool object_equal(const struct object *a, const struct object *b) {
-    if (a->mark != b->mark || a->is_split != b->is_split || a->value_count != b->value_count ||
-        a->context.greatest.value != b->context.greatest.value || !context_equal(&a->context, &b->context)) {
+    if (a->mark != b->mark || a->is_split != b->is_split || a->floor.value != b->floor.value ||
+        a->value_count != b->value_count || a->context.greatest.value != b->context.greatest.value ||
+        !context_equal(&a->context, &b->context)) {
         return false;
     }
     for (uint32_t i = 0; i < a->value_count; i++) {
@@ -154,6 +155,42 @@ static void merge_values(const struct object *a, const struct object *b, struct 
     merged->value_count = count;
 }
 
+static bool is_element_until(const struct value *value, struct hybrid_time time) {
+    return value_is_element(value) && value->time.value <= time.value;
+}
+
+static bool is_value_until(const struct value *value, struct hybrid_time time) {
+    return value->time.value <= time.value;
+}
+
+bool object_has_elements_until(const struct object *object, struct hybrid_time time) {
+    bool has_any = false;
+    for (uint32_t i = 0; i < object->value_count && !has_any; i++) {
+        has_any = is_element_until(&object->values[i], time);
+    }
+    return has_any;
+}
+
+/* What those that go had counted is reset. */
+static struct object without(const struct object *object, bool (*goes)(const struct value *, struct hybrid_time),
+                             struct hybrid_time time, struct arena *arena) {
+    struct value *kept = ARENA_ARRAY(arena, struct value, object->value_count);
+    struct value *gone = ARENA_ARRAY(arena, struct value, object->value_count);
+    struct object left = *object;
+    uint32_t gone_count = 0;
+    left.values = kept;
+    left.value_count = 0;
+    for (uint32_t i = 0; i < object->value_count; i++) {
+        if (goes(&object->values[i], time)) {
+            gone[gone_count++] = object->values[i];
+        } else {
+            kept[left.value_count++] = object->values[i];
+        }
+    }
+    left.context = counter_reset(&object->context, gone, gone_count, arena);
+    return left;
+}
+
 struct object object_merge(const struct object *a, const struct object *b, enum conflict_rule rule,
                            struct arena *arena) {
     if (object_is_absent(a)) {
@@ -166,9 +203,13 @@ struct object object_merge(const struct object *a, const struct object *b, enum 
         .context = context_join(&a->context, &b->context, arena),
         .mark = a->mark < b->mark ? a->mark : b->mark,
         .is_split = a->is_split || b->is_split,
+        .floor = a->floor.value > b->floor.value ? a->floor : b->floor,
         .hour = expiry_merge(a->hour, b->hour),
     };
     merge_values(a, b, &merged, arena);
+    if (merged.floor.value != 0 && object_has_elements_until(&merged, merged.floor)) {
+        merged = without(&merged, is_element_until, merged.floor, arena);
+    }
     return object_ruled(merged, rule, arena);
 }
 
@@ -217,6 +258,7 @@ struct object object_put(const struct object *object, const struct context *past
         .value_count = count,
         .mark = lowers_mark ? stamp->mark : object->mark,
         .is_split = object->is_split,
+        .floor = object->floor,
     };
     return object_ruled(written, rule, arena);
 }
@@ -226,21 +268,7 @@ struct context object_past(const struct object *object, struct arena *arena) {
 }
 
 struct object object_above(const struct object *object, struct hybrid_time floor, struct arena *arena) {
-    struct value *kept = ARENA_ARRAY(arena, struct value, object->value_count);
-    struct value *gone = ARENA_ARRAY(arena, struct value, object->value_count);
-    struct object above = *object;
-    uint32_t gone_count = 0;
-    above.values = kept;
-    above.value_count = 0;
-    for (uint32_t i = 0; i < object->value_count; i++) {
-        if (object->values[i].time.value > floor.value) {
-            kept[above.value_count++] = object->values[i];
-        } else {
-            gone[gone_count++] = object->values[i];
-        }
-    }
-    above.context = counter_reset(&object->context, gone, gone_count, arena);
-    return above;
+    return without(object, is_value_until, floor, arena);
 }
 
 bool object_is_key(const struct object *object) {
@@ -447,7 +475,8 @@ static bool value_is_valid(const struct value *value, const struct context *cont
 }
 
 bool object_is_valid(const struct object *object) {
-    if (!context_is_valid(&object->context) || !object_counters_are_valid(object)) {
+    if (!context_is_valid(&object->context) || !object_counters_are_valid(object) ||
+        object->floor.value > object->context.greatest.value) {
         return false;
     }
     if (object_is_absent(object)) {

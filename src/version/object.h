@@ -2,7 +2,7 @@
  *
  * Merging keeps a value that both sides hold, or whose dot the other side's context does not contain; the context is
  * the join. It is commutative, associative, idempotent; it loses no concurrent value, drops every superseded one, and
- * never covers an event that neither side saw. */
+ * never covers an event that neither side saw. The one exception is an object's floor, below which no element stays. */
 #ifndef GRAMME_VERSION_OBJECT_H
 #define GRAMME_VERSION_OBJECT_H
 
@@ -49,9 +49,10 @@ struct object {
     struct context context;     /* greatest: at least every value's time */
     const struct value *values; /* sorted by dot */
     uint32_t value_count;
-    uint64_t mark;      /* the fence number it was stamped under; the least of everything merged into it */
-    bool is_split;      /* what comes to this collection goes into pages below it (ring/page.h); once so, for ever */
-    struct expiry hour; /* of a page, in memory alone: what its root says (object_hour()) */
+    uint64_t mark; /* the fence number it was stamped under; the least of everything merged into it */
+    bool is_split; /* what comes to this collection goes into pages below it (ring/page.h); once so, for ever */
+    struct hybrid_time floor; /* elements of until then are deleted, seen or not (pages/spread_floor.c); 0: none */
+    struct expiry hour;       /* of a page, in memory alone: what its root says (object_hour()) */
 };
 
 static inline struct object object_empty(void) {
@@ -129,6 +130,7 @@ struct object object_put(const struct object *object, const struct context *past
 struct context object_past(const struct object *object, struct arena *arena);
 /* The object with the values above that time alone; what the others had counted is reset. */
 struct object object_above(const struct object *object, struct hybrid_time floor, struct arena *arena);
+bool object_has_elements_until(const struct object *object, struct hybrid_time time);
 /* The latest value, live or not: greatest time, ties by dot, tombstones included, counters and elements aside; NULL
  * when there is none. */
 const struct value *object_latest(const struct object *object);

@@ -4,7 +4,7 @@
 #include "base/limits.h"
 #include "version/element.h"
 
-/* object  = u8 format, varint mark, context, varint values, value*
+/* object  = u8 format, varint mark, context, varint values, [u64 floor], value*
  * context = u64 greatest, varint vector, varint detached, dot*, dot*, [varint resets, reset*]
  * dot     = u64 actor, varint n
  * reset   = varint place, varint behind, u64 sum
@@ -16,7 +16,8 @@
  * behind that entry's n it is, or, counting on, a detached dot. Its time is written as how much older than the greatest
  * it is. For the usual object, one value that is the last event, all three are zero. Resets follow where the count of
  * the vector has a high bit set; a reset's dot is written like a value's. A high bit of the count of values says that
- * the object is split: builds that know nothing of pages refuse such a count. */
+ * the object is split, the next that it has a floor: builds that know nothing of pages, or of floors, refuse such a
+ * count. */
 enum {
     OBJECT_FORMAT = 1,
     RECORD_FORMAT = 1,
@@ -31,7 +32,8 @@ enum {
     CONTEXT_HEAD_BYTES_MOST = 8 + 3 * VARINT_BYTES_MOST,
 };
 
-#define OBJECT_IS_SPLIT (UINT64_C(1) << 40) /* beside the count of values */
+#define OBJECT_IS_SPLIT  (UINT64_C(1) << 40) /* beside the count of values */
+#define OBJECT_HAS_FLOOR (UINT64_C(1) << 41)
 
 _Static_assert((int)LIMIT_CONTEXT_ENTRIES < (int)RESETS_FOLLOW, "the bit stands beside any count");
 
@@ -204,7 +206,7 @@ static struct reader read_values(struct reader reader, struct context context, s
 }
 
 void object_encode(struct buffer *buffer, const struct object *object) {
-    size_t most = 1 + 2 * VARINT_BYTES_MOST + context_encoded_most(&object->context);
+    size_t most = 1 + 2 * VARINT_BYTES_MOST + sizeof(object->floor) + context_encoded_most(&object->context);
     for (uint32_t i = 0; i < object->value_count; i++) {
         most += VALUE_BYTES_MOST + object->values[i].bytes.size;
     }
@@ -212,7 +214,11 @@ void object_encode(struct buffer *buffer, const struct object *object) {
     write_u8(buffer, OBJECT_FORMAT);
     write_varint(buffer, object->mark);
     context_encode(buffer, &object->context);
-    write_varint(buffer, object->value_count | (object->is_split ? OBJECT_IS_SPLIT : 0));
+    write_varint(buffer, object->value_count | (object->is_split ? OBJECT_IS_SPLIT : 0) |
+                             (object->floor.value != 0 ? OBJECT_HAS_FLOOR : 0));
+    if (object->floor.value != 0) {
+        write_u64(buffer, object->floor.value);
+    }
     const struct context context = object->context; /* a copy, which no byte that is stored can change */
     uint8_t *first = buffer->data + buffer->end;
     uint8_t *to = first;
@@ -220,6 +226,17 @@ void object_encode(struct buffer *buffer, const struct object *object) {
         to = store_value(to, &context, &object->values[i]);
     }
     buffer->end += (size_t)(to - first);
+}
+
+/* Of the values; what stands beside it goes into the object. */
+static inline uint64_t read_count(struct reader *reader, struct object *object) {
+    uint64_t count = read_varint(reader);
+    object->is_split = (count & OBJECT_IS_SPLIT) != 0;
+    if ((count & OBJECT_HAS_FLOOR) != 0) {
+        object->floor.value = read_u64(reader);
+        reader->failed |= object->floor.value == 0;
+    }
+    return count & ~(OBJECT_IS_SPLIT | OBJECT_HAS_FLOOR);
 }
 
 uint64_t object_bytes_mark(struct view bytes) {
@@ -246,7 +263,7 @@ enum value_type object_bytes_kind(struct view bytes, struct arena *arena) {
     if (format != OBJECT_FORMAT || !context_decode(&reader, arena, &context)) {
         return VALUE_TOMBSTONE;
     }
-    (void)read_varint(&reader);
+    (void)read_count(&reader, &(struct object){0});
     while (value.type == VALUE_TOMBSTONE && !reader.failed) {
         reader = read_values(reader, context, &value, 1);
     }
@@ -261,7 +278,7 @@ struct view object_bytes_outline(struct view bytes, struct arena *arena) {
     if (format != OBJECT_FORMAT || !context_decode(&head, arena, &context)) {
         return (struct view){0};
     }
-    uint64_t count = read_varint(&head) & ~OBJECT_IS_SPLIT;
+    uint64_t count = read_count(&head, &(struct object){0});
     struct reader reader = head;
     if (count > reader_left(&reader) / VALUE_BYTES_LEAST) {
         return (struct view){0};
@@ -288,10 +305,8 @@ bool object_decode(struct view bytes, struct arena *arena, struct object *ret_ob
     if (format != OBJECT_FORMAT || !context_decode(&reader, arena, &object.context)) {
         return false;
     }
-    uint64_t count = read_varint(&reader);
-    object.is_split = (count & OBJECT_IS_SPLIT) != 0;
-    count &= ~OBJECT_IS_SPLIT;
-    if (count > reader_left(&reader) / VALUE_BYTES_LEAST) {
+    uint64_t count = read_count(&reader, &object);
+    if (count > reader_left(&reader) / VALUE_BYTES_LEAST || object.floor.value > object.context.greatest.value) {
         return false;
     }
     if (object_is_absent(&object) &&

@@ -33,13 +33,15 @@
  *      8   runs of items, which share a page (ring/page.h). None is made until each member was heard to speak it; once
  *          there is one, who speaks less looks for its items in other pages. And the root of a hash tree is the sum of
  *          its segments, not their hash (shared/hash_tree.h).
- *      9   PING and PONG tell the requests that their sender has under way. Spoken by gramme-next, which exists to show
+ *      9   the floor of a large collection (pages/spread_floor.c). None is set until each member was heard to speak it;
+ *          once there is one, who speaks less cannot read that key.
+ *      10  PING and PONG tell the requests that their sender has under way. Spoken by gramme-next, which exists to show
  *          that an upgrade works, and by some nodes of the simulator; the next change of the protocol takes its place.
  */
 enum {
     PROTOCOL_VERSION_LEAST = 1,
-    PROTOCOL_VERSION = 8,
-    PROTOCOL_VERSION_NEXT = 9,
+    PROTOCOL_VERSION = 9,
+    PROTOCOL_VERSION_NEXT = 10,
     PROTOCOL_WITH_COUNTERS = 2,
     PROTOCOL_WITH_DATABASES = 3,
     PROTOCOL_WITH_ELEMENTS = 4,
@@ -48,6 +50,7 @@ enum {
     PROTOCOL_WITH_PAGES = 7,
     PROTOCOL_WITH_RUNS = 8,
     PROTOCOL_WITH_SUMS = 8,
+    PROTOCOL_WITH_FLOORS = 9,
 };
 
 /* What both ends speak; 0: there is none. */

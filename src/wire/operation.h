@@ -49,6 +49,10 @@ enum operation_flag {
     OPERATION_ON_KEYS = 1 << 18,  /* with SCRIPT: it has several keys */
     OPERATION_WHOLE = 1 << 19,    /* READ: of a large collection all elements, and not only that it is there */
     OPERATION_AT_FIRST = 1 << 20, /* READ: of a large collection what only the first owner in reach is sure of */
+    OPERATION_ON_CLOCK =
+        1 << 21, /* INSPECT: the clock of the key's shard there is to pass the time in `addend`; the answer's object is
+                    its own time. UNCHANGED: it has, but would not after a restart yet. From PROTOCOL_WITH_FLOORS on */
+    OPERATION_SETS_FLOOR = 1 << 22, /* PLAIN PUT of a large collection's root: all elements of before it are deleted */
 };
 
 /* EXPIRE, and a PUT that deletes because the time is past (`expires_at_ms` is 0 then): what is shown must have no

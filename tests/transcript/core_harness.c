@@ -259,6 +259,7 @@ static void use_defaults(struct rig_options *options) {
     options->write_quorum = options->write_quorum != 0 ? options->write_quorum : 2;
     options->collection_bytes = options->collection_bytes != 0 ? options->collection_bytes : LIMIT_COLLECTION_BYTES;
     options->page_bytes = options->page_bytes != 0 ? options->page_bytes : 4096;
+    options->floor_pages = options->floor_pages != 0 ? options->floor_pages : 1024;
 }
 
 static void make_ring(struct rig *rig) {
@@ -304,6 +305,7 @@ static void make_shard(struct rig *rig) {
         .outline_bytes = RIG_OUTLINE_BYTES,
         .collection_bytes = rig->options.collection_bytes,
         .page_bytes = rig->options.page_bytes,
+        .floor_pages = rig->options.floor_pages,
         .heads_bytes = 64 * 1024,
         .scan_records = 64,
         .answers_for_cluster = rig->options.answers_for_cluster,

@@ -79,6 +79,7 @@ struct rig_options {
     bool answers_for_cluster;         /* shard_options */
     size_t collection_bytes;          /* the same: 1 MiB */
     size_t page_bytes;                /* the same: 4 KiB */
+    uint32_t floor_pages;             /* 1024 */
     bool heeds_later; /* output that may wait does so (links/lane.h); else it leaves with the step that made it */
 };
 

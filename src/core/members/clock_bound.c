@@ -35,6 +35,12 @@ void clock_bound_keep(struct shard *shard) {
     }
 }
 
+bool clock_bound_pass(struct shard *shard, struct hybrid_time time) {
+    clock_observe(&shard->clock, shard_wall(shard), time);
+    clock_bound_keep(shard);
+    return shard->clock.last.value >= time.value && shard->clock.bound.value > time.value;
+}
+
 void clock_bound_on_durable(struct shard *shard, bool is_durable) {
     shard->bound_pending = false;
     if (is_durable) {

@@ -223,7 +223,8 @@ void orders_changed(struct shard *shard, struct view key, const struct object *b
     }
     struct object gone = differing(shard, before, after);
     struct object come = differing(shard, after, before);
-    if ((has_any(&gone) || has_any(&come)) && !is_new_hour_alone(shard, before, after)) {
+    bool has_new_floor = after->floor.value != before->floor.value;
+    if (has_new_floor || ((has_any(&gone) || has_any(&come)) && !is_new_hour_alone(shard, before, after))) {
         order_make_void(shard, order);
     }
 }

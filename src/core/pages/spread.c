@@ -252,8 +252,10 @@ static void ask_part(struct shard *shard, struct spread_job *job, const struct s
         ret->value = (struct view){0};
         ret->expires_at_ms = 0;
     }
+    ret->flags |= part->kind == PART_OF_ROOT && job->floor == FLOOR_SETS ? OPERATION_SETS_FLOOR : 0;
     ret->offset = part->kind == PART_OF_ROOT ? ret->offset : 0;
-    bool goes_on = part->kind == PART_DELETES && (job->gives_back || job->deletes_on || job->is_under_string);
+    bool goes_on =
+        part->kind == PART_DELETES && (job->gives_back || job->deletes_on || job->is_under_string || job->sweeps);
     if (goes_on && part->command.size > 0) {
         delete_then(ret, blob_view(&part->command));
     } else if (goes_on) {
@@ -314,7 +316,9 @@ static void send_part(struct shard *shard, struct spread_job *job, uint32_t inde
     /* Of two who clear away what has expired the later may find what was written since. */
     bool is_new_by_now = job->begins_anew && spread_parts(job)[index].kind == PART_DELETES &&
                          !forebears_have_expired(shard, job->operation.key);
-    if (is_new_by_now) {
+    if (spread_parts(job)[index].kind == PART_OF_CLOCK) {
+        spread_ask_clock(shard, job, &spread_parts(job)[index], &origin);
+    } else if (is_new_by_now) {
         spread_answered(shard, origin.token, &(struct result){.outcome = OUTCOME_DONE});
     } else if (job->is_in_vain) {
         spread_answered(shard, origin.token, &(struct result){.outcome = OUTCOME_NOQUORUM});
@@ -403,6 +407,39 @@ static bool came_too_late(const struct shard *shard, struct spread_job *job) {
            spread_parts(job)[0].outcome == OUTCOME_NOREPLICAS;
 }
 
+/* No page was deleted, so the root alone tells whether there was a key. */
+static void go_on_with_floor(struct shard *shard, struct spread_job *job) {
+    const struct spread_part *root = &spread_parts(job)[0];
+    if (job->state == SPREAD_WALKS) {
+        job->claim = CLAIM_NONE;
+        job->deletes_on = false;
+        job->is_in_vain = false;
+        ask_root(shard, job);
+    } else if (root->outcome == OUTCOME_DONE || root->outcome == OUTCOME_INDOUBT) {
+        spread_pass_floor(shard, job);
+    } else if (!spread_has_failed(shard, job)) {
+        spread_finish(shard, job, &(struct result){.outcome = root->outcome, .object = blob_view(&root->answer)});
+    }
+}
+
+static void finish_root(struct shard *shard, struct spread_job *job) {
+    const struct spread_part *root = &spread_parts(job)[0];
+    if (job->empties && root->outcome == OUTCOME_DONE) {
+        spread_restore_root(shard, job);
+    } else if (job->empties) {
+        shard_trace(shard, &(struct trace_record){.kind = TRACE_LINGERS, .key = job->operation.key});
+        spread_look_again(shard, job->operation.key, job->kind, job->looks < 2 ? job->looks + 1 : 2);
+    }
+    bool tells = job->reply.size > 0; /* what was done before */
+    if (job->is_too_late) {
+        spread_finish_outcome(shard, job, OUTCOME_INDOUBT, "");
+        return;
+    }
+    spread_finish(shard, job,
+                  &(struct result){.outcome = tells ? OUTCOME_DONE : spread_claimed_outcome(shard, job, root->outcome),
+                                   .object = blob_view(tells ? &job->reply : &root->answer)});
+}
+
 static void go_on(struct shard *shard, struct spread_job *job) {
     bool is_walk = job->state == SPREAD_WALKS || job->state == SPREAD_SCANS;
     spread_withdraw(shard, job);
@@ -410,7 +447,11 @@ static void go_on(struct shard *shard, struct spread_job *job) {
         ask_root(shard, job); /* once more, to delete it */
         return;
     }
-    if (!is_walk && job->state != SPREAD_TAKES && !job->empties && spread_has_failed(shard, job)) {
+    if (job->floor == FLOOR_SETS && job->state != SPREAD_PASSES) {
+        go_on_with_floor(shard, job);
+        return;
+    }
+    if (!is_walk && job->state != SPREAD_TAKES && !job->empties && !job->sweeps && spread_has_failed(shard, job)) {
         return;
     }
     switch (job->state) {
@@ -434,6 +475,8 @@ static void go_on(struct shard *shard, struct spread_job *job) {
     case SPREAD_CLEARS:
         if (job->gives_back) {
             spread_deleted_expired(shard, job);
+        } else if (job->sweeps) {
+            spread_swept(shard, job);
         } else if (job->for_set != 0) {
             spread_finish_reply(shard, job, (struct view){0});
         } else {
@@ -441,25 +484,14 @@ static void go_on(struct shard *shard, struct spread_job *job) {
             ask_root(shard, job);
         }
         break;
-    case SPREAD_ROOT: {
-        const struct spread_part *root = &spread_parts(job)[0];
-        if (job->empties && root->outcome == OUTCOME_DONE) {
-            spread_restore_root(shard, job);
-        } else if (job->empties) {
-            shard_trace(shard, &(struct trace_record){.kind = TRACE_LINGERS, .key = job->operation.key});
-            spread_look_again(shard, job->operation.key, job->kind, job->looks < 2 ? job->looks + 1 : 2);
-        }
-        bool tells = job->reply.size > 0; /* what was done before */
-        if (job->is_too_late) {
-            spread_finish_outcome(shard, job, OUTCOME_INDOUBT, "");
-            break;
-        }
-        spread_finish(
-            shard, job,
-            &(struct result){.outcome = tells ? OUTCOME_DONE : spread_claimed_outcome(shard, job, root->outcome),
-                             .object = blob_view(tells ? &job->reply : &root->answer)});
+    case SPREAD_ROOT:
+        finish_root(shard, job);
         break;
-    }
+    case SPREAD_PASSES:
+        spread_finish(shard, job,
+                      &(struct result){.outcome = job->is_in_doubt ? OUTCOME_INDOUBT : OUTCOME_DONE,
+                                       .object = blob_view(&job->reply)});
+        break;
     case SPREAD_ORDERING:
     case SPREAD_ADDS:
     case SPREAD_TELLS:
@@ -494,19 +526,12 @@ static bool may_decide(struct shard *shard, const struct spread_job *job) {
     return has_found || job->state == SPREAD_ROOT;
 }
 
-void spread_answered(struct shard *shard, uint64_t token, const struct result *result) {
-    struct map_node *node = map_first(&shard->spread->jobs, token >> PART_BITS);
-    if (token == 0 || node == NULL) {
-        return; /* nobody waits for it */
-    }
-    struct spread_job *job = CONTAINER_OF(node, struct spread_job, node);
-    uint32_t index = (uint32_t)(token & ((1u << PART_BITS) - 1));
+static void take_answer(struct shard *shard, struct spread_job *job, uint32_t index, const struct result *result) {
     struct spread_part *part = &spread_parts(job)[index];
     bool is_done = result->outcome == OUTCOME_DONE || result->outcome == OUTCOME_UNCHANGED;
     part->outcome = result->outcome;
     part->answer = blob_copy(&shard->blobs, is_done ? result->object : result->detail);
     job->done += is_done && part->writes && job->state != SPREAD_LOOKS ? 1 : 0;
-    job->under_way--;
     /* Who looks for elements has a use for some of the pages; all others need each. */
     job->is_in_vain = job->is_in_vain || (!is_done && job->state == SPREAD_WALKS && !job->builds && !job->doubts);
     if (part->leads_on) {
@@ -515,6 +540,22 @@ void spread_answered(struct shard *shard, uint64_t token, const struct result *r
     if (is_done && (job->state == SPREAD_WALKS || job->state == SPREAD_SCANS)) {
         spread_take_page(shard, job, index);
     }
+}
+
+void spread_answered(struct shard *shard, uint64_t token, const struct result *result) {
+    struct map_node *node = map_first(&shard->spread->jobs, token >> PART_BITS);
+    if (token == 0 || node == NULL) {
+        return; /* nobody waits for it */
+    }
+    struct spread_job *job = CONTAINER_OF(node, struct spread_job, node);
+    uint32_t index = (uint32_t)(token & ((1u << PART_BITS) - 1));
+    job->under_way--;
+    if (spread_parts(job)[index].kind == PART_OF_CLOCK) {
+        spread_take_clock(shard, job, index, result);
+    } else {
+        take_answer(shard, job, index, result);
+    }
+    spread_consider_floor(shard, job);
     bool decides = !list_empty(&shard->spread->undecided) && may_decide(shard, job);
     if (!job->is_launching) {
         spread_push_on(shard, job);
@@ -772,7 +813,9 @@ static uint64_t count_clearing(const struct shard *shard) {
     uint64_t pages = 0;
     while ((node = map_each(&shard->spread->jobs, &cursor)) != NULL) {
         const struct spread_job *job = CONTAINER_OF(node, struct spread_job, node);
-        pages += job->clears && job->state != SPREAD_ROOT ? job->count - job->next + job->under_way : 0;
+        pages += (job->clears || job->sweeps) && job->state != SPREAD_ROOT && job->state != SPREAD_PASSES
+                     ? job->count - job->next + job->under_way
+                     : 0;
     }
     return pages;
 }

@@ -16,6 +16,7 @@
  *                  deletion has not seen stays, as with any key. One of many pages takes a while: it deletes what was
  *                  there when it came by
  *      ROOT        what was asked is done to the key itself
+ *      PASSES      a DEL or SET of very many pages has deleted none, but set a floor: all clocks are to pass that
  *      ADDS, TELLS an addition, and the answer to a removal, wait until it is known whether any element is left
  *
  * What holds: a part is an ordinary operation on an ordinary key, with its quorums and its holds; nothing here is
@@ -52,7 +53,8 @@ enum spread_state {
     SPREAD_SCANS,
     SPREAD_CLEARS,
     SPREAD_ROOT,
-    SPREAD_ADDS, /* spread_last.c */
+    SPREAD_PASSES, /* spread_floor.c */
+    SPREAD_ADDS,   /* spread_last.c */
     SPREAD_TELLS,
 };
 
@@ -63,7 +65,15 @@ enum spread_claim {
     CLAIM_FOUND, /* one had */
 };
 
-enum spread_part_kind { PART_OF_ELEMENT, PART_OF_PAGE, PART_DELETES, PART_OF_ROOT };
+/* Of a SET or DEL (spread_floor.c). */
+enum spread_floor {
+    FLOOR_UNTRIED,
+    FLOOR_ASKS,    /* for the members' clocks, while the walk goes on */
+    FLOOR_SETS,    /* all have told: the walk ends */
+    FLOOR_REFUSED, /* one has not: page by page, then */
+};
+
+enum spread_part_kind { PART_OF_ELEMENT, PART_OF_PAGE, PART_DELETES, PART_OF_ROOT, PART_OF_CLOCK };
 
 struct spread_part {
     enum spread_part_kind kind;
@@ -73,6 +83,7 @@ struct spread_part {
     uint32_t with;
     bool is_needed;          /* PAGE: what it has matters in the end */
     struct page_place place; /* PAGE, DELETES */
+    struct node_id member;   /* CLOCK */
     struct blob name;        /* of the element */
     struct blob command;     /* for its page; DELETES: what it follows, if not all that is there */
     struct blob answer;
@@ -111,14 +122,19 @@ struct spread_job {
     struct expiry hour;
     struct hybrid_time known; /* WALKS that doubt: of the root, in the beginning */
     enum spread_claim claim;
-    bool clears;     /* WALKS: all pages are to be deleted, and then the root */
-    bool doubts;     /* WALKS: whether any page has elements, of which the root knows nothing */
-    bool is_in_vain; /* WALKS: a page could not be read, so no more are asked for */
-    bool empties;    /* the root, whose last element is gone */
-    size_t bytes;    /* of what a walk has read */
-    uint64_t hash;   /* SCANS: where it goes on */
-    uint32_t looks;  /* of a root in doubt */
-    uint64_t found;  /* SCANS: elements */
+    enum spread_floor floor;
+    uint32_t clocks_missing;
+    struct hybrid_time passed; /* what clocks are asked to pass */
+    bool is_in_doubt;          /* PASSES: the root's write */
+    bool sweeps;               /* WALKS, CLEARS: what lies below the root's floor, for its space alone */
+    bool clears;               /* WALKS: all pages are to be deleted, and then the root */
+    bool doubts;               /* WALKS: whether any page has elements, of which the root knows nothing */
+    bool is_in_vain;           /* WALKS: a page could not be read, so no more are asked for */
+    bool empties;              /* the root, whose last element is gone */
+    size_t bytes;              /* of what a walk has read */
+    uint64_t hash;             /* SCANS: where it goes on */
+    uint32_t looks;            /* of a root in doubt */
+    uint64_t found;            /* SCANS: elements */
     uint64_t wanted;
 };
 
@@ -246,6 +262,9 @@ void spread_above_beat(struct shard *shard);
 void spread_above_read(struct shard *shard, struct view key);
 /* The collection is split from now on. */
 void spread_look_at_split(struct shard *shard, struct view root, enum value_type kind);
+/* The reaper is to come by the pages of that root, which has a floor. */
+void spread_look_under_floor(struct shard *shard, struct view root);
+void spread_sweep_soon(struct shard *shard, struct view root);
 /* Pages are below it. */
 void spread_say_split(struct shard *shard, struct view root);
 /* The same in a while, for that many times. */
@@ -280,6 +299,19 @@ enum outcome spread_claimed_outcome(struct shard *shard, const struct spread_job
 bool spread_takes_string(const struct operation *operation, enum value_type kind);
 void spread_take_string(struct shard *shard, struct spread_job *job);
 bool spread_has_string(const struct object *page);
+/* spread_floor.c */
+/* A part of a walk has an answer: one that clears may be about to end early. */
+void spread_consider_floor(struct shard *shard, struct spread_job *job);
+void spread_ask_clock(struct shard *shard, const struct spread_job *job, const struct spread_part *part,
+                      const struct origin *origin);
+void spread_take_clock(struct shard *shard, struct spread_job *job, uint32_t index, const struct result *result);
+/* The root is written, or may be. */
+void spread_pass_floor(struct shard *shard, struct spread_job *job);
+/* Of a record that the reaper has come by. True: it is seen to. */
+bool spread_found_floor(struct shard *shard, struct view key, const struct object *object);
+void spread_sweep(struct shard *shard, struct view root, struct partition partition);
+void spread_take_swept(struct shard *shard, struct spread_job *job, uint32_t index, const struct object *page);
+void spread_swept(struct shard *shard, struct spread_job *job);
 /* spread_group.c */
 void spread_group(struct shard *shard, struct spread_job *job);
 /* With all that goes along. */
@@ -313,6 +345,8 @@ void spread_delete_pages(struct shard *shard, struct spread_job *job);
 void spread_take_page(struct shard *shard, struct spread_job *job, uint32_t part);
 /* All of them have. */
 void spread_walked(struct shard *shard, struct spread_job *job);
+/* And none has failed. */
+bool spread_is_complete(struct spread_job *job);
 /* spread_expired.c */
 void spread_begin_expired(struct shard *shard, struct view root, struct partition partition);
 void spread_take_expired(struct shard *shard, struct spread_job *job, uint32_t index, const struct object *object);

@@ -134,6 +134,9 @@ void spread_changes(struct shard *shard, struct view key, const struct object *b
         spread_check_below(shard, key);
     }
     orders_changed(shard, key, before, after);
+    if (!is_page && after->floor.value != before->floor.value) {
+        spread_look_under_floor(shard, key);
+    }
     if (is_page && !complete_pages_has(shard, key)) {
         spread_look_above(shard, key, after);
     }
@@ -152,6 +155,9 @@ void spread_changes(struct shard *shard, struct view key, const struct object *b
 
 void spread_found(struct shard *shard, struct view page, const struct object *object) {
     struct view root = page_owner(page);
+    if (spread_found_floor(shard, page, object)) {
+        return;
+    }
     bool may_be_hidden = !object->is_split && forebears_kind(shard, root) == VALUE_TOMBSTONE;
     const struct value *shown = may_be_hidden ? object_shown(object, shard_wall(shard), &shard->scratch) : NULL;
     if (shown != NULL && value_is_element(shown) && find_doubt(shard, root) == NULL) {

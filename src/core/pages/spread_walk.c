@@ -149,6 +149,10 @@ void spread_take_page(struct shard *shard, struct spread_job *job, uint32_t inde
         spread_take_expired(shard, job, index, &object);
         return;
     }
+    if (job->sweeps) {
+        spread_take_swept(shard, job, index, &object);
+        return;
+    }
     spread_claim_page(shard, job, &object);
     bool is_scan = job->state == SPREAD_SCANS;
     if (object.is_split && !is_scan) {
@@ -284,7 +288,7 @@ static void run_on_all(struct shard *shard, struct spread_job *job) {
     buffer_release(&encoded);
 }
 
-static bool is_complete(struct spread_job *job) {
+bool spread_is_complete(struct spread_job *job) {
     bool is_complete = true;
     for (uint32_t index = 0; index < job->count; index++) {
         is_complete = is_complete && spread_parts(job)[index].outcome == OUTCOME_DONE;
@@ -299,7 +303,7 @@ static void finish_doubt(struct shard *shard, struct spread_job *job) {
         if (job->looks < SPREAD_LOOKS_MOST) {
             spread_doubt_again(shard, root, job->kind, job->looks + 1); /* that may have been refused */
         }
-    } else if (!is_complete(job) && job->looks < SPREAD_LOOKS_MOST) {
+    } else if (!spread_is_complete(job) && job->looks < SPREAD_LOOKS_MOST) {
         spread_doubt_again(shard, root, VALUE_TOMBSTONE, job->looks + 1);
     }
     spread_finish_reply(shard, job, (struct view){0});
@@ -307,10 +311,12 @@ static void finish_doubt(struct shard *shard, struct spread_job *job) {
 
 void spread_walked(struct shard *shard, struct spread_job *job) {
     if (job->builds) {
-        finish_order(shard, job, is_complete(job));
+        finish_order(shard, job, spread_is_complete(job));
         spread_finish_reply(shard, job, (struct view){0});
     } else if (job->doubts) {
         finish_doubt(shard, job);
+    } else if (job->sweeps) {
+        spread_swept(shard, job);
     } else if (spread_has_failed(shard, job)) {
         return;
     } else if (job->gives_back) {

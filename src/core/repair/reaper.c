@@ -477,7 +477,7 @@ static void take_record(struct shard *shard, struct partition partition, const s
     if (!may_reap(shard) || !replica_is_informed(shard, keyspace, partition)) {
         return;
     }
-    if (page_is(scanned->key)) {
+    if (page_is(scanned->key) || object.floor.value != 0) {
         shard->up.page_found(shard, scanned->key, &object);
     }
     if (due_is_reapable(shard, &object) && has_expired_pages(shard, partition, scanned->key, &object)) {

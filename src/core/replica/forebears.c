@@ -349,8 +349,9 @@ static bool is_known_to(const struct forebear *forebear, struct page_place place
     const struct context *context = &forebear->object.context;
     uint32_t count;
     uint32_t from = share_of(forebear, place, &count);
-    bool is_known =
-        context_covered_by(context, &object->context) && context->greatest.value <= object->context.greatest.value;
+    bool is_known = context_covered_by(context, &object->context) &&
+                    context->greatest.value <= object->context.greatest.value &&
+                    forebear->object.floor.value <= object->floor.value;
     for (uint32_t index = from; is_known && index < from + count; index++) {
         const struct value *value = &forebear->object.values[index];
         const struct value *own = object_find(object, value->dot);

@@ -519,7 +519,7 @@ bool replica_merged(struct shard *shard, struct view key, const struct copy *cop
                     struct object *ret_merged) {
     enum conflict_rule rule = keyspace_of_key(shard->options.keyspaces, key)->conflict;
     if (object_is_absent(&copy->object)) {
-        bool was_removed = false;
+        bool was_removed = copy->above != NULL && object_has_elements_until(incoming, copy->above->floor);
         for (uint32_t index = 0; copy->above != NULL && index < incoming->value_count && !was_removed; index++) {
             was_removed = context_contains(&copy->above->context, incoming->values[index].dot);
         }

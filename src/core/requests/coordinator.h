@@ -222,6 +222,8 @@ void coordinator_pass_reads(struct shard *shard, struct view key);
 /* Answers with this node's own record of the key. */
 void coordinator_inspect(struct shard *shard, const struct operation *operation, const struct origin *origin,
                          struct partition partition);
+/* OPERATION_ON_CLOCK. */
+void coordinator_tell_time(struct shard *shard, const struct operation *operation, const struct origin *origin);
 
 void coordinator_on_put_answer(struct shard *shard, const struct source *source,
                                const struct message_put_answer *answer);
@@ -318,6 +320,8 @@ bool request_is_spread(struct shard *shard, struct request *request, const struc
 bool request_must_clear_pages(const struct request *request, const struct copy *copy);
 /* It is parked, and stamps again when that is done. */
 void request_clear_pages(struct shard *shard, struct request *request);
+/* OPERATION_SETS_FLOOR: of the root as it is stamped. */
+void request_set_floor(const struct shard *shard, const struct stamp *stamp, struct object *root);
 bool request_may_split(struct shard *shard, const struct request *request);
 /* A write makes a collection too large for one record: what comes from now on goes into pages. */
 bool request_splits(struct shard *shard, const struct request *request, const struct object *object);

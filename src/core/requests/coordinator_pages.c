@@ -1,4 +1,5 @@
 /* Where a request finds that its key's elements lie in pages, and hands work over to pages/spread.h. */
+#include "members/clock_bound.h"
 #include "replica/replica.h"
 #include "requests/coordinator.h"
 #include "shared/shard_state.h"
@@ -59,4 +60,21 @@ void coordinator_pages_cleared(struct shard *shard, uint64_t id, bool is_done) {
     } else {
         request_resume(shard, id);
     }
+}
+
+/* ---- floors ---- */
+
+void coordinator_tell_time(struct shard *shard, const struct operation *operation, const struct origin *origin) {
+    bool has_passed = clock_bound_pass(shard, (struct hybrid_time){(uint64_t)operation->addend});
+    uint64_t time = htole64(shard_time(shard).value);
+    struct result result = {.outcome = has_passed ? OUTCOME_DONE : OUTCOME_UNCHANGED,
+                            .object = view_of(&time, sizeof(time))};
+    origin_answer(shard, origin, &result);
+}
+
+/* A stamp may lie far ahead of all clocks, above an older value that does: no floor may, or it took what comes next. */
+void request_set_floor(const struct shard *shard, const struct stamp *stamp, struct object *root) {
+    struct hybrid_time floor = stamp->time.value < shard_time(shard).value ? stamp->time : shard_time(shard);
+    root->floor = floor.value > root->floor.value ? floor : root->floor;
+    root->is_split = true;
 }

@@ -739,10 +739,11 @@ static void store_put(struct shard *shard, struct request *request, struct copy 
         refuse_put(shard, request, "ERR the key's history is too long");
         return;
     }
-    if (request_has(request, OPERATION_ADD)) {
-        if (object_counter_of(&copy->object, stamp.dot.actor) != NULL) {
-            flush_sum_carried(shard, stamp.time);
-        }
+    if (request_has(request, OPERATION_SETS_FLOOR) && request->round == 0) {
+        request_set_floor(shard, &stamp, &object);
+    }
+    if (request_has(request, OPERATION_ADD) && object_counter_of(&copy->object, stamp.dot.actor) != NULL) {
+        flush_sum_carried(shard, stamp.time);
     }
     if (request_has(request, OPERATION_ADD | OPERATION_GIVES_WAY)) {
         request_count_additions(shard, request, stamp.dot.actor, 1);

@@ -558,6 +558,8 @@ static void route_to_target(struct shard *shard, const struct operation *operati
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, "ERR no such node");
     } else if (member_index_equal(target, shard->self) && operation->kind == OPERATION_SETTLE) {
         groups_settle(shard, operation, origin);
+    } else if (member_index_equal(target, shard->self) && (operation->flags & OPERATION_ON_CLOCK) != 0) {
+        coordinator_tell_time(shard, operation, origin);
     } else if (member_index_equal(target, shard->self)) {
         coordinator_inspect(shard, operation, origin, partition);
     } else if (hopped) {

@@ -112,6 +112,7 @@ struct shard_options {
     uint32_t outline_bytes;   /* objects of so many are compared by outline; the same on all nodes */
     size_t collection_bytes;  /* of one record; larger collections are split (ring/page.h) */
     size_t page_bytes;        /* of a page, likewise */
+    uint32_t floor_pages;     /* a collection of more is deleted by a floor, not page by page (pages/spread_floor.c) */
     size_t heads_bytes;       /* memory for heads of large objects (replica/heads.h); 0: none are kept */
     uint32_t scan_records;    /* that background work reads at once */
     uint32_t deadline_ms;

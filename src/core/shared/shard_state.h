@@ -52,7 +52,7 @@ struct shard_calls {
     void (*clear_expired)(struct shard *shard, struct view root);
     /* The elements under the string of that SET are to go; then its request goes on. */
     void (*clear_under)(struct shard *shard, const struct operation *set, struct partition partition, uint64_t request);
-    /* A scan has come by a page. */
+    /* A scan has come by a page, or a root with a floor. */
     void (*page_found)(struct shard *shard, struct view page, const struct object *object);
     /* This node's record of a page, or of a key above pages, is about to change. */
     void (*page_changes)(struct shard *shard, struct view key, const struct object *before, const struct object *after);
