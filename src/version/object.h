@@ -130,7 +130,11 @@ struct object object_put(const struct object *object, const struct context *past
 struct context object_past(const struct object *object, struct arena *arena);
 /* The object with the values above that time alone; what the others had counted is reset. */
 struct object object_above(const struct object *object, struct hybrid_time floor, struct arena *arena);
+/* Live or not. */
 bool object_has_elements_until(const struct object *object, struct hybrid_time time);
+static inline bool object_has_elements(const struct object *object) {
+    return object_has_elements_until(object, (struct hybrid_time){UINT64_MAX});
+}
 /* The latest value, live or not: greatest time, ties by dot, tombstones included, counters and elements aside; NULL
  * when there is none. */
 const struct value *object_latest(const struct object *object);

@@ -127,5 +127,27 @@ def test_people_are_told_how_large_one_is():
         assert told.returncode == 0 and "large" not in told.stdout, told
 
 
+def test_very_many_pages_are_deleted_at_once_and_swept_through_a_crash():
+    count = 8000
+    with Cluster(3, settings=PATIENT) as cluster:
+        nodes = cluster.nodes
+        wait_met(nodes)
+        for key in ("deleted", "set"):
+            pairs = [word for number in range(count) for word in (number, TEXT * 5)]
+            assert set(replies(nodes[0], [encode("HSET", key, *pairs[at:at + 2 * AT_ONCE])
+                                          for at in range(0, len(pairs), 2 * AT_ONCE)], 120)) == {AT_ONCE}
+        assert replies(nodes[1], [encode("DEL", "deleted")], 60) == [1]
+        assert replies(nodes[2], [encode("SET", "set", "text")], 60) == ["OK"]
+        assert sum(cluster_info(node, "gramme_large_floors") for node in nodes) == 2
+        assert replies(nodes[2], [encode("HSET", "deleted", 7, "new"), encode("HLEN", "deleted")], 60) == [1, 1]
+        for node in nodes:
+            node.kill()
+        cluster.start()
+        assert replies(nodes[1], [encode("HGETALL", "deleted"), encode("GET", "set")], 60) == [[b"7", b"new"], b"text"]
+        eventually(lambda: cluster_info(nodes[0], "gramme_tombstones_reaped") > count // 2, 180, "pages are reaped")
+        assert replies(nodes[0], [encode("RENAME", "set", "other")], 60) == ["OK"]
+        assert replies(nodes[0], [encode("HSET", "set", 8, "new"), encode("HGETALL", "set")], 60) == [1, [b"8", b"new"]]
+
+
 if __name__ == "__main__":
     sys.exit(run_tests(globals()))

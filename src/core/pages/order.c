@@ -90,6 +90,12 @@ struct order *order_new(struct shard *shard, struct view root, struct partition 
     return order;
 }
 
+void order_new_bare(struct shard *shard, struct view root, struct partition partition) {
+    struct order *order = order_new(shard, root, partition, VALUE_TOMBSTONE);
+    order->is_bare = true;
+    order->is_ready = true;
+}
+
 uint64_t orders_elements(const struct shard *shard) {
     const struct list *used = &shard->orders->used;
     uint64_t count = 0;
@@ -110,7 +116,9 @@ void order_add_page(struct shard *shard, struct order *order, const struct objec
     const struct collection *page = open_page(shard, order, object);
     for (uint32_t i = 0; i < page->count; i++) {
         const struct item *item = page->items[i];
-        (void)ranked_add(&order->ranked, large_score(order->kind, item), item->name);
+        if (!object->is_split || !view_equal(item->name, page_presence())) {
+            (void)ranked_add(&order->ranked, large_score(order->kind, item), item->name);
+        }
     }
 }
 
@@ -211,10 +219,36 @@ static bool is_new_hour_alone(const struct shard *shard, const struct object *be
     return is_alone;
 }
 
+/* The key begins anew with what this node has stamped just now, which no page can have removed. */
+static void change_bare(struct shard *shard, struct order *order, struct view key, const struct object *before,
+                        const struct object *after) {
+    enum value_type kind = VALUE_TOMBSTONE;
+    bool is_fresh = !page_is(key);
+    for (uint32_t i = 0; i < after->value_count; i++) {
+        const struct value *value = &after->values[i];
+        if (value_is_element(value)) {
+            kind = value_kind(value);
+            is_fresh = is_fresh && actor_run_tag(value->dot.actor) == shard->run_tag &&
+                       !context_contains(&before->context, value->dot);
+        }
+    }
+    if (kind != VALUE_TOMBSTONE && is_fresh) {
+        order->is_bare = false;
+        order->kind = kind;
+        order_add_page(shard, order, after);
+    } else if (kind != VALUE_TOMBSTONE) {
+        order_drop(shard, order);
+    }
+}
+
 /* What is written to a forebear itself, by somebody who knows nothing of its pages, may belong to any of them. */
 void orders_changed(struct shard *shard, struct view key, const struct object *before, const struct object *after) {
     struct order *order = shard->orders->map.size == 0 ? NULL : order_find(shard, page_owner(key));
     if (order == NULL) {
+        return;
+    }
+    if (order->is_bare) {
+        change_bare(shard, order, key, before, after);
         return;
     }
     if (page_is(key) && !before->is_split) {
@@ -223,6 +257,9 @@ void orders_changed(struct shard *shard, struct view key, const struct object *b
     }
     struct object gone = differing(shard, before, after);
     struct object come = differing(shard, after, before);
+    if (page_is(key) && before->floor.value != 0 && !object_has_elements(&gone) && !object_has_elements(&come)) {
+        return; /* it is swept */
+    }
     bool has_new_floor = after->floor.value != before->floor.value;
     if (has_new_floor || ((has_any(&gone) || has_any(&come)) && !is_new_hour_alone(shard, before, after))) {
         order_make_void(shard, order);

@@ -34,6 +34,7 @@ struct order {
     bool is_ready;
     bool is_awaited; /* somebody waits for its first element */
     uint32_t looks;  /* at a collection that may be empty, and could not be read */
+    bool is_bare;    /* of a key that has no element since its floor was set; of no kind yet */
     bool is_void;    /* it may lack something: once ready, it is of no use */
     uint32_t key_bytes;
     uint8_t key[];
@@ -51,6 +52,8 @@ void orders_release(struct shard *shard);
 /* NULL: there is none. */
 struct order *order_find(struct shard *shard, struct view root);
 struct order *order_new(struct shard *shard, struct view root, struct partition partition, enum value_type kind);
+/* All that lies here of the key is being deleted by a floor. */
+void order_new_bare(struct shard *shard, struct view root, struct partition partition);
 /* Nobody may wait for it. */
 void order_drop(struct shard *shard, struct order *order);
 

@@ -824,6 +824,7 @@ void spread_figures(const struct shard *shard, const struct figure_list *list) {
     figure_count(list, VIEW("gramme_large_commands"), shard->spread->begun);
     figure_level(list, VIEW("gramme_large_elements"), orders_elements(shard));
     figure_level(list, VIEW("gramme_large_clearing"), count_clearing(shard));
+    figure_count(list, VIEW("gramme_large_floors"), shard->spread->floors);
     figure_level(list, VIEW("gramme_large_orders"), shard->orders->map.size);
     figure_count(list, VIEW("gramme_large_orders_built"), shard->spread->built);
     figure_level(list, VIEW("gramme_large_orders_bytes"), shard->orders->blobs.bytes_in_use);

@@ -124,6 +124,7 @@ struct spread_job {
     enum spread_claim claim;
     enum spread_floor floor;
     uint32_t clocks_missing;
+    uint64_t doubts_then;      /* forebears.doubts when they were asked */
     struct hybrid_time passed; /* what clocks are asked to pass */
     bool is_in_doubt;          /* PASSES: the root's write */
     bool sweeps;               /* WALKS, CLEARS: what lies below the root's floor, for its space alone */
@@ -168,7 +169,7 @@ struct spread {
     struct pool errand_pool;
     struct list undecided;            /* struct spread_job: spread_last.c */
     struct position_series positions; /* of pushes that go on without an order */
-    uint64_t begun, built, emptied;
+    uint64_t begun, built, emptied, floors;
 };
 
 void spread_init(struct shard *shard);
@@ -262,8 +263,7 @@ void spread_above_beat(struct shard *shard);
 void spread_above_read(struct shard *shard, struct view key);
 /* The collection is split from now on. */
 void spread_look_at_split(struct shard *shard, struct view root, enum value_type kind);
-/* The reaper is to come by the pages of that root, which has a floor. */
-void spread_look_under_floor(struct shard *shard, struct view root);
+/* Its pages may hold elements below its floor. */
 void spread_sweep_soon(struct shard *shard, struct view root);
 /* Pages are below it. */
 void spread_say_split(struct shard *shard, struct view root);
@@ -305,6 +305,8 @@ void spread_consider_floor(struct shard *shard, struct spread_job *job);
 void spread_ask_clock(struct shard *shard, const struct spread_job *job, const struct spread_part *part,
                       const struct origin *origin);
 void spread_take_clock(struct shard *shard, struct spread_job *job, uint32_t index, const struct result *result);
+/* This node's record of the root is about to get that floor. */
+void spread_floor_rises(struct shard *shard, struct view root, struct hybrid_time floor);
 /* The root is written, or may be. */
 void spread_pass_floor(struct shard *shard, struct spread_job *job);
 /* Of a record that the reaper has come by. True: it is seen to. */

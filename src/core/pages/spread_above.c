@@ -4,7 +4,6 @@
  *
  * And the index of its elements is begun while they are few. */
 #include "pages/spread.h"
-#include "replica/due.h"
 #include "replica/replica.h"
 #include "requests/coordinator.h"
 #include "requests/router.h"
@@ -15,7 +14,6 @@ enum errand_kind {
     ERRAND_MAKE_FOREBEAR, /* the same, and that page has elements: if there is no such record, there has to be */
     ERRAND_SEE_TO_ORDER,  /* it was split just now, or may be empty */
     ERRAND_CLEAR_EXPIRED,
-    ERRAND_LOOK_UNDER_FLOOR,
     ERRAND_SWEEP,
     ERRAND_CHECK_ABSENCE, /* it is a page that must not be there yet, if the order is to hold */
 };
@@ -94,33 +92,15 @@ void spread_clear_expired(struct shard *shard, struct view root) {
     (void)add_errand(shard, root, ERRAND_CLEAR_EXPIRED); /* who asks is in the midst of what storage lent */
 }
 
-static void add_errand_once(struct shard *shard, struct view key, enum errand_kind what) {
+void spread_sweep_soon(struct shard *shard, struct view root) {
     const struct list *list = &shard->spread->errands;
     for (struct list_node *node = list_first(list); node != NULL; node = list_next(list, node)) {
         const struct errand *errand = CONTAINER_OF(node, struct errand, link);
-        if (errand->what == what && view_equal(blob_view(&errand->key), key)) {
+        if (errand->what == ERRAND_SWEEP && view_equal(blob_view(&errand->key), root)) {
             return;
         }
     }
-    (void)add_errand(shard, key, what);
-}
-
-void spread_look_under_floor(struct shard *shard, struct view root) {
-    add_errand_once(shard, root, ERRAND_LOOK_UNDER_FLOOR);
-}
-
-void spread_sweep_soon(struct shard *shard, struct view root) {
-    add_errand_once(shard, root, ERRAND_SWEEP);
-}
-
-/* The reaper can tell what lies below a floor only while the root is at hand. False: storage has to read that first. */
-static bool look_under_floor(struct shard *shard, const struct errand *errand) {
-    enum storage_family family = replica_family(shard, errand->partition);
-    enum storage_status status = forebears_take(shard, family, errand->partition, blob_view(&errand->key));
-    if (status == STORAGE_FOUND) {
-        due_look_again(shard, errand->partition);
-    }
-    return status != STORAGE_PENDING;
+    (void)add_errand(shard, root, ERRAND_SWEEP);
 }
 
 /* False: storage has to read it first. */
@@ -231,8 +211,6 @@ static bool run_errand(struct shard *shard, const struct errand *errand) {
         return see_to_order(shard, errand);
     case ERRAND_CHECK_ABSENCE:
         return check_absence(shard, blob_view(&errand->key));
-    case ERRAND_LOOK_UNDER_FLOOR:
-        return look_under_floor(shard, errand);
     case ERRAND_SWEEP:
         spread_sweep(shard, blob_view(&errand->key), errand->partition);
         break;

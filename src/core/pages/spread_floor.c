@@ -61,8 +61,8 @@ void spread_ask_clock(struct shard *shard, const struct spread_job *job, const s
     router_route(shard, &operation, origin, false);
 }
 
-/* False: it has told none, or one too far ahead. */
-static bool take_time(struct shard *shard, const struct result *result) {
+/* False: it has told none, or is too far from this one for either to pass the other. */
+static bool take_time(struct shard *shard, const struct spread_job *job, const struct result *result) {
     struct reader reader = reader_of(result->object);
     struct hybrid_time time = {read_u64(&reader)};
     if ((result->outcome != OUTCOME_DONE && result->outcome != OUTCOME_UNCHANGED) || !reader_finished(&reader)) {
@@ -72,7 +72,7 @@ static bool take_time(struct shard *shard, const struct result *result) {
         return true;
     }
     clock_observe(&shard->clock, shard_wall(shard), time);
-    return shard->clock.last.value >= time.value;
+    return shard->clock.last.value >= time.value && time.value >= job->passed.value;
 }
 
 void spread_take_clock(struct shard *shard, struct spread_job *job, uint32_t index, const struct result *result) {
@@ -80,7 +80,7 @@ void spread_take_clock(struct shard *shard, struct spread_job *job, uint32_t ind
     part->outcome = OUTCOME_DONE; /* the walk does without */
     job->clocks_missing--;
     if (job->state == SPREAD_WALKS) {
-        job->floor = take_time(shard, result) ? job->floor : FLOOR_REFUSED;
+        job->floor = take_time(shard, job, result) ? job->floor : FLOOR_REFUSED;
         return;
     }
     bool has_time = shard_now(shard).ns < instant_after_ms(job->begun, job->operation.deadline_ms).ns;
@@ -107,6 +107,7 @@ void spread_consider_floor(struct shard *shard, struct spread_job *job) {
     }
     if (job->floor == FLOOR_UNTRIED && may_set_floor(shard, job)) {
         job->floor = FLOOR_ASKS;
+        job->doubts_then = shard->forebears->doubts;
         ask_all_clocks(shard, job);
     }
     if (job->floor == FLOOR_ASKS && job->clocks_missing == 0) {
@@ -117,12 +118,32 @@ void spread_consider_floor(struct shard *shard, struct spread_job *job) {
     }
 }
 
+/* Where this node sets it, nothing that lies here is later: so the order is known, and who adds to the key anew need
+ * not wait for a walk over all that was deleted. */
+void spread_floor_rises(struct shard *shard, struct view root, struct hybrid_time floor) {
+    struct partition partition = ring_partition_of_key(shard->ring, root);
+    struct map_cursor cursor = {0};
+    struct map_node *node;
+    bool is_ours = false;
+    while (!is_ours && (node = map_each(&shard->spread->jobs, &cursor)) != NULL) {
+        const struct spread_job *job = CONTAINER_OF(node, struct spread_job, node);
+        is_ours = job->floor == FLOOR_SETS && job->state == SPREAD_ROOT &&
+                  job->doubts_then == shard->forebears->doubts && view_equal(job->operation.key, root);
+    }
+    if (is_ours && floor.value >= shard->clock.last.value && router_is_first(shard, partition) &&
+        order_find(shard, root) == NULL) {
+        order_new_bare(shard, root, partition);
+    }
+    due_look_soon(shard, partition);
+}
+
 void spread_pass_floor(struct shard *shard, struct spread_job *job) {
     struct spread_part *root = &spread_parts(job)[0];
     job->is_in_doubt = root->outcome != OUTCOME_DONE;
     job->reply = job->is_in_doubt ? (struct blob){0} : blob_copy(&shard->blobs, blob_view(&root->answer));
     spread_forget_parts(shard, job);
     job->state = SPREAD_PASSES;
+    shard->spread->floors++;
     ask_all_clocks(shard, job);
     spread_push_on(shard, job);
 }
@@ -140,20 +161,20 @@ static bool is_being_swept(struct shard *shard, struct view root) {
     return is_swept;
 }
 
+/* Without the root at hand the pages don't tell: then the sweep has to look. */
 bool spread_found_floor(struct shard *shard, struct view key, const struct object *object) {
     struct view root = page_owner(key);
     const struct object *held = forebears_object(shard, root);
-    if (!page_is(key)) {
-        if (held == NULL) {
-            spread_look_under_floor(shard, root);
-        }
-        return true;
+    bool is_due = false;
+    if (page_is(key)) {
+        is_due = held != NULL && held->floor.value != 0 && object_has_elements_until(object, held->floor);
+    } else if (held == NULL) {
+        is_due = forebears_are_needed(shard, STORAGE_OBJECTS, ring_partition_of_key(shard->ring, root), root);
     }
-    bool has_deleted = held != NULL && held->floor.value != 0 && object_has_elements_until(object, held->floor);
-    if (has_deleted && !is_being_swept(shard, root) && !MUTANT(FLOOR_UNSWEPT)) {
+    if (is_due && !is_being_swept(shard, root) && !MUTANT(FLOOR_UNSWEPT)) {
         spread_sweep_soon(shard, root);
     }
-    return has_deleted;
+    return is_due || !page_is(key);
 }
 
 void spread_sweep(struct shard *shard, struct view root, struct partition partition) {
@@ -185,7 +206,7 @@ void spread_take_swept(struct shard *shard, struct spread_job *job, uint32_t ind
     static const struct object nothing;
     struct spread_part *part = &spread_parts(job)[index];
     struct page_place place = part->place;
-    bool has_elements = object_has_elements_until(page, SPREAD_AT_ANY_RATE);
+    bool has_elements = object_has_elements(page);
     bool is_split = page->is_split;
     part->is_needed = holds_deleted(shard, job, place);
     struct blob past = part->is_needed ? spread_past(shard, has_elements ? &nothing : page) : (struct blob){0};
@@ -204,7 +225,7 @@ void spread_swept(struct shard *shard, struct spread_job *job) {
         return;
     }
     if (!is_complete) {
-        due_look_again(shard, job->partition);
+        due_look_soon(shard, job->partition);
     }
     spread_finish_reply(shard, job, (struct view){0});
 }

@@ -50,7 +50,8 @@ void spread_written(struct shard *shard, struct view page, struct partition part
         }
         return;
     }
-    if (kind == VALUE_TOMBSTONE || spread_is_being_emptied(shard, root, NULL)) {
+    bool is_swept = kind == VALUE_STRING && forebears_object(shard, root)->floor.value != 0;
+    if (kind == VALUE_TOMBSTONE || is_swept || spread_is_being_emptied(shard, root, NULL)) {
         return;
     }
     const struct order *order = order_find(shard, root);
@@ -135,7 +136,7 @@ void spread_changes(struct shard *shard, struct view key, const struct object *b
     }
     orders_changed(shard, key, before, after);
     if (!is_page && after->floor.value != before->floor.value) {
-        spread_look_under_floor(shard, key);
+        spread_floor_rises(shard, key, after->floor);
     }
     if (is_page && !complete_pages_has(shard, key)) {
         spread_look_above(shard, key, after);

@@ -129,14 +129,6 @@ static void take_for_order(struct shard *shard, struct spread_job *job, struct p
     }
 }
 
-static bool has_elements(const struct object *object) {
-    bool has_any = false;
-    for (uint32_t index = 0; index < object->value_count && !has_any; index++) {
-        has_any = value_is_element(&object->values[index]);
-    }
-    return has_any;
-}
-
 void spread_take_page(struct shard *shard, struct spread_job *job, uint32_t index) {
     struct object object = object_empty();
     struct page_place place = spread_parts(job)[index].place;
@@ -152,6 +144,9 @@ void spread_take_page(struct shard *shard, struct spread_job *job, uint32_t inde
     if (job->sweeps) {
         spread_take_swept(shard, job, index, &object);
         return;
+    }
+    if (object.context.greatest.value > shard_time(shard).value && job->floor != FLOOR_SETS) {
+        job->floor = FLOOR_REFUSED; /* it is far ahead of all clocks, and would outlive one */
     }
     spread_claim_page(shard, job, &object);
     bool is_scan = job->state == SPREAD_SCANS;
@@ -175,7 +170,7 @@ void spread_take_page(struct shard *shard, struct spread_job *job, uint32_t inde
         job->doubts && !object.is_split ? object_shown(&object, shard_wall(shard), &shard->scratch) : NULL;
     job->kind = shown != NULL ? value_kind(shown) : job->kind;
     /* What has expired is cleared too: its hour is the root's, which begins anew. */
-    bool is_needed = !job->builds && !job->doubts && (job->clears ? has_elements(&object) : !object.is_split);
+    bool is_needed = !job->builds && !job->doubts && (job->clears ? object_has_elements(&object) : !object.is_split);
     is_needed = is_needed && (!job->is_under_string || spread_has_string(&object));
     struct spread_part *part = &spread_parts(job)[index];
     part->is_needed = is_needed;

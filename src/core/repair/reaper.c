@@ -475,6 +475,9 @@ static void take_record(struct shard *shard, struct partition partition, const s
     due_found(shard, DUE_REAPER, &object);
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, scanned->key);
     if (!may_reap(shard) || !replica_is_informed(shard, keyspace, partition)) {
+        if (object.floor.value != 0) {
+            due_look_soon(shard, partition);
+        }
         return;
     }
     if (page_is(scanned->key) || object.floor.value != 0) {

@@ -112,13 +112,7 @@ bool due_is_reapable(const struct shard *shard, const struct object *object) {
     return at_ms != 0 && at_ms <= shard_wall(shard).ms && clock_is_beyond(shard, object);
 }
 
-void due_stored(struct shard *shard, struct partition partition, const struct object *object) {
-    struct due *due = shard->due;
-    uint64_t due_ms = is_first_owner(shard, partition.value) ? due_ms_for(shard, object) : 0;
-    if (due_ms == 0) {
-        return;
-    }
-    uint64_t made_ms = tombstone_ms(object);
+static void make_due(struct due *due, struct partition partition, uint64_t due_ms, uint64_t made_ms) {
     due->at_ms[partition.value] = sooner_ms(due->at_ms[partition.value], due_ms);
     due->oldest_ms[partition.value] = sooner_ms(due->oldest_ms[partition.value], made_ms);
     for (uint32_t reader = 0; reader < DUE_READERS; reader++) {
@@ -127,6 +121,19 @@ void due_stored(struct shard *shard, struct partition partition, const struct ob
             pass->at_ms = sooner_ms(pass->at_ms, due_ms);
             pass->oldest_ms = sooner_ms(pass->oldest_ms, made_ms);
         }
+    }
+}
+
+void due_stored(struct shard *shard, struct partition partition, const struct object *object) {
+    uint64_t due_ms = is_first_owner(shard, partition.value) ? due_ms_for(shard, object) : 0;
+    if (due_ms != 0) {
+        make_due(shard->due, partition, due_ms, tombstone_ms(object));
+    }
+}
+
+void due_look_soon(struct shard *shard, struct partition partition) {
+    if (is_first_owner(shard, partition.value)) {
+        make_due(shard->due, partition, now_ms(shard) + DUE_TOMBSTONES_MS, 0);
     }
 }
 
@@ -164,6 +171,9 @@ void due_found(struct shard *shard, enum due_reader reader, const struct object 
     struct due_pass *pass = &shard->due->passes[reader];
     pass->at_ms = sooner_ms(pass->at_ms, due_ms_for(shard, object));
     pass->oldest_ms = sooner_ms(pass->oldest_ms, tombstone_ms(object));
+    if (reader == DUE_TREES && object->floor.value != 0) {
+        due_look_soon(shard, pass->partition); /* only the reaper finds what lies below it */
+    }
 }
 
 void due_end_pass(struct shard *shard, enum due_reader reader) {

@@ -44,6 +44,8 @@ void due_stored(struct shard *shard, struct partition partition, const struct ob
 void due_replaced(struct shard *shard, struct partition partition, struct key_life was, struct key_life is);
 /* A member was met in another run: actors have ended. */
 void due_runs_changed(struct shard *shard);
+/* It may hold something to let go that no object tells by itself: elements below their root's floor. */
+void due_look_soon(struct shard *shard, struct partition partition);
 /* The partition's data is not what was written: what a pass found, or did not find, says nothing. */
 void due_look_again(struct shard *shard, struct partition partition);
 

@@ -142,14 +142,17 @@ static struct hashed *elements_by_hash(struct shard *shard, const struct object 
     return sorted(shard, elements, count, is_before_by_hash);
 }
 
-static bool is_for_all(const struct value *value) {
-    return !value_is_element(value) && value->type != VALUE_TOMBSTONE;
+/* Below a floor pages are many, and each is loaded to be swept: that must not copy a long string. */
+static bool is_for_all(const struct object *object, const struct value *value) {
+    enum { COPIED_BYTES_MOST = 1024 };
+    bool is_too_long = object->floor.value != 0 && value->bytes.size > COPIED_BYTES_MOST;
+    return !value_is_element(value) && value->type != VALUE_TOMBSTONE && !is_too_long;
 }
 
 static uint32_t count_for_all(const struct object *object) {
     uint32_t count = 0;
     for (uint32_t index = 0; index < object->value_count; index++) {
-        count += is_for_all(&object->values[index]) ? 1 : 0;
+        count += is_for_all(object, &object->values[index]) ? 1 : 0;
     }
     return count;
 }
@@ -194,7 +197,7 @@ static void keep(struct shard *shard, struct view key, struct blob record, const
         hashes[index] = elements[index].hash;
     }
     for (uint32_t index = 0; index < object->value_count; index++) {
-        if (is_for_all(&object->values[index])) {
+        if (is_for_all(object, &object->values[index])) {
             values[count + forebear->other_count++] = object->values[index];
         }
     }

@@ -621,6 +621,7 @@ bool request_make_stamp(struct shard *shard, struct request *request, const stru
     /* A store that was wiped since a flush has forgotten that its clock was moved beyond the floor. */
     uint64_t floor = floor_of_key(&shard->floor, request->operation.key).value;
     above = floor > above && !MUTANT(FLUSH_UNHELD) ? floor : above;
+    above = copy->above != NULL && copy->above->floor.value > above ? copy->above->floor.value : above; /* likewise */
     ret_stamp->mark = request_holds_hint(shard, request) ? shard->label->now : LABEL_FIRST;
     if (!label_is_learnt(shard)) {
         list_push_back(&shard->coordinator->unstamped, &request->waiting);

@@ -91,6 +91,7 @@ static const struct {
     {"gramme_large_elements", NULL, "Elements of large collections that this node keeps in order"},
     {"gramme_large_clearing", NULL, "Pages of large collections that are still to be deleted"},
     {"gramme_large_orders", NULL, "Large collections that this node keeps in order"},
+    {"gramme_large_floors", NULL, "Large collections that were deleted or replaced at once, by a floor"},
     {"gramme_large_orders_built", NULL, "Orders of large collections that were read anew"},
     {"gramme_large_orders_bytes", NULL, "Memory that the orders of large collections take"},
     {"gramme_fence_heard", NULL, "The latest fence that has begun (docs/repair.md)"},

@@ -78,6 +78,7 @@ static void write_page(struct rig *rig, uint32_t page, const struct value *value
     object.values = values;
     object.value_count = count;
     object.context.greatest = object_greatest_time(&object);
+    object.floor.value = page % 3 == 2 ? object.context.greatest.value / 2 : 0;
     buffer_clear(&rig->written[page]);
     record_encode(&rig->written[page], page % 2 == 0 ? &(struct local_actor){7, 3, 9} : &(struct local_actor){0},
                   &object);

@@ -333,6 +333,26 @@ static struct object write_field(struct fixture *fixture, const struct object *o
     return written;
 }
 
+static void test_no_element_outlives_a_floor(void **state) {
+    struct fixture *fixture = *state;
+    struct object nothing = object_empty();
+    struct object alone;
+    struct object deleted = put(fixture, &nothing, &fixture->nothing, stamp_of(8, 1, 20, 1), "text");
+    deleted.floor.value = 20;
+    for (uint64_t time = 19; time <= 21; time++) {
+        struct object unseen = write_field(fixture, &nothing, stamp_of(7, 1, time, 1), ELEMENT_SET, &alone);
+        struct object one = object_merge(&unseen, &deleted, CONFLICT_SIBLINGS, &fixture->arena);
+        struct object other = object_merge(&deleted, &unseen, CONFLICT_SIBLINGS, &fixture->arena);
+        struct object again = object_merge(&one, &unseen, CONFLICT_SIBLINGS, &fixture->arena);
+        assert_true(object_is_valid(&one) && object_equal(&one, &other) && object_equal(&one, &again));
+        assert_int_equal(object_has_elements(&one), time > 20);
+        assert_non_null(object_find(&one, (struct dot){8, 1}));
+    }
+    struct object added = write_field(fixture, &deleted, stamp_of(8, 2, 22, 1), ELEMENT_SET, &alone);
+    struct object replaced = put(fixture, &added, &added.context, stamp_of(8, 3, 23, 1), "text");
+    assert_int_equal(replaced.floor.value, 20);
+}
+
 /* Whatever is written since, and who merges no more than that write hears of it too. */
 static void test_what_is_split_stays_so(void **state) {
     struct fixture *fixture = *state;
@@ -397,6 +417,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_expiry, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(test_tombstones_are_not_live_and_do_not_expire, fixture_setup,
                                         fixture_teardown),
+        cmocka_unit_test_setup_teardown(test_no_element_outlives_a_floor, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(test_what_is_split_stays_so, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(test_invalid_objects_are_told, fixture_setup, fixture_teardown),
         cmocka_unit_test(test_random_histories_with_siblings),

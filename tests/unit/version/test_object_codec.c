@@ -295,6 +295,33 @@ static void test_a_split_object_says_so_beside_its_count_of_values(void **state)
     arena_release(&arena);
 }
 
+static void test_a_floor_is_kept_and_lies_at_or_below_the_greatest_time(void **state) {
+    (void)state;
+    struct element_change change = {.name = VIEW("f"), .bytes = VIEW("v")};
+    struct element_write write = {.kind = VALUE_FIELD, .changes = &change, .count = 1};
+    struct object nothing = object_empty();
+    struct object alone;
+    struct object read;
+    struct arena arena;
+    struct buffer encoded;
+    arena_init(&arena);
+    buffer_init(&encoded);
+    struct object object =
+        elements_write(&nothing, &(struct stamp){{7, 1}, {10}, 3}, &write, (struct wall_time){1}, &arena, &alone);
+    object.floor.value = 9;
+    object_encode(&encoded, &object);
+    assert_true(object_decode(buffer_view(&encoded), &arena, &read) && object_equal(&read, &object));
+    assert_int_equal(object_bytes_kind(buffer_view(&encoded), &arena), VALUE_FIELD);
+    assert_true(object_decode(object_bytes_outline(buffer_view(&encoded), &arena), &arena, &read));
+    assert_int_equal(read.floor.value, 9);
+    object.floor.value = 11;
+    buffer_clear(&encoded);
+    object_encode(&encoded, &object);
+    assert_false(object_decode(buffer_view(&encoded), &arena, &read));
+    buffer_release(&encoded);
+    arena_release(&arena);
+}
+
 static void test_hashes(void **state) {
     (void)state;
     struct dot dot = {1, 1};
@@ -361,6 +388,7 @@ int main(void) {
         cmocka_unit_test(test_absent_objects_have_one_spelling),
         cmocka_unit_test(test_a_usual_object_is_compact),
         cmocka_unit_test(test_a_split_object_says_so_beside_its_count_of_values),
+        cmocka_unit_test(test_a_floor_is_kept_and_lies_at_or_below_the_greatest_time),
         cmocka_unit_test(test_hashes),
         cmocka_unit_test(test_records),
     };
