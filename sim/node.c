@@ -379,6 +379,17 @@ static void start_release(struct start *start) {
     membership_release(&start->log);
 }
 
+static struct shard_driver driver_of(struct sim_shard *shard) {
+    return (struct shard_driver){.self = shard,
+                                 .session_wake = driver_session_wake,
+                                 .link_dial = driver_link_dial,
+                                 .link_wake = driver_link_wake,
+                                 .link_close = driver_link_close,
+                                 .mail_wake = driver_mail_wake,
+                                 .trace = driver_trace,
+                                 .trace_keys = true};
+}
+
 static void shard_start(struct node *node, struct sim_shard *shard, const struct start *start) {
     struct cluster *cluster = node->cluster;
     const struct store_birth *birth = start->birth;
@@ -436,14 +447,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .background_latency_ms = 50,
         .prune_pause_ms = 5000,
         .storage = store_storage(shard->store),
-        .driver = {.self = shard,
-                   .session_wake = driver_session_wake,
-                   .link_dial = driver_link_dial,
-                   .link_wake = driver_link_wake,
-                   .link_close = driver_link_close,
-                   .mail_wake = driver_mail_wake,
-                   .trace = driver_trace,
-                   .trace_keys = true},
+        .driver = driver_of(shard),
     };
     shard->shard = shard_new(&options, node_moment(node));
     shard->tick.happen = tick;

@@ -31,6 +31,11 @@ COLLECTION_COMMANDS = ["hset", "hget", "zadd", "queue", "lock", "limit"]
 # One element of ten, and one of as many as --large says.
 LARGE_COMMANDS = ["hset", "hget", "sadd", "zadd", "zrank", "list"]
 LARGE_FILLS = ["hset", "sadd", "zadd", "push"]
+# Of each type gramme-load's first collection is the large one.
+DELETIONS = [("DEL of ten", ("DEL", "hash000000000001"), b":1\r\n"),
+             ("DEL of the hash", ("DEL", "hash000000000000"), b":1\r\n"),
+             ("DEL of the set", ("DEL", "sets000000000000"), b":1\r\n"),
+             ("SET over the sorted set", ("SET", "zset000000000000", "text"), b"+OK\r\n")]
 SMALL = 10
 FILL_S = 1200
 
@@ -205,6 +210,18 @@ def measure_large(plan, system):
     return {phase_of_elements(command, elements): throughput_by_load(
                 plan, system, command, 1, "--keys", keys, "--elements", elements)
             for command in LARGE_COMMANDS for keys, elements in ((plan.keys, SMALL), (plan.large, plan.large))}
+
+
+def measure_deletions(_: Plan, system: System) -> dict:
+    """Milliseconds until the answer, once each and after the rounds: nothing is left of those collections then."""
+    told = {}
+    for name, words, expected in DELETIONS:
+        began = time.monotonic()
+        answer = ask(system.ports[0], *words, timeout_s=60)
+        told[name] = (time.monotonic() - began) * 1000
+        if answer != expected:
+            raise RuntimeError(f"{system.name}: {' '.join(words)} was answered {answer!r}")
+    return told
 
 
 def measure_additions(plan: Plan, system: System) -> dict:

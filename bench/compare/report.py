@@ -3,7 +3,7 @@
 import statistics
 from collections.abc import Iterator
 
-from measure import SMALL, phase_of_elements, phase_of_size
+from measure import DELETIONS, SMALL, phase_of_elements, phase_of_size
 
 THROUGHPUT = [("set_p1", "SET P1"), ("set_p16", "SET P16"), ("get_p1", "GET P1"), ("get_p16", "GET P16")]
 COLLECTIONS = [("hset_p1", "HSET P1"), ("hset_p16", "HSET P16"), ("hget_p1", "HGET P1"), ("hget_p16", "HGET P16"),
@@ -190,6 +190,11 @@ def _large(results, large):
     rows = [["bytes an element", *(label for _, label in types)]]
     for name, result in results.items():
         rows.append([name, *(_number(result["once"]["bytes_per_element"][command]) for command, _ in types)])
+    yield from _columns(rows)
+    yield ""
+    rows = [["ms until the answer", *(label for label, _, _ in DELETIONS)]]
+    rows += [[name, *map(_number, result["deletions"].values())] for name, result in results.items()
+             if result.get("deletions")]
     yield from _columns(rows)
     yield ""
 

@@ -12,12 +12,12 @@ LOOPBACK = "127.0.0.1"
 READY_S = 30
 
 
-def ask(port, *words):
+def ask(port, *words, timeout_s=1):
     """One RESP command on a connection of its own; the raw answer's first 64 KiB, or b"" when nobody is there."""
     request = b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in
                                                   (word.encode() for word in words))
     try:
-        with socket.create_connection((LOOPBACK, port), timeout=1) as connection:
+        with socket.create_connection((LOOPBACK, port), timeout=timeout_s) as connection:
             connection.sendall(request)
             return connection.recv(65536)
     except OSError:

@@ -21,7 +21,7 @@ def spoken(node):
 
 
 def protocol_of(binary):
-    return 9 if binary == NEXT else 8
+    return 10 if binary == NEXT else 9
 
 
 def check_links(cluster):
