@@ -143,6 +143,7 @@ void spread_pass_floor(struct shard *shard, struct spread_job *job) {
     job->reply = job->is_in_doubt ? (struct blob){0} : blob_copy(&shard->blobs, blob_view(&root->answer));
     spread_forget_parts(shard, job);
     job->state = SPREAD_PASSES;
+    job->clears = false; /* who empties the next collection deletes its root */
     shard->spread->floors++;
     ask_all_clocks(shard, job);
     spread_push_on(shard, job);
