@@ -360,7 +360,7 @@ static uint64_t seeds_to_skip(enum mutant mutant) {
         [MUTANT_INFORMED_BY_ONE] = 230,   [MUTANT_LOSS_STAYS_INFORMED] = 153, [MUTANT_FENCE_BEFORE_PROOF] = 14,
         [MUTANT_PRUNE_ALONE] = 21,        [MUTANT_FLUSH_UNHELD] = 18,         [MUTANT_FLUSH_TAKES_OLD] = 18,
         [MUTANT_JOINT_WRITES_ONE] = 12,   [MUTANT_HINT_FOR_NOBODY] = 15,      [MUTANT_REAP_IN_A_MOVE] = 19,
-        [MUTANT_USERS_UNTOLD] = 33,       [MUTANT_USERS_VOTERS_STAY] = 45,    [MUTANT_ROOT_UNKEPT] = 65,
+        [MUTANT_USERS_UNTOLD] = 33,       [MUTANT_USERS_VOTERS_STAY] = 45,    [MUTANT_ROOT_UNKEPT] = 80,
         [MUTANT_HOLD_ENDS_EARLY] = 8,     [MUTANT_PROTOCOL_UNHEEDED] = 8,     [MUTANT_FLOOR_UNASKED] = 105,
     };
     return found_by[mutant] == 0 ? 0 : found_by[mutant] - 1u;
