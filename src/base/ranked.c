@@ -503,10 +503,13 @@ void ranked_init(struct ranked *ranked, struct blobs *blobs) {
     *ranked = (struct ranked){.blobs = blobs};
 }
 
-static void release_below(struct ranked *ranked, struct blob *node, uint32_t height) {
+/* From its last leaf on, as long as `leaves` lasts. True: the node is gone. */
+static bool release_below(struct ranked *ranked, struct blob *node, uint32_t height, uint64_t *leaves) {
     if (height > 0) {
-        for (uint64_t i = 0; i < inner_of(node)->count; i++) {
-            release_below(ranked, &inner_of(node)->slots[i].child, height - 1);
+        for (struct inner *inner = inner_of(node); inner->count > 0; inner->count--) {
+            if (*leaves == 0 || !release_below(ranked, &inner->slots[inner->count - 1].child, height - 1, leaves)) {
+                return false;
+            }
         }
     } else {
         for (uint32_t position = 0; position < leaf_of(node)->count; position++) {
@@ -514,16 +517,23 @@ static void release_below(struct ranked *ranked, struct blob *node, uint32_t hei
             struct blob outside = ranked_record_blob(&record);
             give(ranked, &outside);
         }
+        --*leaves;
     }
     give(ranked, node);
+    return true;
 }
 
-void ranked_release(struct ranked *ranked) {
-    if (ranked->height > 0) {
-        release_below(ranked, &ranked->root, ranked->height);
+bool ranked_release_some(struct ranked *ranked, uint64_t leaves) {
+    if (ranked->height > 0 && !release_below(ranked, &ranked->root, ranked->height, &leaves)) {
+        return false;
     }
     ENSURE(ranked->bytes == 0);
     ranked_init(ranked, ranked->blobs);
+    return true;
+}
+
+void ranked_release(struct ranked *ranked) {
+    (void)ranked_release_some(ranked, UINT64_MAX);
 }
 
 /* All but the order of entries: for that, ranked_check() walks through them. */

@@ -30,6 +30,8 @@ struct ranked_entry {
 
 void ranked_init(struct ranked *ranked, struct blobs *blobs);
 void ranked_release(struct ranked *ranked); /* leaves it empty, and ready for use */
+/* The same by so many leaves at a time. False: some are left, and it is good for nothing but to go on with this. */
+bool ranked_release_some(struct ranked *ranked, uint64_t leaves);
 
 /* False: it was there. The name is copied; it may not lie in this set itself. */
 bool ranked_add(struct ranked *ranked, double score, struct view name);

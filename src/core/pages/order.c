@@ -6,9 +6,12 @@
 #include "shared/shard_state.h"
 #include "types/large.h"
 
+enum { LEAVES_AT_ONCE = 1024 /* that are released: about two milliseconds */ };
+
 void orders_init(struct shard *shard) {
     map_init(&shard->orders->map, 0);
     list_init(&shard->orders->used);
+    list_init(&shard->orders->dropped);
     blobs_init(&shard->orders->blobs);
 }
 
@@ -21,14 +24,28 @@ static struct view key_of(const struct order *order) {
     return view_of(order->key, order->key_bytes);
 }
 
+static void release_some(struct orders *orders, struct order *order) {
+    struct blob self = order->self;
+    if (ranked_release_some(&order->ranked, LEAVES_AT_ONCE)) {
+        list_remove(&order->link);
+        blob_give(&orders->blobs, &self);
+    }
+}
+
+void orders_beat(struct shard *shard) {
+    struct list_node *first = list_first(&shard->orders->dropped);
+    if (first != NULL) {
+        release_some(shard->orders, CONTAINER_OF(first, struct order, link));
+    }
+}
+
 void order_drop(struct shard *shard, struct order *order) {
     struct orders *orders = shard->orders;
-    struct blob self = order->self;
     ENSURE(list_empty(&order->waiting));
     map_remove(&orders->map, &order->node);
     list_remove(&order->link);
-    ranked_release(&order->ranked);
-    blob_give(&orders->blobs, &self);
+    list_push_back(&orders->dropped, &order->link);
+    release_some(orders, order);
 }
 
 void order_make_void(struct shard *shard, struct order *order) {
@@ -59,16 +76,25 @@ struct order *order_find(struct shard *shard, struct view root) {
     return order;
 }
 
+/* Where memory is wanted it can't wait. */
+static void release_dropped(struct orders *orders) {
+    while (orders->blobs.bytes_in_use > ORDERS_BYTES && !list_empty(&orders->dropped)) {
+        release_some(orders, CONTAINER_OF(list_first(&orders->dropped), struct order, link));
+    }
+}
+
 /* Those that nobody has asked for the longest go first; never one that is being built. */
 static void make_room(struct shard *shard) {
     struct orders *orders = shard->orders;
     struct list_node *next;
+    release_dropped(orders);
     for (struct list_node *node = list_first(&orders->used); node != NULL && orders->blobs.bytes_in_use > ORDERS_BYTES;
          node = next) {
         struct order *order = CONTAINER_OF(node, struct order, link);
         next = list_next(&orders->used, node);
         if (order->is_ready) {
             order_drop(shard, order);
+            release_dropped(orders);
         }
     }
 }

@@ -42,12 +42,14 @@ struct order {
 
 struct orders {
     struct map map;
-    struct list used; /* the latest last */
+    struct list used;    /* the latest last */
+    struct list dropped; /* long ones, whose memory goes bit by bit */
     struct blobs blobs;
 };
 
 void orders_init(struct shard *shard);
 void orders_release(struct shard *shard);
+void orders_beat(struct shard *shard);
 
 /* NULL: there is none. */
 struct order *order_find(struct shard *shard, struct view root);

@@ -214,6 +214,7 @@ void spread_beat(struct shard *shard) {
     struct list *doubts = &shard->spread->doubts;
     struct list_node *node;
     forebears_trim(shard);
+    orders_beat(shard);
     spread_give_up_late(shard);
     spread_above_beat(shard);
     spread_last_beat(shard);

@@ -372,7 +372,11 @@ static void test_queue(void **state) {
         }
     }
     assert_true(ranked.bytes < LENGTH * (sizeof(uint8_t[12]) + 5));
-    ranked_release(&ranked);
+    uint32_t steps = 1;
+    for (size_t bytes = ranked.bytes; !ranked_release_some(&ranked, 7); bytes = ranked.bytes, steps++) {
+        assert_true(ranked.bytes < bytes);
+    }
+    assert_true(steps > 20);
     assert_int_equal(blobs.bytes_in_use, 0);
     blobs_release(&blobs);
 }
