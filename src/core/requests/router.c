@@ -30,7 +30,8 @@ struct relay {
     struct origin origin;
     uint64_t id;
     struct instant deadline;
-    struct blob encoded; /* the operation */
+    struct operation operation; /* its views lie in `encoded` */
+    struct blob encoded;
     struct partition partition;
     struct ring *ring; /* retained: places are those of its lists */
     bool by_mail;
@@ -111,12 +112,13 @@ void router_answer(struct shard *shard, const struct origin *origin, const struc
 
 /* ---- relays ---- */
 
-static struct operation relay_operation(const struct relay *relay) {
+static void relay_keep_operation(struct shard *shard, struct relay *relay, const struct operation *operation) {
+    buffer_clear(&shard->encoded);
+    operation_encode(&shard->encoded, operation);
+    relay->encoded = blob_copy(&shard->blobs, buffer_view(&shard->encoded));
     struct reader reader = reader_of(blob_view(&relay->encoded));
-    struct operation operation = {0};
-    bool is_ours = operation_decode(&reader, &operation);
+    bool is_ours = operation_decode(&reader, &relay->operation);
     ENSURE(is_ours);
-    return operation;
 }
 
 static struct relay *relay_new(struct shard *shard, const struct operation *operation, const struct origin *origin,
@@ -131,9 +133,7 @@ static struct relay *relay_new(struct shard *shard, const struct operation *oper
     relay->counts = (operation->flags & OPERATION_WAITS) == 0;
     list_init(&relay->waiting);
     relay->deadline = instant_after_ms(shard_now(shard), operation->deadline_ms);
-    buffer_clear(&shard->encoded);
-    operation_encode(&shard->encoded, operation);
-    relay->encoded = blob_copy(&shard->blobs, buffer_view(&shard->encoded));
+    relay_keep_operation(shard, relay, operation);
     if (relay->counts) {
         load_began(shard, relay->encoded.size);
     }
@@ -258,7 +258,7 @@ static uint64_t try_ms(const struct relay *relay) {
 
 /* False when the target is out of reach after all. */
 static bool relay_send(struct shard *shard, struct relay *relay) {
-    struct operation operation = relay_operation(relay);
+    struct operation operation = relay->operation;
     uint64_t left_ms = relay_left_ms(shard, relay);
     bool is_brief = !relay->by_mail && operation_is_write(&operation) && operation_may_repeat(&operation);
     operation.deadline_ms = (uint32_t)left_ms;
@@ -299,7 +299,7 @@ static bool is_disowned(const struct relay *relay) {
 
 /* The relay's operation cannot be carried further. */
 static void relay_give_up(struct shard *shard, struct relay *relay) {
-    struct operation operation = relay_operation(relay);
+    struct operation operation = relay->operation;
     struct result result = {.outcome = OUTCOME_NOREPLICAS};
     if (!operation_is_write(&operation)) {
         result.outcome = OUTCOME_NOQUORUM;
@@ -315,7 +315,7 @@ static void relay_give_up(struct shard *shard, struct relay *relay) {
 /* The best owner left is this node: of a SET NX whose first owner could not coordinate, say. */
 static void relay_end_here(struct shard *shard, struct relay *relay) {
     struct origin origin = relay->origin;
-    struct operation operation = relay_operation(relay);
+    struct operation operation = relay->operation;
     operation.deadline_ms = (uint32_t)relay_left_ms(shard, relay);
     coordinator_begin(shard, &operation, &origin, relay->partition);
     relay_leave(shard, relay);
@@ -331,7 +331,7 @@ static bool relay_may_stand_in(const struct shard *shard, const struct relay *re
 /* No owner is in reach, and an earlier try of this SET may have landed, but can have no more effect: it is tried once
  * more here, by a fallback, as at another owner. */
 static void relay_stand_in(struct shard *shard, struct relay *relay) {
-    struct operation operation = relay_operation(relay);
+    struct operation operation = relay->operation;
     struct origin origin = {.is_relay = true, .token = relay->id};
     relay->stood_in = true;
     operation.deadline_ms = (uint32_t)relay_left_ms(shard, relay);
@@ -352,7 +352,7 @@ static bool relay_takes_later_ring(const struct shard *shard, struct relay *rela
 
 /* Sends the relay to the best owner not tried yet. Without one it waits for the tries that are open, or ends. */
 static void relay_try(struct shard *shard, struct relay *relay) {
-    struct operation operation = relay_operation(relay);
+    struct operation operation = relay->operation;
     bool is_retry = relay->tries > 0;
     while (relay_has_tries_left(relay) && relay_left_ms(shard, relay) > 0) {
         int place = router_choose_owner(shard, relay->ring, &operation, relay->partition, relay->tried);
@@ -416,7 +416,7 @@ static void relay_disown(struct shard *shard, struct relay *relay) {
 static void let_go(struct shard *shard, const struct relay *relay, const struct result *result) {
     struct held_message held;
     struct buffer message;
-    struct view key = relay_operation(relay).key;
+    struct view key = relay->operation.key;
     if (result->outcome != OUTCOME_DONE || !held_message_decode(result->object, &shard->scratch, &held)) {
         return;
     }
@@ -453,7 +453,7 @@ static void relay_finish_done(struct shard *shard, struct relay *relay) {
 
 /* A try came to nothing that is known of: another now, later, or never. */
 static void relay_lost(struct shard *shard, struct relay *relay, uint64_t try) {
-    struct operation operation = relay_operation(relay);
+    struct operation operation = relay->operation;
     if (relay->is_done) {
         return; /* who fell silent may go on */
     }
@@ -480,8 +480,7 @@ static struct relay *write_under_way(const struct shard *shard, struct view key)
     for (struct map_node *node = map_first(&shard->router->writes, hash64(key, 0)); node != NULL;
          node = map_next(node)) {
         struct relay *relay = CONTAINER_OF(node, struct relay, write);
-        struct operation operation = relay_operation(relay);
-        if (view_equal(operation.key, key)) {
+        if (view_equal(relay->operation.key, key)) {
             return relay;
         }
     }
@@ -504,8 +503,7 @@ static void relay_join_crowd(struct shard *shard, struct relay *leader, struct r
     struct router *router = shard->router;
     struct list_node *node;
     while ((node = list_first(&leader->waiting)) != NULL) {
-        struct operation operation = relay_operation(CONTAINER_OF(node, struct relay, waits));
-        if (operation_may_repeat(&operation)) {
+        if (operation_may_repeat(&CONTAINER_OF(node, struct relay, waits)->operation)) {
             break;
         }
         list_remove(node);
@@ -792,7 +790,7 @@ static bool outcome_did_nothing(enum outcome outcome) {
 
 /* The answer of one try: "nothing was done" is true of that try alone. */
 static void relay_take_result(struct shard *shard, struct relay *relay, uint64_t try, const struct result *result) {
-    struct operation operation = relay_operation(relay);
+    struct operation operation = relay->operation;
     bool is_write = operation_is_write(&operation);
     relay_close(shard, relay, try);
     if (is_disowned(relay) && (operation.flags & OPERATION_HOLD) != 0) {
@@ -861,7 +859,7 @@ void router_on_result(struct shard *shard, const struct source *source, struct v
  * (To hold a key writes nothing.) Its client is told no end before, or the write would come behind what that client
  * does next, a DEL behind a SET. */
 static bool may_be_done_yet(const struct shard *shard, const struct relay *relay, struct member_index member) {
-    struct operation operation = relay_operation(relay);
+    struct operation operation = relay->operation;
     bool is_hold = (operation.flags & OPERATION_HOLD) != 0;
     return operation_is_write(&operation) && !is_hold && !operation_may_repeat(&operation) &&
            relay_left_ms(shard, relay) > 0 && peer_is_silent(shard, member, relay->partition);
@@ -908,7 +906,7 @@ static bool relay_is_being_done(const struct shard *shard, const struct relay *r
 
 void router_on_alarm(struct shard *shard, struct alarm *alarm) {
     struct relay *relay = CONTAINER_OF(alarm, struct relay, alarm);
-    struct operation operation = relay_operation(relay);
+    struct operation operation = relay->operation;
     if (relay->is_done) {
         relay_finish_done(shard, relay);
         return;
