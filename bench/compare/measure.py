@@ -14,6 +14,7 @@ from systems import LOOPBACK, System, ask
 VALUE_BYTES = 64
 CONNECTIONS = 50
 WHOLE_S = 300
+HOT_KEY = "count:0"  # gramme-load's first counter
 
 # name, command, pipeline
 PHASES = [("set_p1", "set", 1), ("set_p16", "set", 16), ("get_p1", "get", 1), ("get_p16", "get", 16)]
@@ -80,9 +81,9 @@ class Plan:
         return plan
 
 
-def run_load(plan, system, *arguments, limit_s=300, cores=None):
-    """gramme-load against every node of a system; its JSON. `cores`: those that it keeps to."""
-    command = [plan.load, "--json", "--target", ",".join(f"{LOOPBACK}:{port}" for port in system.ports),
+def run_load(plan, system, *arguments, limit_s=300, cores=None, ports=None):
+    """gramme-load against every node of a system, or those at `ports`; its JSON. `cores`: those that it keeps to."""
+    command = [plan.load, "--json", "--target", ",".join(f"{LOOPBACK}:{port}" for port in ports or system.ports),
                "--connections", str(CONNECTIONS), "--value-bytes", str(plan.value_bytes), "--keys", str(plan.keys),
                "--wait", str(system.wait), "--pids", ",".join(map(str, system.pids())), *map(str, arguments)]
     keep = None if cores is None else lambda: os.sched_setaffinity(0, cores)
@@ -225,11 +226,11 @@ def measure_deletions(_: Plan, system: System) -> dict:
     return told
 
 
-def measure_additions(plan: Plan, system: System) -> dict:
+def measure_additions(plan: Plan, system: System, ports: list[int]) -> dict:
     """All connections add to one key, which must come to as many as were answered."""
-    ask(system.ports[0], "DEL", "count:0")
-    told = run_load(plan, system, "--mix", "incr", "--keys", 1, "--seconds", plan.phase_s)
-    total = int(ask(system.ports[0], "INCRBY", "count:0", "0")[1:])
+    ask(system.ports[0], "DEL", HOT_KEY)
+    told = run_load(plan, system, "--mix", "incr", "--keys", 1, "--seconds", plan.phase_s, ports=ports)
+    total = int(ask(system.ports[0], "INCRBY", HOT_KEY, "0")[1:])
     if not told["operations"] <= total <= told["operations"] + told["failed"]:
         raise RuntimeError(f"{system.name}: {told['operations']} additions came to {total}")
     return {"by": "gramme-load", "operations_per_second": told["operations_per_second"],
@@ -237,7 +238,8 @@ def measure_additions(plan: Plan, system: System) -> dict:
 
 
 def measure_hot(plan: Plan, system: System) -> dict:
-    return {"incr": measure_additions(plan, system),
+    return {"incr": measure_additions(plan, system, system.ports),
+            "incr_at_owner": measure_additions(plan, system, [system.port_of(HOT_KEY)]),
             **{mix: throughput_by_load(plan, system, mix, 16) for mix in ("turns", "reread")}}
 
 

@@ -162,14 +162,16 @@ def _starts(results, peers):
 
 def _hot(results: dict, peers: dict[str, str]) -> Iterator[str]:
     """Commands a second. A GET that waits for the SET before it is held against one that does not."""
-    rows = [["hot keys, a second", "INCR of one key", "/peer", "SET j, GET k, P16", "SET k, GET k, P16", "times as slow"]]
+    rows = [["hot keys, a second", "INCR by all nodes", "/peer", "at its first owner", "/peer", "SET j, GET k, P16",
+             "SET k, GET k, P16", "times as slow"]]
     for name, result in results.items():
-        phases = [result["median"][phase] for phase in ("incr", "turns", "reread")]
-        incr, turns, reread = (phase["operations_per_second"] for phase in phases)
         peer = results.get(peers.get(name))
-        rows.append([name + ("!" if any(phase["failed"] for phase in phases) else ""), _number(incr),
-                     _ratio(incr, peer and peer["median"]["incr"]["operations_per_second"]), _number(turns),
-                     _number(reread), _ratio(turns, reread)])
+        row = [name + ("!" if any(phase["failed"] for phase in result["median"].values()) else "")]
+        for phase in ("incr", "incr_at_owner"):
+            additions = result["median"][phase]["operations_per_second"]
+            row += [_number(additions), _ratio(additions, peer and peer["median"][phase]["operations_per_second"])]
+        turns, reread = (result["median"][phase]["operations_per_second"] for phase in ("turns", "reread"))
+        rows.append([*row, _number(turns), _number(reread), _ratio(turns, reread)])
     yield from _columns(rows)
     yield ""
 

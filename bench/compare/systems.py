@@ -74,6 +74,10 @@ class System:
     def pids(self):
         return [process.pid for process in self.processes]
 
+    def port_of(self, key: str) -> int:
+        """Of the server to which a client that knows the map sends commands on the key."""
+        return self.ports[0]
+
     def has_copies(self):
         """One of its processes may be killed and filled again by the others."""
         return False
@@ -178,6 +182,12 @@ class Gramme(System):
             if not any(line.strip() == "ready" for line in file):
                 return False
         return all(ask(port, "PING").startswith(b"+PONG") for port in self.ports)
+
+    def port_of(self, key: str) -> int:
+        told = subprocess.run([self.binary, "key", "explain", key, f"{LOOPBACK}:{self.ports[0]}"],
+                              capture_output=True, text=True, check=True).stdout
+        first_owner = next(line for line in told.splitlines() if line.startswith(LOOPBACK))
+        return int(first_owner.split()[0].rpartition(":")[2])
 
     def _configuration(self):
         return os.path.join(self.folder, "data", f"node{len(self.ports)}", "gramme.conf")
