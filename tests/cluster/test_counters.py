@@ -2,6 +2,7 @@
 """Counters while nodes are killed and networks parted: each addition that was acknowledged counts once, on every node,
 and none that was refused."""
 
+import contextlib
 import random
 import sys
 
@@ -121,6 +122,32 @@ def test_what_was_added_beyond_a_cut_outlives_a_set_and_a_delete():
         halves.heal()
         print(f"     {sums.check()}; of {len(LOOSE)} keys {len(seen)} were seen by what replaced them")
         assert beyond & seen & set(set_there) and beyond & seen & set(deleted_there), (beyond, seen)
+
+
+def add_in_waves(cluster, clients, waves):
+    """Every client has an INCR of one key under way before the first is listened to. What they were told."""
+    with contextlib.ExitStack() as stack:
+        connections = [stack.enter_context(cluster.nodes[number % len(cluster.nodes)].connect())
+                       for number in range(clients)]
+        told = []
+        for _ in range(waves):
+            for connection in connections:
+                connection.send(encode("INCR", "hot"))
+            told += [connection.read_reply() for connection in connections]
+        return told
+
+
+def test_a_hot_key_shares_its_writes_where_nobody_else_is_read():
+    for nodes, settings in ((1, {"replicas": 1}), (3, {"read-quorum": 1, "write-quorum": 3})):
+        with Cluster(nodes, settings=settings) as cluster:
+            wait_healthy(cluster.nodes[0])
+            assert sorted(add_in_waves(cluster, clients=60, waves=20)) == list(range(1, 1201))
+            assert sum(int(node.info()["gramme_shared_quorums"]) for node in cluster.nodes) > 0
+            for node in cluster.nodes:
+                node.kill()
+            cluster.start()
+            wait_healthy(cluster.nodes[0])
+            assert replies(cluster.nodes[-1], [encode("GET", "hot")]) == [b"1200"]
 
 
 # --- restarts, backups ------------------------------------------------------------------------------------------------

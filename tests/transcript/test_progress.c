@@ -217,6 +217,19 @@ static void large_values_take_turns_and_small_ones_pass(void **state) {
     rig_free(rig);
 }
 
+static void a_read_with_large_arguments_takes_no_turn(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    client_of(rig, 0, "SET k %s", "x*12000000");
+    client_of(rig, 1, "SET l %s", "y*12000000");
+    rig_forget(rig);
+    client_of(rig, 2, "SMISMEMBER l a %s", "z*1100000");
+    says(rig, "B: read l");
+    answer_nth(rig, 'B', 1, "absent");
+    says(rig, "client 2: [:0, :0]");
+    rig_free(rig);
+}
+
 static void what_follows_on_the_key_of_one_that_waits_stays_behind_it(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
@@ -274,6 +287,7 @@ int main(void) {
         cmocka_unit_test(who_fell_silent_is_answered),
         cmocka_unit_test(who_is_heard_on_its_bulk_link_first_is_answered_there),
         cmocka_unit_test(large_values_take_turns_and_small_ones_pass),
+        cmocka_unit_test(a_read_with_large_arguments_takes_no_turn),
         cmocka_unit_test(what_follows_on_the_key_of_one_that_waits_stays_behind_it),
         cmocka_unit_test(a_turn_is_over_when_a_value_has_grown),
         cmocka_unit_test(siblings_that_are_large_do_not_travel_again),

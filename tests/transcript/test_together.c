@@ -189,6 +189,60 @@ static void who_pops_goes_with_who_pushes(void **state) {
     rig_free(rig);
 }
 
+/* The first that waits has read as soon as it begins, and must find the others behind it then. */
+static void those_that_wait_go_together_where_one_owner_is_enough_to_read(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){.read_quorum = 1});
+    client_of(rig, 0, "INCR k");
+    says(rig, "disk: write k a1=(+1)", "B: put k a1=(+1)", "C: put k a1=(+1)");
+    client_of(rig, 1, "INCRBY k 10");
+    client_of(rig, 2, "GET k");
+    client_of(rig, 3, "INCRBY k 100");
+    disk_done(rig);
+    answer(rig, 'B', "stored");
+    says(rig, "disk: write k a3=(+111)", "B: put k a3=(+111)", "C: put k a3=(+111)", "client: :1");
+    disk_done(rig);
+    answer(rig, 'B', "stored");
+    says(rig, "client 1: :11", "client 2: 111", "client 3: :111");
+    rig_free(rig);
+}
+
+static struct rig *rig_of_one_node(void) {
+    struct rig *rig = rig_new((struct rig_options){.members = 1, .replicas = 1, .read_quorum = 1, .write_quorum = 1});
+    client_of(rig, 0, "INCR k");
+    says(rig, "disk: write k a1=(+1)");
+    return rig;
+}
+
+static void scripts_that_wait_at_a_single_node_are_one_write(void **state) {
+    (void)state;
+    struct rig *rig = rig_of_one_node();
+    for (int i = 1; i < RIG_CLIENTS; i++) {
+        client_of(rig, i, "EVAL return(redis.call('incr',KEYS[1])) 1 k");
+    }
+    says_nothing(rig);
+    disk_done(rig);
+    says(rig, "disk: write k a4=(+4)", "client: :1");
+    disk_done(rig);
+    says(rig, "client 1: :2", "client 2: :3", "client 3: :4");
+    rig_free(rig);
+}
+
+static void the_line_goes_on_behind_one_that_ends_as_it_begins(void **state) {
+    (void)state;
+    struct rig *rig = rig_of_one_node();
+    client_of(rig, 1, "LPUSH k x");
+    client_of(rig, 2, "EVAL return(redis.call('get',KEYS[1])) 1 k");
+    client_of(rig, 3, "INCR k");
+    disk_done(rig);
+    says(rig, "disk: write k a2=(+2)", "client: :1", "client 1: -WRONGTYPE...", "client 2: 1");
+    disk_done(rig);
+    says(rig, "client 3: :2");
+    client_of(rig, 0, "GET k");
+    says(rig, "client: 2");
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(additions_that_wait_are_one_put_and_have_an_answer_each),
@@ -202,6 +256,9 @@ int main(void) {
         cmocka_unit_test(who_changes_nothing_is_told_so_when_the_others_are_written),
         cmocka_unit_test(who_pops_goes_with_who_pushes),
         cmocka_unit_test(a_condition_that_does_not_hold_is_read_once_for_all),
+        cmocka_unit_test(those_that_wait_go_together_where_one_owner_is_enough_to_read),
+        cmocka_unit_test(scripts_that_wait_at_a_single_node_are_one_write),
+        cmocka_unit_test(the_line_goes_on_behind_one_that_ends_as_it_begins),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

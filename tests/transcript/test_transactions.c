@@ -94,6 +94,20 @@ static void a_key_of_another_shard_is_held_there(void **state) {
     rig_free(rig);
 }
 
+static void a_read_in_line_behind_a_transaction_passes_once_that_holds_the_key(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){.read_quorum = 1});
+    rig_key(rig, "j", "BCA");
+    client_of(rig, 1, "APPEND k x");
+    client_executes(rig, "APPEND k y", "APPEND j w");
+    client_of(rig, 2, "GET k");
+    says(rig, "B: operation hold j, hopped");
+    disk_done(rig);
+    answer_nth(rig, 'B', 0, "stored");
+    says(rig, "client 1: :1", "client 2: x");
+    rig_free(rig);
+}
+
 static void who_is_refused_a_key_lets_go_and_waits_for_it_alone(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
@@ -706,7 +720,8 @@ static void a_large_script_that_uses_another_key_is_run_again_too(void **state) 
     rig_free(rig);
 }
 
-/* A node alone answers itself at once: each ends within the one before it. */
+/* A node alone answers itself at once: each ends within the one before it. Client 2 is refused both keys and waits for
+ * j alone, so it comes to k behind client 3. */
 static void who_waits_for_a_key_is_served_in_order(void **state) {
     (void)state;
     struct rig *rig = with_two_keys((struct rig_options){.members = 1, .replicas = 1});
@@ -723,8 +738,8 @@ static void who_waits_for_a_key_is_served_in_order(void **state) {
     rig_forget(rig);
     disk_found(rig, "k");
     says(rig, "disk: write k a1=(+1)", "disk: write j aa1=y", "disk: write k a2=(+2)", "disk: write k a3=(+3)",
-         "disk: write j aa2=yz", "disk: write k a4=(+4)", "client: :1", "client 1: [:1, :2, y]", "client 2: 32",
-         "client 3: :4");
+         "disk: write k a4=(+4)", "disk: write j aa2=yz", "client: :1", "client 1: [:1, :2, y]", "client 2: 42",
+         "client 3: :3");
     rig_free(rig);
 }
 
@@ -811,6 +826,7 @@ int main(void) {
         cmocka_unit_test(rename_is_a_transaction),
         cmocka_unit_test(a_key_that_another_serves_is_held_there),
         cmocka_unit_test(a_key_of_another_shard_is_held_there),
+        cmocka_unit_test(a_read_in_line_behind_a_transaction_passes_once_that_holds_the_key),
         cmocka_unit_test(who_is_refused_a_key_lets_go_and_waits_for_it_alone),
         cmocka_unit_test(what_was_written_nowhere_begins_anew),
         cmocka_unit_test(what_a_script_publishes_is_told_when_it_is_written),

@@ -12,7 +12,8 @@
 struct key_hold {
     struct map_node node;
     struct blob key;
-    uint64_t holder;
+    uint64_t holder;     /* 0: nobody, while it is passed on */
+    bool is_passed_on;   /* hold_end() is starting those that wait */
     struct list waiting; /* struct request */
 };
 
@@ -236,11 +237,15 @@ static bool operation_holds_key(const struct operation *operation) {
 }
 
 static void hold_key(struct shard *shard, struct request *request) {
-    struct key_hold *hold = pool_take(&shard->coordinator->hold_pool);
-    hold->key = blob_copy(&shard->blobs, request->operation.key);
+    struct key_hold *hold = hold_find(shard, request->operation.key);
+    if (hold == NULL) {
+        hold = pool_take(&shard->coordinator->hold_pool);
+        hold->key = blob_copy(&shard->blobs, request->operation.key);
+        list_init(&hold->waiting);
+        map_insert(&shard->coordinator->holds, &hold->node, hash64(request->operation.key, 0));
+    }
+    ENSURE(hold->holder == 0);
     hold->holder = request->id;
-    list_init(&hold->waiting);
-    map_insert(&shard->coordinator->holds, &hold->node, hash64(request->operation.key, 0));
     request->holds_key = true;
 }
 
@@ -261,7 +266,9 @@ static void request_start(struct shard *shard, struct request *request) {
     }
     request->queued_us += (uint32_t)((shard_now(shard).ns - request->begun.ns) / NS_PER_US);
     if (operation_holds_key(&request->operation)) {
-        if (!request->holds_key && !(MUTANT(KEY_UNHELD) && request_has(request, OPERATION_HOLD))) {
+        bool goes_unheld = (MUTANT(KEY_UNHELD) && request_has(request, OPERATION_HOLD)) ||
+                           (MUTANT(HOLD_ENDS_EARLY) && request_holding(shard, request->operation.key) != NULL);
+        if (!request->holds_key && !goes_unheld) {
             hold_key(shard, request);
         }
         if (MUTANT(ELEMENTS_UNREAD) && request_has(request, OPERATION_ON_TYPE)) {
@@ -294,10 +301,11 @@ static void take_turn(struct coordinator *coordinator, struct request *request) 
     coordinator->large_bytes += request->turn_bytes;
 }
 
-/* Starts it, or lets it wait for its turn, with its key held: what comes after it on that key stays behind it. */
+/* Starts it, or lets it wait for its turn, with its key held: what comes after it on that key stays behind it. The
+ * arguments of a read go to no disk and no other owner, and its key may be held by one that it has passed. */
 static void request_enter(struct shard *shard, struct request *request) {
     struct coordinator *coordinator = shard->coordinator;
-    bool is_large = request->operation.value.size >= LARGE_BYTES;
+    bool is_large = request->operation.kind != OPERATION_READ && request->operation.value.size >= LARGE_BYTES;
     if (is_large && (!list_empty(&coordinator->large) || !has_room_for_large(coordinator, request))) {
         hold_key(shard, request);
         list_push_back(&coordinator->large, &request->waiting);
@@ -309,23 +317,27 @@ static void request_enter(struct shard *shard, struct request *request) {
     request_start(shard, request);
 }
 
-/* Starts the requests behind a hold that ended, up to the next one that holds the key itself. */
+/* Starts the requests behind a hold that ended, up to the next one that holds the key itself. The others stay in line
+ * meanwhile, since one that need not wait for its reading takes them along at once. It may also end at once: then the
+ * loop goes on, and the stack does not grow with the line. */
 static void hold_end(struct shard *shard, struct view key) {
     struct key_hold *hold = hold_find(shard, key);
-    ENSURE(hold != NULL);
-    map_remove(&shard->coordinator->holds, &hold->node);
     struct list_node *node;
-    while ((node = list_take_first(&hold->waiting)) != NULL) {
-        struct request *request = CONTAINER_OF(node, struct request, waiting);
-        struct key_hold *newer = hold_find(shard, blob_view(&hold->key));
-        if (newer != NULL) {
-            list_push_back(&newer->waiting, node);
-        } else {
-            request_enter(shard, request);
-        }
+    ENSURE(hold != NULL);
+    hold->holder = 0;
+    if (hold->is_passed_on) {
+        return;
     }
-    blob_give(&shard->blobs, &hold->key);
-    pool_give(&shard->coordinator->hold_pool, hold);
+    hold->is_passed_on = true;
+    while (hold->holder == 0 && (node = list_take_first(&hold->waiting)) != NULL) {
+        request_enter(shard, CONTAINER_OF(node, struct request, waiting));
+    }
+    hold->is_passed_on = false;
+    if (hold->holder == 0) {
+        map_remove(&shard->coordinator->holds, &hold->node);
+        blob_give(&shard->blobs, &hold->key);
+        pool_give(&shard->coordinator->hold_pool, hold);
+    }
 }
 
 /* A front of this node tells its client no end before this one: a stamp comes before whatever the client does after the
