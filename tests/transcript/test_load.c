@@ -24,6 +24,25 @@ static void beyond_the_bound_an_operation_is_turned_away(void **state) {
     rig_free(rig);
 }
 
+/* Its look at the key has the last place, and is answered within the step; so its wait is turned away. */
+static void who_finds_no_room_to_wait_is_told_so(void **state) {
+    (void)state;
+    const char *commands[] = {"BLPOP k 0", "BZPOPMIN k j 0", "BLMOVE k j LEFT LEFT 0", "XREAD BLOCK 0 STREAMS k 0"};
+    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+        struct rig *rig = rig_new((struct rig_options){.members = 1, .replicas = 1, .max_requests = 2});
+        client_of(rig, 1, "SET l v");
+        rig_forget(rig);
+        client(rig, "%s", commands[i]);
+        says(rig, "client: -BUSY...");
+        disk_done(rig);
+        says(rig, "client 1: OK");
+        client(rig, "INFO clients");
+        assert_true(was_said(rig, "blocked_clients:0"));
+        rig_forget(rig);
+        rig_free(rig);
+    }
+}
+
 static void a_client_that_pipelines_is_slowed_down_first(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.max_requests = 2});
@@ -161,6 +180,7 @@ static void a_disk_that_is_behind_refuses_and_has_not_failed(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(beyond_the_bound_an_operation_is_turned_away),
+        cmocka_unit_test(who_finds_no_room_to_wait_is_told_so),
         cmocka_unit_test(a_client_that_pipelines_is_slowed_down_first),
         cmocka_unit_test(what_is_over_gives_its_bytes_back),
         cmocka_unit_test(without_memory_values_are_refused_and_deletions_taken),

@@ -74,6 +74,7 @@ static void gather_told(struct answer *answer) {
         return;
     }
     blocking->left--;
+    blocking->has_failed = blocking->has_failed || answer->result->outcome != OUTCOME_DONE;
     if (blocking->is_asking) {
         blocking->was_woken = blocking->was_woken || is_there || blocking->left == 0;
     } else if (is_there || blocking->left == 0) {
@@ -140,11 +141,26 @@ bool blocking_begin(struct answer *answer, const struct view *keys, uint32_t cou
     return blocking_begin_with(answer, keys, questions, count);
 }
 
+/* After a question that fails the keys are tried again. Where R is 1 both may end within the step, and then no time
+ * passes in which anything could get better: the shard would do nothing else for ever. */
+static bool asks_in_vain(const struct front *front, struct blocking *blocking) {
+    enum { VAIN_TURNS_MOST = 3 };
+    bool was_vain = blocking->has_failed && blocking->asked.ns == front->now.ns;
+    blocking->vain_turns = was_vain ? blocking->vain_turns + 1 : 0;
+    blocking->has_failed = false;
+    blocking->asked = front->now;
+    return blocking->vain_turns == VAIN_TURNS_MOST;
+}
+
 bool blocking_begin_with(struct answer *answer, const struct view *keys, const struct view *questions, uint32_t count) {
     struct front *front = answer->front;
     struct pending *pending = answer->pending;
     struct blocking *blocking = blocking_of(pending);
     blocking->is_over = blocking->is_over || !blocking->may_wait || is_late(front, blocking);
+    if (!blocking->is_over && asks_in_vain(front, blocking)) {
+        answer_count_failure(answer, OUTCOME_BUSY, (struct view){0});
+        blocking->is_over = true;
+    }
     if (blocking->is_over) {
         return false;
     }

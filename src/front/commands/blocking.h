@@ -7,7 +7,7 @@
  *                     there is something, for a moment at a time (requests/waits.h)
  *
  * From its first sleep on the session is blocked, as CLIENT LIST and INFO tell it. It begins no other command; when it
- * closes, its command is gone and takes nothing more. */
+ * closes, its command is gone and takes nothing more. One whose node has no room for its questions ends with -BUSY. */
 #ifndef GRAMME_FRONT_COMMANDS_BLOCKING_H
 #define GRAMME_FRONT_COMMANDS_BLOCKING_H
 
@@ -18,13 +18,16 @@ enum { BLOCKING_TURN_MS = 2000 };
 /* Kept with the pending command. */
 struct blocking {
     bool may_wait;
-    bool is_over;    /* its time, or somebody ended it (CLIENT UNBLOCK), ... */
-    bool is_refused; /* ... with an error */
-    bool is_asking;  /* inside blocking_begin() */
-    bool was_woken;  /* meanwhile */
-    uint32_t turn;   /* answers of earlier ones count no more */
-    uint32_t left;   /* answers of this turn to come */
+    bool is_over;        /* its time, or somebody ended it (CLIENT UNBLOCK), ... */
+    bool is_refused;     /* ... with an error */
+    bool is_asking;      /* inside blocking_begin() */
+    bool was_woken;      /* meanwhile */
+    bool has_failed;     /* a question of this turn */
+    uint32_t turn;       /* answers of earlier ones count no more */
+    uint32_t left;       /* answers of this turn to come */
+    uint32_t vain_turns; /* in a row, that failed while no time passed */
     enum value_type kind;
+    struct instant asked;
     struct instant until; /* ns 0: for ever */
 };
 
