@@ -164,6 +164,27 @@ static void what_was_settled_too_late_is_let_go(void **state) {
     rig_free(rig);
 }
 
+/* B can read the key, and too few are in reach to write it: that lasts for longer than a round trip. */
+static void what_cannot_be_written_is_tried_again_after_a_rest(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    rig_key(rig, "j", "BCA");
+    client(rig, "EVAL return(redis.call('append',KEYS[2],'w')) 2 k j");
+    for (int attempt = 0; attempt < 2; attempt++) {
+        pass_ms(rig, 1);
+        answer(rig, 'B', "absent");
+        answer(rig, 'B', "held b1=v, next b2");
+        rig_forget(rig);
+        answer(rig, 'B', "noreplicas");
+        assert_int_equal(was_said(rig, "B: operation hold j"), attempt == 0);
+        answer(rig, 'B', "done"); /* it has let go */
+    }
+    rig_forget(rig);
+    pass_ms(rig, 5);
+    says(rig, "B: read k", "B: operation hold j, hopped");
+    rig_free(rig);
+}
+
 /* Subscribers hear of what was done, and once. */
 static void what_a_script_publishes_is_told_when_it_is_written(void **state) {
     (void)state;
@@ -829,6 +850,7 @@ int main(void) {
         cmocka_unit_test(a_read_in_line_behind_a_transaction_passes_once_that_holds_the_key),
         cmocka_unit_test(who_is_refused_a_key_lets_go_and_waits_for_it_alone),
         cmocka_unit_test(what_was_written_nowhere_begins_anew),
+        cmocka_unit_test(what_cannot_be_written_is_tried_again_after_a_rest),
         cmocka_unit_test(what_a_script_publishes_is_told_when_it_is_written),
         cmocka_unit_test(what_a_flush_came_between_begins_anew),
         cmocka_unit_test(what_was_written_in_part_is_in_doubt),

@@ -563,9 +563,12 @@ static bool may_begin_anew(const struct shard *shard, const struct transaction *
     return transaction->must_restart && left_ms(shard, transaction) > 0;
 }
 
+/* What was in its way twice within a moment, too few owners to write, say, will be there for a while: to try as fast as
+ * answers come would take all of a core until its deadline. */
 static void begin_anew_or_rest(struct shard *shard, struct transaction *transaction) {
-    bool is_in_vain =
-        transaction->busy == NULL ? shard_now(shard).ns == transaction->anew.ns : transaction->waits_alone;
+    bool has_just_begun =
+        transaction->anew.ns != 0 && shard_now(shard).ns < instant_after_ms(transaction->anew, REST_MS).ns;
+    bool is_in_vain = transaction->busy == NULL ? has_just_begun : transaction->waits_alone;
     if (is_in_vain) {
         rest(shard, transaction);
     } else {
