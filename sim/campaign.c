@@ -42,9 +42,9 @@ static void print_workload(const struct run_options *options) {
         [GUESTS_DRAWN] = "", [GUESTS_NONE] = " --no-guests", [GUESTS_SOME] = " --guests"};
     static const char *const transactions[] = {
         [TRANSACTIONS_DRAWN] = "", [TRANSACTIONS_NONE] = " --no-transactions", [TRANSACTIONS_SOME] = " --transactions"};
-    printf("%s%s%s%s", options->hashes == HASHES_ALONE ? " --hashes" : "", pages[options->pages],
-           options->queues == QUEUES_ALONE ? " --queues" : transactions[options->transactions],
-           guests[options->guests]);
+    printf("%s%s%s%s%s", options->hashes == HASHES_ALONE ? " --hashes" : "", pages[options->pages],
+           options->queues == QUEUES_ALONE ? " --queues" : transactions[options->transactions], guests[options->guests],
+           options->reads_one ? " --read-one" : "");
 }
 
 static void print_replay(const struct run_options *options) {

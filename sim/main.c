@@ -28,6 +28,7 @@ static const char *const usage_text =
     "  --pages          collections are split when they have two or three elements; else they are in a third of the "
     "seeds\n"
     "  --floors         the same, and DEL and SET set a floor, as they do over very many pages\n"
+    "  --read-one       R is 1 and W is 3; else both are 2\n"
     "  --guests         users come and go; else they do in a quarter of the seeds\n"
     "  --transactions   some clients run transactions and scripts; else they do in half of the seeds\n"
     "  --queues         the same clients push, pop and move items of lists; else they do in a third of those\n"
@@ -94,6 +95,7 @@ enum option_code {
     OPTION_GUESTS,
     OPTION_PAGES,
     OPTION_FLOORS,
+    OPTION_READ_ONE,
     OPTION_NO_TRANSACTIONS,
     OPTION_NO_GUESTS,
     OPTION_NO_PAGES,
@@ -107,35 +109,21 @@ enum option_code {
 };
 
 static const struct option long_options[] = {
-    {"seed", required_argument, NULL, OPTION_SEED},
-    {"seeds", required_argument, NULL, OPTION_SEEDS},
-    {"for", required_argument, NULL, OPTION_FOR},
-    {"from", required_argument, NULL, OPTION_FROM},
-    {"jobs", required_argument, NULL, OPTION_JOBS},
-    {"nodes", required_argument, NULL, OPTION_NODES},
-    {"shards", required_argument, NULL, OPTION_SHARDS},
-    {"clients", required_argument, NULL, OPTION_CLIENTS},
-    {"rate", required_argument, NULL, OPTION_RATE},
-    {"time", required_argument, NULL, OPTION_TIME},
-    {"no-faults", no_argument, NULL, OPTION_NO_FAULTS},
-    {"hashes", no_argument, NULL, OPTION_HASHES},
-    {"trace", required_argument, NULL, OPTION_TRACE},
-    {"mutant", required_argument, NULL, OPTION_MUTANT},
-    {"list-mutants", no_argument, NULL, OPTION_LIST},
-    {"kill-mutants", no_argument, NULL, OPTION_KILL},
-    {"budget", required_argument, NULL, OPTION_BUDGET},
-    {"keep-going", no_argument, NULL, OPTION_KEEP_GOING},
-    {"help", no_argument, NULL, OPTION_HELP},
-    {"transactions", no_argument, NULL, OPTION_TRANSACTIONS},
-    {"queues", no_argument, NULL, OPTION_QUEUES},
-    {"guests", no_argument, NULL, OPTION_GUESTS},
-    {"pages", no_argument, NULL, OPTION_PAGES},
-    {"no-transactions", no_argument, NULL, OPTION_NO_TRANSACTIONS},
-    {"no-guests", no_argument, NULL, OPTION_NO_GUESTS},
-    {"no-pages", no_argument, NULL, OPTION_NO_PAGES},
-    {"faults", required_argument, NULL, OPTION_FAULTS},
-    {"floors", no_argument, NULL, OPTION_FLOORS},
-    {NULL, 0, NULL, 0},
+    {"seed", required_argument, NULL, OPTION_SEED},     {"seeds", required_argument, NULL, OPTION_SEEDS},
+    {"for", required_argument, NULL, OPTION_FOR},       {"from", required_argument, NULL, OPTION_FROM},
+    {"jobs", required_argument, NULL, OPTION_JOBS},     {"nodes", required_argument, NULL, OPTION_NODES},
+    {"shards", required_argument, NULL, OPTION_SHARDS}, {"clients", required_argument, NULL, OPTION_CLIENTS},
+    {"rate", required_argument, NULL, OPTION_RATE},     {"time", required_argument, NULL, OPTION_TIME},
+    {"no-faults", no_argument, NULL, OPTION_NO_FAULTS}, {"hashes", no_argument, NULL, OPTION_HASHES},
+    {"trace", required_argument, NULL, OPTION_TRACE},   {"mutant", required_argument, NULL, OPTION_MUTANT},
+    {"list-mutants", no_argument, NULL, OPTION_LIST},   {"kill-mutants", no_argument, NULL, OPTION_KILL},
+    {"budget", required_argument, NULL, OPTION_BUDGET}, {"keep-going", no_argument, NULL, OPTION_KEEP_GOING},
+    {"help", no_argument, NULL, OPTION_HELP},           {"transactions", no_argument, NULL, OPTION_TRANSACTIONS},
+    {"queues", no_argument, NULL, OPTION_QUEUES},       {"guests", no_argument, NULL, OPTION_GUESTS},
+    {"pages", no_argument, NULL, OPTION_PAGES},         {"no-transactions", no_argument, NULL, OPTION_NO_TRANSACTIONS},
+    {"no-guests", no_argument, NULL, OPTION_NO_GUESTS}, {"no-pages", no_argument, NULL, OPTION_NO_PAGES},
+    {"faults", required_argument, NULL, OPTION_FAULTS}, {"floors", no_argument, NULL, OPTION_FLOORS},
+    {"read-one", no_argument, NULL, OPTION_READ_ONE},   {NULL, 0, NULL, 0},
 };
 
 struct command {
@@ -205,6 +193,9 @@ static bool take_workload_option(struct run_options *run, int option) {
         return true;
     case OPTION_FLOORS:
         run->pages = PAGES_WITH_FLOORS;
+        return true;
+    case OPTION_READ_ONE:
+        run->reads_one = true;
         return true;
     default:
         return false;

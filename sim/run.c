@@ -22,6 +22,7 @@
 
 enum {
     WRITE_QUORUM = 2,
+    REPLICAS = 3,
     CONVERGENCE_S = 30,
     MOVE_S = 60,
     COUNTER_KEYS = 8,
@@ -264,8 +265,9 @@ static void node_wiped(void *self, struct node *node) {
     struct run *run = self;
     const struct keyspace *keyspace = &run->cluster.keyspaces.keyspaces[0];
     account_wipe_node(&run->account, node->index);
-    /* Unless quorums are strict, what an uninformed owner has counts for R, be it old. */
-    bool is_strict = keyspace->primary_read_quorum >= keyspace->read_quorum;
+    /* Unless quorums are strict, what an uninformed owner has counts for R, be it old. And where R is 1, a node that
+     * was put back to an old disk answers alone until it meets one that knows better. */
+    bool is_strict = keyspace->primary_read_quorum >= keyspace->read_quorum && keyspace->read_quorum > 1;
     for (uint32_t index = 0; index < run->history.key_count; index++) {
         struct key_record *key = &run->history.keys[index];
         key->damaged = run->world.now;
@@ -314,7 +316,8 @@ static void acknowledged(void *self, const struct key_record *key, uint32_t valu
     }
     struct durable_copies copies =
         final_durable_copies(&run->cluster, &run->account, view_of_string(key->name), value_id);
-    uint32_t owners_least = run->cluster.keyspaces.keyspaces[0].primary_write_quorum;
+    uint32_t primary = run->cluster.keyspaces.keyspaces[0].primary_write_quorum;
+    uint32_t owners_least = primary < WRITE_QUORUM ? primary : WRITE_QUORUM; /* N may have been lowered to that */
     /* One that had stored it may have lost its disk before the last answer came. */
     const struct op_record *operation = &run->history.operations[run->history.writer_of[value_id]];
     uint32_t lost = run->nemesis.last_loss.ns > 0 && run->nemesis.last_loss.ns >= operation->start.ns ? 1 : 0;
@@ -536,12 +539,19 @@ static enum run_hashes hashes_of(const struct run_options *options) {
     return options->hashes == HASHES_DRAWN ? drawn[draw] : options->hashes;
 }
 
-static void make_keyspaces(struct run *run, struct keyspace_table *keyspaces) {
+static void make_keyspaces(struct run *run, const struct run_options *options, struct keyspace_table *keyspaces) {
     keyspace_table_init(keyspaces);
     /* Strict quorums in half of the seeds; one owner at least in a quarter; fallbacks as they come in the last. */
     uint8_t primary = (uint8_t)(rng_chance(&run->rng, 500000) ? WRITE_QUORUM : rng_below(&run->rng, WRITE_QUORUM));
     keyspaces->keyspaces[0].primary_read_quorum = primary;
     keyspaces->keyspaces[0].primary_write_quorum = primary;
+    if (options->reads_one) {
+        struct keyspace *first = &keyspaces->keyspaces[0];
+        first->read_quorum = 1;
+        first->write_quorum = REPLICAS;
+        first->primary_read_quorum = primary == WRITE_QUORUM ? 1 : 0;
+        first->primary_write_quorum = primary == WRITE_QUORUM ? REPLICAS : primary;
+    }
     add_keyspace(keyspaces, "lww:", CONFLICT_LWW, DURABILITY_SYNC);
     add_keyspace(keyspaces, "none:", CONFLICT_SIBLINGS, DURABILITY_NONE);
     add_keyspace(keyspaces, "interval:", CONFLICT_SIBLINGS, DURABILITY_INTERVAL);
@@ -574,12 +584,12 @@ static void run_init(struct run *run, const struct run_options *options) {
     history_init(&run->history);
     account_init(&run->account, &run->world, &run->history);
     add_keys(run, options);
-    make_keyspaces(run, &keyspaces);
+    make_keyspaces(run, options, &keyspaces);
     struct cluster_options cluster = {
         .node_count = options->node_count != 0 ? options->node_count : (uint32_t)rng_between(&run->rng, 3, 7),
         .spare_count = 3,
         .shard_count = options->shard_count != 0 ? options->shard_count : (uint32_t)rng_between(&run->rng, 1, 3),
-        .replica_count = 3,
+        .replica_count = REPLICAS,
         .partition_count = rng_chance(&run->rng, 500000) ? 16 : 64,
         .deadline_ms = 350, /* what moves may take eight of them: a client waits a little longer */
         .buffer_bytes = rng_chance(&run->rng, 500000) ? 0 : 4096,

@@ -32,6 +32,7 @@ struct run_options {
     const char *trace_path; /* NULL: none; "-": standard output */
     bool is_quiet_network;  /* no faults at all */
     uint32_t faults;        /* these classes and no others; 0: drawn */
+    bool reads_one;         /* R is 1 and W is N: much ends within the step in which it began */
     enum run_hashes hashes;
     enum run_transactions transactions;
     enum run_queues queues;
