@@ -147,8 +147,12 @@ static void note_fallback(struct run *run, const struct node *node, struct view 
     }
 }
 
-/* G21: another may hold the key since the node has said that it leaves. */
+/* G15: nobody else would take it. G21: another may hold the key since the node has said that it leaves. */
 static void check_stamped(struct run *run, const struct shard *shard, const struct trace_record *record) {
+    if (!object_is_whole(record->object)) {
+        report(run, "G15 key %.*s: what is written has a value whose bytes are not those of its hash",
+               (int)record->key.size, (const char *)record->key.data);
+    }
     if (shard->is_leaving && history_find_key(&run->history, record->key)->part == PART_PAIR) {
         report(run, "G21 key %.*s: a node that leaves writes it for a transaction", (int)record->key.size,
                (const char *)record->key.data);

@@ -212,8 +212,11 @@ static void write_all(struct shard *shard, struct group *group, struct change *c
         struct request *request = changes[i].request;
         changes[i].copy.record.local = request->held.local;
         request_made(shard, request, &changes[i].copy, &changes[i].made, request->held.stamp.dot);
-        blob_give(&shard->blobs, &request->before); /* nobody wants it back */
+        /* Nobody wants back what was read, but values that this node has no more are written from there. */
+        struct blob read = request->before;
+        request->before = (struct blob){0};
         request_store_everywhere(shard, request, &changes[i].copy, &(struct writing){.object = &changes[i].object});
+        blob_give(&shard->blobs, &read);
     }
     bundle_end(shard, outer);
 }

@@ -98,6 +98,14 @@ static void seeds_that_found_bugs_beside_floors_pass(void **state) {
     assert_true(run_with_pages(63000184, PAGES_WITH_FLOORS).passed);
 }
 
+/* A transaction wrote items from memory that it had given back: the hint in which it had read them had gone home. */
+static void seeds_that_found_bugs_where_one_owner_is_read_pass(void **state) {
+    const struct run_options options = {
+        .seed = 65000351, .client_count = 8, .operations_per_s = 100, .time_ns = 6 * TEN_SECONDS_NS, .reads_one = true};
+    (void)state;
+    assert_true(live(&options).passed);
+}
+
 /* Lives that are right. 766: a collection ends in more than 256 pages. 984: an item is popped twice, and the first
  * removal is lost. 992: a node that catches up passes a table from before the user whom another is taking away. */
 static void seeds_that_found_bugs_in_checkers_pass(void **state) {
@@ -117,6 +125,7 @@ int main(void) {
         cmocka_unit_test(seeds_that_found_bugs_in_users_pass),
         cmocka_unit_test(seeds_that_found_bugs_in_pages_pass),
         cmocka_unit_test(seeds_that_found_bugs_beside_floors_pass),
+        cmocka_unit_test(seeds_that_found_bugs_where_one_owner_is_read_pass),
         cmocka_unit_test(seeds_that_found_bugs_in_checkers_pass),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
