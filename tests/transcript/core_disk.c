@@ -89,6 +89,12 @@ static enum storage_status disk_read(void *self, enum storage_family family, str
     if (size == 0) {
         return STORAGE_ABSENT;
     }
+    for (size_t i = 0; i < disk->loan_count; i++) {
+        *ret_record = view_of(disk->loans[i], disk->loan_sizes[i]);
+        if (disk->loan_of[i] == record && view_equal(*ret_record, buffer_view(&record->bytes))) {
+            return STORAGE_FOUND; /* it is lent already */
+        }
+    }
     ENSURE(disk->loan_count < DISK_LOANS);
     uint8_t *loan = malloc(size);
     memcpy(loan, buffer_view(&record->bytes).data, size);

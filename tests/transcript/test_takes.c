@@ -170,6 +170,24 @@ static void a_reservation_that_nobody_ends_is_forgotten(void **state) {
     rig_free(rig);
 }
 
+/* Each has the next one woken, within one step. */
+static void a_push_passes_many_who_waited_and_have_gone(void **state) {
+    enum { GONE = 10000 };
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){.members = 1, .replicas = 1});
+    rig->disk.writes_at_once = true;
+    for (int i = 0; i < GONE; i++) {
+        client_of(rig, 1, "BLPOP k 0");
+        shard_session_closed(rig->shard, rig->sessions[1], rig->moment);
+        rig->sessions[1] = NULL;
+    }
+    client_of(rig, 1, "BLPOP k 0");
+    client(rig, "RPUSH k x");
+    assert_true(was_said(rig, "client 1: [k") && was_said(rig, ", x]"));
+    rig_forget(rig);
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_item_that_was_given_in_doubt_is_taken_until_it_is_gone),
@@ -181,6 +199,7 @@ int main(void) {
         cmocka_unit_test(a_transaction_leaves_what_was_offered_since_it_began),
         cmocka_unit_test(a_take_leaves_what_was_set_in_the_place_of_its_item),
         cmocka_unit_test(a_reservation_that_nobody_ends_is_forgotten),
+        cmocka_unit_test(a_push_passes_many_who_waited_and_have_gone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,6 +8,8 @@ struct crowd {
     struct map_node node;
     struct blob key;
     struct list waits;
+    bool is_being_woken;
+    uint32_t owed; /* so many are still to be woken then */
 };
 
 struct wait {
@@ -44,6 +46,14 @@ static struct crowd *find_crowd(const struct shard *shard, struct view key) {
     return NULL;
 }
 
+static void forget_if_empty(struct shard *shard, struct crowd *crowd) {
+    if (list_empty(&crowd->waits) && !crowd->is_being_woken) {
+        map_remove(&shard->waits->crowds, &crowd->node);
+        blob_give(&shard->blobs, &crowd->key);
+        pool_give(&shard->waits->crowd_pool, crowd);
+    }
+}
+
 /* Answers whoever waits: 1, there may be something, or 0. */
 static void end(struct shard *shard, struct wait *wait, bool is_woken) {
     struct origin origin = wait->origin;
@@ -52,11 +62,7 @@ static void end(struct shard *shard, struct wait *wait, bool is_woken) {
     list_remove(&wait->link);
     timers_cancel(&shard->timers, &wait->alarm.timer);
     pool_give(&shard->waits->wait_pool, wait);
-    if (list_empty(&crowd->waits)) {
-        map_remove(&shard->waits->crowds, &crowd->node);
-        blob_give(&shard->blobs, &crowd->key);
-        pool_give(&shard->waits->crowd_pool, crowd);
-    }
+    forget_if_empty(shard, crowd);
     router_answer(shard, &origin, &result);
 }
 
@@ -94,18 +100,30 @@ void waits_begin(struct shard *shard, const struct operation *operation, const s
     }
 }
 
-/* Who is answered may wait again at once: that one comes last, and is not woken twice. */
+/* Who is answered may wait again at once: that one comes last, and is not woken twice. Or it has the next one woken,
+ * which the loop that is under way does: there may be thousands whose clients have gone. */
 void waits_wake(struct shard *shard, struct view key, uint32_t count) {
     struct crowd *crowd = find_crowd(shard, key);
-    uint32_t waiting = 0;
-    for (struct list_node *node = crowd == NULL ? NULL : list_first(&crowd->waits); node != NULL;
-         node = list_next(&crowd->waits, node)) {
-        waiting++;
+    if (crowd == NULL) {
+        return;
     }
-    count = count < waiting ? count : waiting;
-    while (count-- > 0 && (crowd = find_crowd(shard, key)) != NULL) {
+    uint64_t wanted = (uint64_t)crowd->owed + count;
+    crowd->owed = 0;
+    for (const struct list_node *node = list_first(&crowd->waits); node != NULL && crowd->owed < wanted;
+         node = list_next(&crowd->waits, node)) {
+        crowd->owed++;
+    }
+    if (crowd->is_being_woken) {
+        return;
+    }
+    crowd->is_being_woken = true;
+    while (crowd->owed > 0 && !list_empty(&crowd->waits)) {
+        crowd->owed--;
         end(shard, CONTAINER_OF(list_first(&crowd->waits), struct wait, link), true);
     }
+    crowd->owed = 0;
+    crowd->is_being_woken = false;
+    forget_if_empty(shard, crowd);
 }
 
 void waits_on_alarm(struct shard *shard, struct alarm *alarm) {
