@@ -302,6 +302,19 @@ static void objects_survive_the_record_they_were_read_from(void **state) {
     rig_free(rig);
 }
 
+/* With nobody else to ask, each look at it would be a loss after which the reading begins again. */
+static void a_damaged_record_that_cannot_be_removed_is_an_error(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){.members = 1, .replicas = 1});
+    disk_damaged(rig, "k");
+    rig->disk.has_stopped = true;
+    client(rig, "GET k");
+    says(rig, "client: -IOERR...");
+    client(rig, "HGET k field");
+    says(rig, "client: -IOERR...");
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_set_waits_for_the_disk_to_tell_what_is_there),
@@ -325,6 +338,7 @@ int main(void) {
         cmocka_unit_test(a_replica_whose_disk_fails_says_so),
         cmocka_unit_test(a_node_whose_store_stopped_hands_writes_on),
         cmocka_unit_test(objects_survive_the_record_they_were_read_from),
+        cmocka_unit_test(a_damaged_record_that_cannot_be_removed_is_an_error),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -225,7 +225,9 @@ enum storage_status replica_load(struct shard *shard, struct partition partition
         status = STORAGE_ABSENT;
     }
     if (status == STORAGE_DAMAGED) {
-        replica_discard(shard, replica_family(shard, partition), partition, key);
+        if (!replica_discard(shard, family, partition, key)) {
+            return STORAGE_ERROR;
+        }
         is_complete = false; /* what was known of pages is forgotten with it */
         status = is_page ? forebears_fetch(shard, family, partition, key) : STORAGE_FOUND;
         if (status != STORAGE_FOUND) {
@@ -302,8 +304,8 @@ enum storage_status replica_load_bytes(struct shard *shard, struct partition par
         *ret_object = status == STORAGE_FOUND ? copy.record.object_bytes : *ret_object;
         return status;
     }
-    if (status == STORAGE_DAMAGED && !MUTANT(ERROR_IS_ABSENCE)) {
-        replica_discard(shard, family, partition, key);
+    if (status == STORAGE_DAMAGED && !MUTANT(ERROR_IS_ABSENCE) && !replica_discard(shard, family, partition, key)) {
+        return STORAGE_ERROR;
     }
     if (status != STORAGE_FOUND) {
         return status;
@@ -340,7 +342,7 @@ void replica_write_again(struct shard *shard, struct partition partition) {
     due_look_again(shard, partition);
 }
 
-void replica_discard(struct shard *shard, enum storage_family family, struct partition partition, struct view key) {
+bool replica_discard(struct shard *shard, enum storage_family family, struct partition partition, struct view key) {
     struct storage *storage = &shard->options.storage;
     shard->replica->damaged++;
     shard_trace(shard, &(struct trace_record){
@@ -356,6 +358,7 @@ void replica_discard(struct shard *shard, enum storage_family family, struct par
     if (family == STORAGE_HINTS && status != STORAGE_ERROR) {
         hint_count_lost(shard, partition);
     }
+    return status != STORAGE_ERROR;
 }
 
 struct view replica_compared(struct shard *shard, struct view object_bytes) {
