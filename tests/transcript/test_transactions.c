@@ -841,6 +841,26 @@ static void no_transaction_is_begun_while_a_member_speaks_less(void **state) {
     rig_free(rig);
 }
 
+static void who_runs_when_a_key_is_let_go_does_not_publish_for_the_transaction(void **state) {
+    (void)state;
+    struct rig *rig = with_two_keys((struct rig_options){.read_quorum = 1});
+    client_of(rig, 1, "WATCH j");
+    client_of(rig, 1, "MULTI");
+    client_of(rig, 1, "APPEND j w");
+    disk_holds(rig, "j", "b1=v");
+    disk_slow(rig, "k");
+    client(rig,
+           "EVAL return(redis.call('publish','c','x')..redis.call('append',KEYS[1],redis.call('get',KEYS[2]))) 2 k j");
+    client_of(rig, 1, "EXEC");
+    rig_forget(rig);
+    disk_found(rig, "k");
+    says(rig, "disk: write k a1=v", "B: put k a1=v", "C: put k a1=v", "client 1: (nil)");
+    disk_done(rig);
+    answer(rig, 'B', "stored");
+    says(rig, "B bulk: publish c x", "C bulk: publish c x", "client: 01");
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(exec_reads_its_keys_and_writes_them_in_one_step),
@@ -886,6 +906,7 @@ int main(void) {
         cmocka_unit_test(exec_does_nothing_once_a_watched_key_was_written),
         cmocka_unit_test(who_speaks_an_earlier_protocol_gets_single_puts),
         cmocka_unit_test(no_transaction_is_begun_while_a_member_speaks_less),
+        cmocka_unit_test(who_runs_when_a_key_is_let_go_does_not_publish_for_the_transaction),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -449,6 +449,7 @@ static bool write_changes(struct shard *shard, struct transaction *transaction, 
         note_times(shard, transaction, keys);
         transaction->is_over = true;
         transaction->published = blob_copy(&shard->blobs, scripting_published(shard));
+        buffer_clear(&shard->scripting->published); /* or whoever runs when a key is let go would tell it */
         settle_all(shard, transaction, false);
         return true;
     }
