@@ -859,6 +859,42 @@ static void items_of_one_run_come_and_go_in_one_write_each_way(void **state) {
     assert_true(writes_of_twelve_items(0) > 8); /* not heard since this node's start */
 }
 
+/* What the page has from the root is written after the root, which is forgotten by its write. */
+static void a_transaction_writes_a_page_behind_the_root_whose_elements_it_has(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){.collection_bytes = 100, .page_bytes = 4000});
+    for (int field = 0; field < 40; field++) {
+        char command[64];
+        (void)snprintf(command, sizeof(command), "HSET k %d v", field);
+        client(rig, "%s", field == 0 ? "MULTI" : "PING");
+        client(rig, "%s", command);
+    }
+    client(rig, "EXEC");
+    answer_all(rig);
+    EXPECT(rig, "MULTI", "OK");
+    EXPECT(rig, "HSET k 7 w", "QUEUED");
+    EXPECT(rig, "EXPIRE k 100", "QUEUED");
+    EXPECT(rig, "EXEC", "[:0, :1]");
+    assert_int_equal(count_page_writes(rig), 1);
+    EXPECT(rig, "HGET k 7", "w");
+    EXPECT(rig, "HLEN k", ":40");
+    rig_free(rig);
+}
+
+static void a_pop_does_not_try_every_item_of_a_list_that_has_just_expired(void **state) {
+    (void)state;
+    struct rig *rig = rig_new(small_records);
+    EXPECT(rig, "RPUSH k a*80 b*80 c*80", ":3");
+    EXPECT(rig, "PEXPIRE k 100", ":1");
+    EXPECT(rig, "LLEN k", ":3");
+    client(rig, "LPOP k");
+    pass_ms(rig, 200);
+    rig_forget(rig);
+    give_answer(rig, &rig->asked[0], "same");
+    expect_reply(rig, "LPOP", "(nil)");
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(two_who_pop_at_once_get_one_each),
@@ -912,6 +948,8 @@ int main(void) {
         cmocka_unit_test(an_owner_tells_of_the_split_to_whoever_sets_a_string_without_it),
         cmocka_unit_test(a_walk_that_has_failed_goes_no_deeper),
         cmocka_unit_test(items_of_one_run_come_and_go_in_one_write_each_way),
+        cmocka_unit_test(a_transaction_writes_a_page_behind_the_root_whose_elements_it_has),
+        cmocka_unit_test(a_pop_does_not_try_every_item_of_a_list_that_has_just_expired),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -478,7 +478,9 @@ static void looked(struct shard *shard, struct spread_job *job) {
             (void)ranked_remove(&order->ranked, 0, name);
         }
     }
-    bool may_try_again = form == LARGE_OFFERS || form == LARGE_POPS || form == LARGE_TAKES;
+    /* The order does not know of the hour: each of its elements would be tried, and none found. */
+    bool may_try_again = (form == LARGE_OFFERS || form == LARGE_POPS || form == LARGE_TAKES) &&
+                         !forebears_have_expired(shard, job->operation.key);
     if (may_try_again && count == 0 && was_asked) {
         spread_order(shard, job); /* somebody was faster */
     } else if (is_one && count > 0 && form == LARGE_OFFERS) {

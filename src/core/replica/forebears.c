@@ -327,7 +327,19 @@ static uint32_t share_of(const struct forebear *forebear, struct page_place plac
     return low;
 }
 
-/* The forebear as if it had nothing but that share, and what is for all. */
+static struct context context_in_scratch(struct shard *shard, struct context context) {
+    size_t vector = sizeof(struct dot) * context.vector_count;
+    size_t detached = sizeof(struct dot) * context.detached_count;
+    size_t resets = sizeof(struct reset) * context.reset_count;
+    uint8_t *room = arena_take(&shard->scratch, vector + detached + resets);
+    context.vector = put_aside(&room, context.vector, vector);
+    context.detached = put_aside(&room, context.detached, detached);
+    context.resets = put_aside(&room, context.resets, resets);
+    return context;
+}
+
+/* The forebear as if it had nothing but that share, and what is for all. It borrows nothing: a page's copy is good
+ * until the step ends, and a forebear may be written before that, or make room for another. */
 static struct object restricted(struct shard *shard, const struct forebear *forebear, struct page_place place) {
     struct object object = forebear->object;
     uint32_t count;
@@ -341,8 +353,10 @@ static struct object restricted(struct shard *shard, const struct forebear *fore
     share = sorted(shard, share, object.value_count, is_before_by_dot);
     for (uint32_t index = 0; index < object.value_count; index++) {
         values[index] = *share[index].value;
+        values[index].bytes = arena_copy(&shard->scratch, values[index].bytes);
     }
     object.values = values;
+    object.context = context_in_scratch(shard, object.context);
     object.is_split = false; /* that is said of the forebear */
     return object;
 }
