@@ -4,10 +4,12 @@ it is done (BLMOVE, then LREM). Each job is done once. With a node killed under 
 spoke to that node, and keeps nothing, may lose the job that was on its way to him."""
 
 import collections
+import contextlib
+import resource
 import sys
 import threading
 
-from harness import Cluster, ReplyError, eventually, run_tests
+from harness import Cluster, ReplyError, encode, eventually, run_tests
 
 CONSUMERS = 50
 PRODUCERS = 4
@@ -243,6 +245,25 @@ def test_a_list_that_is_turned_round_always_has_each_item_once():
         assert not problems, problems[:3]
         there = [int(item) for item in cluster.nodes[1].connect().command("LRANGE", "wheel", 0, -1)]
         assert there == [(there[0] + place) % 10 for place in range(10)], there
+
+
+def test_an_item_goes_down_a_long_chain_of_those_who_wait():
+    """At a single node in memory each move is done at once, and wakes the next within the same step."""
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    files = 8192 if hard == resource.RLIM_INFINITY else min(hard, 8192)
+    length = min(files - 200, 4000)
+    with contextlib.ExitStack() as stack:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (files, hard))
+        stack.callback(resource.setrlimit, resource.RLIMIT_NOFILE, (soft, hard))
+        node = stack.enter_context(Cluster(1, settings={"replicas": 1, "storage": "memory"})).nodes[0]
+        movers = [stack.enter_context(node.connect()) for _ in range(length)]
+        for number, mover in enumerate(movers):
+            mover.send(encode("BLMOVE", f"stage:{number}", f"stage:{number + 1}", "LEFT", "RIGHT", 0))
+        eventually(lambda: int(node.info("clients")["blocked_clients"]) == length, 60, "all wait")
+        with node.connect() as connection:
+            assert connection.command("RPUSH", "stage:0", "job") == 1
+            assert all(mover.read_reply() == b"job" for mover in movers)
+            assert connection.command("LRANGE", f"stage:{length}", 0, -1) == [b"job"]
 
 
 if __name__ == "__main__":

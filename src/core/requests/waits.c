@@ -8,8 +8,8 @@ struct crowd {
     struct map_node node;
     struct blob key;
     struct list waits;
-    bool is_being_woken;
-    uint32_t owed; /* so many are still to be woken then */
+    struct list_node woken; /* in waits.woken, ... */
+    uint32_t owed;          /* until so many have been */
 };
 
 struct wait {
@@ -22,6 +22,7 @@ struct wait {
 
 void waits_init(struct shard *shard) {
     map_init(&shard->waits->crowds, 64);
+    list_init(&shard->waits->woken);
     pool_init(&shard->waits->crowd_pool, sizeof(struct crowd), 32);
     pool_init(&shard->waits->wait_pool, sizeof(struct wait), 64);
 }
@@ -47,7 +48,7 @@ static struct crowd *find_crowd(const struct shard *shard, struct view key) {
 }
 
 static void forget_if_empty(struct shard *shard, struct crowd *crowd) {
-    if (list_empty(&crowd->waits) && !crowd->is_being_woken) {
+    if (list_empty(&crowd->waits) && !list_node_linked(&crowd->woken)) {
         map_remove(&shard->waits->crowds, &crowd->node);
         blob_give(&shard->blobs, &crowd->key);
         pool_give(&shard->waits->crowd_pool, crowd);
@@ -100,8 +101,24 @@ void waits_begin(struct shard *shard, const struct operation *operation, const s
     }
 }
 
-/* Who is answered may wait again at once: that one comes last, and is not woken twice. Or it has the next one woken,
- * which the loop that is under way does: there may be thousands whose clients have gone. */
+/* A crowd stays first in the list while it is being woken, so those who are answered find the list not empty. */
+static void wake_all_owed(struct shard *shard) {
+    struct list_node *node;
+    while ((node = list_first(&shard->waits->woken)) != NULL) {
+        struct crowd *crowd = CONTAINER_OF(node, struct crowd, woken);
+        if (crowd->owed > 0 && !list_empty(&crowd->waits)) {
+            crowd->owed--;
+            end(shard, CONTAINER_OF(list_first(&crowd->waits), struct wait, link), true);
+        } else {
+            crowd->owed = 0;
+            list_remove(node);
+            forget_if_empty(shard, crowd);
+        }
+    }
+}
+
+/* Who is answered may wait again at once: that one comes last, and is not woken twice. Or it has another woken, of this
+ * key or of one that it pushes to, and so on for thousands: that is left to the loop which is under way. */
 void waits_wake(struct shard *shard, struct view key, uint32_t count) {
     struct crowd *crowd = find_crowd(shard, key);
     if (crowd == NULL) {
@@ -113,17 +130,13 @@ void waits_wake(struct shard *shard, struct view key, uint32_t count) {
          node = list_next(&crowd->waits, node)) {
         crowd->owed++;
     }
-    if (crowd->is_being_woken) {
-        return;
+    bool is_under_way = !list_empty(&shard->waits->woken);
+    if (!list_node_linked(&crowd->woken)) {
+        list_push_back(&shard->waits->woken, &crowd->woken);
     }
-    crowd->is_being_woken = true;
-    while (crowd->owed > 0 && !list_empty(&crowd->waits)) {
-        crowd->owed--;
-        end(shard, CONTAINER_OF(list_first(&crowd->waits), struct wait, link), true);
+    if (!is_under_way) {
+        wake_all_owed(shard);
     }
-    crowd->owed = 0;
-    crowd->is_being_woken = false;
-    forget_if_empty(shard, crowd);
 }
 
 void waits_on_alarm(struct shard *shard, struct alarm *alarm) {

@@ -6,6 +6,7 @@
 #ifndef GRAMME_CORE_REQUESTS_WAITS_H
 #define GRAMME_CORE_REQUESTS_WAITS_H
 
+#include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
 #include "base/view.h"
@@ -17,6 +18,7 @@ struct shard;
 
 struct waits {
     struct map crowds; /* by hash of key */
+    struct list woken; /* crowds; empty between steps */
     struct pool crowd_pool;
     struct pool wait_pool;
 };
