@@ -883,16 +883,19 @@ static void a_transaction_writes_a_page_behind_the_root_whose_elements_it_has(vo
 
 static void a_pop_does_not_try_every_item_of_a_list_that_has_just_expired(void **state) {
     (void)state;
-    struct rig *rig = rig_new(small_records);
-    EXPECT(rig, "RPUSH k a*80 b*80 c*80", ":3");
-    EXPECT(rig, "PEXPIRE k 100", ":1");
-    EXPECT(rig, "LLEN k", ":3");
-    client(rig, "LPOP k");
-    pass_ms(rig, 200);
-    rig_forget(rig);
-    give_answer(rig, &rig->asked[0], "same");
-    expect_reply(rig, "LPOP", "(nil)");
-    rig_free(rig);
+    const char *pops[] = {"LPOP k", "RPOP k 1"};
+    for (size_t i = 0; i < sizeof(pops) / sizeof(pops[0]); i++) {
+        struct rig *rig = rig_new(small_records);
+        EXPECT(rig, "RPUSH k a*80 b*80 c*80", ":3");
+        EXPECT(rig, "PEXPIRE k 100", ":1");
+        EXPECT(rig, "LLEN k", ":3");
+        client(rig, "%s", pops[i]);
+        pass_ms(rig, 200);
+        rig_forget(rig);
+        give_answer(rig, &rig->asked[0], "same");
+        expect_reply(rig, pops[i], "(nil)");
+        rig_free(rig);
+    }
 }
 
 int main(void) {

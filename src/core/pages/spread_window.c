@@ -479,8 +479,8 @@ static void looked(struct shard *shard, struct spread_job *job) {
         }
     }
     /* The order does not know of the hour: each of its elements would be tried, and none found. */
-    bool may_try_again = (form == LARGE_OFFERS || form == LARGE_POPS || form == LARGE_TAKES) &&
-                         !forebears_have_expired(shard, job->operation.key);
+    bool has_expired = forebears_have_expired(shard, job->operation.key);
+    bool may_try_again = !has_expired && (form == LARGE_OFFERS || form == LARGE_POPS || form == LARGE_TAKES);
     if (may_try_again && count == 0 && was_asked) {
         spread_order(shard, job); /* somebody was faster */
     } else if (is_one && count > 0 && form == LARGE_OFFERS) {
@@ -489,7 +489,7 @@ static void looked(struct shard *shard, struct spread_job *job) {
         tell_rank(shard, job, &elements[0]);
     } else {
         const struct order *order = order_find(shard, job->operation.key);
-        bool has_others = form == LARGE_LOOKS || (order != NULL && order->ranked.count > 0);
+        bool has_others = form == LARGE_LOOKS || (!has_expired && order != NULL && order->ranked.count > 0);
         spread_run(shard, job, elements, count, form == LARGE_WINDOW, has_others ? 1 : 0);
     }
 }
