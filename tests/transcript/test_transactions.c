@@ -185,6 +185,24 @@ static void what_cannot_be_written_is_tried_again_after_a_rest(void **state) {
     rig_free(rig);
 }
 
+static void whose_time_ends_while_it_rests_is_told_what_was_in_its_way(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    rig_key(rig, "j", "BCA");
+    client(rig, "EVAL return(redis.call('append',KEYS[2],'w')) 2 k j");
+    for (int attempt = 0; attempt < 1000 && !was_said(rig, "client: "); attempt++) {
+        answer(rig, 'B', "absent");
+        answer(rig, 'B', "held b1=v, next b2");
+        answer(rig, 'B', "noreplicas");
+        answer(rig, 'B', "done");
+        rig->asked_count = attempt > 0 ? 0 : rig->asked_count; /* the second follows at once */
+        rig_forget(rig);
+        pass_ms(rig, attempt > 0 ? 5 : 0);
+    }
+    says(rig, "client: -NOREPLICAS...");
+    rig_free(rig);
+}
+
 /* Subscribers hear of what was done, and once. */
 static void what_a_script_publishes_is_told_when_it_is_written(void **state) {
     (void)state;
@@ -871,6 +889,7 @@ int main(void) {
         cmocka_unit_test(who_is_refused_a_key_lets_go_and_waits_for_it_alone),
         cmocka_unit_test(what_was_written_nowhere_begins_anew),
         cmocka_unit_test(what_cannot_be_written_is_tried_again_after_a_rest),
+        cmocka_unit_test(whose_time_ends_while_it_rests_is_told_what_was_in_its_way),
         cmocka_unit_test(what_a_script_publishes_is_told_when_it_is_written),
         cmocka_unit_test(what_a_flush_came_between_begins_anew),
         cmocka_unit_test(what_was_written_in_part_is_in_doubt),

@@ -95,6 +95,7 @@ static enum scripting_end run(struct shard *shard, struct request *request, cons
     if (scripting_is_as_watched(message, key, 1, chance.wall)) {
         end = scripting_run(shard, message, key, 1, &chance, &reply);
     } else {
+        buffer_clear(&shard->scripting->published); /* it may begin within the end of another that has published */
         scripting_write_null(message, &reply);
     }
     if (buffer_size(&reply) > SCRIPTING_REPLY_BYTES) {

@@ -449,7 +449,6 @@ static bool write_changes(struct shard *shard, struct transaction *transaction, 
         note_times(shard, transaction, keys);
         transaction->is_over = true;
         transaction->published = blob_copy(&shard->blobs, scripting_published(shard));
-        buffer_clear(&shard->scripting->published); /* or whoever runs when a key is let go would tell it */
         settle_all(shard, transaction, false);
         return true;
     }
@@ -722,6 +721,10 @@ void transactions_answered(struct shard *shard, uint64_t id, const struct result
 void transactions_on_alarm(struct shard *shard, struct alarm *alarm) {
     struct transaction *transaction = CONTAINER_OF(alarm, struct transaction, alarm);
     transaction->is_resting = false;
+    if (transaction->must_restart && !may_begin_anew(shard, transaction)) {
+        end_with(shard, transaction, OUTCOME_NOREPLICAS, "");
+        return;
+    }
     begin_anew(shard, transaction);
     go_on(shard, transaction);
 }
