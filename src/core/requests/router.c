@@ -11,6 +11,7 @@
 #include "requests/census.h"
 #include "requests/coordinator.h"
 #include "requests/holds.h"
+#include "shared/kept_operation.h"
 #include "shared/shard_state.h"
 #include "wire/edit.h"
 #include "wire/group_message.h"
@@ -112,15 +113,6 @@ void router_answer(struct shard *shard, const struct origin *origin, const struc
 
 /* ---- relays ---- */
 
-static void relay_keep_operation(struct shard *shard, struct relay *relay, const struct operation *operation) {
-    buffer_clear(&shard->encoded);
-    operation_encode(&shard->encoded, operation);
-    relay->encoded = blob_copy(&shard->blobs, buffer_view(&shard->encoded));
-    struct reader reader = reader_of(blob_view(&relay->encoded));
-    bool is_ours = operation_decode(&reader, &relay->operation);
-    ENSURE(is_ours);
-}
-
 static struct relay *relay_new(struct shard *shard, const struct operation *operation, const struct origin *origin,
                                struct partition partition) {
     struct router *router = shard->router;
@@ -133,7 +125,7 @@ static struct relay *relay_new(struct shard *shard, const struct operation *oper
     relay->counts = (operation->flags & OPERATION_WAITS) == 0;
     list_init(&relay->waiting);
     relay->deadline = instant_after_ms(shard_now(shard), operation->deadline_ms);
-    relay_keep_operation(shard, relay, operation);
+    relay->encoded = operation_keep(shard, operation, &relay->operation);
     if (relay->counts) {
         load_began(shard, relay->encoded.size);
     }

@@ -153,7 +153,7 @@ void scripting_tell(struct shard *shard, struct view published) {
         (void)front_deliver(shard->front, is_sharded, channel, payload);
         publish_spread(shard, is_sharded, channel, payload);
     }
-    buffer_clear(&shard->scripting->published); /* the next may not run at all, since its keys are not as watched */
+    buffer_clear(&shard->scripting->published); /* it is told once */
 }
 
 static void session_wake(void *self, struct session *session) {
