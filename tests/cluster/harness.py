@@ -9,6 +9,7 @@ import contextlib
 import ctypes
 import os
 import random
+import resource
 import shutil
 import signal
 import socket
@@ -410,6 +411,18 @@ for _number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
 
 
 # --- tests ------------------------------------------------------------------------------------------------------------
+
+@contextlib.contextmanager
+def many_files():
+    """This process, and nodes that it starts meanwhile, may open so many: 8,192, or all that the machine allows."""
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    files = 8192 if hard == resource.RLIM_INFINITY else min(hard, 8192)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files, hard))
+    try:
+        yield files
+    finally:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
+
 
 def eventually(condition, seconds, what):
     """Waits for a state, not for a time."""

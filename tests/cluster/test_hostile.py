@@ -6,13 +6,12 @@ nodes. Each time: the node answers as it should or closes, its memory stays boun
 import contextlib
 import os
 import random
-import resource
 import socket
 import sys
 import threading
 import time
 
-from harness import Cluster, ReplyError, Resp, encode, eventually, run_tests
+from harness import Cluster, ReplyError, Resp, encode, eventually, many_files, run_tests
 
 MIB = 1024 * 1024
 SEED = 20260101
@@ -312,17 +311,12 @@ def test_more_clients_than_allowed():
 
 
 def test_two_thousand_idle_clients():
-    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, 8192) if hard != resource.RLIM_INFINITY else 8192, hard))
-    try:
-        with one_node_of_three() as node, bounded_memory(node, 100 * MIB), contextlib.ExitStack() as stack:
-            for _ in range(2000):
-                stack.enter_context(contextlib.closing(socket.create_connection(("127.0.0.1", node.port), 5)))
-            with node.connect() as connection:
-                for _ in range(100):
-                    assert connection.command("PING") == "PONG"
-    finally:
-        resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
+    with many_files(), one_node_of_three() as node, bounded_memory(node, 100 * MIB), contextlib.ExitStack() as stack:
+        for _ in range(2000):
+            stack.enter_context(contextlib.closing(socket.create_connection(("127.0.0.1", node.port), 5)))
+        with node.connect() as connection:
+            for _ in range(100):
+                assert connection.command("PING") == "PONG"
 
 
 def peer_connect(node):

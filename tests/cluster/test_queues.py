@@ -5,11 +5,10 @@ spoke to that node, and keeps nothing, may lose the job that was on its way to h
 
 import collections
 import contextlib
-import resource
 import sys
 import threading
 
-from harness import Cluster, ReplyError, encode, eventually, run_tests
+from harness import Cluster, ReplyError, encode, eventually, many_files, run_tests
 
 CONSUMERS = 50
 PRODUCERS = 4
@@ -249,12 +248,8 @@ def test_a_list_that_is_turned_round_always_has_each_item_once():
 
 def test_an_item_goes_down_a_long_chain_of_those_who_wait():
     """At a single node in memory each move is done at once, and wakes the next within the same step."""
-    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    files = 8192 if hard == resource.RLIM_INFINITY else min(hard, 8192)
-    length = min(files - 200, 4000)
-    with contextlib.ExitStack() as stack:
-        resource.setrlimit(resource.RLIMIT_NOFILE, (files, hard))
-        stack.callback(resource.setrlimit, resource.RLIMIT_NOFILE, (soft, hard))
+    with many_files() as files, contextlib.ExitStack() as stack:
+        length = min(files - 200, 4000)
         node = stack.enter_context(Cluster(1, settings={"replicas": 1, "storage": "memory"})).nodes[0]
         movers = [stack.enter_context(node.connect()) for _ in range(length)]
         for number, mover in enumerate(movers):

@@ -863,11 +863,9 @@ static void items_of_one_run_come_and_go_in_one_write_each_way(void **state) {
 static void a_transaction_writes_a_page_behind_the_root_whose_elements_it_has(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.collection_bytes = 100, .page_bytes = 4000});
+    client(rig, "MULTI"); /* so that all of them lie in the root */
     for (int field = 0; field < 40; field++) {
-        char command[64];
-        (void)snprintf(command, sizeof(command), "HSET k %d v", field);
-        client(rig, "%s", field == 0 ? "MULTI" : "PING");
-        client(rig, "%s", command);
+        client(rig, "HSET k %d v", field);
     }
     client(rig, "EXEC");
     answer_all(rig);
