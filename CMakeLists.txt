@@ -5,7 +5,8 @@ option(GRAMME_PURE_ONLY "Build only the layers that need neither RocksDB nor lib
 set(GRAMME_SANITIZE "" CACHE STRING "Sanitizers for the whole build, comma separated, as for -fsanitize=")
 option(GRAMME_FUZZ "Build the fuzz targets with libFuzzer (clang) instead of the replay driver" OFF)
 option(GRAMME_COVERAGE "Instrument for gcov" OFF)
-option(GRAMME_WERROR "Warnings are errors; packages are built by compilers that we have never seen" ON)
+# CI sets the variable. Elsewhere the new warnings of a newer compiler must not stop a build.
+option(GRAMME_WERROR "Treat warnings as errors" $ENV{GRAMME_WERROR})
 option(BUILD_TESTING "Build the tests, where cmocka is installed" ON)
 
 include(cmake/flags.cmake)
