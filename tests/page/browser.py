@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import shutil
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
@@ -17,12 +18,12 @@ PHONE = (390, 844)
 class Browser:
     def __init__(self):
         options = webdriver.ChromeOptions()
-        options.binary_location = "/usr/bin/chromium"
         for argument in ("--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--hide-scrollbars",
                          "--disable-background-networking", "--disable-component-update", "--no-first-run"):
             options.add_argument(argument)
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
-        self.driver = webdriver.Chrome(service=Service("/usr/bin/chromedriver"), options=options)
+        # The driver finds its own browser. Where Chromium is a snap, the driver cannot start one from outside the snap.
+        self.driver = webdriver.Chrome(service=Service(shutil.which("chromedriver")), options=options)
         self.look()
 
     def look(self, size=DESKTOP, is_dark=False):
