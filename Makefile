@@ -8,6 +8,8 @@ FROM ?= 1
 FOR ?=
 SOAK_SECONDS ?= 600
 RUNS ?=
+SUITES ?=
+SUITE ?= bookworm
 OPTIONS ?=
 COMMANDS ?= 1000000
 PREFIX ?= /usr/local
@@ -42,7 +44,10 @@ deb:
 	@echo "made $$(ls -t ../gramme_*.deb | head -n 1); install it with: apt install $$(realpath "$$(ls -t ../gramme_*.deb | head -n 1)")"
 
 test: dependencies
-	@scripts/test
+	@scripts/test $(SUITES)
+
+fresh-debian:
+	@scripts/fresh-debian $(SUITE) $(SUITES)
 
 bench: dependencies
 	@scripts/build bench gramme gramme-load resp-floor
@@ -122,7 +127,8 @@ help:
 	@echo "make shop-day     three million checkouts as fast as this machine can, a node killed on the way; every cart checked"
 	@echo "make deb          ../gramme_VERSION_ARCHITECTURE.deb: a package that runs a node as a service"
 	@echo "make install      what 'make' has built, to DESTDIR=$(DESTDIR) PREFIX=$(PREFIX); starts nothing"
-	@echo "make test         build everything and run every test; ends with 'N passed, N failed'"
+	@echo "make test         build everything and run every test; ends with 'N passed, N failed'; SUITES=\"NAME ...\" chooses some"
+	@echo "make fresh-debian 'make run' and 'make test' on a new Debian SUITE=$(SUITE) with only git and make; needs root"
 	@echo "make bench        measure beside redis-server; OPTIONS=--help tells how to measure less"
 	@echo "make bench-start  how soon a killed node is whole again, beside redis-server's replica"
 	@echo "make bench-idle   what ten thousand idle connections cost the others"
@@ -144,4 +150,4 @@ help:
 	@echo "make clean        remove build/ (the data in DATA stays)"
 
 .DEFAULT_GOAL := build
-.PHONY: screenshots build run shop shop-day install deb test bench flamegraph bench-idle bench-start bench-gossip bench-placement sim fuzz soak acceptance namespaces installing differential docs format tidy dependencies clean models models-large help
+.PHONY: screenshots build run shop shop-day install deb test fresh-debian bench flamegraph bench-idle bench-start bench-gossip bench-placement sim fuzz soak acceptance namespaces installing differential docs format tidy dependencies clean models models-large help
