@@ -35,13 +35,14 @@
  *          its segments, not their hash (shared/hash_tree.h).
  *      9   the floor of a large collection (pages/spread_floor.c). None is set until each member was heard to speak it;
  *          once there is one, who speaks less cannot read that key.
- *      10  PING and PONG tell the requests that their sender has under way. Spoken by gramme-next, which exists to show
+ *      10  everything that release 0.3.0 adds. Each addition has its own PROTOCOL_WITH_ name below.
+ *      11  PING and PONG tell the requests that their sender has under way. Spoken by gramme-next, which exists to show
  *          that an upgrade works, and by some nodes of the simulator; the next change of the protocol takes its place.
  */
 enum {
     PROTOCOL_VERSION_LEAST = 1,
-    PROTOCOL_VERSION = 9,
-    PROTOCOL_VERSION_NEXT = 10,
+    PROTOCOL_VERSION = 10,
+    PROTOCOL_VERSION_NEXT = 11,
     PROTOCOL_WITH_COUNTERS = 2,
     PROTOCOL_WITH_DATABASES = 3,
     PROTOCOL_WITH_ELEMENTS = 4,
@@ -51,6 +52,8 @@ enum {
     PROTOCOL_WITH_RUNS = 8,
     PROTOCOL_WITH_SUMS = 8,
     PROTOCOL_WITH_FLOORS = 9,
+    PROTOCOL_WITH_SCRIPT_REPORTS = 10, /* a script's reply can carry its log lines, commands and ACL denials */
+    PROTOCOL_WITH_MOVE_WAITS = 10,     /* OPERATION_FOR_MOVE; a blocked client waits on past a key of another type */
 };
 
 /* What both ends speak; 0: there is none. */
