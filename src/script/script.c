@@ -6,6 +6,7 @@
 #include "script/own_libraries.h"
 #include "script/reply.h"
 #include "script/sandbox.h"
+#include "wire/limit_errors.h"
 #include "wire/resp_writer.h"
 
 #include <stdlib.h>
@@ -219,11 +220,17 @@ static void tidy(struct scripts *scripts) {
     }
 }
 
-bool script_run(struct scripts *scripts, const struct script_run *run, const struct script_world *world,
-                struct buffer *reply) {
+/* A command was refused for a limit, and the script did not recover from that. */
+static bool reports_limit(const struct buffer *reply, size_t begin) {
+    struct view text = view_slice(buffer_view(reply), begin, buffer_size(reply) - begin);
+    return text.size > 0 && text.data[0] == '-' && limit_error_in(text);
+}
+
+enum script_outcome script_run(struct scripts *scripts, const struct script_run *run, const struct script_world *world,
+                               struct buffer *reply) {
     struct machine *machine = &scripts->machine;
     if (!script_compile(scripts, run->text, reply)) {
-        return true;
+        return SCRIPT_FINISHED;
     }
     size_t begin = buffer_size(reply);
     struct job job = {.scripts = scripts, .text = run->text, .reply = reply};
@@ -237,13 +244,16 @@ bool script_run(struct scripts *scripts, const struct script_run *run, const str
     if (end != MACHINE_GOES_ON && end != MACHINE_STOPPED) {
         write_end(machine, machine_end_text(end), run->text, reply);
         renew_state(scripts);
-        return true;
+        return SCRIPT_ABORTED;
     }
     if (end == MACHINE_GOES_ON && status != 0) {
         write_failure(machine->lua, reply, "ERR "); /* what it returned could not be made a reply */
     }
     tidy(scripts);
-    return end != MACHINE_STOPPED;
+    if (end == MACHINE_STOPPED) {
+        return SCRIPT_INTERRUPTED;
+    }
+    return reports_limit(reply, begin) ? SCRIPT_ABORTED : SCRIPT_FINISHED;
 }
 
 void script_name(struct view text, char ret_name[SCRIPT_NAME_BYTES]) {

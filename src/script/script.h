@@ -62,10 +62,14 @@ void scripts_free(struct scripts *scripts);
 /* What the state takes, with all that is yet to be collected. */
 size_t scripts_bytes(const struct scripts *scripts);
 
-/* Appends the client's reply: what the script returned, or its error. False when `call` ended the script: then nothing
- * was appended, and the script can run again from its beginning. */
-bool script_run(struct scripts *scripts, const struct script_run *run, const struct script_world *world,
-                struct buffer *reply);
+enum script_outcome {
+    SCRIPT_FINISHED,    /* it returned, or raised an error of its own; the client's reply was appended */
+    SCRIPT_ABORTED,     /* it ran into a limit; the error was appended, and the caller must discard its writes */
+    SCRIPT_INTERRUPTED, /* `call` ended it; nothing was appended, and it can run again from its beginning */
+};
+
+enum script_outcome script_run(struct scripts *scripts, const struct script_run *run, const struct script_world *world,
+                               struct buffer *reply);
 /* False: the text has an error, and the client's reply, which tells it, was appended. */
 bool script_compile(struct scripts *scripts, struct view text, struct buffer *reply);
 /* The same for its first line alone. */

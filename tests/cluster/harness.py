@@ -441,6 +441,13 @@ def run_tests(names):
                      callable(function) and (not chosen or name in chosen)})
 
 
+def run_tests_on(cluster, names):
+    """As run_tests(), for tests that share one cluster and take it as their argument."""
+    with cluster:
+        _clusters.remove(cluster)  # run_each() closes the others after each test
+        return run_tests({name: (lambda test=test: test(cluster)) for name, test in names.items() if callable(test)})
+
+
 def run_each(functions):
     """Runs them, by name, and counts; the exit status."""
     passed = failed = 0

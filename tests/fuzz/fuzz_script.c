@@ -86,7 +86,7 @@ static void run(struct scripts *scripts, struct view text, int protocol, struct 
     struct script_world reach = {.self = &world, .call = call, .is_overdue = is_overdue};
     struct script_run run = {text, words, 2, words, 2, protocol, 1};
     buffer_clear(reply);
-    if (script_run(scripts, &run, &reach, reply)) {
+    if (script_run(scripts, &run, &reach, reply) != SCRIPT_INTERRUPTED) {
         ENSURE(find_end(buffer_view(reply), 0, 0) == buffer_size(reply));
     } else {
         ENSURE(buffer_size(reply) == 0);

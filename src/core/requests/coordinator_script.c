@@ -98,11 +98,6 @@ static enum scripting_end run(struct shard *shard, struct request *request, cons
         buffer_clear(&shard->scripting->published); /* it may begin within the end of another that has published */
         scripting_write_null(message, &reply);
     }
-    if (buffer_size(&reply) > SCRIPTING_REPLY_BYTES) {
-        key->copy = key->before;
-        buffer_clear(&shard->scripting->published);
-        end = SCRIPTING_LONG_REPLY;
-    }
     blob_give(&shard->blobs, &request->before);
     request->before = blob_copy(&shard->blobs, buffer_view(&reply));
     buffer_release(&reply);
@@ -166,11 +161,9 @@ static void run_and_store(struct shard *shard, struct request *request, struct c
     case SCRIPTING_LACKS:
         go_on_with_more_keys(shard, request);
         break;
-    case SCRIPTING_TOO_MUCH:
-        request_finish_outcome(shard, request, OUTCOME_REFUSED, SCRIPTING_TOO_MUCH_DETAIL);
-        break;
-    case SCRIPTING_LONG_REPLY:
-        request_finish_outcome(shard, request, OUTCOME_REFUSED, SCRIPTING_REPLY_DETAIL);
+    case SCRIPTING_REFUSED:
+        request_finish(shard, request,
+                       &(struct result){.outcome = OUTCOME_REFUSED, .detail = scripting_refusal(shard)});
         break;
     }
 }

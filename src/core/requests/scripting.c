@@ -9,6 +9,7 @@
 #include "version/object_codec.h"
 #include "version/print.h"
 #include "wire/group_message.h"
+#include "wire/limit_errors.h"
 #include "wire/resp_writer.h"
 #include "wire/script_message.h"
 
@@ -185,6 +186,7 @@ static void open_front(struct shard *shard) {
     buffer_init(&scripting->published);
     buffer_init(&scripting->lacked);
     buffer_init(&scripting->questions);
+    buffer_init(&scripting->refusal);
     scripting->scripts = scripts_new();
 }
 
@@ -197,6 +199,7 @@ void scripting_release(struct shard *shard) {
         buffer_release(&scripting->published);
         buffer_release(&scripting->lacked);
         buffer_release(&scripting->questions);
+        buffer_release(&scripting->refusal);
     }
     arena_release(&scripting->arenas[0]);
     arena_release(&scripting->arenas[1]);
@@ -240,6 +243,14 @@ static bool lacks_something(const struct scripting *scripting) {
     return buffer_size(&scripting->lacked) > 0 || buffer_size(&scripting->questions) > 0;
 }
 
+/* Ends the run without a write. Returns false, which is what its callers return for that. */
+static bool refuse(struct scripting *scripting, struct view error) {
+    if (buffer_size(&scripting->refusal) == 0) {
+        buffer_append_view(&scripting->refusal, error);
+    }
+    return false;
+}
+
 /* False: the run ends here. */
 static bool run_command(struct running *running, const struct view *arguments, size_t count, int protocol,
                         bool is_of_script, struct buffer *reply) {
@@ -248,7 +259,7 @@ static bool run_command(struct running *running, const struct view *arguments, s
     struct arena *arena = &scripting->arenas[scripting->at];
     size_t before = arena_bytes(arena);
     if (scripting->work > SCRIPTING_WORK_BYTES) {
-        return false;
+        return refuse(scripting, VIEW(LIMIT_ERROR_TRANSACTION_WORK));
     }
     struct front_call called = {
         .arguments = arguments,
@@ -314,7 +325,13 @@ static bool run_script(struct running *running, struct buffer *reply) {
         .check = check,
         .is_overdue = shard->options.driver.worked == NULL ? NULL : is_overdue,
     };
-    return script_run(shard->scripting->scripts, &run, &world, reply);
+    size_t before = buffer_size(reply);
+    enum script_outcome outcome = script_run(shard->scripting->scripts, &run, &world, reply);
+    if (outcome == SCRIPT_ABORTED) {
+        struct view line = view_slice(buffer_view(reply), before, buffer_size(reply) - before);
+        return refuse(shard->scripting, view_slice(line, 1, view_find(line, '\r') - 1));
+    }
+    return outcome == SCRIPT_FINISHED;
 }
 
 static bool run_entry(struct running *running, const struct batch_entry *entry, struct buffer *reply) {
@@ -376,6 +393,7 @@ enum scripting_end scripting_run(struct shard *shard, const struct script_messag
     scripting->lacked_count = 0;
     buffer_clear(&scripting->questions);
     buffer_clear(&scripting->published);
+    buffer_clear(&scripting->refusal);
     scripting->until = instant_after_ms(worked(shard), SCRIPTING_MS_MOST);
     size_t before = buffer_size(reply);
     for (size_t i = 0; i < key_count; i++) {
@@ -383,6 +401,9 @@ enum scripting_end scripting_run(struct shard *shard, const struct script_messag
         keys[i].is_cleared = false;
     }
     bool is_whole = message->kind != SCRIPT_IN_LUA ? run_batch(&running, reply) : run_script(&running, reply);
+    if (is_whole && buffer_size(reply) - before > SCRIPTING_REPLY_BYTES) {
+        is_whole = refuse(scripting, VIEW(LIMIT_ERROR_REPLY));
+    }
     bool lacks = lacks_something(scripting);
     scripting->keys = NULL;
     scripting->key_count = 0;
@@ -398,7 +419,7 @@ enum scripting_end scripting_run(struct shard *shard, const struct script_messag
     }
     buffer_clear(&scripting->published);
     buffer_truncate(reply, before);
-    return lacks ? SCRIPTING_LACKS : SCRIPTING_TOO_MUCH;
+    return lacks ? SCRIPTING_LACKS : SCRIPTING_REFUSED;
 }
 
 bool scripting_is_as_watched(const struct script_message *message, const struct scripting_key *keys, size_t key_count,
@@ -416,6 +437,10 @@ bool scripting_is_as_watched(const struct script_message *message, const struct 
 
 void scripting_write_null(const struct script_message *message, struct buffer *reply) {
     buffer_append_view(reply, message->protocol == 3 ? VIEW("_\r\n") : VIEW("*-1\r\n"));
+}
+
+struct view scripting_refusal(const struct shard *shard) {
+    return buffer_view(&shard->scripting->refusal);
 }
 
 struct view scripting_lacked(const struct shard *shard) {

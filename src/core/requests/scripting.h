@@ -24,9 +24,6 @@ enum {
     SCRIPTING_REPLY_BYTES = LIMIT_VALUE_BYTES + 1024, /* a value and what is around it */
 };
 
-#define SCRIPTING_TOO_MUCH_DETAIL "ERR the script's commands read and write more than 2 GiB; nothing was written"
-#define SCRIPTING_REPLY_DETAIL    "ERR the reply is longer than a value may be, 16 MiB; nothing was written"
-
 /* A key that is at hand. */
 struct scripting_key {
     struct view key; /* its stored name */
@@ -48,9 +45,8 @@ struct scripting_chance {
 
 enum scripting_end {
     SCRIPTING_DONE,
-    SCRIPTING_TOO_MUCH,   /* its commands read and write too much; there is no reply */
-    SCRIPTING_LONG_REPLY, /* longer than SCRIPTING_REPLY_BYTES: whoever runs it says so */
-    SCRIPTING_LACKS,      /* it uses other keys too, or asks something: scripting_lacked(). There is no reply */
+    SCRIPTING_REFUSED, /* it ran into a limit: scripting_refusal(). The copies are as before, and there is no reply */
+    SCRIPTING_LACKS,   /* it uses other keys too, or asks something: scripting_lacked(). There is no reply */
 };
 
 struct scripting {
@@ -71,6 +67,7 @@ struct scripting {
     size_t lacked_count;
     struct buffer questions; /* likewise */
     struct buffer published;
+    struct buffer refusal; /* the error of the first limit that the run reached; empty: none */
 };
 
 void scripting_release(struct shard *shard);
@@ -82,6 +79,8 @@ bool scripting_is_as_watched(const struct script_message *message, const struct 
                              struct wall_time now);
 /* What EXEC tells when it is not. */
 void scripting_write_null(const struct script_message *message, struct buffer *reply);
+/* Why the last run was refused: the text of an error. */
+struct view scripting_refusal(const struct shard *shard);
 /* Keys that the last run lacked, each sized, and what it asked the cluster: values of OPERATION_LIST. */
 struct view scripting_lacked(const struct shard *shard);
 struct view scripting_asked(const struct shard *shard);

@@ -10,14 +10,13 @@
 #include "shared/kept_operation.h"
 #include "shared/shard_state.h"
 #include "wire/group_message.h"
+#include "wire/limit_errors.h"
 
 /* A SETTLE is good for so long: less than a holder that stands still counts as in reach (links/lane.h), after which
  * another may hold the key. */
 enum { SETTLE_MS = RELAY_TRY_MS };
 
 enum { REST_MS = 5, LONG_RUNS_MOST = 3 };
-
-#define LONG_RUN_DETAIL "ERR the script ran for too long to change keys of several partitions; nothing was written"
 
 enum key_state {
     KEY_FREE,
@@ -310,6 +309,10 @@ static void end_with(struct shard *shard, struct transaction *transaction, enum 
     end(shard, transaction, &result);
 }
 
+static void end_refused(struct shard *shard, struct transaction *transaction, struct view error) {
+    end(shard, transaction, &(struct result){.outcome = OUTCOME_REFUSED, .detail = error});
+}
+
 static void end_done(struct shard *shard, struct transaction *transaction) {
     struct result result = {.outcome = OUTCOME_DONE, .object = blob_view(&transaction->reply)};
     scripting_tell(shard, blob_view(&transaction->published));
@@ -456,7 +459,7 @@ static bool write_changes(struct shard *shard, struct transaction *transaction, 
         rest(shard, transaction); /* maybe the thread was kept from running */
         return true;
     }
-    end_with(shard, transaction, OUTCOME_REFUSED, LONG_RUN_DETAIL);
+    end_with(shard, transaction, OUTCOME_REFUSED, LIMIT_ERROR_LONG_RUN);
     return false;
 }
 
@@ -510,14 +513,11 @@ static bool run(struct shard *shard, struct transaction *transaction) {
     if (end == SCRIPTING_LACKS) {
         goes_on = add_lacked(shard, transaction);
         if (!goes_on) {
-            end_with(
-                shard, transaction, OUTCOME_REFUSED,
-                "ERR the script uses more than 4096 keys, or asks for them one by one too often; nothing was written");
+            end_with(shard, transaction, OUTCOME_REFUSED, LIMIT_ERROR_SCRIPT_KEYS);
         }
-    } else if (end == SCRIPTING_TOO_MUCH || transaction->reply.size > SCRIPTING_REPLY_BYTES) {
+    } else if (end == SCRIPTING_REFUSED) {
         goes_on = false;
-        end_with(shard, transaction, OUTCOME_REFUSED,
-                 end == SCRIPTING_TOO_MUCH ? SCRIPTING_TOO_MUCH_DETAIL : SCRIPTING_REPLY_DETAIL);
+        end_refused(shard, transaction, scripting_refusal(shard));
     } else if (is_as_watched) {
         look_at_changes(transaction, before, keys);
         goes_on = write_changes(shard, transaction, keys, shard_clock(shard).ns - began.ns);
@@ -759,7 +759,7 @@ void transactions_begin(struct shard *shard, const struct operation *operation, 
     add_all(shard, transaction, &transaction->keys, more);
     add_all(shard, transaction, &transaction->questions, questions);
     if (transaction->key_count > TRANSACTION_KEYS_MOST) {
-        end_with(shard, transaction, OUTCOME_REFUSED, "ERR more than 4096 keys; nothing was written");
+        end_with(shard, transaction, OUTCOME_REFUSED, LIMIT_ERROR_TRANSACTION_KEYS);
         return;
     }
     ask_all(shard, transaction);

@@ -137,7 +137,7 @@ const char *rig_run_bytes(struct script_rig *rig, struct view text) {
     struct script_run run = {text, keys, 2, arguments, 2, rig->protocol, rig->seed};
     struct buffer reply;
     buffer_init(&reply);
-    bool has_ended = script_run(rig->scripts, &run, &rig->world, &reply);
+    bool has_ended = script_run(rig->scripts, &run, &rig->world, &reply) != SCRIPT_INTERRUPTED;
     assert_true(has_ended || buffer_size(&reply) == 0);
     show(rig, text, buffer_view(&reply));
     buffer_release(&reply);

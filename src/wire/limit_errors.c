@@ -1,0 +1,46 @@
+#include "wire/limit_errors.h"
+
+/* A script's wrapping adds a few words, so a long error of its own need not be searched to the end. */
+enum { SEARCHED_BYTES_MAX = 1024 };
+
+/* Parts of the messages, short enough to match what earlier releases send as well. */
+static const char *const phrases[] = {
+    "the reply would be longer than",
+    "the reply is longer than a value may be",
+    "the script's reply is too large",
+    "needs more memory than memory-limit allows",
+    "commands read and write more than",
+    "the transaction takes too long",
+    "more than 4096 keys",
+    "the script ran for too long",
+    "The arguments of the command are too large",
+    "the key is longer than",
+    "the value is longer than",
+    "string exceeds maximum allowed size",
+    "together are longer than",
+    "together are larger than",
+    "the values are too long for LCS",
+    "the collection would be larger than",
+    "the collection is larger than",
+    "a collection of this size can't be used",
+    "the key's history is too long",
+};
+
+static bool contains(struct view text, struct view phrase) {
+    for (size_t at = 0; at + phrase.size <= text.size; at++) {
+        if (text.data[at] == phrase.data[0] && view_equal(view_slice(text, at, phrase.size), phrase)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool limit_error_in(struct view text) {
+    struct view start = view_slice(text, 0, text.size < SEARCHED_BYTES_MAX ? text.size : SEARCHED_BYTES_MAX);
+    for (size_t i = 0; i < sizeof(phrases) / sizeof(phrases[0]); i++) {
+        if (contains(start, view_of_string(phrases[i]))) {
+            return true;
+        }
+    }
+    return false;
+}
