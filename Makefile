@@ -111,8 +111,8 @@ screenshots: dependencies build
 format: dependencies
 	@scripts/format
 
-tidy: dependencies
-	@scripts/tidy
+lint: dependencies
+	@scripts/lint
 
 dependencies:
 	@scripts/install-dependencies
@@ -146,8 +146,8 @@ help:
 	@echo "make models       check the models of the protocol (part of make test); make models-large takes minutes"
 	@echo "make docs         docs/commands.md anew, from the command table"
 	@echo "make format       format all C files"
-	@echo "make tidy         clang-tidy over all C files"
+	@echo "make lint         linters and type checkers on the files that are not exempt (part of make test)"
 	@echo "make clean        remove build/ (the data in DATA stays)"
 
 .DEFAULT_GOAL := build
-.PHONY: screenshots build run shop shop-day install deb test fresh-debian bench flamegraph bench-idle bench-start bench-gossip bench-placement sim fuzz soak acceptance namespaces installing differential docs format tidy dependencies clean models models-large help
+.PHONY: screenshots build run shop shop-day install deb test fresh-debian bench flamegraph bench-idle bench-start bench-gossip bench-placement sim fuzz soak acceptance namespaces installing differential docs format lint dependencies clean models models-large help
