@@ -5,7 +5,7 @@
 #include "ring/database.h"
 #include "ring/page.h"
 
-static struct view keyspace_prefix(const struct keyspace *keyspace) {
+struct view keyspace_prefix(const struct keyspace *keyspace) {
     return view_of(keyspace->prefix, keyspace->prefix_bytes);
 }
 
@@ -29,10 +29,9 @@ bool keyspace_table_add(struct keyspace_table *table, const struct keyspace *key
     return true;
 }
 
-const struct keyspace *keyspace_of_key(const struct keyspace_table *table, struct view key) {
+const struct keyspace *keyspace_of_name(const struct keyspace_table *table, struct view name) {
     ENSURE(table->count > 0 && table->keyspaces[0].prefix_bytes == 0);
     const struct keyspace *best = &table->keyspaces[0];
-    struct view name = table->count == 1 ? key : database_strip(page_owner(key));
     for (size_t i = 1; i < table->count; i++) {
         const struct keyspace *candidate = &table->keyspaces[i];
         if (candidate->prefix_bytes > best->prefix_bytes && view_starts_with(name, keyspace_prefix(candidate))) {
@@ -40,6 +39,10 @@ const struct keyspace *keyspace_of_key(const struct keyspace_table *table, struc
         }
     }
     return best;
+}
+
+const struct keyspace *keyspace_of_key(const struct keyspace_table *table, struct view key) {
+    return keyspace_of_name(table, table->count == 1 ? key : database_strip(page_owner(key)));
 }
 
 static void sort_by_prefix(const struct keyspace_table *table, const struct keyspace **sorted) {

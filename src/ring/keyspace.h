@@ -39,7 +39,10 @@ struct keyspace_table {
 void keyspace_table_init(struct keyspace_table *table);
 /* False when the table is full, the prefix is too long or there already. */
 bool keyspace_table_add(struct keyspace_table *table, const struct keyspace *keyspace);
+struct view keyspace_prefix(const struct keyspace *keyspace);
+/* `key` is a stored key, which may name a database or a page; `name` is a key as a client writes it. */
 const struct keyspace *keyspace_of_key(const struct keyspace_table *table, struct view key);
+const struct keyspace *keyspace_of_name(const struct keyspace_table *table, struct view name);
 /* Independent of the order in which keyspaces were added, and of the version; peers of one version refuse a link on a
  * mismatch. */
 struct digest keyspace_table_digest(const struct keyspace_table *table);

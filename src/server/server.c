@@ -186,6 +186,7 @@ static int open_leaf(struct stage *stage) {
         .run = node->run,
         .shard_count = node->shard_count,
         .accepts_older_data = config->accepts_older_data,
+        .configured_keyspaces = &config->keyspaces,
     };
     enum leaf_status status = store_open_metadata(node_leaf_port(node->leaf, 0), &opening, &stage->birth);
     int code = 0;
@@ -341,6 +342,7 @@ static bool make_loops(struct stage *stage) {
         .flush_floor = stage->birth.flush_floor,
         .was_clean = stage->birth.was_clean || stage->birth.is_new,
         .may_lack_unsynced = stage->birth.doubts_unsynced,
+        .unsynced = &stage->birth.unsynced,
         .is_refilling = stage->birth.doubts_all,
         .kept_trees = buffer_view(&stage->birth.trees),
         .place_seed = place_seed(config),

@@ -93,15 +93,38 @@ struct survey {
     uint32_t doubtful_shards;  /* one more than the greatest that was in doubt */
     uint64_t stop;             /* the number of the clean one; 0: there was none, or a build that counts none */
     struct leaf_batch changes; /* that this start makes */
+
+    uint32_t keyspace_shards;           /* one more than the greatest shard that stored a table of keyspaces */
+    struct unsynced_keys last_run_keys; /* the keys that the last run acknowledged without an fsync */
+    struct unsynced_keys earlier_keys;  /* the keys that were already in doubt when `earlier_keys_run` began */
+    uint64_t earlier_keys_run;          /* 0: there is no "unsynced" record */
 };
 
+/* Raises `*count` so that it includes the shard that the key names. */
+static void count_shard(uint32_t *count, struct view key) {
+    uint32_t shard_index = (uint32_t)key.data[5] << 8 | key.data[6];
+    *count = shard_index + 1 > *count ? shard_index + 1 : *count;
+}
+
 /* The latest that any shard remembered. */
-static void survey_keyspaces(struct survey *survey, struct view record) {
+static void survey_keyspaces(struct survey *survey, struct view key, struct view record) {
     struct keyspace_table table;
-    survey->is_damaged = survey->is_damaged || !keyspace_table_decode(record, &table);
-    if (!survey->is_damaged && table.version > survey->birth.keyspaces.version) {
+    if (!keyspace_table_decode(record, &table)) {
+        survey->is_damaged = true;
+        return;
+    }
+    if (table.version > survey->birth.keyspaces.version) {
         survey->birth.keyspaces = table;
     }
+    unsynced_keys_add(&survey->last_run_keys, &table);
+    count_shard(&survey->keyspace_shards, key);
+}
+
+static void survey_unsynced(struct survey *survey, struct view record) {
+    struct reader reader = reader_of(record);
+    survey->earlier_keys_run = read_u64(&reader);
+    struct view table = read_bytes(&reader, reader_left(&reader));
+    survey->is_damaged = survey->is_damaged || !keyspace_table_decode(table, &survey->earlier_keys.table);
 }
 
 /* The greatest that any shard remembered: of all databases, or of some. */
@@ -145,17 +168,17 @@ static bool survey_visit(void *self, struct view key, struct view value) {
         survey->birth.was_clean = true;
         survey->stop = read_u64(&reader);
     } else if (key.size == METADATA_SHARD_KEY_BYTES && view_starts_with(key, VIEW("doubt"))) {
-        uint32_t shard_index = (uint32_t)key.data[5] << 8 | key.data[6];
-        survey->doubtful_shards = shard_index + 1 > survey->doubtful_shards ? shard_index + 1 : survey->doubtful_shards;
+        count_shard(&survey->doubtful_shards, key);
         survey->birth.doubts_all = survey->birth.doubts_all || (record.size > 0 && record.data[0] == 1);
     } else if (key.size == METADATA_SHARD_KEY_BYTES && view_starts_with(key, VIEW("keysp"))) {
-        survey_keyspaces(survey, record);
+        survey_keyspaces(survey, key, record);
+    } else if (view_equal(key, VIEW("unsynced"))) {
+        survey_unsynced(survey, record);
     } else if (key.size == METADATA_SHARD_KEY_BYTES &&
                (view_starts_with(key, VIEW("flush")) || view_starts_with(key, VIEW("floor")))) {
         survey_floors(survey, key, record);
     } else if (key.size == METADATA_SHARD_KEY_BYTES && view_starts_with(key, VIEW("peers"))) {
-        uint32_t shard_index = (uint32_t)key.data[5] << 8 | key.data[6];
-        survey->witness_shards = shard_index + 1 > survey->witness_shards ? shard_index + 1 : survey->witness_shards;
+        count_shard(&survey->witness_shards, key);
         buffer_append_view(&survey->birth.witnessed, record);
     } else if (view_equal(key, metadata_membership_key(STORAGE_MEMBERSHIP_LOG))) {
         buffer_append_view(&survey->birth.membership, record);
@@ -266,6 +289,60 @@ static void put_doubts(struct leaf_batch *batch, struct survey *survey, const st
     }
 }
 
+/* Versions before 0.3.0 record neither the configured keyspaces nor the keys that are in doubt. */
+static bool last_run_kept_records(const struct survey *survey) {
+    const struct lineage *lineage = &survey->birth.lineage;
+    return lineage->count > 0 && lineage->runs[lineage->count - 1].run == survey->earlier_keys_run;
+}
+
+/* A crash loses writes only in keyspaces that the stored tables do not sync (members/keyspaces.h). Those keys stay in
+ * doubt until every shard has settled its doubt, even if the keyspaces change and the node restarts meanwhile. */
+static void find_unsynced_keys(struct survey *survey, const struct keyspace_table *configured) {
+    struct store_birth *birth = &survey->birth;
+    unsynced_keys_init_none(&birth->unsynced);
+    if (birth->is_new || !birth->doubts_unsynced) {
+        return;
+    }
+    if (last_run_kept_records(survey)) {
+        if (survey->doubtful_shards > 0) {
+            unsynced_keys_add(&birth->unsynced, &survey->earlier_keys.table);
+        }
+        if (!birth->was_clean) {
+            unsynced_keys_add(&birth->unsynced, &survey->last_run_keys.table);
+        }
+    } else if (birth->keyspaces.version == 0) {
+        unsynced_keys_add(&birth->unsynced, configured);
+    } else {
+        unsynced_keys_init_all(&birth->unsynced);
+    }
+}
+
+/* Records the keys in doubt, and the table that every shard of this run starts with. */
+static void put_keyspaces(struct survey *survey, const struct store_opening *opening) {
+    struct keyspace_table default_table;
+    struct buffer record;
+    uint8_t key[METADATA_SHARD_KEY_BYTES];
+    keyspace_table_init(&default_table);
+    const struct keyspace_table *configured =
+        opening->configured_keyspaces != NULL ? opening->configured_keyspaces : &default_table;
+    find_unsynced_keys(survey, configured);
+    buffer_init(&record);
+    write_u64(&record, opening->run);
+    keyspace_table_encode(&record, &survey->birth.unsynced.table);
+    put_sealed(&survey->changes, VIEW("unsynced"), buffer_view(&record));
+    buffer_clear(&record);
+    keyspace_table_encode(&record, survey->birth.keyspaces.version > 0 ? &survey->birth.keyspaces : configured);
+    for (uint32_t shard = 0; shard < opening->shard_count; shard++) {
+        metadata_keyspaces_key(key, shard);
+        put_sealed(&survey->changes, view_of(key, sizeof(key)), buffer_view(&record));
+    }
+    for (uint32_t shard = opening->shard_count; shard < survey->keyspace_shards; shard++) {
+        metadata_keyspaces_key(key, shard);
+        leaf_batch_delete(&survey->changes, LEAF_METADATA, view_of(key, sizeof(key)));
+    }
+    buffer_release(&record);
+}
+
 static void put_lineage(struct survey *survey, const struct store_opening *opening) {
     struct buffer record;
     buffer_init(&record);
@@ -292,8 +369,9 @@ static enum leaf_status make_birth(struct leaf_port *port, struct survey *survey
         survey->birth.is_rolled_back = false;
         leaf_batch_delete(changes, LEAF_METADATA, metadata_rolled_back_key());
     }
-    put_lineage(survey, opening);
     put_doubts(changes, survey, opening);
+    put_keyspaces(survey, opening);
+    put_lineage(survey, opening); /* last, because the steps above need to know which run came before this one */
     for (uint32_t shard = opening->shard_count; shard < survey->witness_shards; shard++) {
         uint8_t key[METADATA_SHARD_KEY_BYTES];
         metadata_witness_key(key, shard);
@@ -356,6 +434,7 @@ enum leaf_status store_open_metadata(struct leaf_port *port, const struct store_
     uint8_t identity[IDENTITY_BYTES];
     struct survey survey = {.identity = identity_write(identity, opening->node, opening->cluster)};
     leaf_batch_init(&survey.changes);
+    unsynced_keys_init_none(&survey.last_run_keys);
     buffer_init(&survey.birth.witnessed);
     buffer_init(&survey.birth.trees);
     buffer_init(&survey.birth.membership);

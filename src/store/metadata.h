@@ -3,11 +3,14 @@
  *      "clean"             present only after a clean stop; the next start removes it: the number of the stop
  *      "clock" | shard     the bound that the shard's hybrid clock promised not to pass
  *      "fence" | shard     the greatest fence that the shard has put on what it sent (replica/label.h)
- *      "keysp" | shard     the table of keyspaces, where it isn't the configured one (members/keyspaces.h)
+ *      "keysp" | shard     the table of keyspaces that the shard writes under; version 0 is the configured one
+ *                          (members/keyspaces.h)
  *      "flush" | shard     the floor of the last flush of all databases (members/flush.h)
  *      "floor" | shard     the greater ones of single databases (version/floors.h)
  *      "peers" | shard     what other members told of their stores (members/witness.h)
  *      "doubt" | shard     present while the shard may lack data: 1 any of it, 0 what was not synced
+ *      "unsynced"          the run that wrote it (8 bytes), and the keys that were in doubt when that run began, as a
+ *                          table of keyspaces (ring/unsynced_keys.h)
  *      "tree" | partition  present beside "clean" alone, and removed with it: the number of the stop, a hash tree
  *                          (shared/kept_trees.h)
  *      "identity"          whose data this is: format, node, cluster

@@ -7,6 +7,7 @@
 #ifndef GRAMME_STORE_STORE_H
 #define GRAMME_STORE_STORE_H
 
+#include "ring/unsynced_keys.h"
 #include "shared/storage.h"
 #include "store/leaf.h"
 #include "version/lineage.h"
@@ -78,6 +79,7 @@ struct store_birth {
     bool was_clean;                  /* the last run stopped cleanly */
     bool doubts_all;                 /* new, or not filled since it was: any record may be missing */
     bool doubts_unsynced;            /* so may what was not synced: the last stop was not clean, or an earlier one */
+    struct unsynced_keys unsynced;   /* the keys that `doubts_unsynced` applies to */
     bool is_rolled_back;             /* found so by an earlier process, and not accepted since: refuse */
     bool is_foreign;                 /* belongs to another node or cluster: refuse */
     struct lineage lineage;          /* the processes that ran on it, this one the last */
@@ -94,7 +96,8 @@ struct store_opening {
     struct cluster_id cluster;
     uint64_t run;
     uint32_t shard_count;
-    bool accepts_older_data; /* it may be a rolled-back one: all of it is in doubt */
+    bool accepts_older_data;                           /* it may be a rolled-back one: all of it is in doubt */
+    const struct keyspace_table *configured_keyspaces; /* NULL: the default table */
 };
 enum leaf_status store_open_metadata(struct leaf_port *port, const struct store_opening *opening,
                                      struct store_birth *ret_birth);

@@ -3,6 +3,7 @@
 #include "core/shard.h"
 #include "core_harness.h"
 #include "members/keyspaces.h"
+#include "replica/replica.h"
 #include "shared/shard_state.h"
 
 static uint8_t write_quorum_of(const struct rig *rig, const char *key) {
@@ -152,6 +153,38 @@ static void what_came_meanwhile_is_kept_too(void **state) {
     }
 }
 
+static void set_keyspace(struct rig *rig, const char *words) {
+    client(rig, "GRAMME.KEYSPACE SET %s", words);
+    peer_responds(rig, 'B', QUESTION_KEYSPACES, 0);
+    peer_responds(rig, 'C', QUESTION_KEYSPACES, 0);
+    says(rig, "B: keyspaces", "C: keyspaces", "client: OK");
+}
+
+static void a_keyspace_change_does_not_change_what_a_crash_may_have_lost(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){.was_unclean = true, .durability = DURABILITY_SYNC});
+    set_keyspace(rig, "other: read-quorum 3");
+    peer_reads(rig, 'B', "k", "absent");
+    says(rig, "B: absent");
+    rig_free(rig);
+    rig = rig_new((struct rig_options){.was_unclean = true, .durability = DURABILITY_NONE});
+    set_keyspace(rig, "\"\" durability sync");
+    peer_reads(rig, 'B', "k", "absent");
+    says(rig, "B: absent, uninformed");
+    rig_free(rig);
+}
+
+static void weaker_durability_applies_only_once_the_table_is_on_disk(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    rig->disk.holds_keyspaces = true;
+    client(rig, "GRAMME.KEYSPACE SET cache: durability none");
+    assert_int_equal(replica_durability(rig->shard, VIEW("cache:1")), DURABILITY_SYNC);
+    disk_done(rig);
+    assert_int_equal(replica_durability(rig->shard, VIEW("cache:1")), DURABILITY_NONE);
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_change_is_kept_by_all_before_it_is_answered),
@@ -162,6 +195,8 @@ int main(void) {
         cmocka_unit_test(who_is_behind_is_told_before_anything_else),
         cmocka_unit_test(who_is_ahead_is_heard_first),
         cmocka_unit_test(what_came_meanwhile_is_kept_too),
+        cmocka_unit_test(a_keyspace_change_does_not_change_what_a_crash_may_have_lost),
+        cmocka_unit_test(weaker_durability_applies_only_once_the_table_is_on_disk),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -40,6 +40,7 @@ void keyspaces_on_durable(struct shard *shard, bool is_durable) {
     }
     if (!keyspaces->is_replaced) {
         keyspaces->durable = kept;
+        shard->has_unsaved_keyspaces = kept != shard->options.keyspaces->version;
         everyone_settle(shard, QUESTION_KEYSPACES, keyspaces->done, (struct hybrid_time){kept});
     }
     keep(shard); /* a later one may have come meanwhile */
@@ -66,6 +67,7 @@ static void adopt(struct shard *shard, const struct keyspace_table *table) {
     shard->options.keyspaces = kept;
     shard->keyspaces->is_replaced = shard->keyspaces->is_replaced || shard->keyspaces->wanted == table->version;
     shard->keyspaces->durable = 0; /* of this one nothing is */
+    shard->has_unsaved_keyspaces = true;
     shard_trace_peer(shard, TRACE_KEYSPACES, shard->self, NULL);
     keep(shard);
 }

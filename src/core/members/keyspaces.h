@@ -9,7 +9,10 @@
  * What holds: tables of one version are equal; once a change is answered nobody merges, reads or writes by an earlier
  * table. So where a keyspace turned from `lww` to `siblings`, no concurrent value that was written since is dropped;
  * until it is answered either rule may apply. (Where it turned the other way, siblings go as they are merged next.)
- * Requests under way end with the quorums that they began with; conflicts go by the present rule. */
+ * Requests under way end with the quorums that they began with; conflicts go by the present rule.
+ *
+ * A shard syncs every write while its table is not on disk yet. So after a crash the stored table names all the keys
+ * that may have lost acknowledged writes (ring/unsynced_keys.h). */
 #ifndef GRAMME_CORE_MEMBERS_KEYSPACES_H
 #define GRAMME_CORE_MEMBERS_KEYSPACES_H
 

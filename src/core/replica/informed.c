@@ -11,6 +11,12 @@ void informed_init(struct shard *shard) {
     memset(informed->met, 0, sizeof(*informed->met) * partitions);
     informed->met_with = ARENA_ARRAY(&shard->permanent, uint8_t, partitions);
     memset(informed->met_with, 0, partitions);
+    const struct unsynced_keys *unsynced = shard->options.unsynced;
+    unsynced_keys_init_none(&informed->unsynced);
+    if (shard->options.may_lack_unsynced) {
+        unsynced_keys_add(&informed->unsynced, unsynced != NULL ? &unsynced->table : shard->options.keyspaces);
+    }
+    shard->options.unsynced = NULL;
 }
 
 void informed_check_doubt(struct shard *shard) {

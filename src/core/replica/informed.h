@@ -5,6 +5,7 @@
 
 #include "base/figure.h"
 #include "ring/ring.h"
+#include "ring/unsynced_keys.h"
 
 struct shard;
 
@@ -14,6 +15,7 @@ struct informed {
     uint32_t met_count;  /* of the partitions that this shard holds */
     bool has_lost;       /* since the process began: a doubt to settle */
     uint64_t rounds;     /* of exchange that this shard began */
+    struct unsynced_keys unsynced; /* the keys whose acknowledged writes a crash may have lost */
 };
 
 void informed_init(struct shard *shard);

@@ -378,10 +378,8 @@ bool replica_is_informed(const struct shard *shard, const struct keyspace *keysp
     if (informed_has_met_all(shard, partition) || MUTANT(UNINFORMED_ANSWERS)) {
         return true;
     }
-    /* Where keyspaces were changed, what is `sync` now may have been written under something less. */
-    bool was_always_sync = keyspace->durability == DURABILITY_SYNC && shard->options.keyspaces->version == 0;
-    bool is_synced = !shard->options.may_lack_unsynced || was_always_sync;
-    return !shard->options.is_refilling && is_synced && !shard->replica->is_lost[partition.value];
+    return !shard->options.is_refilling && !shard->replica->is_lost[partition.value] &&
+           !unsynced_keys_overlap(&shard->informed->unsynced, shard->options.keyspaces, keyspace);
 }
 
 uint32_t replica_uninformed_count(const struct shard *shard) {
@@ -473,7 +471,7 @@ enum storage_status replica_store(struct shard *shard, struct partition partitio
 }
 
 enum durability replica_durability(const struct shard *shard, struct view key) {
-    return keyspace_of_key(shard->options.keyspaces, key)->durability;
+    return shard->has_unsaved_keyspaces ? DURABILITY_SYNC : keyspace_of_key(shard->options.keyspaces, key)->durability;
 }
 
 struct waiting_write *waiting_write_new(struct shard *shard, uint64_t request) {

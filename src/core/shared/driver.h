@@ -6,6 +6,7 @@
 #include "base/identity.h"
 #include "ring/keyspace.h"
 #include "ring/ring.h"
+#include "ring/unsynced_keys.h"
 #include "shared/storage.h"
 #include "shared/trace.h"
 #include "version/lineage.h"
@@ -96,7 +97,9 @@ struct shard_options {
     bool was_cleaned;               /* and what it held of partitions that it is no owner of any more is gone */
     bool was_clean;                 /* the last run stopped cleanly, or there was none: for INFO */
     bool may_lack_unsynced;         /* store_birth.doubts_unsynced */
-    bool is_refilling;      /* store_birth.doubts_all: no absence here may be believed until exchange has filled it */
+    bool is_refilling; /* store_birth.doubts_all: no absence here may be believed until exchange has filled it */
+    /* store_birth.unsynced, lent for shard_new() only. NULL: the last run had the same `keyspaces`. */
+    const struct unsynced_keys *unsynced;
     struct view users;      /* the table of the configuration (users/table.h), version 0: lent for shard_new() alone */
     struct view users_kept; /* store_birth.users: the same */
     struct view users_promise; /* store_birth.users_promise: the same */

@@ -95,8 +95,9 @@ struct shard {
     struct instant linked_by; /* see lanes_are_coming_up() */
     struct alarm later;       /* output that may wait has done so (links/lane.h) */
 
-    bool is_rolled_back;   /* its store: it takes nothing in any more (members/witness.h) */
-    bool has_failed_store; /* it could stamp the same dot again: writes go to other coordinators */
+    bool is_rolled_back;        /* its store: it takes nothing in any more (members/witness.h) */
+    bool has_failed_store;      /* it could stamp the same dot again: writes go to other coordinators */
+    bool has_unsaved_keyspaces; /* `options.keyspaces` is not on disk yet (members/keyspaces.h) */
     struct load load;
     struct floor floor;
 

@@ -17,7 +17,7 @@ static const struct cluster_id other_cluster = {{8}};
 static struct store_birth open_as(struct memory_leaf *leaf, struct node_id as_node, struct cluster_id as_cluster) {
     struct leaf_port *port = memory_leaf_open_port(leaf);
     struct store_birth birth;
-    assert_int_equal(store_open_metadata(port, &(struct store_opening){as_node, as_cluster, 7, 2, false}, &birth),
+    assert_int_equal(store_open_metadata(port, &(struct store_opening){as_node, as_cluster, 7, 2, false, NULL}, &birth),
                      LEAF_DONE);
     memory_leaf_close_port(port);
     return birth;
@@ -79,6 +79,91 @@ static void doubt_outlives_stops_until_all_shards_settled_it(void **state) {
     assert_true(birth.was_clean && birth.doubts_unsynced);
     memory_leaf_wipe(leaf);
     assert_true(open_as(leaf, node, cluster).doubts_all);
+    memory_leaf_free(leaf);
+}
+
+/* ---- keys that a crash may have lost ---- */
+
+/* The default keyspace, and one for "cache:" with the given durability. */
+static struct keyspace_table table_with_cache(uint64_t version, enum durability durability) {
+    struct keyspace_table table;
+    keyspace_table_init(&table);
+    struct keyspace cache = table.keyspaces[0];
+    memcpy(cache.prefix, "cache:", 6);
+    cache.prefix_bytes = 6;
+    cache.durability = durability;
+    assert_true(keyspace_table_add(&table, &cache));
+    table.version = version;
+    return table;
+}
+
+static void change_keyspaces(struct memory_leaf *leaf, uint32_t shard_index, uint64_t version,
+                             enum durability durability) {
+    struct keyspace_table table = table_with_cache(version, durability);
+    struct leaf_port *port = memory_leaf_open_port(leaf);
+    struct store *store = store_new(port, (struct store_options){.shard_index = shard_index});
+    struct storage storage = store_storage(store);
+    struct buffer bytes;
+    buffer_init(&bytes);
+    keyspace_table_encode(&bytes, &table);
+    assert_int_equal(storage.remember_keyspaces(storage.self, buffer_view(&bytes), 0), STORAGE_PENDING);
+    store_end_turn(store);
+    memory_leaf_complete_all(leaf);
+    buffer_release(&bytes);
+    store_free(store);
+    memory_leaf_close_port(port);
+}
+
+/* Starts with "cache:" configured as given, and says which keys are in doubt: "none", "cache" or "all". */
+static const char *start_with_cache(struct memory_leaf *leaf, enum durability durability) {
+    struct keyspace_table configured = table_with_cache(0, durability);
+    struct leaf_port *port = memory_leaf_open_port(leaf);
+    struct store_birth birth;
+    assert_int_equal(
+        store_open_metadata(port, &(struct store_opening){node, cluster, 7, 2, false, &configured}, &birth), LEAF_DONE);
+    memory_leaf_close_port(port);
+    if (unsynced_keys_overlap(&birth.unsynced, &configured, &configured.keyspaces[0])) {
+        return "all";
+    }
+    return unsynced_keys_overlap(&birth.unsynced, &configured, &configured.keyspaces[1]) ? "cache" : "none";
+}
+
+static void a_crash_puts_only_keys_in_doubt_that_the_last_run_did_not_sync(void **state) {
+    (void)state;
+    struct memory_leaf *leaf = memory_leaf_new(MEMORY_LEAF_SIMULATED);
+    assert_string_equal(start_with_cache(leaf, DURABILITY_SYNC), "none");
+    assert_string_equal(start_with_cache(leaf, DURABILITY_NONE), "none");
+    assert_string_equal(start_with_cache(leaf, DURABILITY_SYNC), "cache"); /* the configuration was edited */
+    assert_string_equal(start_with_cache(leaf, DURABILITY_SYNC), "cache"); /* and the node has not caught up */
+    settle(leaf, 0);
+    settle(leaf, 1);
+    assert_string_equal(start_with_cache(leaf, DURABILITY_SYNC), "none");
+    memory_leaf_free(leaf);
+}
+
+static void a_crash_during_a_keyspace_change_counts_the_table_of_each_shard(void **state) {
+    (void)state;
+    struct memory_leaf *leaf = memory_leaf_new(MEMORY_LEAF_SIMULATED);
+    start_with_cache(leaf, DURABILITY_SYNC);
+    change_keyspaces(leaf, 0, 1, DURABILITY_INTERVAL);
+    change_keyspaces(leaf, 1, 1, DURABILITY_INTERVAL);
+    change_keyspaces(leaf, 0, 2, DURABILITY_SYNC);
+    assert_string_equal(start_with_cache(leaf, DURABILITY_SYNC), "cache");
+    settle(leaf, 0);
+    settle(leaf, 1);
+    assert_string_equal(start_with_cache(leaf, DURABILITY_SYNC), "none"); /* both shards ran with version 2 */
+    memory_leaf_free(leaf);
+}
+
+static void after_a_crash_of_an_older_version_changed_keyspaces_put_all_keys_in_doubt(void **state) {
+    (void)state;
+    struct memory_leaf *leaf = memory_leaf_new(MEMORY_LEAF_SIMULATED);
+    start_with_cache(leaf, DURABILITY_NONE);
+    memory_leaf_forget(leaf, LEAF_METADATA, VIEW("unsynced"));
+    assert_string_equal(start_with_cache(leaf, DURABILITY_NONE), "cache");
+    change_keyspaces(leaf, 0, 1, DURABILITY_SYNC);
+    memory_leaf_forget(leaf, LEAF_METADATA, VIEW("unsynced"));
+    assert_string_equal(start_with_cache(leaf, DURABILITY_NONE), "all");
     memory_leaf_free(leaf);
 }
 
@@ -149,17 +234,18 @@ static void damaged_or_lost_metadata_is_refused(void **state) {
     struct leaf_port *port = memory_leaf_open_port(leaf);
     struct store_birth birth;
     memory_leaf_corrupt(leaf, LEAF_METADATA, VIEW("identity"), 99);
-    assert_int_equal(store_open_metadata(port, &(struct store_opening){node, cluster, 7, 2, false}, &birth),
+    assert_int_equal(store_open_metadata(port, &(struct store_opening){node, cluster, 7, 2, false, NULL}, &birth),
                      LEAF_FAILED);
     memory_leaf_corrupt(leaf, LEAF_METADATA, VIEW("identity"), 99);
-    assert_int_equal(store_open_metadata(port, &(struct store_opening){node, cluster, 7, 2, false}, &birth), LEAF_DONE);
+    assert_int_equal(store_open_metadata(port, &(struct store_opening){node, cluster, 7, 2, false, NULL}, &birth),
+                     LEAF_DONE);
     struct leaf_batch batch;
     leaf_batch_init(&batch);
     leaf_batch_put(&batch, LEAF_OBJECTS, VIEW("some object"), VIEW("of somebody"));
     port->operations->submit(port, &batch, DURABILITY_SYNC, 0);
     leaf_batch_release(&batch);
     memory_leaf_forget(leaf, LEAF_METADATA, VIEW("identity"));
-    assert_int_equal(store_open_metadata(port, &(struct store_opening){node, cluster, 7, 2, false}, &birth),
+    assert_int_equal(store_open_metadata(port, &(struct store_opening){node, cluster, 7, 2, false, NULL}, &birth),
                      LEAF_FAILED);
     memory_leaf_free(leaf);
 }
@@ -323,7 +409,8 @@ static void trees_that_cannot_be_read_keep_no_node_from_starting(void **state) {
     real_operations = port->operations;
     operations.scan = scan_no_trees;
     port->operations = &operations;
-    assert_int_equal(store_open_metadata(port, &(struct store_opening){node, cluster, 7, 2, false}, &birth), LEAF_DONE);
+    assert_int_equal(store_open_metadata(port, &(struct store_opening){node, cluster, 7, 2, false, NULL}, &birth),
+                     LEAF_DONE);
     assert_true(birth.was_clean);
     assert_int_equal(buffer_size(&birth.trees), 0);
     buffer_release(&list);
@@ -395,7 +482,7 @@ static void a_rolled_back_store_stays_one_until_it_is_accepted(void **state) {
         store_birth_release(&birth);
     }
     struct leaf_port *port = memory_leaf_open_port(leaf);
-    struct store_opening opening = {node, cluster, 8, 2, true};
+    struct store_opening opening = {node, cluster, 8, 2, true, NULL};
     assert_int_equal(store_open_metadata(port, &opening, &birth), LEAF_DONE);
     memory_leaf_close_port(port);
     assert_true(!birth.is_rolled_back && birth.doubts_all);
@@ -413,6 +500,9 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_clean_stop_is_believed_once),
         cmocka_unit_test(doubt_outlives_stops_until_all_shards_settled_it),
+        cmocka_unit_test(a_crash_puts_only_keys_in_doubt_that_the_last_run_did_not_sync),
+        cmocka_unit_test(a_crash_during_a_keyspace_change_counts_the_table_of_each_shard),
+        cmocka_unit_test(after_a_crash_of_an_older_version_changed_keyspaces_put_all_keys_in_doubt),
         cmocka_unit_test(the_greatest_clock_bound_is_the_floor),
         cmocka_unit_test(floors_of_flushes_are_the_greatest_of_each_database),
         cmocka_unit_test(anothers_data_is_refused),
