@@ -25,6 +25,8 @@ find_library(LUA_LIBRARY liblua5.1.a REQUIRED)
 add_library(lua STATIC IMPORTED)
 set_target_properties(lua PROPERTIES IMPORTED_LOCATION ${LUA_LIBRARY} INTERFACE_INCLUDE_DIRECTORIES ${LUA_INCLUDE}
     INTERFACE_LINK_LIBRARIES m)
+# Sends Lua's string creation through src/script/string_interning.c.
+target_link_options(lua INTERFACE LINKER:--wrap=luaS_newlstr)
 
 # Only called where the processor has AVX2.
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")

@@ -1,6 +1,7 @@
 #include "script/machine.h"
 
 #include "script/libraries.h"
+#include "script/string_interning.h"
 
 #include <stdlib.h>
 
@@ -9,7 +10,7 @@ enum {
     STEPS_A_CALL_LEAST = 10,
     BYTES_A_CALL = 50 * 1000 * 1000, /* one instruction may copy or compare all that there is */
     LARGE_BYTES = 1024 * 1024,
-    BYTES_A_STEP = 64, /* taken while Lua runs one instruction */
+    OVERDRAFT_STEPS = SCRIPT_STEPS_MOST / 8, /* past the limit, after which even small allocations fail */
     MARKED_BYTES_A_STEP = 256,
     COLLECT_BYTES = SCRIPT_MEMORY_BYTES_MOST / 8,
     END_LEVELS_MOST = 20,
@@ -40,6 +41,12 @@ static void note_line(struct machine *machine, lua_State *lua) {
     }
 }
 
+void machine_charge(struct machine *machine, size_t steps) {
+    if (machine != NULL && machine->run != NULL) {
+        machine->steps_left -= (int64_t)steps;
+    }
+}
+
 /* Lua gives its blocks back in any order and lets them grow, which no pool or arena of ours can do. */
 static void *allocate(void *self, void *old, size_t old_size, size_t size) {
     struct machine *machine = self;
@@ -50,7 +57,8 @@ static void *allocate(void *self, void *old, size_t old_size, size_t size) {
     }
     if (size > old_size) {
         size_t more = size - old_size;
-        if (machine->run != NULL && (machine->steps_left -= (int64_t)(size / BYTES_A_STEP)) < 0 && more > LARGE_BYTES) {
+        machine_charge(machine, size / MACHINE_BYTES_PER_STEP);
+        if (machine->run != NULL && machine->steps_left < (more > LARGE_BYTES ? 0 : -OVERDRAFT_STEPS)) {
             machine->end = MACHINE_STEPS; /* the hook would be asked too late */
             note_line(machine, machine->lua);
             return NULL;
@@ -124,6 +132,7 @@ void machine_init(struct machine *machine) {
     machine->most_bytes = SIZE_MAX;
     machine->lua = lua_newstate(allocate, machine);
     ENSURE(machine->lua != NULL);
+    string_interning_check(machine->lua);
 }
 
 void machine_release(struct machine *machine) {

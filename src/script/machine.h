@@ -23,6 +23,9 @@ void __msan_unpoison(const volatile void *bytes, size_t size);
 #define LUA_WRITES(bytes, size) (void)0
 #endif
 
+/* Allocating, copying or hashing this many bytes of a string costs a script one step. */
+enum { MACHINE_BYTES_PER_STEP = 512 };
+
 /* Why a script ended before its end. */
 enum machine_end { MACHINE_GOES_ON, MACHINE_MEMORY, MACHINE_STEPS, MACHINE_OVERDUE, MACHINE_STOPPED };
 
@@ -51,6 +54,9 @@ struct machine *machine_of(lua_State *lua);
 void machine_begin(struct machine *machine, const struct script_run *run, const struct script_world *world);
 void machine_finish(struct machine *machine);
 
+/* Like script_spend(), for callers that cannot raise an error: the hook or the allocator ends the script later.
+ * `machine` may be NULL. */
+void machine_charge(struct machine *machine, size_t steps);
 /* Ends the script: raises an error that its own functions don't catch. */
 int machine_stop(lua_State *lua, enum machine_end end);
 /* After an error was caught, which lies on top: raises it again if the script is at its end. */

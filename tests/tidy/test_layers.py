@@ -107,6 +107,7 @@ EXTRA_SYMBOLS = {
     "script": LUA_SYMBOLS | STRING_SYMBOLS,
     "script/sandbox.c": {"luaopen_base", "luaopen_math"},
     "script/machine.c": {"realloc", "free"},
+    "script/string_interning.c": {"__real_luaS_newlstr"},
     "script/script.c": {"malloc", "free"},
     "script/string_library.c": {"memmem"},
     "script/json_reader.c": {"strtod"},

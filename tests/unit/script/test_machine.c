@@ -78,6 +78,61 @@ static void test_garbage(void **state) {
                         ":20000040");
 }
 
+static void test_a_string_can_be_built_by_thousands_of_appends(void **state) {
+    assert_string_equal(rig_run(*state, "local s = '' for i = 1, 5000 do "
+                                        "s = s .. '{\"id\":' .. i .. ',\"name\":\"somebody\"},' end return #s"),
+                        ":148893");
+}
+
+/* The records differ only in bytes that Lua's own hash skips. In one bucket they would exceed the step limit. */
+static void test_similar_long_strings_are_cheap_and_stay_distinct(void **state) {
+    assert_string_equal(rig_run(*state,
+                                "local pad, list, place = ('x'):rep(1000), {}, {} "
+                                "for i = 1, 6000 do list[i] = pad .. (100000 + i) .. '}}' place[list[i]] = i end "
+                                "local n = 0 for i = 1, 6000 do "
+                                "if place[pad .. (100000 + i) .. '}}'] == i then n = n + 1 end end return n"),
+                        ":6000");
+}
+
+/* Each string is dropped and created again while the collector runs, so some are found just before they are freed. */
+static void test_long_strings_survive_being_created_again(void **state) {
+    assert_string_equal(rig_run(*state, "local pad, kept = ('x'):rep(40), {} for i = 1, 60000 do "
+                                        "local s, garbage = pad .. i % 1009, {} "
+                                        "if i % 97 == 0 then kept[i] = s end end "
+                                        "for i, s in pairs(kept) do assert(s == pad .. i % 1009) end return 1"),
+                        ":1");
+}
+
+/* Lua's hash for short strings, one byte further. It takes the bytes from last to first. */
+static unsigned hash_with(unsigned hash, uint8_t byte) {
+    return hash ^ (hash * 32 + hash / 4 + byte);
+}
+
+/* No Lua instruction runs while the arguments are created, so only the allocator can end the script. */
+static void test_colliding_arguments_count_as_steps(void **state) {
+    enum { COUNT = 3800, SIZE = 4, BUCKETS = 4096 };
+    static uint8_t bytes[COUNT][SIZE];
+    static struct view arguments[COUNT];
+    struct script_rig *rig = *state;
+    size_t found = 0;
+    for (uint32_t candidate = 0; found < COUNT; candidate++) {
+        unsigned hash = SIZE;
+        for (int i = SIZE - 1; i >= 0; i--) {
+            bytes[found][i] = (uint8_t)(candidate >> 8 * i);
+            hash = hash_with(hash, bytes[found][i]);
+        }
+        arguments[found] = view_of(bytes[found], SIZE);
+        found += hash % BUCKETS == 0 ? 1 : 0;
+    }
+    struct script_run run = {
+        .text = VIEW("return #ARGV"), .arguments = arguments, .argument_count = COUNT, .protocol = 2};
+    struct buffer reply;
+    buffer_init(&reply);
+    (void)script_run(rig->scripts, &run, &rig->world, &reply);
+    assert_true(view_starts_with(buffer_view(&reply), VIEW(STEPS)));
+    buffer_release(&reply);
+}
+
 /* One instruction may take long on large strings, and no count of them tells. */
 static void test_overdue(void **state) {
     struct script_rig *rig = *state;
@@ -124,6 +179,10 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_limits, rig_begin, rig_end),
         cmocka_unit_test_setup_teardown(test_garbage, rig_begin, rig_end),
+        cmocka_unit_test_setup_teardown(test_a_string_can_be_built_by_thousands_of_appends, rig_begin, rig_end),
+        cmocka_unit_test_setup_teardown(test_similar_long_strings_are_cheap_and_stay_distinct, rig_begin, rig_end),
+        cmocka_unit_test_setup_teardown(test_long_strings_survive_being_created_again, rig_begin, rig_end),
+        cmocka_unit_test_setup_teardown(test_colliding_arguments_count_as_steps, rig_begin, rig_end),
         cmocka_unit_test_setup_teardown(test_overdue, rig_begin, rig_end),
         cmocka_unit_test_setup_teardown(test_many_runs, rig_begin, rig_end),
         cmocka_unit_test_setup_teardown(test_many_texts, rig_begin, rig_end),
