@@ -52,22 +52,26 @@ void latency_release(struct front *front) {
     pool_release(&latency->times_pool);
 }
 
-/* An argument of which nothing fits any more is only counted. */
-static size_t keep_typed(const struct latency *latency, uint8_t typed[PENDING_TYPED_BYTES]) {
+static size_t kept_bytes(size_t argument_bytes) {
+    return argument_bytes < SLOW_ARGUMENT_BYTES_MAX ? argument_bytes : SLOW_ARGUMENT_BYTES_MAX;
+}
+
+/* Encodes the running command for latency_read_typed(), shortened as Redis shortens it. */
+static struct blob keep_typed(struct front *front) {
+    const struct latency *latency = &front->latency;
+    uint8_t typed[VARINT_BYTES_MOST + SLOW_ARGUMENTS_MAX * (VARINT_BYTES_MOST + SLOW_ARGUMENT_BYTES_MAX)];
+    size_t count = latency->typed_count <= SLOW_ARGUMENTS_MAX ? latency->typed_count : SLOW_ARGUMENTS_MAX - 1;
     uint8_t *to = varint_store(typed, latency->typed_count);
-    const uint8_t *end = typed + PENDING_TYPED_BYTES;
-    for (size_t i = 0; i < latency->typed_count && end - to > VARINT_BYTES_MOST + 1; i++) {
+    for (size_t i = 0; i < count; i++) {
         struct view argument = latency->typed[i];
+        size_t kept = kept_bytes(argument.size);
         to = varint_store(to, argument.size);
-        size_t room = (size_t)(end - to) - 1;
-        size_t kept = argument.size < room ? argument.size : room;
-        *to++ = (uint8_t)kept;
         if (kept > 0) {
             memcpy(to, argument.data, kept);
             to += kept;
         }
     }
-    return (size_t)(to - typed);
+    return blob_copy(&front->blobs, view_of(typed, (size_t)(to - typed)));
 }
 
 size_t latency_typed_count(struct reader *typed) {
@@ -79,8 +83,7 @@ bool latency_read_typed(struct reader *typed, size_t *ret_bytes, struct view *re
         return false;
     }
     *ret_bytes = (size_t)read_varint(typed);
-    size_t kept = read_u8(typed);
-    *ret_start = read_bytes(typed, kept);
+    *ret_start = read_bytes(typed, kept_bytes(*ret_bytes));
     return !typed->failed;
 }
 
@@ -336,10 +339,10 @@ void latency_end(const struct call *call, bool did_run) {
     struct front *front = call->front;
     struct latency *latency = &front->latency;
     bool has_failed = front->statistics.errors != latency->errors_before;
-    if (latency->begun != NULL) {
-        latency->begun->typed_bytes = latency->slow_us < 0 ? 0 : (uint8_t)keep_typed(latency, latency->begun->typed);
-        latency->begun = NULL;
+    if (latency->begun != NULL && latency->slow_us >= 0 && latency->begun->typed.data == NULL) {
+        latency->begun->typed = keep_typed(front);
     }
+    latency->begun = NULL;
     if (call->command == NULL || latency->has_begun || call->session->is_uncounted) {
         return;
     }
@@ -349,9 +352,9 @@ void latency_end(const struct call *call, bool did_run) {
     }
     count(front, call->command, 0, has_failed);
     if (is_slow(latency, call->command, 0)) {
-        uint8_t typed[PENDING_TYPED_BYTES];
-        add_slow(front, call->session, call->turn->wall, 0, view_of(typed, keep_typed(latency, typed)),
-                 (struct view){0});
+        struct blob typed = keep_typed(front);
+        add_slow(front, call->session, call->turn->wall, 0, blob_view(&typed), (struct view){0});
+        blob_give(&front->blobs, &typed);
     }
 }
 
@@ -366,11 +369,11 @@ void latency_measure(struct answer *answer, bool has_failed) {
     count(front, pending->command, took_us, has_failed);
     if (is_slow(latency, pending->command, took_us)) {
         if (latency->begun == pending) {
-            pending->typed_bytes = (uint8_t)keep_typed(latency, pending->typed);
+            pending->typed = keep_typed(front);
         }
         bool is_done = answer->result != NULL &&
                        (answer->result->outcome == OUTCOME_DONE || answer->result->outcome == OUTCOME_UNCHANGED);
-        add_slow(front, pending->session, answer->wall, took_us, view_of(pending->typed, pending->typed_bytes),
+        add_slow(front, pending->session, answer->wall, took_us, blob_view(&pending->typed),
                  is_done ? answer->result->detail : (struct view){0});
     }
     if (latency->threshold_ms > 0 && took_us / 1000 >= latency->threshold_ms) {

@@ -20,7 +20,9 @@ struct pending;
 enum {
     LATENCY_BUCKETS = 32, /* bucket i: up to 2^i microseconds */
     LATENCY_SAMPLES = 160,
-    SLOW_MOST = 65536, /* entries, whatever is set */
+    SLOW_MOST = 65536,             /* entries, whatever is set */
+    SLOW_ARGUMENTS_MAX = 32,       /* of an entry, as in Redis; the last one counts those that were left out */
+    SLOW_ARGUMENT_BYTES_MAX = 128, /* as in Redis */
     ERROR_NAME_BYTES = 31,
     ERROR_NAMES_MOST = 64, /* more than there are; what comes then is counted as OTHER */
 };

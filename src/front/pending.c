@@ -82,6 +82,7 @@ static void pending_free(struct front *front, struct pending *pending) {
     }
     give_scratch(front, pending);
     blob_give(&front->blobs, &pending->reply);
+    blob_give(&front->blobs, &pending->typed);
     pool_give(&front->pending_pool, pending);
 }
 

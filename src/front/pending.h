@@ -50,8 +50,6 @@ struct tally {
     enum outcome worst; /* of the failed */
 };
 
-enum { PENDING_TYPED_BYTES = 119 };
-
 /* One turn of a chain. An operation may be answered before it is submitted; the next one is begun when the submission
  * of the one before has returned, not within it, or a long chain would fill the stack. */
 struct chain_turn {
@@ -89,8 +87,7 @@ struct pending {
     struct instant begun;
     const struct command *command;
     struct map_node blocked; /* by the id of its session */
-    uint8_t typed_bytes;
-    uint8_t typed[PENDING_TYPED_BYTES]; /* the start of the command as it was typed, for the slow log (latency.h) */
+    struct blob typed;       /* the start of the command as it was typed, for the slow log (latency.h) */
 };
 
 /* Adds a piece to those of a chain. */

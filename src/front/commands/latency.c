@@ -112,7 +112,7 @@ static uint32_t count_typed(struct reader typed) {
 
 /* As Redis shows what it left out. */
 static void write_cut(struct buffer *reply, struct view start, size_t more, const char *what) {
-    uint8_t text[PENDING_TYPED_BYTES + DECIMAL_BYTES_MOST + 32];
+    uint8_t text[SLOW_ARGUMENT_BYTES_MAX + DECIMAL_BYTES_MOST + 32];
     uint8_t *to = text;
     uint8_t digits[DECIMAL_BYTES_MOST];
     struct view number = view_of(digits, (size_t)(decimal_store(digits, more) - digits));

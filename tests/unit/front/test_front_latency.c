@@ -74,9 +74,11 @@ static void test_long_commands_are_cut(void **state) {
     world_send(world, "SLOWLOG GET\r\n");
     struct view told = world_take(world);
     assert_true(view_has(told, "*2\r\n$3\r\nGET\r\n"));
-    assert_true(view_has(told, TEN TEN TEN TEN TEN TEN TEN TEN TEN));
-    assert_true(view_has(told, " more bytes)\r\n"));
-    send_slowly(world, "MGET " TEN TEN TEN TEN " " TEN TEN TEN TEN " " TEN TEN TEN TEN " a b c\r\n", 10);
+    assert_true(view_has(told, TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN "01234567... (2 more bytes)\r\n"));
+    send_slowly(world,
+                "MGET " TEN TEN TEN TEN " " TEN TEN TEN TEN " " TEN TEN TEN TEN
+                " a b c d e f g h i j k l m n o p q r s t u v w x y z 1 2 3 4\r\n",
+                10);
     world_send(world, "SLOWLOG GET 1\r\n");
     told = world_take(world);
     assert_true(view_has(told, TEN TEN TEN TEN "\r\n$40\r\n" TEN TEN TEN TEN "\r\n"));
