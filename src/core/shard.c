@@ -496,7 +496,7 @@ uint32_t shard_requests_under_way(const struct shard *shard) {
 
 bool shard_has_left(const struct shard *shard) {
     return shard->is_leaving && shard->load.requests == 0 && shard->replica->parked.size == 0 &&
-           shard->progress->answers_owed == 0 && leaving_is_heard(shard);
+           shard->progress->answers_owed == 0 && shard->waits->held.groups.size == 0 && leaving_is_heard(shard);
 }
 
 void shard_keep_trees(const struct shard *shard, struct buffer *list) {

@@ -127,6 +127,9 @@ void shard_tick(struct shard *shard, struct moment moment) {
         case ALARM_WAIT:
             waits_on_alarm(shard, alarm);
             break;
+        case ALARM_HELD_REPLIES:
+            held_replies_on_alarm(shard, alarm);
+            break;
         case ALARM_TRANSACTION:
             transactions_on_alarm(shard, alarm);
             break;

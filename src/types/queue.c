@@ -24,11 +24,11 @@ void type_ready(struct type_call *call) {
         type_syntax_error(call);
         return;
     }
-    /* A key of another type is something to look at: whoever waits is told by the command itself. */
+    /* As in Redis, a blocked client keeps waiting while the key holds another type. */
     const struct value *shown = object_shown(call->object, call->now, call->arena);
     bool is_other = shown != NULL && value_kind(shown) != (enum value_type)kind;
     bool has_any = !is_other && type_open(call, (enum value_type)kind)->count > 0;
-    resp_write_integer(call->reply, is_other || has_any ? 1 : 0);
+    resp_write_integer(call->reply, has_any ? 1 : 0);
 }
 
 /* ---- popping ---- */

@@ -53,6 +53,9 @@ enum operation_flag {
         1 << 21, /* INSPECT: the clock of the key's shard there is to pass the time in `addend`; the answer's object is
                     its own time. UNCHANGED: it has, but would not after a restart yet. From PROTOCOL_WITH_FLOORS on */
     OPERATION_SETS_FLOOR = 1 << 22, /* PLAIN PUT of a large collection's root: all elements of before it are deleted */
+    /* With WAITS: the client will move the item to another list (requests/held_replies.h). From
+     * PROTOCOL_WITH_MOVE_WAITS on. */
+    OPERATION_FOR_MOVE = 1 << 23,
 };
 
 /* EXPIRE, and a PUT that deletes because the time is past (`expires_at_ms` is 0 then): what is shown must have no

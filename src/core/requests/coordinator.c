@@ -596,7 +596,9 @@ void request_finish(struct shard *shard, struct request *request, const struct r
     if (told.outcome == OUTCOME_DONE && request->taken.size > 0) {
         reservations_remove(shard, request->operation.key, blob_view(&request->taken));
     }
-    router_answer(shard, &request->origin, &told);
+    if (!held_replies_take(shard, &request->operation, request->begun, &request->origin, &told)) {
+        router_answer(shard, &request->origin, &told);
+    }
     request_finish_riders(shard, request, result);
     struct view key = arena_copy(&shard->scratch, request->operation.key);
     bool holds_key = request->holds_key;

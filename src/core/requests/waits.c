@@ -10,6 +10,9 @@ struct crowd {
     struct list waits;
     struct list_node woken; /* in waits.woken, ... */
     uint32_t owed;          /* until so many have been */
+    uint32_t mover_count;
+    uint64_t question; /* hash of the first client's */
+    bool is_mixed;     /* the clients wait for different things, so a write may be of no use to the first in line */
 };
 
 struct wait {
@@ -18,6 +21,7 @@ struct wait {
     struct alarm alarm;
     struct origin origin;
     int64_t waiter;
+    bool is_for_move;
 };
 
 void waits_init(struct shard *shard) {
@@ -25,12 +29,14 @@ void waits_init(struct shard *shard) {
     list_init(&shard->waits->woken);
     pool_init(&shard->waits->crowd_pool, sizeof(struct crowd), 32);
     pool_init(&shard->waits->wait_pool, sizeof(struct wait), 64);
+    held_replies_init(&shard->waits->held);
 }
 
 void waits_release(struct shard *shard) {
     map_release(&shard->waits->crowds);
     pool_release(&shard->waits->crowd_pool);
     pool_release(&shard->waits->wait_pool);
+    held_replies_release(&shard->waits->held);
 }
 
 static struct crowd *find_crowd(const struct shard *shard, struct view key) {
@@ -47,6 +53,11 @@ static struct crowd *find_crowd(const struct shard *shard, struct view key) {
     return NULL;
 }
 
+bool waits_has_mover(const struct shard *shard, struct view key) {
+    const struct crowd *crowd = find_crowd(shard, key);
+    return crowd != NULL && crowd->mover_count > 0;
+}
+
 static void forget_if_empty(struct shard *shard, struct crowd *crowd) {
     if (list_empty(&crowd->waits) && !list_node_linked(&crowd->woken)) {
         map_remove(&shard->waits->crowds, &crowd->node);
@@ -60,6 +71,10 @@ static void end(struct shard *shard, struct wait *wait, bool is_woken) {
     struct origin origin = wait->origin;
     struct crowd *crowd = wait->crowd;
     struct result result = {.outcome = OUTCOME_DONE, .object = is_woken ? VIEW(":1\r\n") : VIEW(":0\r\n")};
+    if (wait->is_for_move && is_woken) {
+        held_replies_mover_woken(shard, blob_view(&crowd->key), wait->waiter, &origin);
+    }
+    crowd->mover_count -= wait->is_for_move ? 1 : 0;
     list_remove(&wait->link);
     timers_cancel(&shard->timers, &wait->alarm.timer);
     pool_give(&shard->waits->wait_pool, wait);
@@ -86,12 +101,16 @@ void waits_begin(struct shard *shard, const struct operation *operation, const s
     if (crowd == NULL) {
         crowd = pool_take(&shard->waits->crowd_pool);
         crowd->key = blob_copy(&shard->blobs, key);
+        crowd->question = hash64(operation->value, 0);
         list_init(&crowd->waits);
         map_insert(&shard->waits->crowds, &crowd->node, hash64(key, 0));
     }
+    crowd->is_mixed = crowd->is_mixed || crowd->question != hash64(operation->value, 0);
     wait->crowd = crowd;
     wait->origin = *origin;
     wait->waiter = operation->addend;
+    wait->is_for_move = (operation->flags & OPERATION_FOR_MOVE) != 0;
+    crowd->mover_count += wait->is_for_move ? 1 : 0;
     wait->alarm.kind = ALARM_WAIT;
     list_push_back(&crowd->waits, &wait->link);
     timers_schedule(&shard->timers, &wait->alarm.timer, instant_after_ms(shard_now(shard), operation->offset));
@@ -124,7 +143,7 @@ void waits_wake(struct shard *shard, struct view key, uint32_t count) {
     if (crowd == NULL) {
         return;
     }
-    uint64_t wanted = (uint64_t)crowd->owed + count;
+    uint64_t wanted = crowd->is_mixed ? UINT32_MAX : (uint64_t)crowd->owed + count;
     crowd->owed = 0;
     for (const struct list_node *node = list_first(&crowd->waits); node != NULL && crowd->owed < wanted;
          node = list_next(&crowd->waits, node)) {

@@ -10,7 +10,7 @@
 #include "base/map.h"
 #include "base/pool.h"
 #include "base/view.h"
-#include "shared/alarm.h"
+#include "requests/held_replies.h"
 
 struct operation;
 struct origin;
@@ -21,12 +21,15 @@ struct waits {
     struct list woken; /* crowds; empty between steps */
     struct pool crowd_pool;
     struct pool wait_pool;
+    struct held_replies held;
 };
 
 void waits_init(struct shard *shard);
 void waits_release(struct shard *shard);
 /* An OPERATION_WAITS. */
 void waits_begin(struct shard *shard, const struct operation *operation, const struct origin *origin);
+/* Whether a client sleeps on the key in order to move an item (OPERATION_FOR_MOVE). */
+bool waits_has_mover(const struct shard *shard, struct view key);
 /* So many elements came; UINT32_MAX: for all who wait. */
 void waits_wake(struct shard *shard, struct view key, uint32_t count);
 void waits_on_alarm(struct shard *shard, struct alarm *alarm);

@@ -17,6 +17,7 @@ enum alarm_kind {
     ALARM_REAPER,
     ALARM_LISTING,
     ALARM_WAIT,
+    ALARM_HELD_REPLIES,
     ALARM_TRANSACTION,
     ALARM_LATER,
 };

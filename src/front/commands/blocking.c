@@ -2,6 +2,7 @@
 
 #include "base/float_text.h"
 #include "types/type_call.h"
+#include "wire/message.h"
 
 struct blocking blocking_for(const struct call *call, uint64_t time_ns, enum value_type kind) {
     const struct batch *batch = call->session->batch;
@@ -38,6 +39,13 @@ bool blocking_read(struct call *call, size_t argument, enum value_type kind, str
 
 static bool is_late(const struct front *front, const struct blocking *blocking) {
     return blocking->until.ns != 0 && front->now.ns >= blocking->until.ns;
+}
+
+/* An older coordinator would report a key of another type as ready, again and again. */
+bool blocking_skips_reply(struct answer *answer) {
+    const struct front_port *port = &answer->front->port;
+    return blocking_of(answer->pending)->turn > 0 && view_starts_with(answer->result->object, VIEW("-" TYPE_WRONG)) &&
+           port->all_speak(port->self, PROTOCOL_WITH_MOVE_WAITS);
 }
 
 /* ---- being told ---- */
@@ -95,6 +103,7 @@ static bool pass_on(struct answer *answer, struct operation *ret_operation) {
         .flags = OPERATION_ON_TYPE | OPERATION_WAITS,
         .key = arena_copy(answer->arena, blob_view(&told->key)),
         .value = arena_copy(answer->arena, blob_view(&told->extra)),
+        .addend = (int64_t)told->session_id,
     };
     return true;
 }
@@ -132,6 +141,27 @@ static struct view question(struct answer *answer, const struct blocking *blocki
     return arena_copy(answer->arena, buffer_view(encoded));
 }
 
+static bool is_reported_move(const struct front *front, const struct blocking *blocking) {
+    return blocking->is_move && front->port.all_speak(front->port.self, PROTOCOL_WITH_MOVE_WAITS);
+}
+
+static const struct pending_kind move_over_kind = {.finish = finish_told, .outlives_session = true};
+
+void blocking_end_move(struct answer *answer, struct view key) {
+    const struct blocking *blocking = blocking_of(answer->pending);
+    if (blocking->turn == 0 || !is_reported_move(answer->front, blocking)) {
+        return;
+    }
+    const struct operation report = {
+        .kind = OPERATION_READ,
+        .flags = OPERATION_ON_TYPE | OPERATION_WAITS,
+        .key = key,
+        .value = question(answer, blocking),
+        .addend = (int64_t)answer->pending->session_id,
+    };
+    pending_submit(answer->front, pending_begin_apart(answer->front, &move_over_kind), 0, &report);
+}
+
 bool blocking_begin(struct answer *answer, const struct view *keys, uint32_t count) {
     struct view *questions = ARENA_ARRAY(answer->arena, struct view, count);
     struct view same = question(answer, blocking_of(answer->pending));
@@ -165,6 +195,7 @@ bool blocking_begin_with(struct answer *answer, const struct view *keys, const s
         return false;
     }
     uint32_t time_ms = turn_ms(front, blocking);
+    uint32_t for_move = is_reported_move(front, blocking) ? OPERATION_FOR_MOVE : 0;
     blocking->turn++;
     blocking->left = count;
     blocking->is_asking = true;
@@ -179,7 +210,7 @@ bool blocking_begin_with(struct answer *answer, const struct view *keys, const s
         pending_submit(front, told, 0,
                        &(struct operation){
                            .kind = OPERATION_READ,
-                           .flags = OPERATION_ON_TYPE | OPERATION_WAITS,
+                           .flags = OPERATION_ON_TYPE | OPERATION_WAITS | for_move,
                            .key = keys[i],
                            .value = questions[i],
                            .offset = time_ms,

@@ -18,6 +18,7 @@ enum { BLOCKING_TURN_MS = 2000 };
 /* Kept with the pending command. */
 struct blocking {
     bool may_wait;
+    bool is_move;        /* BLMOVE or BRPOPLPUSH */
     bool is_over;        /* its time, or somebody ended it (CLIENT UNBLOCK), ... */
     bool is_refused;     /* ... with an error */
     bool is_asking;      /* inside blocking_begin() */
@@ -47,6 +48,13 @@ static inline struct blocking *blocking_of(struct pending *pending) {
 bool blocking_begin(struct answer *answer, const struct view *keys, uint32_t count);
 /* The same with a question for each key: a command on a collection, encoded, that replies 0 when there is nothing. */
 bool blocking_begin_with(struct answer *answer, const struct view *keys, const struct view *questions, uint32_t count);
+
+/* Whether the reply says that a key holds another type, and the command has already blocked. Such a key counts as
+ * empty: as in Redis, the type matters only when the command arrives. */
+bool blocking_skips_reply(struct answer *answer);
+
+/* From a move's last next(): tells the key's coordinator, which may be holding the reply to the push that woke it. */
+void blocking_end_move(struct answer *answer, struct view key);
 
 /* From finish(), when nothing came: true, with the error written, if somebody ended it so. */
 bool blocking_was_refused(struct answer *answer);

@@ -104,7 +104,7 @@ static void take_offer(struct answer *answer, struct move *move) {
         keep(answer, buffer_view(&bulk), position, bytes);
         buffer_release(&bulk);
         move->state = MOVE_PUSH;
-    } else if (reply.size > 0 && reply.data[0] == '-') {
+    } else if (reply.size > 0 && reply.data[0] == '-' && !blocking_skips_reply(answer)) {
         keep(answer, reply, (struct view){0}, (struct view){0});
         move->state = MOVE_OVER;
     } else {
@@ -233,6 +233,7 @@ static bool next_move(struct answer *answer, struct operation *ret_operation) {
         }
     }
     if (move->state == MOVE_OVER || move->blocking.is_over) {
+        blocking_end_move(answer, arena_copy(answer->arena, names_of(answer).from));
         return false;
     }
     *ret_operation = move->is_of_set ? step_of_set(answer, move->state) : step_of_list(answer, move);
@@ -275,6 +276,7 @@ static void begin_move(struct call *call, const struct move *move, struct view m
     write_sized(kept, member);
     struct pending *pending = pending_begin(call->front, call->session, &move_kind, 0);
     pending->extra = blob_copy(&call->front->blobs, buffer_view(kept));
+    blocking_of(pending)->is_move = true;
     pending_begin_chain(call->front, pending, call->turn);
 }
 

@@ -69,7 +69,7 @@ static void take_offer(struct answer *answer, struct pops *pops) {
         pending_add_piece(answer->front, answer->pending, large_digest(bytes, answer->arena));
         buffer_release(&told);
         pops->state = POP_TAKE;
-    } else if (reply.size > 0 && reply.data[0] == '-') {
+    } else if (reply.size > 0 && reply.data[0] == '-' && !blocking_skips_reply(answer)) {
         pending_add_piece(answer->front, answer->pending, reply);
         pops->state = POP_OVER;
     }
@@ -116,7 +116,8 @@ static void gather_pop(struct answer *answer) {
         return;
     }
     answer_count(answer);
-    if (answer->pending->tally.failed > 0 || view_equal(reply, VIEW("*-1\r\n")) || view_equal(reply, VIEW("_\r\n"))) {
+    if (answer->pending->tally.failed > 0 || view_equal(reply, VIEW("*-1\r\n")) || view_equal(reply, VIEW("_\r\n")) ||
+        blocking_skips_reply(answer)) {
         return;
     }
     pops->state = POP_OVER;

@@ -61,7 +61,7 @@ static void gather_read(struct answer *answer) {
     struct reads *reads = reads_of(answer->pending);
     struct view reply = answer->result->object;
     answer_count(answer);
-    if (answer->pending->tally.failed > 0 || view_equal(reply, VIEW(":0\r\n"))) {
+    if (answer->pending->tally.failed > 0 || view_equal(reply, VIEW(":0\r\n")) || blocking_skips_reply(answer)) {
         return;
     }
     if (reply.size > 3 && reply.data[0] == '+') {
