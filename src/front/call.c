@@ -1,8 +1,10 @@
 #include "front/call.h"
 
+#include "front/commands/commands.h"
 #include "front/guard.h"
 #include "front/joint.h"
 #include "front/monitors.h"
+#include "front/reports.h"
 #include "front/secrets.h"
 #include "front/text.h"
 #include "front/users.h"
@@ -305,6 +307,12 @@ static bool call_resolve(struct call *call) {
     return true;
 }
 
+/* Whether CLIENT PAUSE WRITE holds the command back. */
+static bool call_counts_as_write(const struct call *call) {
+    return command_counts_as_write(call->command) &&
+           !(command_runs_script(call->command) && script_declares_no_writes(call));
+}
+
 static void batch_queue(struct call *call) {
     struct batch *batch = call->session->batch;
     size_t size = 0;
@@ -326,7 +334,7 @@ static void batch_queue(struct call *call) {
         write_sized(&batch->commands, call->arguments[i]);
     }
     batch->count++;
-    batch->has_writes |= command_writes(call->command);
+    batch->has_writes |= call_counts_as_write(call);
     resp_write_raw(call->reply, VIEW("+QUEUED\r\n"));
 }
 
@@ -371,6 +379,24 @@ static bool is_moved(struct call *call) {
     return false;
 }
 
+/* A push can complete another client's BLMOVE, which changes a second list. A pipelined command that might look at that
+ * list therefore waits for the push. Commands on the pushed key are already ordered, and further pushes do not wait. */
+static bool must_wait_for_push(struct call *call) {
+    const struct command *command = call->command;
+    struct session *session = call->session;
+    bool is_on_list = command->group == GROUP_LIST;
+    session->pushed_hash = session->in_flight == 0 ? 0 : session->pushed_hash;
+    if (is_on_list && (command->keys.flags & KEY_INSERT) != 0) {
+        session->pushed_hash = hash64(call->arguments[1], 0);
+        return false;
+    }
+    if (session->pushed_hash == 0 || command->keys.first != 1) {
+        return false;
+    }
+    bool may_see_list = is_on_list || (command->group == GROUP_GENERIC && (command->flags & COMMAND_READONLY) != 0);
+    return may_see_list && hash64(call->arguments[1], 0) != session->pushed_hash && call_must_wait_alone(call);
+}
+
 /* The command sees its keys under the names by which they are stored. */
 static void enter_database(struct call *call) {
     struct view *arguments = ARENA_ARRAY(call->turn->arena, struct view, call->count);
@@ -403,13 +429,16 @@ static void call_dispatch(struct call *call) {
     if (!may_run_beside_channels(call) || !may_run_beside_monitoring(call)) {
         return;
     }
-    if (session_must_pause(call->front, call->session, call->command)) {
+    if (session_must_pause(call->front, call->session, call->command, call_counts_as_write(call))) {
         call_wait_for_pause(call);
         return;
     }
     call->session->last_command = call->command;
     if (is_queueing(call) && (call->command->flags & COMMAND_AT_ONCE) == 0) {
         batch_queue(call);
+        return;
+    }
+    if (must_wait_for_push(call)) {
         return;
     }
     call->did_run = true;
@@ -480,7 +509,8 @@ bool call_run(struct front *front, struct session *session, const struct view *a
     }
     latency_end(&call, call.did_run);
     settle_reply(&call);
-    if (front->monitoring != 0 && call.did_run && counted > 0) {
+    bool is_monitored = session->is_script ? report_wants_commands(front) : front->monitoring != 0;
+    if (is_monitored && call.did_run && !call.was_shown && counted > 0) {
         monitors_show(&call, arguments);
     }
     return true;

@@ -16,6 +16,7 @@ struct call {
     struct buffer *reply;
     bool did_run;     /* it was neither refused nor queued */
     bool has_to_wait; /* nothing was begun: the command is to be run again when the session's key is free */
+    bool was_shown;   /* to monitors */
     bool is_message;  /* what was written is no reply, and CLIENT REPLY does not hide it */
 };
 

@@ -29,6 +29,8 @@ enum command_flag {
     COMMAND_LISTENER = 1 << 16,  /* may be sent on a RESP2 connection that listens to channels; not told */
     COMMAND_JOINT = 1 << 17,     /* writes what it read in other keys, as a transaction of one command; not told */
     COMMAND_SECRET = 1 << 18,    /* some arguments are not shown to others (secrets.h); not told */
+    /* Counts as a write for CLIENT PAUSE and for read-only scripts, though it changes no key. Not shown by COMMAND. */
+    COMMAND_MAY_REPLICATE = 1 << 19,
 };
 
 enum command_group {
@@ -133,10 +135,12 @@ const struct command *command_find(const struct command_index *index, struct vie
                                    const struct refusal **ret_refusal);
 const struct command *command_find_subcommand(const struct command *command, struct view name);
 bool command_accepts(const struct command *command, size_t count);
-/* It may change what a key holds: scripts too, which have no flag for it. */
-static inline bool command_writes(const struct command *command) {
-    bool is_script = command->group == GROUP_SCRIPTING && command->keys.first != 0;
-    return (command->flags & COMMAND_WRITE) != 0 || (is_script && (command->flags & COMMAND_READONLY) == 0);
+static inline bool command_counts_as_write(const struct command *command) {
+    return (command->flags & (COMMAND_WRITE | COMMAND_MAY_REPLICATE)) != 0;
+}
+/* EVAL, EVALSHA and their read-only forms. */
+static inline bool command_runs_script(const struct command *command) {
+    return command->group == GROUP_SCRIPTING && command->keys.first != 0;
 }
 /* The place of the next key among the arguments, behind `after`, 0 to begin with; 0: there is none. */
 size_t command_next_key(const struct command *command, const struct view *arguments, size_t count, size_t after);

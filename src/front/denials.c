@@ -1,6 +1,7 @@
 #include "front/denials.h"
 
 #include "front/clients.h"
+#include "front/reports.h"
 #include "front/users.h"
 
 enum { SAME_MS = 60 * 1000, OBJECT_BYTES_MOST = 128 };
@@ -114,10 +115,28 @@ void denials_add(const struct call *call, enum denial denial, struct view object
     struct denial_entry entry = {
         .denial = denial,
         .is_in_batch = session->batch != NULL,
-        .is_in_script = session->is_script,
         .object = denial == DENIED_COMMAND ? view_of(name, command_full_name(call->command, name)) : shortened(object),
         .user = session_user_name(session),
         .last_ms = call->turn->wall.ms,
+    };
+    if (session->is_script) {
+        report_add(front, REPORT_DENIAL, (uint8_t)denial, entry.object);
+    } else {
+        add(front, &entry, session);
+    }
+}
+
+void denials_add_from_script(struct front *front, const struct session *session, struct wall_time wall, uint8_t denial,
+                             struct view object) {
+    if (denial == DENIED_NOTHING || denial > DENIED_CHANNEL) {
+        return;
+    }
+    struct denial_entry entry = {
+        .denial = (enum denial)denial,
+        .is_in_script = true,
+        .object = shortened(object),
+        .user = session_user_name(session),
+        .last_ms = wall.ms,
     };
     add(front, &entry, session);
 }

@@ -24,6 +24,10 @@ void denials_init(struct front *front);
 void denials_release(struct front *front);
 /* `object`: the key or channel. */
 void denials_add(const struct call *call, enum denial denial, struct view object);
+/* A script of the session was refused something, and its report says so. `denial` is an enum denial, not yet checked.
+ */
+void denials_add_from_script(struct front *front, const struct session *session, struct wall_time wall, uint8_t denial,
+                             struct view object);
 /* Somebody gave a wrong password for that user, by this command. */
 void denials_add_password(struct front *front, const struct session *session, struct wall_time wall,
                           struct view command, struct view user);

@@ -30,6 +30,7 @@ struct front *front_new(struct front_options options, struct front_port port) {
     buffer_init(&front->encoding);
     buffer_init(&front->ids);
     buffer_init(&front->line);
+    buffer_init(&front->report.entries);
     front_users_init(front);
     latency_init(front);
     return front;
@@ -58,6 +59,7 @@ void front_free(struct front *front) {
     buffer_release(&front->encoding);
     buffer_release(&front->ids);
     buffer_release(&front->line);
+    buffer_release(&front->report.entries);
     struct pool memory = front->memory;
     pool_release(&memory);
 }

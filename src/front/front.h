@@ -17,6 +17,7 @@
 #include "ring/database.h"
 #include "version/token.h"
 #include "wire/operation.h"
+#include "wire/script_message.h"
 
 struct front;
 struct session;
@@ -82,6 +83,8 @@ struct front_port {
     /* MONITOR: a line for those who monitor at another thread of the node, or, empty, word that nobody does at this one
      * (front_shown()). */
     void (*show)(void *self, uint32_t thread, struct view line);
+    /* redis.log() of a script that a client of this front ran, with Redis' level. NULL: there is no log. */
+    void (*script_log)(int level, struct view text);
     /* GRAMME.EXPLAIN: placement as known here; the front gathers the replicas' records through INSPECT operations to
      * each of the nodes that this lists. Returns their number. */
     size_t (*placement)(void *self, struct view key, struct placement *ret_placement);
@@ -152,6 +155,13 @@ struct front_call {
  * returns. */
 void front_call(struct front *front, struct session *session, const struct front_call *called, struct arena *arena,
                 struct buffer *reply);
+/* Lets a front for such commands answer INFO and CLUSTER as `of_clients` does. Both ports must have the same `self`. */
+void front_describe_node_as(struct front *front, const struct front *of_clients);
+/* The report of one run of a script or batch (wire/script_report.h), in a front for such commands. */
+void front_report_begin(struct front *front, enum script_reporting reporting);
+void front_report_log(struct front *front, int level, struct view text);
+/* Inserts the report before the run's reply, which begins at `start`, unless `reply` would exceed `max_bytes`. */
+void front_report_finish(struct front *front, struct buffer *reply, size_t start, size_t max_bytes);
 /* There is one that the arguments name. */
 bool front_has_command(const struct front *front, const struct view *arguments, size_t count);
 /* A user with such rights may run it. */

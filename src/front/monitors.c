@@ -1,5 +1,6 @@
 #include "front/monitors.h"
 
+#include "front/reports.h"
 #include "front/secrets.h"
 #include "front/session.h"
 #include "front/text.h"
@@ -60,7 +61,7 @@ static void begin_line(struct buffer *line, const struct session *session, const
     buffer_append_view(line, VIEW(" ["));
     text_append_number(line, session->database);
     buffer_append_byte(line, ' ');
-    buffer_append_view(line, blob_view(&session->address));
+    buffer_append_view(line, session->is_script ? VIEW("lua") : blob_view(&session->address));
     buffer_append_byte(line, ']');
 }
 
@@ -70,8 +71,7 @@ static void end_line(struct buffer *line) {
 
 /* ---- who sees it ---- */
 
-static void tell_threads(struct front *front) {
-    struct view line = buffer_view(&front->line);
+void monitors_show_line(struct front *front, struct view line) {
     for (uint64_t left = front->monitoring; left != 0; left &= left - 1) {
         uint32_t thread = (uint32_t)__builtin_ctzll(left);
         if (thread != front->options.shard_index) {
@@ -79,6 +79,14 @@ static void tell_threads(struct front *front) {
         } else if (subscriptions_show(front, line) == 0) {
             front->monitoring &= ~(UINT64_C(1) << thread);
         }
+    }
+}
+
+static void send_line(struct front *front, const struct session *session) {
+    if (session->is_script) {
+        report_add(front, REPORT_COMMAND, 0, buffer_view(&front->line));
+    } else {
+        monitors_show_line(front, buffer_view(&front->line));
     }
     buffer_clear(&front->line);
     buffer_shrink(&front->line, LINE_KEEP_BYTES);
@@ -114,7 +122,14 @@ void monitors_show(const struct call *call, const struct view *arguments) {
         append_argument(&front->line, secret_shown(call->command, arguments, i));
     }
     end_line(&front->line);
-    tell_threads(front);
+    send_line(front, call->session);
+}
+
+void monitors_show_early(struct call *call) {
+    if (call->front->monitoring != 0 && !call->session->is_uncounted) {
+        monitors_show(call, call->front->latency.typed);
+        call->was_shown = true;
+    }
 }
 
 void monitors_show_batch(const struct call *exec) {
@@ -126,7 +141,7 @@ void monitors_show_batch(const struct call *exec) {
             append_argument(&exec->front->line, read_sized(&reader));
         }
         end_line(&exec->front->line);
-        tell_threads(exec->front);
+        send_line(exec->front, exec->session);
     }
 }
 
@@ -134,5 +149,5 @@ void monitors_show_exec(struct front *front, const struct session *session, cons
     begin_line(&front->line, session, turn);
     append_argument(&front->line, VIEW("EXEC"));
     end_line(&front->line);
-    tell_threads(front);
+    send_line(front, session);
 }

@@ -12,6 +12,10 @@
 /* A command was run: it is shown, unless it is one for administrators, as Redis has it. Passwords never are. The
  * arguments are those that the client typed. */
 void monitors_show(const struct call *call, const struct view *arguments);
+/* Shows the running command ahead of its end, so that a script's own commands come after it. */
+void monitors_show_early(struct call *call);
+/* A complete line from a script's report (reports.h). */
+void monitors_show_line(struct front *front, struct view line);
 /* A batch is over: its EXEC is shown behind its commands. */
 void monitors_show_exec(struct front *front, const struct session *session, const struct turn *turn);
 /* The commands of a batch that runs elsewhere; its EXEC is shown as any command. */

@@ -97,7 +97,7 @@ static const struct command_note table[] = {
     {"acl|users", USERS, AS_REDIS},
     {"acl|list", USERS, "Passwords are shown as scrypt made them, not as SHA-256."},
     {"acl|deluser", USERS, CHANGES_USERS},
-    {"acl|log", LOG, "Of this node. What scripts were refused is only counted."},
+    {"acl|log", LOG, "Of this node, including what the scripts of its clients were refused."},
     {"acl|setuser", USERS, CHANGES_USERS},
     {"acl|getuser", USERS, AS_REDIS},
     {"acl|cat", COMMANDS, AS_REDIS},
@@ -279,8 +279,7 @@ static const struct command_note table[] = {
      "yes-i-know. Other parts of DEBUG there are none."},
     {"slowlog|get", ENTRIES,
      "Commands that came to this node; times are those of a thread's clock, which is read once a turn. An entry has "
-     "the "
-     "command and the start of its first key, and, seventh, names and microseconds: queued behind others on the key, "
+     "the command, shortened as in Redis, and, seventh, names and microseconds: queued behind others on the key, "
      "this or that coordinator's own store, and each replica that it asked. The nodes' logs are not added up."},
     {"slowlog|len", ONE, "Of this node."},
     {"slowlog|reset", ONE, "Of this node."},

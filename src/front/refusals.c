@@ -1,21 +1,20 @@
-/* Commands of Redis that Gramme knows by name and refuses. What will come says so; what cannot be done honestly by
- * nodes of which none decides alone says why. */
+/* Commands of Redis that Gramme knows by name and refuses. Each error gives the reason or an alternative. */
 #include "front/command.h"
 
-#define COLLECTIONS  " yet: collections come with replicated data types"
+#define NO_GROUPS    ": streams do not have consumer groups"
 #define NO_FUNCTIONS ": there are no functions"
 #define NO_PRIMARY   ": no node is a primary; the ring says which nodes hold a key"
 #define DURABILITY   ": a write is as durable as its keyspace says when it is answered"
 
 static const struct refusal table[] = {
-    {"xreadgroup", COLLECTIONS},
-    {"xgroup", COLLECTIONS},
-    {"xack", COLLECTIONS},
-    {"xclaim", COLLECTIONS},
-    {"xautoclaim", COLLECTIONS},
-    {"xpending", COLLECTIONS},
-    {"xinfo", COLLECTIONS},
-    {"xsetid", COLLECTIONS},
+    {"xreadgroup", NO_GROUPS},
+    {"xgroup", NO_GROUPS},
+    {"xack", NO_GROUPS},
+    {"xclaim", NO_GROUPS},
+    {"xautoclaim", NO_GROUPS},
+    {"xpending", NO_GROUPS},
+    {"xinfo", ": use XLEN and XRANGE to inspect a stream"},
+    {"xsetid", ": only XADD can advance a stream's last ID"},
     {"pfdebug", ": it is for those who work on Redis"},
     {"pfselftest", ": it is for those who work on Redis"},
 

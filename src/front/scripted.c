@@ -31,7 +31,7 @@ static const char *problem_of_command(const struct command *command, const struc
     if (!(called->is_of_script ? script_may_call(command) : command_runs_on_copies(command))) {
         return "ERR This Redis command is not allowed from script";
     }
-    bool writes = (command->flags & COMMAND_WRITE) != 0;
+    bool writes = command_counts_as_write(command);
     return writes && called->is_read_only ? "ERR Write commands are not allowed from read-only scripts." : NULL;
 }
 

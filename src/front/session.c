@@ -44,9 +44,10 @@ bool front_holds(const struct front *front, bool is_write) {
 }
 
 /* A batch that runs is not held back in its middle: its own CLIENT PAUSE begins when it is over, as in Redis. */
-bool session_must_pause(const struct front *front, const struct session *session, const struct command *command) {
+bool session_must_pause(const struct front *front, const struct session *session, const struct command *command,
+                        bool is_write) {
     bool may_always = command->group == GROUP_CONNECTION || (command->flags & COMMAND_ADMIN) != 0;
-    return front_holds(front, command_writes(command)) && !may_always && !batch_is_running(session);
+    return front_holds(front, is_write) && !may_always && !batch_is_running(session);
 }
 
 /* `input_bytes` of commands are kept. */

@@ -161,6 +161,7 @@ struct session {
     bool waits_for_key; /* its next operation has to wait for others on the key: */
     enum key_use waiting_use;
     uint64_t waiting_hash;
+    uint64_t pushed_hash; /* of the key of the last list push that may still be in flight; 0: none */
     bool was_told_to_close;
     bool refused_input; /* session_wants_input() was false */
     bool speaks_http;
@@ -203,6 +204,14 @@ struct denials {
     uint32_t count;
 };
 
+/* What the running script has to report so far (reports.h). The byte counts include entries that were dropped. */
+struct report {
+    enum script_reporting reporting;
+    struct buffer entries;
+    size_t event_bytes;
+    size_t command_bytes;
+};
+
 struct front {
     struct pool memory; /* of the front itself */
     struct front_options options;
@@ -241,6 +250,7 @@ struct front {
     struct rights *rights_of_default;  /* ... and of `default` */
     struct rights *rights_of_operator; /* of no user */
     struct denials denials;
+    struct report report;
     uint64_t next_session;
 };
 
@@ -261,7 +271,8 @@ void front_wake_paused(struct front *front);
 /* CLIENT PAUSE holds such commands back, ... */
 bool front_holds(const struct front *front, bool is_write);
 /* ... and this one of the session. */
-bool session_must_pause(const struct front *front, const struct session *session, const struct command *command);
+bool session_must_pause(const struct front *front, const struct session *session, const struct command *command,
+                        bool is_write);
 /* It got a message, which is no reply: the last thing of it, but while the session runs commands. */
 void session_told(struct front *front, struct session *session, bool had_output);
 /* MONITOR */

@@ -3,7 +3,7 @@
 #include "ring/database.h"
 
 /* Beside the protocol. */
-enum { READ_ONLY = 0x80, HAS_MORE = 0x40, HAS_RIGHTS = 0x20 };
+enum { READ_ONLY = 0x80, HAS_MORE = 0x40, HAS_RIGHTS = 0x20, REPORTING_BITS = 0x18, REPORTING_SHIFT = 3 };
 
 static void write_views(struct buffer *buffer, const struct view *views, size_t count) {
     write_varint(buffer, count);
@@ -14,8 +14,9 @@ static void write_views(struct buffer *buffer, const struct view *views, size_t 
 
 void script_message_encode(struct buffer *buffer, const struct script_message *message) {
     bool has_more = message->kind != SCRIPT_IN_LUA || message->watched_count > 0;
-    write_u8(buffer, (uint8_t)(message->protocol | (message->is_read_only ? READ_ONLY : 0) | (has_more ? HAS_MORE : 0) |
-                               (message->rights.size > 0 ? HAS_RIGHTS : 0)));
+    write_u8(buffer,
+             (uint8_t)(message->protocol | (message->is_read_only ? READ_ONLY : 0) | (has_more ? HAS_MORE : 0) |
+                       (message->rights.size > 0 ? HAS_RIGHTS : 0) | (int)message->reporting << REPORTING_SHIFT));
     write_u8(buffer, message->database);
     write_sized(buffer, message->text);
     write_views(buffer, message->keys, message->key_count);
@@ -68,7 +69,8 @@ bool script_message_decode(struct view bytes, struct arena *arena, struct script
     struct reader reader = reader_of(bytes);
     struct script_message message = {0};
     uint8_t protocol = read_u8(&reader);
-    message.protocol = protocol & (uint8_t) ~(READ_ONLY | HAS_MORE | HAS_RIGHTS);
+    message.protocol = protocol & (uint8_t) ~(READ_ONLY | HAS_MORE | HAS_RIGHTS | REPORTING_BITS);
+    message.reporting = (enum script_reporting)((protocol & REPORTING_BITS) >> REPORTING_SHIFT);
     message.is_read_only = (protocol & READ_ONLY) != 0;
     message.database = read_u8(&reader);
     message.text = read_sized(&reader);
@@ -82,7 +84,7 @@ bool script_message_decode(struct view bytes, struct arena *arena, struct script
     }
     *ret_message = message;
     bool is_known = message.database < DATABASE_COUNT && (message.protocol == 2 || message.protocol == 3);
-    return reader_finished(&reader) && is_known;
+    return reader_finished(&reader) && is_known && message.reporting <= SCRIPT_REPORTS_COMMANDS;
 }
 
 /* ---- batches ---- */

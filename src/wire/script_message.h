@@ -18,6 +18,13 @@ enum script_kind {
     SCRIPT_COMMAND, /* one that changes a key by what others hold */
 };
 
+/* What the client's node wants in the script's report (wire/script_report.h). */
+enum script_reporting {
+    SCRIPT_REPORTS_NOTHING,
+    SCRIPT_REPORTS_EVENTS,   /* log lines and ACL denials */
+    SCRIPT_REPORTS_COMMANDS, /* every command as well */
+};
+
 struct script_message {
     struct view text;        /* but for Lua: entries */
     const struct view *keys; /* as its client named them */
@@ -34,6 +41,8 @@ struct script_message {
     /* From PROTOCOL_WITH_USERS on, and whoever speaks less refuses it: the rules of the user whose script it is
      * (users/user.h), without passwords; empty: he may do all. */
     struct view rights;
+    /* From PROTOCOL_WITH_SCRIPT_REPORTS on. That of a batch applies to the scripts in it. */
+    enum script_reporting reporting;
 };
 
 /* An entry of a batch: a command, a script, or a reply that is known already, of a command that can't run. */

@@ -16,6 +16,7 @@
 #include "wire/message.h"
 #include "wire/question_message.h"
 #include "wire/script_message.h"
+#include "wire/script_report.h"
 #include "wire/share_message.h"
 #include "wire/users_message.h"
 
@@ -295,6 +296,7 @@ static void check_script(struct view value) {
         ENSURE(buffer_size(&again) <= value.size);
         ENSURE(script_message_decode(buffer_view(&again), &arena, &same));
         ENSURE(same.key_count == script.key_count && same.watched_count == script.watched_count);
+        ENSURE(same.reporting == script.reporting);
         if (script.kind) {
             check_batch(script.text, &arena);
         }
@@ -303,8 +305,20 @@ static void check_script(struct view value) {
     arena_release(&arena);
 }
 
+static void check_script_report(struct view bytes) {
+    struct view list;
+    struct report_entry entry;
+    struct view reply = script_report_decode(bytes, &list);
+    struct reader entries = reader_of(list);
+    ENSURE(list.size + reply.size <= bytes.size);
+    while (report_entry_decode(&entries, &entry)) {
+        ENSURE(entry.text.size < list.size);
+    }
+}
+
 static void check_operation(struct view body) {
     struct message_operation message;
+    check_script_report(body);
     if (message_decode_operation(body, &message)) {
         const struct operation *operation = &message.operation;
         check_share_ask(operation->value);

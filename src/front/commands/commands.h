@@ -229,6 +229,8 @@ void run_function_delete(struct call *call);
 void run_script_kill(struct call *call);
 void run_no_scripting(struct call *call);
 
+/* scripts.c: whether the first line of the script that the call runs has the flag no-writes. */
+bool script_declares_no_writes(const struct call *call);
 /* scripts.c: EVAL and its like among the commands of a batch. `call` is of that command, as it was queued. */
 void script_add_to_batch(struct call *call, struct buffer *batch);
 

@@ -322,8 +322,9 @@ void run_command_list(struct call *call) {
 static const struct command *find_with_keys(struct call *call) {
     const struct refusal *refusal;
     const struct command *command = command_find(&call->front->commands, call->arguments[2], &refusal);
-    const struct command *part = command == NULL ? NULL : command_find_subcommand(command, call->arguments[3]);
-    command = part != NULL ? part : command;
+    if (command != NULL && command->subcommand_count > 0) {
+        command = command_find_subcommand(command, call->arguments[3]);
+    }
     if (command == NULL) {
         call_error(call, VIEW("ERR Invalid command specified"));
     } else if (command->keys.first == 0) {
@@ -336,27 +337,40 @@ static const struct command *find_with_keys(struct call *call) {
     return NULL;
 }
 
+static void write_key(struct call *call, struct view key, bool has_flags, uint32_t flags) {
+    if (has_flags) {
+        resp_write_array(call->reply, 2);
+    }
+    resp_write_bulk(call->reply, key);
+    if (has_flags) {
+        write_set_of(call->reply, flags & ~(uint32_t)KEY_VARIABLE, key_flag_names, KEY_FLAG_COUNT, call_protocol(call));
+    }
+}
+
 static void write_keys(struct call *call, bool has_flags) {
     const struct command *command = find_with_keys(call);
+    const struct view *arguments = call->arguments + 2;
     size_t count = call->count - 2;
-    size_t keys = 0;
     if (command == NULL) {
         return;
     }
-    for (size_t key = command_next_key(command, call->arguments + 2, count, 0); key != 0;
-         key = command_next_key(command, call->arguments + 2, count, key)) {
+    size_t destination = command->run == run_sort ? sort_target(arguments, count) : 0;
+    size_t keys = destination != 0 ? 1 : 0;
+    for (size_t key = command_next_key(command, arguments, count, 0); key != 0;
+         key = command_next_key(command, arguments, count, key)) {
         keys++;
     }
+    if (keys == 0 && !command_runs_script(command)) {
+        call_error(call, VIEW("ERR Invalid arguments specified for command"));
+        return;
+    }
     resp_write_array(call->reply, keys);
-    for (size_t key = command_next_key(command, call->arguments + 2, count, 0); key != 0;
-         key = command_next_key(command, call->arguments + 2, count, key)) {
-        if (has_flags) {
-            resp_write_array(call->reply, 2);
-        }
-        resp_write_bulk(call->reply, call->arguments[2 + key]);
-        if (has_flags) {
-            write_set_of(call->reply, command->keys.flags, key_flag_names, KEY_FLAG_COUNT, call_protocol(call));
-        }
+    for (size_t key = command_next_key(command, arguments, count, 0); key != 0;
+         key = command_next_key(command, arguments, count, key)) {
+        write_key(call, arguments[key], has_flags, command_key_flags(command, arguments, count, key));
+    }
+    if (destination != 0) {
+        write_key(call, arguments[destination], has_flags, KEY_OW | KEY_UPDATE);
     }
 }
 

@@ -150,7 +150,8 @@ static void run_pfmerge(struct call *call) {
 static const struct command rows[] = {
     {"pfadd", run_pfadd, -2, ADD_FLAGS, GROUP_HYPERLOGLOG, ONE_KEY(KEY_RW | KEY_INSERT), NULL, "2.8.9",
      "Counts elements that were not seen before, and tells whether any was new", LEAF},
-    {"pfcount", run_pfcount, -2, COMMAND_READONLY, GROUP_HYPERLOGLOG, ALL_KEYS(KEY_RW | KEY_ACCESS), NULL, "2.8.9",
+    {"pfcount", run_pfcount, -2, COMMAND_READONLY | COMMAND_MAY_REPLICATE, GROUP_HYPERLOGLOG,
+     ALL_KEYS(KEY_RW | KEY_ACCESS), NULL, "2.8.9",
      "Tells about how many different elements were seen, under all of the keys together", LEAF},
     {"pfmerge", run_pfmerge, -2, COMMAND_JOINT | COMMAND_WRITE | COMMAND_DENYOOM, GROUP_HYPERLOGLOG,
      ALL_KEYS(KEY_RW | KEY_ACCESS | KEY_INSERT), NULL, "2.8.9", "Adds to a key what was seen under others",

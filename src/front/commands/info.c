@@ -235,7 +235,8 @@ static const struct pending_kind info_kind = {
 void run_info(struct call *call) {
     struct front *front = call->front;
     uint32_t sections = sections_asked(call);
-    if ((sections & SECTIONS_OF_THREADS) != 0 && front->options.shard_count > 1) {
+    /* A script's commands have a front of their own, which counts nothing of the clients. */
+    if ((sections & SECTIONS_OF_THREADS) != 0 && (front->options.shard_count > 1 || call->session->is_script)) {
         uint8_t question = THREAD_FIGURES;
         call_ask_threads_with(call, &info_kind, sections, view_of(&question, 1));
         return;

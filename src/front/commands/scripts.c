@@ -3,6 +3,8 @@
 #include "front/commands/commands.h"
 #include "front/latency.h"
 #include "front/lookup.h"
+#include "front/monitors.h"
+#include "front/reports.h"
 #include "front/threads.h"
 #include "front/users.h"
 #include "script/script.h"
@@ -17,11 +19,12 @@ static void finish_eval(struct answer *answer) {
         latency_error(answer->front, VIEW("INDOUBT"));
         answer->pending->session->is_closing = true;
     } else if (answer_is_good(answer)) {
-        answer_relay(answer, answer->result->object);
+        answer_relay(answer, report_strip(answer));
     }
 }
 
-static const struct pending_kind eval_kind = {.finish = finish_eval, .is_alone = true};
+static const struct pending_kind eval_kind = {
+    .gather = report_deliver, .finish = finish_eval, .is_alone = true, .outlives_session = true};
 
 /* Names as the client said them. */
 static struct view *plain_keys(const struct call *call, size_t count) {
@@ -80,6 +83,8 @@ static void eval(struct call *call, struct view text, bool is_read_only) {
     bool has_several =
         message.key_count > 1 || (message.key_count == 0 && port->all_speak(port->self, PROTOCOL_WITH_GROUPS));
     message.keys = plain_keys(call, message.key_count);
+    message.reporting = report_wanted(call->front);
+    monitors_show_early(call);
     buffer_clear(encoded);
     script_message_encode(encoded, &message);
     struct view none = database_stored(message.database, (struct view){0}, call->turn->arena);
@@ -136,18 +141,35 @@ void run_evalsha_ro(struct call *call) {
     eval_name(call, true);
 }
 
+static bool calls_by_name(const struct call *call) {
+    return view_starts_with(view_of_string(call->command->name), VIEW("evalsha"));
+}
+
+/* The data is NULL if the call names a script that this thread does not have. */
+static struct view text_of(const struct call *call) {
+    return calls_by_name(call) ? texts_find(&call->front->texts, call->arguments[1]) : call->arguments[1];
+}
+
+bool script_declares_no_writes(const struct call *call) {
+    struct script_flags flags;
+    struct buffer ignored_error;
+    buffer_init(&ignored_error);
+    bool is_valid = script_read_flags(text_of(call), &flags, &ignored_error);
+    buffer_release(&ignored_error);
+    return is_valid && flags.no_writes;
+}
+
 /* ---- in a batch ---- */
 
 void script_add_to_batch(struct call *call, struct buffer *batch) {
     bool is_read_only = (call->command->flags & COMMAND_READONLY) != 0;
-    bool has_name = view_starts_with(view_of_string(call->command->name), VIEW("evalsha"));
-    struct view text = has_name ? texts_find(&call->front->texts, call->arguments[1]) : call->arguments[1];
+    struct view text = text_of(call);
     struct script_message message;
     struct buffer told;
     buffer_init(&told);
     struct buffer *reply = call->reply;
     call->reply = &told;
-    if (text.data == NULL && has_name) {
+    if (text.data == NULL && calls_by_name(call)) {
         call_error(call, VIEW("NOSCRIPT No matching script. Please use EVAL."));
     } else if (text_fits(call, text) && read_script(call, text, is_read_only, &message)) {
         struct buffer encoded;

@@ -3,6 +3,7 @@
 #include "front/batches.h"
 #include "front/commands/commands.h"
 #include "front/monitors.h"
+#include "front/reports.h"
 #include "front/watched.h"
 
 void run_multi(struct call *call) {
@@ -60,11 +61,12 @@ static const struct pending_kind check_kind = {.finish = finish_check, .is_alone
 
 static void finish_exec(struct answer *answer) {
     if (answer_is_good(answer)) {
-        answer_relay(answer, answer->result->object);
+        answer_relay(answer, report_strip(answer));
     }
 }
 
-static const struct pending_kind exec_kind = {.finish = finish_exec, .is_alone = true};
+static const struct pending_kind exec_kind = {
+    .gather = report_deliver, .finish = finish_exec, .is_alone = true, .outlives_session = true};
 
 static void submit(struct call *call, const struct pending_kind *kind, struct batch_plan *plan) {
     call_submit(call, kind, 0,
