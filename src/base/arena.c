@@ -42,7 +42,7 @@ static void chunks_free(struct arena_chunk *chunk) {
 }
 
 void arena_init(struct arena *arena) {
-    *arena = (struct arena){NULL, NULL, 0};
+    *arena = (struct arena){0};
 }
 
 void arena_release(struct arena *arena) {
@@ -70,6 +70,7 @@ void arena_reset(struct arena *arena) {
     }
     arena->current = arena->first;
     arena->used = 0;
+    arena->passed = 0;
 }
 
 /* Goes on in the next chunk if that has the room; otherwise a new one is put before it, which keeps it for later. The
@@ -90,6 +91,7 @@ static void arena_turn(struct arena *arena, size_t bytes) {
         arena->current->next = chunk;
         next = chunk;
     }
+    arena->passed += arena->current->capacity;
     arena->current = next;
     arena->used = 0;
 }
@@ -104,14 +106,6 @@ void *arena_take(struct arena *arena, size_t bytes) {
     arena->used += rounded;
     memory_unpoison(memory, bytes);
     return memory;
-}
-
-size_t arena_bytes(const struct arena *arena) {
-    size_t bytes = arena->used;
-    for (const struct arena_chunk *chunk = arena->first; chunk != arena->current; chunk = chunk->next) {
-        bytes += chunk->capacity;
-    }
-    return bytes;
 }
 
 struct view arena_copy(struct arena *arena, struct view view) {

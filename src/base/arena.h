@@ -10,7 +10,8 @@ struct arena_chunk;
 struct arena {
     struct arena_chunk *first;
     struct arena_chunk *current;
-    size_t used; /* of current */
+    size_t used;   /* of current */
+    size_t passed; /* capacity of the chunks before current */
 };
 
 void arena_init(struct arena *arena);
@@ -20,7 +21,9 @@ void arena_reset(struct arena *arena);
 /* 16-byte aligned, uninitialised, never NULL. */
 void *arena_take(struct arena *arena, size_t bytes);
 /* All that was taken since the last reset. */
-size_t arena_bytes(const struct arena *arena);
+static inline size_t arena_bytes(const struct arena *arena) {
+    return arena->passed + arena->used;
+}
 struct view arena_copy(struct arena *arena, struct view view);
 
 #define ARENA_ARRAY(arena, type, count) ((type *)arena_take((arena), sizeof(type) * (count)))

@@ -5,7 +5,7 @@
 enum { CAPACITY_LEAST = 64 };
 
 void buffer_init(struct buffer *buffer) {
-    *buffer = (struct buffer){NULL, 0, 0, 0};
+    *buffer = (struct buffer){0};
 }
 
 void buffer_release(struct buffer *buffer) {

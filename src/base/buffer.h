@@ -11,6 +11,7 @@ struct buffer {
     size_t begin; /* first unread byte */
     size_t end;   /* one past the last byte */
     size_t capacity;
+    size_t reply_limit; /* for the RESP writer alone (wire/resp_writer.h); 0: none */
 };
 
 void buffer_init(struct buffer *buffer); /* allocates nothing */

@@ -1,7 +1,5 @@
 #include "types/random.h"
 
-#include "base/limits.h"
-
 struct item **random_items(const struct type_call *call, const struct collection *collection, uint64_t wanted,
                            uint32_t *ret_count) {
     struct item **items = collection_sorted(collection, item_as_they_stand);
@@ -27,15 +25,9 @@ static void write_one(struct type_call *call, const struct item *item, bool with
 static void write_repeating(struct type_call *call, const struct collection *collection, uint64_t wanted,
                             bool with_value, write_item *write) {
     struct item **items = collection_sorted(collection, item_as_they_stand);
-    size_t before = buffer_size(call->reply);
     resp_write_array(call->reply, with_value && call->protocol < 3 ? 2 * wanted : wanted);
-    for (uint64_t i = 0; i < wanted; i++) {
+    for (uint64_t i = 0; i < wanted && resp_fits(call->reply, 0); i++) {
         write_one(call, items[rng_below(call->rng, collection->count)], with_value, write);
-        if (buffer_size(call->reply) - before > LIMIT_OUTPUT_BYTES) {
-            buffer_truncate(call->reply, before);
-            type_error(call, VIEW("ERR the reply would be longer than 64 MiB: ask for fewer"));
-            return;
-        }
     }
 }
 

@@ -2,9 +2,11 @@
 
 #include "base/codec.h"
 #include "base/float_text.h"
+#include "base/limits.h"
 #include "ring/page.h"
 #include "types/commands.h"
 #include "version/shown.h"
+#include "wire/limit_errors.h"
 
 enum { ARGUMENTS_PROMISED_MOST = 8 /* GEOSEARCHSTORE */ };
 
@@ -166,7 +168,14 @@ bool type_run(struct type_call *call, const struct type_command *command, struct
     call->has_failed = false;
     call->reserves = (struct view){0};
     call->releases = (struct view){0};
+    struct resp_limit limit =
+        resp_limit_begin(call->reply, call->reply_bytes_max != 0 ? call->reply_bytes_max : LIMIT_OUTPUT_BYTES);
     command->run(call);
+    if (!resp_limit_end(call->reply, limit)) {
+        call->has_failed = true;
+        call->reserves = call->releases = (struct view){0};
+        resp_write_error(call->reply, VIEW(LIMIT_ERROR_REPLY));
+    }
     ENSURE(buffer_size(call->reply) > before);
     return command->use != TYPE_READS && !call->has_failed && call->collection != NULL &&
            collection_changes(call->collection, ret_write);

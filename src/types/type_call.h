@@ -35,7 +35,8 @@ struct type_call {
     struct wall_time now;
     struct rng *rng;
     struct arena *arena;
-    struct buffer *reply; /* the client's, RESP */
+    struct buffer *reply;   /* the client's, RESP */
+    size_t reply_bytes_max; /* a command with a longer reply fails; 0: LIMIT_OUTPUT_BYTES */
     int protocol;
     /* Names of items that are being moved to another list: nobody else is given them (requests/reservations.h). */
     const struct view *reserved;

@@ -8,12 +8,16 @@
 #define LIMIT_ERROR_REPLY                                                                                              \
     "ERR the reply would be longer than 64 MiB or a quarter of memory-limit; nothing was written. Ask for less at a "  \
     "time"
+#define LIMIT_ERROR_WHOLE_COLLECTION                                                                                   \
+    "ERR the collection is larger than 64 MiB or than memory-limit allows: read it by HSCAN, SSCAN, ZSCAN or LRANGE"
 #define LIMIT_ERROR_TRANSACTION_MEMORY                                                                                 \
     "ERR the script or transaction needs more memory than memory-limit allows for one; nothing was written. Use "      \
     "fewer or smaller keys at a time"
 #define LIMIT_ERROR_TRANSACTION_WORK "ERR the script's commands read and write more than 2 GiB; nothing was written"
 #define LIMIT_ERROR_TRANSACTION_TIME                                                                                   \
     "ERR the transaction takes too long; nothing was written. Send fewer commands at a time"
+#define LIMIT_ERROR_SLOT_WRITES                                                                                        \
+    "ERR the transaction's writes to one slot together are larger than 95 MiB; nothing was written"
 #define LIMIT_ERROR_TRANSACTION_KEYS "ERR more than 4096 keys; nothing was written"
 #define LIMIT_ERROR_SCRIPT_KEYS                                                                                        \
     "ERR the script uses more than 4096 keys, or asks for them one by one too often; nothing was written"

@@ -1,6 +1,25 @@
 #include "wire/resp_writer.h"
 
+struct resp_limit resp_limit_begin(struct buffer *buffer, size_t max_bytes) {
+    const struct resp_limit limit = {.start = buffer_size(buffer), .outer = buffer->reply_limit};
+    ENSURE(max_bytes > RESP_LIMIT_EXCEEDED);
+    buffer->reply_limit = limit.start + max_bytes;
+    return limit;
+}
+
+bool resp_limit_end(struct buffer *buffer, struct resp_limit limit) {
+    bool fits = buffer->reply_limit != RESP_LIMIT_EXCEEDED && resp_fits(buffer, 0);
+    buffer->reply_limit = limit.outer;
+    if (!fits) {
+        buffer_truncate(buffer, limit.start);
+    }
+    return fits;
+}
+
 static void write_text_line(struct buffer *buffer, char marker, struct view text) {
+    if (!resp_fits(buffer, text.size + 3)) {
+        return;
+    }
     uint8_t *to = buffer_reserve(buffer, text.size + 3);
     *to++ = (uint8_t)marker;
     for (size_t i = 0; i < text.size; i++) {

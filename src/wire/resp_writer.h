@@ -30,7 +30,32 @@ static inline void resp_write_raw(struct buffer *buffer, struct view reply) {
     buffer_append_view(buffer, reply);
 }
 
+/* A short command can ask for one long string many times, so whoever runs a command limits its reply. Between
+ * resp_limit_begin() and resp_limit_end(), strings are left out from the first one that does not fit. Limits nest. */
+struct resp_limit {
+    size_t start; /* of the reply */
+    size_t outer;
+};
+
+enum { RESP_LIMIT_EXCEEDED = 1 /* as a buffer's reply_limit: no further string fits */ };
+
+struct resp_limit resp_limit_begin(struct buffer *buffer, size_t max_bytes);
+/* False: the reply did not fit, and has been removed from the buffer. */
+bool resp_limit_end(struct buffer *buffer, struct resp_limit limit);
+
+/* Whether so many more bytes fit. Once they did not, nothing does. */
+static inline bool resp_fits(struct buffer *buffer, size_t bytes) {
+    if (__builtin_expect(buffer->reply_limit == 0 || buffer_size(buffer) + bytes <= buffer->reply_limit, 1)) {
+        return true;
+    }
+    buffer->reply_limit = RESP_LIMIT_EXCEEDED;
+    return false;
+}
+
 static inline void resp_write_bulk(struct buffer *buffer, struct view bytes) {
+    if (!resp_fits(buffer, bytes.size + 2)) {
+        return;
+    }
     uint8_t *to = buffer_reserve(buffer, RESP_LINE_BYTES_MOST + bytes.size + 2);
     uint8_t *after = resp_line_store(to, '$', bytes.size);
     if (bytes.size > 0) {

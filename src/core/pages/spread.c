@@ -5,6 +5,7 @@
 #include "shared/kept_operation.h"
 #include "shared/shard_state.h"
 #include "version/shown.h"
+#include "wire/limit_errors.h"
 
 enum { PART_BITS = 24 /* of a token: the part; the rest is the job's */ };
 
@@ -58,6 +59,7 @@ void spread_forget_parts(struct shard *shard, struct spread_job *job) {
     }
     job->count = 0;
     job->next = 0;
+    job->bytes = 0;
 }
 
 void spread_free(struct shard *shard, struct spread_job *job) {
@@ -156,6 +158,8 @@ struct type_call spread_call(struct shard *shard, const struct spread_job *job, 
         .rng = &shard->rng,
         .arena = &shard->scratch,
         .reply = reply,
+        /* Elements that are taken are gone from their pages before the command runs, so it must not fail. */
+        .reply_bytes_max = job->state == SPREAD_TAKES ? SIZE_MAX / 2 : shard->load.budget.reply_bytes,
     };
     bool is_command = type_arguments_decode(job->operation.value, job->operation.key, &shard->scratch, &call);
     ENSURE(is_command);
@@ -526,8 +530,26 @@ static bool may_decide(struct shard *shard, const struct spread_job *job) {
     return has_found || job->state == SPREAD_ROOT;
 }
 
+/* The elements that a command reads are all in memory before its reply is made, so they have a limit too. */
+static bool reads_too_much(const struct shard *shard, struct spread_job *job, const struct spread_part *part,
+                           struct view answer) {
+    bool is_look = job->state == SPREAD_LOOKS || job->state == SPREAD_EACH;
+    if (!is_look || part->writes) {
+        return false;
+    }
+    const struct budget *budget = &shard->load.budget;
+    job->bytes += answer.size;
+    return job->bytes > (job->operation.kind == OPERATION_READ ? budget->reply_bytes : budget->transaction_bytes) ||
+           (view_starts_with(answer, VIEW("-")) && limit_error_in(answer));
+}
+
 static void take_answer(struct shard *shard, struct spread_job *job, uint32_t index, const struct result *result) {
+    const struct result too_much = {.outcome = OUTCOME_REFUSED, .detail = VIEW(LIMIT_ERROR_REPLY)};
     struct spread_part *part = &spread_parts(job)[index];
+    if (reads_too_much(shard, job, part, result->object)) {
+        job->is_in_vain = true;
+        result = &too_much;
+    }
     bool is_done = result->outcome == OUTCOME_DONE || result->outcome == OUTCOME_UNCHANGED;
     part->outcome = result->outcome;
     part->answer = blob_copy(&shard->blobs, is_done ? result->object : result->detail);

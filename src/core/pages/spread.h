@@ -130,9 +130,9 @@ struct spread_job {
     bool sweeps;               /* WALKS, CLEARS: what lies below the root's floor, for its space alone */
     bool clears;               /* WALKS: all pages are to be deleted, and then the root */
     bool doubts;               /* WALKS: whether any page has elements, of which the root knows nothing */
-    bool is_in_vain;           /* WALKS: a page could not be read, so no more are asked for */
+    bool is_in_vain;           /* a page could not be read, or too much was, so no more are asked for */
     bool empties;              /* the root, whose last element is gone */
-    size_t bytes;              /* of what a walk has read */
+    size_t bytes;              /* of what a walk or a look has read */
     uint64_t hash;             /* SCANS: where it goes on */
     uint32_t looks;            /* of a root in doubt */
     uint64_t found;            /* SCANS: elements */

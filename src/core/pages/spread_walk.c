@@ -4,6 +4,7 @@
 #include "shared/shard_state.h"
 #include "types/scan.h"
 #include "version/shown.h"
+#include "wire/limit_errors.h"
 
 static void add_children(struct shard *shard, struct spread_job *job, struct page_place place) {
     for (uint64_t digit = 0; digit < PAGE_CHILDREN && place.digits < PAGE_DIGITS_MOST; digit++) {
@@ -184,6 +185,12 @@ void spread_take_page(struct shard *shard, struct spread_job *job, uint32_t inde
         blob_give(&shard->blobs, &part->answer);
         part->answer = past;
     }
+    if (job->bytes > SPREAD_WHOLE_BYTES_MOST || job->bytes > shard->load.budget.transaction_bytes) {
+        blob_give(&shard->blobs, &part->answer);
+        part->answer = blob_copy(&shard->blobs, VIEW(LIMIT_ERROR_WHOLE_COLLECTION));
+        part->outcome = OUTCOME_REFUSED;
+        job->is_in_vain = true;
+    }
 }
 
 /* ---- at its end ---- */
@@ -318,9 +325,6 @@ void spread_walked(struct shard *shard, struct spread_job *job) {
         spread_delete_expired(shard, job);
     } else if (job->clears) {
         spread_delete_pages(shard, job);
-    } else if (job->bytes > SPREAD_WHOLE_BYTES_MOST) {
-        spread_finish_outcome(shard, job, OUTCOME_REFUSED,
-                              "ERR the collection is larger than 64 MiB: read it by HSCAN, SSCAN, ZSCAN or LRANGE");
     } else {
         run_on_all(shard, job);
     }

@@ -162,6 +162,7 @@ void request_store_together(struct shard *shard, struct request *request, struct
                  .rule = keyspace_of_key(shard->options.keyspaces, request->operation.key)->conflict},
         .means = {.now = shard_wall(shard), .arena = &shard->scratch, .blobs = &shard->blobs, .rng = &shard->rng},
     };
+    run.means.reply_bytes_max = load_reply_bytes(shard, &request->operation);
     run.means.may_split = request_may_split(shard, request);
     if (flush_is_asked(shard)) {
         list_push_back(&shard->coordinator->unstamped, &request->waiting);

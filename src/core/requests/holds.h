@@ -22,10 +22,14 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
+#include "requests/workspace.h"
 #include "shared/origin.h"
 #include "version/object_codec.h"
 
 struct request;
+
+/* What a locked key costs besides its bytes, roughly. */
+enum { HOLD_OVERHEAD_BYTES = 2048 };
 
 /* Of a request that is HELD, and then STORING as one of a group. */
 struct held {
@@ -60,6 +64,7 @@ void holds_put_ended(struct shard *shard, struct view key);
 struct groups {
     struct map map;
     struct pool pool;
+    struct workspace workspace; /* for replaying a transaction's operations */
     uint64_t written;
 };
 

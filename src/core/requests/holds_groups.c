@@ -4,6 +4,7 @@
 #include "requests/coordinator.h"
 #include "requests/holds.h"
 #include "requests/operate.h"
+#include "ring/page.h"
 #include "shared/shard_state.h"
 #include "wire/group_message.h"
 
@@ -28,6 +29,7 @@ void groups_init(struct shard *shard) {
 void groups_release(struct shard *shard) {
     map_release(&shard->groups->map);
     pool_release(&shard->groups->pool);
+    workspace_release(&shard->groups->workspace);
 }
 
 /* ---- ends ---- */
@@ -37,9 +39,28 @@ static struct group *find(const struct shard *shard, uint64_t id) {
     return node == NULL ? NULL : CONTAINER_OF(node, struct group, node);
 }
 
+static struct request *held_by(const struct shard *shard, const struct settle_part *part) {
+    struct request *request = request_find(shard, part->hold);
+    bool is_it = request != NULL && request->state == REQUEST_HELD && view_equal(request->operation.key, part->key);
+    return is_it ? request : NULL;
+}
+
+static void unlock_unchanged(struct shard *shard, struct view message) {
+    struct reader reader = reader_of(message);
+    struct settle_part part;
+    (void)settle_read_time(&reader);
+    while (settle_read(&reader, &part)) {
+        struct request *request = part.changes.size == 0 ? held_by(shard, &part) : NULL;
+        if (request != NULL) {
+            request_leave(shard, request);
+        }
+    }
+}
+
 static void end(struct shard *shard, struct group *group, enum outcome outcome, const char *detail) {
     struct origin origin = group->origin;
     map_remove(&shard->groups->map, &group->node);
+    unlock_unchanged(shard, blob_view(&group->message));
     blob_give(&shard->blobs, &group->message);
     pool_give(&shard->groups->pool, group);
     origin_answer_outcome(shard, &origin, outcome, detail);
@@ -136,9 +157,9 @@ static bool run_again(struct shard *shard, const struct held_message *held, stru
     struct operation operation;
     struct rng rng;
     uint64_t seed;
-    const struct operate_means means = {
+    struct workspace *workspace = &shard->groups->workspace;
+    struct operate_means means = {
         .now = wall,
-        .arena = &shard->scratch,
         .blobs = &shard->blobs,
         .rng = &rng,
         .reserved = held->reserved,
@@ -147,8 +168,15 @@ static bool run_again(struct shard *shard, const struct held_message *held, stru
     };
     while (change_read(&reader, part->key, &seed, &operation)) {
         rng_init(&rng, seed);
+        means.arena = workspace_arena(workspace);
         (void)operate(made, &operation, &means);
+        if (workspace_is_full(workspace)) {
+            workspace_keep(workspace, made);
+            workspace_collect(workspace);
+        }
     }
+    copy_move(made, &shard->scratch);
+    workspace_clear(workspace);
     return reader_finished(&reader) && made->is_changed;
 }
 
@@ -268,12 +296,6 @@ void groups_on_deadline(struct shard *shard, uint64_t id) {
 
 /* ---- settling ---- */
 
-static struct request *held_by(const struct shard *shard, const struct settle_part *part) {
-    struct request *request = request_find(shard, part->hold);
-    bool is_it = request != NULL && request->state == REQUEST_HELD && view_equal(request->operation.key, part->key);
-    return is_it ? request : NULL;
-}
-
 /* How many keys change; `ret_is_whole`: all can be settled. */
 static uint32_t look_at(const struct shard *shard, struct view message, bool *ret_is_whole) {
     struct reader reader = reader_of(message);
@@ -315,18 +337,33 @@ static void join(struct shard *shard, struct request *request, uint64_t group, c
                     instant_after_ms(shard_now(shard), operation->deadline_ms));
 }
 
-/* The keys that change join the group; the others are let go: all of them, where there is none. */
+static bool changes_a_page(struct view message) {
+    struct reader reader = reader_of(message);
+    struct settle_part part;
+    (void)settle_read_time(&reader);
+    while (settle_read(&reader, &part)) {
+        if (part.changes.size > 0 && page_is(part.key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The keys that change join the group; the others are let go: all of them, where there is none. But the next
+ * transaction may read the pages of a large collection with only its root locked, so roots stay locked until changed
+ * pages are written. */
 static void take_keys(struct shard *shard, const struct operation *operation, struct view message, uint64_t group) {
     struct reader reader = reader_of(message);
     struct settle_part part;
     struct ring *ring = group == 0 ? NULL : oldest_ring(shard, message);
+    bool keeps_roots = group != 0 && changes_a_page(message);
     (void)settle_read_time(&reader);
     while (settle_read(&reader, &part)) {
         struct request *request = held_by(shard, &part);
         if (request != NULL && group != 0 && part.changes.size > 0) {
             request_go_by(request, ring);
             join(shard, request, group, operation);
-        } else if (request != NULL) {
+        } else if (request != NULL && (!keeps_roots || page_is(part.key))) {
             request_leave(shard, request);
         }
     }

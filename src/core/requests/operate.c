@@ -184,6 +184,7 @@ static struct result run_on_type(struct copy_in_use *copy, const struct operatio
                              .rng = means->rng,
                              .arena = means->arena,
                              .reply = &told,
+                             .reply_bytes_max = means->reply_bytes_max,
                              .reserved = means->reserved,
                              .reserved_count = page_is(operation->key) ? 0 : means->reserved_count};
     const struct type_command *command = NULL;

@@ -17,7 +17,8 @@ struct operate_means {
     struct rng *rng;
     const struct view *reserved; /* elements of the key that are on their way elsewhere */
     size_t reserved_count;
-    bool may_split; /* a collection that is too large for one record is split (ring/page.h) */
+    size_t reply_bytes_max; /* 0: LIMIT_OUTPUT_BYTES */
+    bool may_split;         /* a collection that is too large for one record is split (ring/page.h) */
 };
 
 /* ---- pieces ---- */

@@ -14,28 +14,47 @@
 #include "wire/script_message.h"
 
 enum { LACKED_AT_ONCE = 16 /* operations on keys that are not at hand, before a run is given up */ };
+enum { UNINDEXED_KEYS_MAX = 8 };
+enum { COMMANDS_A_CLOCK_READING = 8 /* reading the thread's processor time is a system call */ };
 
 /* ---- the front of scripts ---- */
 
 static struct operate_means means_of(struct shard *shard, const struct scripting_key *key, struct rng *rng) {
     return (struct operate_means){
         .now = shard->scripting->chance.wall,
-        .arena = &shard->scripting->arenas[shard->scripting->at],
+        .arena = workspace_arena(&shard->scripting->workspace),
         .blobs = &shard->blobs,
         .rng = rng,
         .reserved = key->reserved,
         .reserved_count = key->reserved_count,
+        .reply_bytes_max = shard->load.budget.reply_bytes,
         .may_split = lanes_all_speak(shard, PROTOCOL_WITH_PAGES),
     };
 }
 
 static struct scripting_key *key_at_hand(const struct scripting *scripting, struct view key) {
+    if (scripting->key_count > UNINDEXED_KEYS_MAX) {
+        uint32_t place = name_index_find(&scripting->key_index, key);
+        return place < scripting->key_count ? &scripting->keys[place] : NULL;
+    }
     for (size_t i = 0; i < scripting->key_count; i++) {
         if (view_equal(scripting->keys[i].key, key)) {
             return &scripting->keys[i];
         }
     }
     return NULL;
+}
+
+static void record_change(struct scripting *scripting, struct scripting_key *key, const struct operation *operation,
+                          uint64_t seed) {
+    scripting->changed_bytes -= key->changed_bytes;
+    key->changed_bytes = object_value_bytes(&key->copy.object);
+    scripting->changed_bytes += key->changed_bytes;
+    if (key->changes != NULL) {
+        size_t before = buffer_size(key->changes);
+        change_add(key->changes, seed, operation);
+        scripting->logged_bytes += buffer_size(key->changes) - before;
+    }
 }
 
 /* Each operation has random numbers of its own, so that those that changed something can be done again alone. */
@@ -47,8 +66,8 @@ struct result scripting_run_on_key(struct shard *shard, struct scripting_key *ke
     bool was_changed = key->copy.is_changed;
     key->copy.is_changed = false;
     struct result result = operate(&key->copy, operation, &means);
-    if (key->copy.is_changed && key->changes != NULL) {
-        change_add(key->changes, seed, operation);
+    if (key->copy.is_changed) {
+        record_change(shard->scripting, key, operation, seed);
     }
     key->copy.is_changed = key->copy.is_changed || was_changed;
     return result;
@@ -118,7 +137,7 @@ static void submit(void *self, const struct operation *operation, uint64_t token
                                                      : scripting_run_on_key(shard, key, operation, seed);
     }
     front_complete(scripting->front, token, &result, shard_now(shard), scripting->chance.wall,
-                   &scripting->arenas[scripting->at]);
+                   workspace_arena(&scripting->workspace));
 }
 
 /* Or the script would not have come here. */
@@ -201,8 +220,7 @@ void scripting_release(struct shard *shard) {
         buffer_release(&scripting->questions);
         buffer_release(&scripting->refusal);
     }
-    arena_release(&scripting->arenas[0]);
-    arena_release(&scripting->arenas[1]);
+    workspace_release(&scripting->workspace);
 }
 
 /* ---- one run ---- */
@@ -213,30 +231,27 @@ struct running {
     uint8_t database; /* of its commands from now on */
 };
 
-static void move_copy(struct object *object, struct arena *to) {
-    struct buffer bytes;
-    buffer_init(&bytes);
-    object_encode(&bytes, object);
-    ENSURE(object_decode(arena_copy(to, buffer_view(&bytes)), to, object));
-    buffer_release(&bytes);
-}
-
-static void make_room(struct scripting *scripting) {
-    struct arena *to = &scripting->arenas[1 - scripting->at];
-    arena_reset(to);
+static void collect_garbage(struct scripting *scripting) {
     for (size_t i = 0; i < scripting->key_count; i++) {
         struct scripting_key *key = &scripting->keys[i];
-        move_copy(&key->before.object, to);
+        if (key->before.is_changed) { /* by a script that ran before, on the same copy */
+            workspace_keep(&scripting->workspace, &key->before);
+        }
         if (key->copy.is_changed) {
-            move_copy(&key->copy.object, to);
-        } else {
-            key->copy.object = key->before.object;
+            workspace_keep(&scripting->workspace, &key->copy);
         }
     }
-    arena_reset(&scripting->arenas[scripting->at]);
-    scripting->at = 1 - scripting->at;
-    scripting->moved_bytes = arena_bytes(to);
-    scripting->work += scripting->moved_bytes;
+    workspace_collect(&scripting->workspace);
+    scripting->work += scripting->workspace.kept_bytes;
+}
+
+static struct instant worked(const struct shard *shard) {
+    const struct shard_driver *driver = &shard->options.driver;
+    return driver->worked == NULL ? shard_now(shard) : driver->worked(driver->self);
+}
+
+static bool has_worked_for(const struct shard *shard, uint64_t ms) {
+    return worked(shard).ns > instant_after_ms(shard->scripting->began, ms).ns;
 }
 
 static bool lacks_something(const struct scripting *scripting) {
@@ -251,12 +266,19 @@ static bool refuse(struct scripting *scripting, struct view error) {
     return false;
 }
 
+static bool fits_memory(const struct shard *shard) {
+    const struct scripting *scripting = shard->scripting;
+    size_t max_bytes = shard->load.budget.transaction_bytes;
+    return scripting->changed_bytes <= max_bytes &&
+           scripting->logged_bytes + buffer_size(&scripting->published) <= max_bytes;
+}
+
 /* False: the run ends here. */
 static bool run_command(struct running *running, const struct view *arguments, size_t count, int protocol,
                         bool is_of_script, struct buffer *reply) {
     struct shard *shard = running->shard;
     struct scripting *scripting = shard->scripting;
-    struct arena *arena = &scripting->arenas[scripting->at];
+    struct arena *arena = workspace_arena(&scripting->workspace);
     size_t before = arena_bytes(arena);
     if (scripting->work > SCRIPTING_WORK_BYTES) {
         return refuse(scripting, VIEW(LIMIT_ERROR_TRANSACTION_WORK));
@@ -274,8 +296,11 @@ static bool run_command(struct running *running, const struct view *arguments, s
     };
     front_call(scripting->front, scripting->session, &called, arena, reply);
     scripting->work += arena_bytes(arena) - before;
-    if (arena_bytes(arena) > SCRIPTING_ARENA_BYTES + 2 * scripting->moved_bytes) {
-        make_room(scripting);
+    if (!fits_memory(shard)) {
+        return refuse(scripting, VIEW(LIMIT_ERROR_TRANSACTION_MEMORY));
+    }
+    if (workspace_is_full(&scripting->workspace)) {
+        collect_garbage(scripting);
     }
     return buffer_size(&scripting->questions) == 0 &&
            scripting->lacked_count < LACKED_AT_ONCE + 2 * scripting->key_count;
@@ -296,15 +321,9 @@ static enum script_permission check(void *self, const struct view *arguments, si
                : SCRIPT_MAY_NOT;
 }
 
-static struct instant worked(const struct shard *shard) {
-    const struct shard_driver *driver = &shard->options.driver;
-    return driver->worked == NULL ? shard_now(shard) : driver->worked(driver->self);
-}
-
 static bool is_overdue(void *self) {
     const struct running *running = self;
-    const struct shard *shard = running->shard;
-    return worked(shard).ns > shard->scripting->until.ns;
+    return has_worked_for(running->shard, SCRIPTING_SCRIPT_MS_MAX);
 }
 
 static bool run_script(struct running *running, struct buffer *reply) {
@@ -354,11 +373,13 @@ static bool run_entry(struct running *running, const struct batch_entry *entry, 
 
 /* The replies, as EXEC has them, or the one of a command. */
 static bool run_batch(struct running *running, struct buffer *reply) {
+    struct shard *shard = running->shard;
+    size_t start = buffer_size(reply);
     struct reader counted = reader_of(running->message->text);
     struct reader reader = counted;
     struct batch_entry entry;
     size_t count = 0;
-    while (batch_read(&counted, &running->shard->scratch, &entry)) {
+    while (batch_read(&counted, &shard->scratch, &entry)) {
         count++;
     }
     if (!reader_finished(&counted)) {
@@ -368,18 +389,23 @@ static bool run_batch(struct running *running, struct buffer *reply) {
     if (running->message->kind == SCRIPT_BATCH) {
         resp_write_array(reply, count);
     }
-    while (batch_read(&reader, &running->shard->scratch, &entry)) {
+    for (size_t done = 1; batch_read(&reader, &shard->scratch, &entry); done++) {
         if (!run_entry(running, &entry, reply)) {
             return false;
+        }
+        if (buffer_size(reply) - start > shard->load.budget.reply_bytes) {
+            return refuse(shard->scripting, VIEW(LIMIT_ERROR_REPLY));
+        }
+        if (done % COMMANDS_A_CLOCK_READING == 0 && has_worked_for(shard, SCRIPTING_BATCH_MS_MAX)) {
+            return refuse(shard->scripting, VIEW(LIMIT_ERROR_TRANSACTION_TIME));
         }
     }
     return true;
 }
 
-enum scripting_end scripting_run(struct shard *shard, const struct script_message *message, struct scripting_key *keys,
-                                 size_t key_count, const struct scripting_chance *chance, struct buffer *reply) {
+static void begin_run(struct shard *shard, struct scripting_key *keys, size_t key_count,
+                      const struct scripting_chance *chance) {
     struct scripting *scripting = shard->scripting;
-    struct running running = {shard, message, message->database};
     if (scripting->scripts == NULL) {
         open_front(shard);
     }
@@ -388,20 +414,35 @@ enum scripting_end scripting_run(struct shard *shard, const struct script_messag
     scripting->chance = *chance;
     rng_init(&scripting->rng, chance->seed);
     scripting->work = 0;
-    scripting->moved_bytes = 0;
+    scripting->changed_bytes = 0;
+    scripting->logged_bytes = 0;
     buffer_clear(&scripting->lacked);
     scripting->lacked_count = 0;
     buffer_clear(&scripting->questions);
     buffer_clear(&scripting->published);
     buffer_clear(&scripting->refusal);
-    scripting->until = instant_after_ms(worked(shard), SCRIPTING_MS_MOST);
-    size_t before = buffer_size(reply);
+    scripting->began = worked(shard);
+    if (key_count > UNINDEXED_KEYS_MAX) {
+        scripting->key_index = name_index_new(key_count, chance->seed, &shard->scratch);
+    }
     for (size_t i = 0; i < key_count; i++) {
         keys[i].before = keys[i].copy;
+        keys[i].changed_bytes = 0;
         keys[i].is_cleared = false;
+        if (key_count > UNINDEXED_KEYS_MAX) {
+            (void)name_index_add(&scripting->key_index, keys[i].key);
+        }
     }
+}
+
+enum scripting_end scripting_run(struct shard *shard, const struct script_message *message, struct scripting_key *keys,
+                                 size_t key_count, const struct scripting_chance *chance, struct buffer *reply) {
+    struct scripting *scripting = shard->scripting;
+    struct running running = {shard, message, message->database};
+    size_t before = buffer_size(reply);
+    begin_run(shard, keys, key_count, chance);
     bool is_whole = message->kind != SCRIPT_IN_LUA ? run_batch(&running, reply) : run_script(&running, reply);
-    if (is_whole && buffer_size(reply) - before > SCRIPTING_REPLY_BYTES) {
+    if (is_whole && buffer_size(reply) - before > shard->load.budget.reply_bytes) {
         is_whole = refuse(scripting, VIEW(LIMIT_ERROR_REPLY));
     }
     bool lacks = lacks_something(scripting);
@@ -453,6 +494,5 @@ struct view scripting_asked(const struct shard *shard) {
 
 void scripting_forget(struct shard *shard) {
     buffer_clear(&shard->scripting->published);
-    arena_reset(&shard->scripting->arenas[0]);
-    arena_reset(&shard->scripting->arenas[1]);
+    workspace_clear(&shard->scripting->workspace);
 }

@@ -5,7 +5,8 @@
 #define GRAMME_CORE_REQUESTS_SCRIPTING_H
 
 #include "base/limits.h"
-#include "requests/operate.h"
+#include "base/name_index.h"
+#include "requests/workspace.h"
 #include "wire/script_message.h"
 
 struct front;
@@ -13,16 +14,11 @@ struct scripts;
 struct session;
 struct shard;
 
-/* What lies in memory while a script runs is what its commands made, of which only the last is wanted: past this, the
- * copies move to the other arena, and all else ends. */
-enum { SCRIPTING_ARENA_BYTES = 16 * 1024 * 1024 };
 /* Commands of one script may read and write so many bytes, of objects with all that belongs to them: about a second of
  * the thread's time. */
 #define SCRIPTING_WORK_BYTES (UINT64_C(2) << 30)
-enum {
-    SCRIPTING_MS_MOST = 500,                          /* of the thread's work, whatever it does */
-    SCRIPTING_REPLY_BYTES = LIMIT_VALUE_BYTES + 1024, /* a value and what is around it */
-};
+/* Of the thread's processor time. Commands whose cost does not show in bytes are bounded by these alone. */
+enum { SCRIPTING_SCRIPT_MS_MAX = 500, SCRIPTING_BATCH_MS_MAX = 3000 };
 
 /* A key that is at hand. */
 struct scripting_key {
@@ -32,6 +28,7 @@ struct scripting_key {
     size_t reserved_count;
     struct buffer *changes;    /* what made the copy what it is goes there (wire/group_message.h); NULL: nobody asks */
     struct copy_in_use before; /* of the run: the copy is that again if there is no reply */
+    size_t changed_bytes;      /* of the copy's values, once the run has changed it */
     bool is_cleared;           /* of a large collection all pages are empty (scripting_pages.h) */
 };
 
@@ -53,16 +50,17 @@ struct scripting {
     struct scripts *scripts; /* NULL until the first runs */
     struct front *front;     /* runs their commands, */
     struct session *session; /* as this client's */
-    struct arena arenas[2];
-    uint32_t at;        /* of these, where the copies are */
-    size_t moved_bytes; /* what they took there when they came */
+    struct workspace workspace;
     /* Of the one that runs: */
     struct scripting_key *keys;
     size_t key_count;
+    struct name_index key_index; /* places in `keys`, if there are more than a few */
     struct scripting_chance chance;
     struct rng rng;
     uint64_t work;
-    struct instant until;
+    size_t changed_bytes; /* of the values of all copies that it changed */
+    size_t logged_bytes;  /* of the operations that changed them */
+    struct instant began; /* by the thread's processor time */
     struct buffer lacked; /* keys, each sized */
     size_t lacked_count;
     struct buffer questions; /* likewise */

@@ -32,7 +32,7 @@ struct on_pages {
 };
 
 static struct arena *arena_of(const struct on_pages *run) {
-    return &run->shard->scripting->arenas[run->shard->scripting->at];
+    return workspace_arena(&run->shard->scripting->workspace);
 }
 
 static struct result told(struct view reply) {
@@ -274,9 +274,6 @@ static bool read_all(const struct on_pages *run, struct large_element **ret_elem
         .read_quorum = run->operation->read_quorum,
         .primary_read_quorum = run->operation->primary_read_quorum,
         .key = run->root->key,
-        /* No read looks at it. But answers outlive a restart, in which others may write the root: then it is asked
-           anew. */
-        .addend = (int64_t)run->root->before.object.context.greatest.value,
     };
     struct object object = object_empty();
     struct view answer;
@@ -755,7 +752,7 @@ static struct result run_command(struct on_pages *run) {
 }
 
 bool scripting_is_in_pages(const struct shard *shard, const struct scripting_key *key) {
-    struct arena *scratch = &shard->scripting->arenas[shard->scripting->at];
+    struct arena *scratch = workspace_arena(&shard->scripting->workspace);
     const struct object *before = &key->before.object;
     const struct value *shown =
         before->is_split ? object_shown(before, shard->scripting->chance.wall, scratch) : NULL; /* maybe a string */
@@ -776,8 +773,11 @@ struct result scripting_on_pages(struct shard *shard, struct scripting_key *root
     struct on_pages run = {.shard = shard, .root = root, .operation = operation};
     rng_init(&run.rng, seed);
     static const struct object nothing;
-    run.call = (struct type_call){
-        .object = &nothing, .arena = arena_of(&run), .now = shard->scripting->chance.wall, .rng = &run.rng};
+    run.call = (struct type_call){.object = &nothing,
+                                  .arena = arena_of(&run),
+                                  .now = shard->scripting->chance.wall,
+                                  .rng = &run.rng,
+                                  .reply_bytes_max = shard->load.budget.reply_bytes};
     const struct value *shown = object_shown(&root->copy.object, run.call.now, arena_of(&run));
     bool is_on_type = (operation->flags & OPERATION_ON_TYPE) != 0;
     run.kind = shown == NULL ? VALUE_TOMBSTONE : value_kind(shown);

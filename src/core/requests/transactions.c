@@ -18,6 +18,11 @@ enum { SETTLE_MS = RELAY_TRY_MS };
 
 enum { REST_MS = 5, LONG_RUNS_MOST = 3 };
 
+/* Locks that are requested at once. More would crowd out other clients' requests at the coordinators. */
+enum { LOCK_WINDOW = 256 };
+/* A SETTLE must fit into one message. */
+enum { SETTLE_BYTES_MAX = LIMIT_MESSAGE_BYTES - 1024 * 1024 };
+
 enum key_state {
     KEY_FREE,
     KEY_ASKED, /* to be held */
@@ -27,10 +32,14 @@ enum key_state {
 
 struct transaction_key {
     struct map_node node;
+    struct map_node by_name;
+    struct map_node by_partition; /* the first key of a partition only */
     struct list_node link;
     struct transaction *transaction;
+    struct transaction_key *first_in_partition;
+    struct transaction_key *next_in_partition;
+    struct transaction_key *last_in_partition; /* the first key of a partition only */
     uint64_t id;
-    uint64_t hash; /* of its name */
     struct blob name;
     enum key_state state;
     struct blob held; /* the holder's answer, and of that: */
@@ -38,7 +47,7 @@ struct transaction_key {
     struct node_id holder;
     struct partition partition;
     struct buffer changes;
-    bool takes_away;
+    bool takes_away;  /* the first key of a partition only: from any of its keys */
     bool is_question; /* no key: what the cluster is asked (KEYS), and in `held` its answer */
 };
 
@@ -49,8 +58,11 @@ struct transaction {
     struct blob bytes;
     struct list keys;
     struct list questions; /* struct transaction_key */
+    uint64_t number;       /* among this shard's transactions */
     uint32_t key_count;
-    uint32_t awaited; /* answers */
+    uint32_t key_count_max;
+    size_t read_bytes; /* of the locked keys and of the cluster's answers */
+    uint32_t awaited;  /* answers */
     uint32_t runs;
     uint64_t age;
     struct instant until;
@@ -75,6 +87,8 @@ struct transaction {
 
 void transactions_init(struct shard *shard) {
     map_init(&shard->transactions->keys, 64);
+    map_init(&shard->transactions->names, 64);
+    map_init(&shard->transactions->partitions, 64);
     list_init(&shard->transactions->all);
     pool_init(&shard->transactions->pool, sizeof(struct transaction), 16);
     pool_init(&shard->transactions->key_pool, sizeof(struct transaction_key), 64);
@@ -82,32 +96,67 @@ void transactions_init(struct shard *shard) {
 
 /* ---- keys ---- */
 
-static struct transaction_key *find_key(const struct list *keys, struct view name, uint64_t hash) {
-    for (struct list_node *node = list_first(keys); node != NULL; node = list_next(keys, node)) {
-        struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
-        if (key->hash == hash && view_equal(blob_view(&key->name), name)) {
-            return key;
+static bool has_key(const struct shard *shard, const struct transaction *transaction, bool is_question,
+                    struct view name, uint64_t hash) {
+    for (struct map_node *node = map_first(&shard->transactions->names, hash); node != NULL; node = map_next(node)) {
+        const struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, by_name);
+        if (key->transaction == transaction && key->is_question == is_question &&
+            view_equal(blob_view(&key->name), name)) {
+            return true;
         }
     }
-    return NULL;
+    return false;
+}
+
+static void link_in_partition(struct shard *shard, struct transaction_key *key) {
+    key->partition = ring_partition_of_key(shard->ring, blob_view(&key->name));
+    /* An odd factor keeps the numbers distinct, and spreads them over the buckets. */
+    uint64_t id =
+        (key->transaction->number * PARTITION_COUNT_MOST + key->partition.value) * UINT64_C(0x9e3779b97f4a7c15);
+    id ^= id >> 32;
+    struct map_node *node = map_first(&shard->transactions->partitions, id);
+    if (node == NULL) {
+        map_insert(&shard->transactions->partitions, &key->by_partition, id);
+        key->first_in_partition = key;
+    } else {
+        key->first_in_partition = CONTAINER_OF(node, struct transaction_key, by_partition);
+        key->first_in_partition->last_in_partition->next_in_partition = key;
+    }
+    key->first_in_partition->last_in_partition = key;
 }
 
 /* One that is there already stays as it is. */
 static void add_to(struct shard *shard, struct transaction *transaction, struct list *keys, struct view name) {
-    uint64_t hash = hash64(name, 0);
-    if (find_key(keys, name, hash) != NULL) {
+    bool is_question = keys == &transaction->questions;
+    uint64_t hash = hash64(name, transaction->chance.seed);
+    if (has_key(shard, transaction, is_question, name, hash)) {
         return;
     }
     struct transaction_key *key = pool_take(&shard->transactions->key_pool);
     key->id = shard->next_request++;
-    key->hash = hash;
     key->transaction = transaction;
-    key->is_question = keys == &transaction->questions;
+    key->is_question = is_question;
     key->name = blob_copy(&shard->blobs, name);
     buffer_init(&key->changes);
     map_insert(&shard->transactions->keys, &key->node, key->id);
+    map_insert(&shard->transactions->names, &key->by_name, hash);
     list_push_back(keys, &key->link);
-    transaction->key_count += key->is_question ? 0 : 1;
+    if (!is_question) {
+        link_in_partition(shard, key);
+        transaction->key_count++;
+    }
+}
+
+/* Keeps what was read of a key, or drops it if `bytes` is empty. Past the budget nothing more is kept, and the
+ * transaction is refused when its outstanding answers have come. */
+static void keep_read(struct shard *shard, struct transaction_key *key, struct view bytes) {
+    struct transaction *transaction = key->transaction;
+    if (transaction->read_bytes <= shard->load.budget.transaction_bytes) {
+        transaction->read_bytes -= key->held.size > 0 ? key->held.size + HOLD_OVERHEAD_BYTES : 0;
+        transaction->read_bytes += bytes.size > 0 ? bytes.size + HOLD_OVERHEAD_BYTES : 0;
+        blob_give(&shard->blobs, &key->held);
+        key->held = blob_copy(&shard->blobs, bytes);
+    }
 }
 
 static void add_key(struct shard *shard, struct transaction *transaction, struct view name) {
@@ -127,6 +176,10 @@ static void free_keys(struct shard *shard, struct list *keys) {
     while ((node = list_take_first(keys)) != NULL) {
         struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
         map_remove(&shard->transactions->keys, &key->node);
+        map_remove(&shard->transactions->names, &key->by_name);
+        if (key->first_in_partition == key) {
+            map_remove(&shard->transactions->partitions, &key->by_partition);
+        }
         blob_give(&shard->blobs, &key->name);
         blob_give(&shard->blobs, &key->held);
         buffer_release(&key->changes);
@@ -141,6 +194,8 @@ void transactions_release(struct shard *shard) {
         free_keys(shard, &CONTAINER_OF(node, struct transaction, all)->questions);
     }
     map_release(&shard->transactions->keys);
+    map_release(&shard->transactions->names);
+    map_release(&shard->transactions->partitions);
     pool_release(&shard->transactions->pool);
     pool_release(&shard->transactions->key_pool);
 }
@@ -168,6 +223,7 @@ static void ask(struct shard *shard, struct transaction_key *key, bool may_wait)
 }
 
 static void ask_cluster(struct shard *shard, struct transaction *transaction) {
+    transaction->is_asking = true;
     for (struct list_node *node = list_first(&transaction->questions); node != NULL;
          node = list_next(&transaction->questions, node)) {
         struct transaction_key *question = CONTAINER_OF(node, struct transaction_key, link);
@@ -181,19 +237,34 @@ static void ask_cluster(struct shard *shard, struct transaction *transaction) {
             router_route(shard, &operation, &origin, false);
         }
     }
+    transaction->is_asking = false;
 }
 
-/* All that are free; a single one may wait for anybody, since nothing else is held. */
-static void ask_all(struct shard *shard, struct transaction *transaction) {
+/* What was read of large collections is valid only under the locks that it was read with. */
+static void forget_collection_reads(struct shard *shard, struct transaction *transaction) {
+    for (struct list_node *node = list_first(&transaction->questions); node != NULL;
+         node = list_next(&transaction->questions, node)) {
+        struct transaction_key *question = CONTAINER_OF(node, struct transaction_key, link);
+        struct operation operation;
+        if (scripting_question_decode(blob_view(&question->name), &operation)) {
+            keep_read(shard, question, (struct view){0});
+            question->state = KEY_FREE;
+        }
+    }
+}
+
+/* The next of those that are free; a single one may wait for anybody, since nothing else is held. */
+static void ask_next_keys(struct shard *shard, struct transaction *transaction) {
+    uint32_t asked = 0;
     transaction->is_asking = true;
-    for (struct list_node *node = list_first(&transaction->keys); node != NULL;
+    for (struct list_node *node = list_first(&transaction->keys); node != NULL && asked < LOCK_WINDOW;
          node = list_next(&transaction->keys, node)) {
         struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
         if (key->state == KEY_FREE) {
             ask(shard, key, transaction->key_count == 1);
+            asked++;
         }
     }
-    ask_cluster(shard, transaction);
     transaction->is_asking = false;
 }
 
@@ -210,8 +281,7 @@ static void settle_with(struct shard *shard, struct transaction *transaction, st
     bool changes = false;
     buffer_init(&message);
     settle_begin(&message, transaction->chance.wall);
-    for (struct list_node *node = &first->link; node != NULL; node = list_next(&transaction->keys, node)) {
-        struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
+    for (struct transaction_key *key = first; key != NULL; key = key->next_in_partition) {
         if (key->state != KEY_HELD || !belong_together(first, key)) {
             continue;
         }
@@ -251,24 +321,13 @@ static void release_all(struct shard *shard, struct transaction *transaction) {
     }
 }
 
-/* Something is taken away from a key that is written together with this one. */
-static bool takes_away(const struct transaction *transaction, const struct transaction_key *first) {
-    bool takes_away = false;
-    for (struct list_node *node = list_first(&transaction->keys); node != NULL;
-         node = list_next(&transaction->keys, node)) {
-        const struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
-        takes_away = takes_away || (key->state == KEY_HELD && key->takes_away && belong_together(first, key));
-    }
-    return takes_away;
-}
-
 /* Sends the SETTLEs that take something away, or the others. */
 static void settle_all(struct shard *shard, struct transaction *transaction, bool that_take_away) {
     transaction->is_asking = true;
     for (struct list_node *node = list_first(&transaction->keys); node != NULL;
          node = list_next(&transaction->keys, node)) {
         struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
-        bool has_turn = takes_away(transaction, key) == (that_take_away != MUTANT(MOVE_TAKES_FIRST));
+        bool has_turn = key->first_in_partition->takes_away == (that_take_away != MUTANT(MOVE_TAKES_FIRST));
         if (key->state == KEY_HELD && has_turn && !transaction->must_restart) {
             settle_with(shard, transaction, key, true);
         }
@@ -347,14 +406,11 @@ static bool has_taken_away(const struct object *before, const struct object *aft
 
 /* Keys of one partition are held by different nodes, and can't be written together. */
 static bool is_split(const struct transaction *transaction) {
-    const struct list *keys = &transaction->keys;
-    for (struct list_node *a = list_first(keys); a != NULL; a = list_next(keys, a)) {
-        const struct transaction_key *first = CONTAINER_OF(a, struct transaction_key, link);
-        for (struct list_node *b = list_next(keys, a); b != NULL; b = list_next(keys, b)) {
-            const struct transaction_key *second = CONTAINER_OF(b, struct transaction_key, link);
-            if (first->partition.value == second->partition.value && !belong_together(first, second)) {
-                return true;
-            }
+    for (struct list_node *node = list_first(&transaction->keys); node != NULL;
+         node = list_next(&transaction->keys, node)) {
+        const struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
+        if (!belong_together(key->first_in_partition, key)) {
+            return true;
         }
     }
     return false;
@@ -388,7 +444,7 @@ static void lay_out(struct shard *shard, struct transaction *transaction, struct
 static bool add_lacked(struct shard *shard, struct transaction *transaction) {
     add_all(shard, transaction, &transaction->keys, scripting_lacked(shard));
     add_all(shard, transaction, &transaction->questions, scripting_asked(shard));
-    return transaction->key_count <= TRANSACTION_KEYS_MOST && transaction->runs < TRANSACTION_RUNS_MOST;
+    return transaction->key_count <= transaction->key_count_max && transaction->runs < TRANSACTION_RUNS_MOST;
 }
 
 /* `before`: as they were read. */
@@ -398,8 +454,11 @@ static void look_at_changes(struct transaction *transaction, const struct object
     for (struct list_node *node = list_first(&transaction->keys); node != NULL;
          node = list_next(&transaction->keys, node)) {
         struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
-        key->takes_away = buffer_size(&key->changes) > 0 &&
-                          has_taken_away(&before[at], &keys[at].copy.object, transaction->chance.wall);
+        key->takes_away = false; /* the first key of a partition comes before the others */
+        if (buffer_size(&key->changes) > 0 &&
+            has_taken_away(&before[at], &keys[at].copy.object, transaction->chance.wall)) {
+            key->first_in_partition->takes_away = true;
+        }
         at++;
     }
 }
@@ -416,11 +475,27 @@ static bool ran_for_too_long(const struct transaction *transaction, uint64_t ran
         if (buffer_size(&key->changes) > 0) {
             first = first == NULL ? key : first;
             has_several = has_several || !belong_together(first, key);
-            takes_away = takes_away || key->takes_away;
+            takes_away = takes_away || key->first_in_partition->takes_away;
         }
     }
     uint64_t most_ms = takes_away ? HEARTBEAT_MS : 2 * HEARTBEAT_MS; /* what takes away is written last */
     return has_several && ran_ns > most_ms * NS_PER_MS;
+}
+
+static bool settles_fit(const struct transaction *transaction) {
+    for (struct list_node *node = list_first(&transaction->keys); node != NULL;
+         node = list_next(&transaction->keys, node)) {
+        const struct transaction_key *first = CONTAINER_OF(node, struct transaction_key, link);
+        size_t bytes = 0;
+        for (const struct transaction_key *key = first->first_in_partition == first ? first : NULL; key != NULL;
+             key = key->next_in_partition) {
+            bytes += key->name.size + buffer_size(&key->changes) + 3 * VARINT_BYTES_MOST;
+        }
+        if (bytes > SETTLE_BYTES_MAX) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* Some keys may have been read or held before a flush, and others after it. */
@@ -448,6 +523,10 @@ static void note_times(struct shard *shard, const struct transaction *transactio
 /* What was written on the copies becomes SETTLEs. False: the transaction has ended. */
 static bool write_changes(struct shard *shard, struct transaction *transaction, const struct scripting_key *keys,
                           uint64_t ran_ns) {
+    if (!settles_fit(transaction)) {
+        end_with(shard, transaction, OUTCOME_REFUSED, LIMIT_ERROR_SLOT_WRITES);
+        return false;
+    }
     if (!ran_for_too_long(transaction, ran_ns)) {
         note_times(shard, transaction, keys);
         transaction->is_over = true;
@@ -539,6 +618,7 @@ static void begin_anew(struct shard *shard, struct transaction *transaction) {
     transaction->anew = shard_now(shard);
     transaction->flush_words = shard->flush->words;
     release_all(shard, transaction);
+    forget_collection_reads(shard, transaction);
     blob_give(&shard->blobs, &transaction->published);
     transaction->busy = NULL;
     transaction->must_restart = false;
@@ -550,7 +630,7 @@ static void begin_anew(struct shard *shard, struct transaction *transaction) {
         ask(shard, busy, true);
         transaction->is_asking = false;
     } else {
-        ask_all(shard, transaction);
+        ask_next_keys(shard, transaction);
     }
 }
 
@@ -601,7 +681,15 @@ static bool go_on_settling(struct shard *shard, struct transaction *transaction)
 /* All that were asked to hold a key have answered. False: the transaction has ended. */
 static bool go_on_holding(struct shard *shard, struct transaction *transaction) {
     bool is_late = left_ms(shard, transaction) == 0;
-    bool lacks = has_any(&transaction->keys, KEY_FREE) || has_any(&transaction->questions, KEY_FREE);
+    bool lacks = has_any(&transaction->keys, KEY_FREE);
+    if (transaction->read_bytes > shard->load.budget.transaction_bytes) {
+        end_with(shard, transaction, OUTCOME_REFUSED, LIMIT_ERROR_TRANSACTION_MEMORY);
+        return false;
+    }
+    if (is_late && transaction->key_count > TRANSACTION_KEYS_MOST) {
+        end_with(shard, transaction, OUTCOME_REFUSED, LIMIT_ERROR_TRANSACTION_TIME);
+        return false;
+    }
     if (transaction->failure != OUTCOME_DONE) {
         end_failed(shard, transaction);
         return false;
@@ -615,7 +703,9 @@ static bool go_on_holding(struct shard *shard, struct transaction *transaction) 
     if (transaction->busy != NULL || must_restart) {
         begin_anew_or_rest(shard, transaction);
     } else if (lacks) {
-        ask_all(shard, transaction);
+        ask_next_keys(shard, transaction);
+    } else if (has_any(&transaction->questions, KEY_FREE)) {
+        ask_cluster(shard, transaction);
     } else {
         return run(shard, transaction);
     }
@@ -646,11 +736,9 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
                    (held.object.size == 0 || object_decode(held.object, &shard->scratch, &object));
     key->state = KEY_FREE;
     if (is_held) {
-        blob_give(&shard->blobs, &key->held);
-        key->held = blob_copy(&shard->blobs, result->object);
+        keep_read(shard, key, result->object);
         key->hold = held.hold;
         key->holder = held.holder;
-        key->partition = ring_partition_of_key(shard->ring, blob_view(&key->name));
         key->state = KEY_HELD;
         transaction->waits_alone = false;
     } else if (result->outcome == OUTCOME_UNCHANGED) {
@@ -665,7 +753,7 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
 static void take_told(struct shard *shard, struct transaction_key *question, const struct result *result) {
     question->state = KEY_FREE;
     if (result->outcome == OUTCOME_DONE) {
-        question->held = blob_copy(&shard->blobs, result->object);
+        keep_read(shard, question, result->object);
         question->state = KEY_HELD;
     } else {
         take_failure(shard, question->transaction, result);
@@ -673,10 +761,8 @@ static void take_told(struct shard *shard, struct transaction_key *question, con
 }
 
 /* Whoever holds them did not look at the SETTLE, which was too old, and holds them still. */
-static void hold_on(struct transaction *transaction, const struct transaction_key *settled) {
-    for (struct list_node *node = list_first(&transaction->keys); node != NULL;
-         node = list_next(&transaction->keys, node)) {
-        struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
+static void hold_on(const struct transaction_key *settled) {
+    for (struct transaction_key *key = settled->first_in_partition; key != NULL; key = key->next_in_partition) {
         key->state = key->state == KEY_FREE && belong_together(settled, key) ? KEY_HELD : key->state;
     }
 }
@@ -692,7 +778,7 @@ static void take_settled(struct shard *shard, struct transaction_key *key, const
     } else {
         transaction->must_restart = true; /* nothing was written there */
         if (result->outcome != OUTCOME_UNCHANGED) {
-            hold_on(transaction, key);
+            hold_on(key);
         }
     }
 }
@@ -749,20 +835,21 @@ void transactions_begin(struct shard *shard, const struct operation *operation, 
     transaction->chance = (struct scripting_chance){.wall = shard_wall(shard), .seed = rng_next(&shard->rng)};
     /* Of two that began at the same time neither is older, so the time has some chance in its last bits. */
     transaction->age = (shard_time(shard).value << 8 | (rng_next(&shard->rng) & 0xff)) & INT64_MAX;
-    shard->transactions->begun++;
+    transaction->number = shard->transactions->begun++;
     for (size_t i = 0; i < message.key_count; i++) {
         add_key(shard, transaction, database_stored(message.database, message.keys[i], &shard->scratch));
     }
     for (size_t i = 0; i < message.watched_count; i++) {
         add_key(shard, transaction, message.watched[i].key);
     }
+    transaction->key_count_max = TRANSACTION_KEYS_MOST + (message.kind == SCRIPT_BATCH ? transaction->key_count : 0);
     add_all(shard, transaction, &transaction->keys, more);
     add_all(shard, transaction, &transaction->questions, questions);
-    if (transaction->key_count > TRANSACTION_KEYS_MOST) {
+    if (transaction->key_count > transaction->key_count_max) {
         end_with(shard, transaction, OUTCOME_REFUSED, LIMIT_ERROR_TRANSACTION_KEYS);
         return;
     }
-    ask_all(shard, transaction);
+    ask_next_keys(shard, transaction);
     go_on(shard, transaction);
 }
 

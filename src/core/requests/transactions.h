@@ -15,6 +15,9 @@
  * Keys of one partition are written as one (holds.h). Of several, those go first of which nothing is taken away, so
  * that an item on its way from one list to another may be in both, and never in neither.
  *
+ * Lengths, ranges and whole large collections are read through the cluster rather than from locked pages. These reads
+ * are sent only while all keys are locked, and are repeated after a restart, so they see the same state as the rest.
+ *
  * Nor does one run on keys of which some may have been read or stamped before a flush, and others after it
  * (members/flush.h): it begins anew.
  *
@@ -33,12 +36,14 @@
 #include "shared/origin.h"
 
 enum {
-    TRANSACTION_KEYS_MOST = LIMIT_TRANSACTION_KEYS,
-    TRANSACTION_RUNS_MOST = 1000, /* begun anew for keys that it did not name */
+    TRANSACTION_KEYS_MOST = LIMIT_TRANSACTION_KEYS, /* of a script; of an EXEC, beyond those that its commands name */
+    TRANSACTION_RUNS_MOST = 1000,                   /* begun anew for keys that it did not name */
 };
 
 struct transactions {
-    struct map keys; /* struct transaction_key by id */
+    struct map keys;       /* struct transaction_key by id */
+    struct map names;      /* by transaction and name */
+    struct map partitions; /* by transaction and partition: the first key of each */
     struct list all;
     struct pool pool;
     struct pool key_pool;

@@ -1,16 +1,24 @@
 #include "shared/load.h"
 
+#include "ring/page.h"
 #include "shared/shard_state.h"
 #include "wire/listing_message.h"
 #include "wire/share_message.h"
 
 void load_init(struct shard *shard) {
+    shard->load.budget = budget_for(0, shard->options.shard_count);
     shard->load.share = LOAD_SHARE_WHOLE;
     shard->load.usual_ns = LOAD_USUAL_MS * NS_PER_MS;
     shard->load.window_ends = instant_after_ms(shard_now(shard), LOAD_WINDOW_MS);
 }
 
 /* ---- admission ---- */
+
+/* A large collection's index forgets an element before its page is asked to give it up, so that must not fail. */
+size_t load_reply_bytes(const struct shard *shard, const struct operation *operation) {
+    bool writes_page = operation->kind != OPERATION_READ && page_is(operation->key);
+    return writes_page ? LIMIT_OUTPUT_BYTES : shard->load.budget.reply_bytes;
+}
 
 bool load_is_crowded(const struct shard *shard) {
     return shard->load.requests >= shard->options.max_requests / 2 || shard->load.bytes >= LOAD_BYTES_MOST / 2;

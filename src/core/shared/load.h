@@ -21,6 +21,7 @@
 
 #include "base/figure.h"
 #include "base/identity.h"
+#include "shared/budget.h"
 #include "wire/operation.h"
 
 struct shard;
@@ -41,6 +42,7 @@ enum load_steps {
 };
 
 struct load {
+    struct budget budget;
     uint32_t requests;    /* operations under way, coordinated here or forwarded */
     uint64_t bytes;       /* of these */
     bool memory_is_short; /* of the node, as its driver says */
@@ -60,6 +62,8 @@ struct load {
 void load_init(struct shard *shard);
 /* False: answer BUSY. */
 bool load_admits(struct shard *shard, const struct operation *operation);
+/* The longest reply of a command on that key. What a page replies is only a part of a client's reply. */
+size_t load_reply_bytes(const struct shard *shard, const struct operation *operation);
 /* Half of what may be is under way. */
 bool load_is_crowded(const struct shard *shard);
 /* A put from elsewhere would bring values here. */

@@ -1,0 +1,24 @@
+/* How much memory one reply, one transaction and one step may take. All of it follows from `memory-limit`, and this is
+ * the only place that says how. */
+#ifndef GRAMME_CORE_SHARED_BUDGET_H
+#define GRAMME_CORE_SHARED_BUDGET_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+struct budget {
+    size_t reply_bytes;
+    /* Applies separately to the keys that a transaction reads, to the keys as it changed them, and to the writes and
+     * messages that it sends. */
+    size_t transaction_bytes;
+    /* Of the keys that one shard keeps locked for all transactions. It is more than transaction_bytes, so a transaction
+     * that is too large learns that instead of being told that the shard is busy. */
+    size_t locked_bytes;
+    /* Scratch memory after which a step starts no more requests. */
+    size_t step_bytes;
+};
+
+/* `memory_limit` is that of the whole node; 0: none. The largest value can always be read and renamed. */
+struct budget budget_for(uint64_t memory_limit, uint32_t shard_count);
+
+#endif
