@@ -69,10 +69,11 @@
  *     requirepass         a password                    none: whoever connects may do all. The user `default` needs it
  *     user                NAME [rule ...]               repeated: the users with whom the cluster is born, in the words
  *                                                       of Redis' ACL (users/user.h). Later ACL SETUSER changes them
- *     empty-folder        stop | refill                 refill: a node that finds no data begins with that, and the
+ *     empty-folder        stop | refill | recover       refill: a node that finds no data begins with that, and the
  *                                                       others fill it. With `stop` it begins only in a folder that
  *                                                       was made for it: its disk may not be mounted. Nothing rests in
- *                                                       memory: there it is refilled
+ *                                                       memory: there it is refilled. `recover` refills too, and says
+ *                                                       that the node is not new: an empty folder means lost data
  *     accept-older-data   yes-i-know                    without it, a node whose folder was put back to an older state
  *                                                       stops (members/witness.h)
  */
@@ -86,7 +87,7 @@
 /* In a data folder: it was made for a new node (`empty-folder stop`). */
 #define CONFIG_NEW_NODE_FILE "new-node"
 
-enum config_empty_folder { CONFIG_EMPTY_FOLDER_REFILL, CONFIG_EMPTY_FOLDER_STOP };
+enum config_empty_folder { CONFIG_EMPTY_FOLDER_REFILL, CONFIG_EMPTY_FOLDER_STOP, CONFIG_EMPTY_FOLDER_RECOVER };
 
 enum config_answers { CONFIG_ANSWERS_FOR_NODE, CONFIG_ANSWERS_FOR_CLUSTER };
 

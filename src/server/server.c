@@ -19,6 +19,7 @@
 #include "server/password_thread.h"
 #include "server/secrecy.h"
 #include "server/service_manager.h"
+#include "server/store_marker.h"
 #include "types/collection.h"
 #include "wire/message.h"
 
@@ -155,7 +156,7 @@ static bool is_missing(const char *folder, const char *name) {
 /* What lies where its data should be is neither data nor a folder that was made for it: nothing is touched, but the
  * folder is made, so that there is a place to mount the disk at. */
 static bool folder_is_missing(const struct config *config) {
-    bool may_begin = config->empty_folder == CONFIG_EMPTY_FOLDER_REFILL || config->storage == CONFIG_STORAGE_MEMORY;
+    bool may_begin = config->empty_folder != CONFIG_EMPTY_FOLDER_STOP || config->storage == CONFIG_STORAGE_MEMORY;
     if (may_begin || !is_missing(config->data, "db") || !is_missing(config->data, CONFIG_NEW_NODE_FILE)) {
         return false;
     }
@@ -316,6 +317,17 @@ static void set_sizes(struct shard_options *options, const struct stage *stage) 
     options->scan_records = SCAN_RECORDS;
 }
 
+/* What the store may lack, and why. */
+static void set_losses(struct shard_options *options, const struct stage *stage) {
+    const struct store_birth *birth = &stage->birth;
+    options->may_lack_unsynced = birth->doubts_unsynced;
+    options->unsynced = &birth->unsynced;
+    options->is_refilling = birth->doubts_all;
+    options->refill_cause = birth->refill_cause;
+    options->had_earlier_store = store_marker_check(stage->config, birth->lineage.store);
+    options->data_loss = buffer_view(&birth->data_loss);
+}
+
 /* False when there is no randomness to be had. */
 static bool make_loops(struct stage *stage) {
     struct node *node = &stage->node;
@@ -341,9 +353,6 @@ static bool make_loops(struct stage *stage) {
         .fence_floor = stage->birth.fence_floor,
         .flush_floor = stage->birth.flush_floor,
         .was_clean = stage->birth.was_clean || stage->birth.is_new,
-        .may_lack_unsynced = stage->birth.doubts_unsynced,
-        .unsynced = &stage->birth.unsynced,
-        .is_refilling = stage->birth.doubts_all,
         .kept_trees = buffer_view(&stage->birth.trees),
         .place_seed = place_seed(config),
         .exchange_period_ms = config->exchange_period_ms,
@@ -363,6 +372,7 @@ static bool make_loops(struct stage *stage) {
     };
     uint64_t seeds[LIMIT_SHARDS];
     set_sizes(&options, stage);
+    set_losses(&options, stage);
     config_add_addresses(config, &stage->configured_addresses);
     read_users(stage);
     options.users = buffer_view(&stage->users);

@@ -62,6 +62,10 @@ void metadata_witness_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_i
     shard_key_write(to, "peers", shard_index);
 }
 
+void metadata_cause_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index) {
+    shard_key_write(to, "cause", shard_index);
+}
+
 void metadata_doubt_write(struct metadata_doubt *doubt, uint32_t shard_index) {
     shard_key_write(doubt->key, "doubt", shard_index);
 }
@@ -94,6 +98,7 @@ struct survey {
     uint64_t stop;             /* the number of the clean one; 0: there was none, or a build that counts none */
     struct leaf_batch changes; /* that this start makes */
 
+    uint32_t cause_shards;              /* one more than the greatest shard that stored why it is refilled */
     uint32_t keyspace_shards;           /* one more than the greatest shard that stored a table of keyspaces */
     struct unsynced_keys last_run_keys; /* the keys that the last run acknowledged without an fsync */
     struct unsynced_keys earlier_keys;  /* the keys that were already in doubt when `earlier_keys_run` began */
@@ -172,6 +177,12 @@ static bool survey_visit(void *self, struct view key, struct view value) {
         survey->birth.doubts_all = survey->birth.doubts_all || (record.size > 0 && record.data[0] == 1);
     } else if (key.size == METADATA_SHARD_KEY_BYTES && view_starts_with(key, VIEW("keysp"))) {
         survey_keyspaces(survey, key, record);
+    } else if (key.size == METADATA_SHARD_KEY_BYTES && view_starts_with(key, VIEW("cause"))) {
+        count_shard(&survey->cause_shards, key);
+        bool is_older = record.size > 0 && record.data[0] == REFILL_OLDER_DATA;
+        survey->birth.refill_cause = is_older ? REFILL_OLDER_DATA : REFILL_NEW_STORE;
+    } else if (view_equal(key, metadata_membership_key(STORAGE_MEMBERSHIP_DATA_LOSS))) {
+        buffer_append_view(&survey->birth.data_loss, record);
     } else if (view_equal(key, VIEW("unsynced"))) {
         survey_unsynced(survey, record);
     } else if (key.size == METADATA_SHARD_KEY_BYTES &&
@@ -295,6 +306,28 @@ static bool last_run_kept_records(const struct survey *survey) {
     return lineage->count > 0 && lineage->runs[lineage->count - 1].run == survey->earlier_keys_run;
 }
 
+/* The cause outlives restarts until the shards settle their doubt. Older versions store no cause, and their doubt may
+ * be that of a new store, so it is not taken for damage. */
+static void put_refill_cause(struct survey *survey, const struct store_opening *opening) {
+    struct store_birth *birth = &survey->birth;
+    if (opening->accepts_older_data && !birth->is_new) {
+        birth->refill_cause = REFILL_OLDER_DATA;
+    } else if (survey->cause_shards == 0) {
+        birth->refill_cause = last_run_kept_records(survey) ? REFILL_DAMAGE : REFILL_NEW_STORE;
+    }
+    uint8_t key[METADATA_SHARD_KEY_BYTES];
+    uint8_t cause = (uint8_t)birth->refill_cause;
+    uint32_t stored_shards = birth->doubts_all && birth->refill_cause != REFILL_DAMAGE ? opening->shard_count : 0;
+    for (uint32_t shard = 0; shard < stored_shards; shard++) {
+        metadata_cause_key(key, shard);
+        put_sealed(&survey->changes, view_of(key, sizeof(key)), view_of(&cause, sizeof(cause)));
+    }
+    for (uint32_t shard = stored_shards; shard < survey->cause_shards; shard++) {
+        metadata_cause_key(key, shard);
+        leaf_batch_delete(&survey->changes, LEAF_METADATA, view_of(key, sizeof(key)));
+    }
+}
+
 /* A crash loses writes only in keyspaces that the stored tables do not sync (members/keyspaces.h). Those keys stay in
  * doubt until every shard has settled its doubt, even if the keyspaces change and the node restarts meanwhile. */
 static void find_unsynced_keys(struct survey *survey, const struct keyspace_table *configured) {
@@ -370,6 +403,7 @@ static enum leaf_status make_birth(struct leaf_port *port, struct survey *survey
         leaf_batch_delete(changes, LEAF_METADATA, metadata_rolled_back_key());
     }
     put_doubts(changes, survey, opening);
+    put_refill_cause(survey, opening);
     put_keyspaces(survey, opening);
     put_lineage(survey, opening); /* last, because the steps above need to know which run came before this one */
     for (uint32_t shard = opening->shard_count; shard < survey->witness_shards; shard++) {
@@ -441,6 +475,7 @@ enum leaf_status store_open_metadata(struct leaf_port *port, const struct store_
     buffer_init(&survey.birth.promise);
     buffer_init(&survey.birth.users);
     buffer_init(&survey.birth.users_promise);
+    buffer_init(&survey.birth.data_loss);
     enum leaf_status status = survey_and_make(port, &survey, opening);
     leaf_batch_release(&survey.changes);
     if (status == LEAF_DONE) {
@@ -458,6 +493,7 @@ void store_birth_release(struct store_birth *birth) {
     buffer_release(&birth->promise);
     buffer_release(&birth->users);
     buffer_release(&birth->users_promise);
+    buffer_release(&birth->data_loss);
 }
 
 static void put_tree(struct leaf_batch *batch, uint64_t stop, const struct kept_tree *kept) {

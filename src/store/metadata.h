@@ -9,6 +9,8 @@
  *      "floor" | shard     the greater ones of single databases (version/floors.h)
  *      "peers" | shard     what other members told of their stores (members/witness.h)
  *      "doubt" | shard     present while the shard may lack data: 1 any of it, 0 what was not synced
+ *      "cause" | shard     beside a doubt of all data: its enum refill_cause, one byte. Without it the cause is damage
+ *      "data loss"         the latest loss of all replicas, and the latest that was acknowledged (members/data_loss.h)
  *      "unsynced"          the run that wrote it (8 bytes), and the keys that were in doubt when that run began, as a
  *                          table of keyspaces (ring/unsynced_keys.h)
  *      "tree" | partition  present beside "clean" alone, and removed with it: the number of the stop, a hash tree
@@ -57,9 +59,11 @@ void metadata_fence_write(struct metadata_number *fence, uint32_t shard_index, u
 /* The key of a shard's table of keyspaces, and of what it witnessed; the values are sealed like all others. */
 void metadata_keyspaces_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index);
 void metadata_witness_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index);
+void metadata_cause_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index);
 
 static inline struct view metadata_membership_key(enum storage_membership which) {
-    const struct view keys[] = {VIEW("membership"), VIEW("promise"), VIEW("users"), VIEW("users promise")};
+    const struct view keys[] = {VIEW("membership"), VIEW("promise"), VIEW("users"), VIEW("users promise"),
+                                VIEW("data loss")};
     return keys[which];
 }
 

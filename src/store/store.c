@@ -341,6 +341,9 @@ static enum storage_status settle_doubt(void *self) {
     }
     metadata_doubt_write(&doubt, store->options.shard_index);
     group_commit_delete(&store->group, LEAF_METADATA, metadata_doubt_key(&doubt), DURABILITY_SYNC);
+    uint8_t cause[METADATA_SHARD_KEY_BYTES];
+    metadata_cause_key(cause, store->options.shard_index);
+    group_commit_delete(&store->group, LEAF_METADATA, view_of(cause, sizeof(cause)), DURABILITY_SYNC);
     return STORAGE_PENDING;
 }
 

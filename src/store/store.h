@@ -78,6 +78,7 @@ struct store_birth {
     bool is_new;                     /* nothing was ever stored here */
     bool was_clean;                  /* the last run stopped cleanly */
     bool doubts_all;                 /* new, or not filled since it was: any record may be missing */
+    enum refill_cause refill_cause;  /* of `doubts_all` */
     bool doubts_unsynced;            /* so may what was not synced: the last stop was not clean, or an earlier one */
     struct unsynced_keys unsynced;   /* the keys that `doubts_unsynced` applies to */
     bool is_rolled_back;             /* found so by an earlier process, and not accepted since: refuse */
@@ -88,6 +89,7 @@ struct store_birth {
     struct buffer promise;           /* of this node as an acceptor (members/consensus.h); owned */
     struct buffer users;             /* the table of users, with its version (members/users.h); owned */
     struct buffer users_promise;     /* as `promise`, of that table; owned */
+    struct buffer data_loss;         /* the report of lost data (members/data_loss.h); empty: none; owned */
     struct buffer trees; /* the list of a clean stop that left no doubt (shared/kept_trees.h); owned: release it */
 };
 /* Whose store it should be, and who opens it. */

@@ -24,6 +24,22 @@ static bool read_addresses(struct reader *reader, struct member_addresses *addre
     return read_address(reader, addresses->client) && read_address(reader, addresses->peer);
 }
 
+void loss_report_encode(struct buffer *buffer, struct loss_report report) {
+    write_varint(buffer, report.found_ms);
+    write_varint(buffer, report.acknowledged_ms);
+}
+
+bool loss_report_decode(struct reader *reader, struct loss_report *ret_report) {
+    struct loss_report report = {.found_ms = read_varint(reader)};
+    report.acknowledged_ms = read_varint(reader);
+    if (reader->failed || report.found_ms > VERSION_MOST || report.acknowledged_ms > report.found_ms) {
+        reader->failed = true;
+        return false;
+    }
+    *ret_report = report;
+    return true;
+}
+
 void member_record_encode(struct buffer *buffer, const struct member_record *record) {
     const struct message_report *report = &record->report;
     write_u64(buffer, report->run);
@@ -36,6 +52,10 @@ void member_record_encode(struct buffer *buffer, const struct member_record *rec
     write_varint(buffer, record->condition.troubles);
     write_u64(buffer, record->condition.secret);
     write_u64(buffer, record->condition.secret_before);
+    if (record->condition.hints != 0 || record->condition.loss.found_ms != 0) {
+        write_varint(buffer, record->condition.hints);
+        loss_report_encode(buffer, record->condition.loss);
+    }
 }
 
 static void read_condition(struct reader *reader, struct member_condition *condition) {
@@ -43,6 +63,12 @@ static void read_condition(struct reader *reader, struct member_condition *condi
         condition->troubles = read_varint(reader);
         condition->secret = read_u64(reader);
         condition->secret_before = read_u64(reader);
+    }
+    /* These fields are optional, and a tail that is not them is ignored like any that a later version adds. */
+    struct reader tail = *reader;
+    uint64_t hints = read_varint(&tail);
+    if (hints <= UINT32_MAX && loss_report_decode(&tail, &condition->loss)) {
+        condition->hints = hints;
     }
 }
 

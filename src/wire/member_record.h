@@ -17,11 +17,23 @@ struct member_addresses {
     char peer[MEMBER_ADDRESS_SIZE];
 };
 
+/* Milliseconds of civil time, 0 for never (members/data_loss.h). */
+struct loss_report {
+    uint64_t found_ms;        /* the latest loss of every replica of a partition */
+    uint64_t acknowledged_ms; /* the `found_ms` of the latest loss that an operator acknowledged */
+};
+
+void loss_report_encode(struct buffer *buffer, struct loss_report report);
+/* On false the reader has failed. */
+bool loss_report_decode(struct reader *reader, struct loss_report *ret_report);
+
 /* How it is with the member (members/troubles.h); zeros from one of before this was told. */
 struct member_condition {
     uint64_t troubles;      /* wire/troubles.h */
     uint64_t secret;        /* the mark of its cluster-secret, */
     uint64_t secret_before; /* and of the one that it still takes; 0: none */
+    uint64_t hints;         /* how many it holds for other members, at most UINT32_MAX */
+    struct loss_report loss;
 };
 
 struct member_record {

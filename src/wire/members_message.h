@@ -15,6 +15,7 @@ enum members_question {
     MEMBERS_STAGE = 5,
     MEMBERS_UNSTAGE = 6,
     MEMBERS_COMMIT = 7,
+    MEMBERS_ACKNOWLEDGE_LOSS = 8,
 };
 
 /* Who wants to join, and a proof that it has the secret of the cluster that it names. */

@@ -3,8 +3,9 @@
 #include "base/ensure.h"
 
 const char *trouble_name(uint32_t nth) {
-    static const char *const names[TROUBLE_COUNT] = {"storage-failed", "storage-full", "memory-short", "disk-slow",
-                                                     "clock-off",      "clients-full", "began-empty",  "other-secret"};
+    static const char *const names[TROUBLE_COUNT] = {"storage-failed", "storage-full", "memory-short",
+                                                     "disk-slow",      "clock-off",    "clients-full",
+                                                     "began-empty",    "other-secret", "data-lost"};
     ENSURE(nth < TROUBLE_COUNT);
     return names[nth];
 }
@@ -24,6 +25,8 @@ const char *trouble_meaning(uint32_t nth) {
         "'accept-older-data yes-i-know'; if the folder was lost or emptied on purpose, there is nothing to do",
         "has another cluster-secret than the others, so what GRAMME.GET gives at the one is an invalid context "
         "at the other: set it right in its configuration, and start it again",
+        "reports lost data: every replica of some partitions was wiped or damaged before any was refilled; restore a "
+        "backup or accept the loss, then run 'gramme cluster acknowledge-loss'",
     };
     ENSURE(nth < TROUBLE_COUNT);
     return meanings[nth];

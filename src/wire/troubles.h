@@ -15,9 +15,11 @@ enum {
     TROUBLE_BEGAN_EMPTY = 1 << 6, /* its folder was empty, and the others remember one with data */
     /* Never told, but found by comparing what members tell. */
     TROUBLE_OTHER_SECRET = 1 << 7,
+    /* About the cluster, so a node shows it only for itself: members/data_loss.h. */
+    TROUBLE_DATA_LOST = 1 << 8,
 };
 
-enum { TROUBLE_COUNT = 8 };
+enum { TROUBLE_COUNT = 9 };
 
 /* Those that may be as they should. */
 enum { TROUBLE_NOTES = TROUBLE_BEGAN_EMPTY };

@@ -10,6 +10,7 @@ void disk_init(struct disk *disk, disk_watch *watch, void *context) {
     buffer_init(&disk->promise);
     buffer_init(&disk->users[0]);
     buffer_init(&disk->users[1]);
+    buffer_init(&disk->data_loss);
 }
 
 static void loan_end(struct disk *disk, size_t place) {
@@ -43,6 +44,7 @@ void disk_release(struct disk *disk) {
     }
     buffer_release(&disk->membership);
     buffer_release(&disk->promise);
+    buffer_release(&disk->data_loss);
     buffer_release(&disk->users[0]);
     buffer_release(&disk->users[1]);
 }
@@ -253,7 +255,8 @@ static enum storage_status disk_remember_membership(void *self, enum storage_mem
                                                     uint64_t token) {
     struct disk *disk = self;
     (void)token;
-    struct buffer *const places[] = {&disk->membership, &disk->promise, &disk->users[0], &disk->users[1]};
+    struct buffer *const places[] = {&disk->membership, &disk->promise, &disk->users[0], &disk->users[1],
+                                     &disk->data_loss};
     struct buffer *kept = places[which];
     if (!disk->has_stopped) {
         buffer_clear(kept);

@@ -299,6 +299,8 @@ static void make_shard(struct rig *rig) {
         .fence_floor = rig->options.fence_unknown ? LABEL_UNKNOWN : LABEL_FIRST,
         .was_clean = !rig->options.was_unclean,
         .may_lack_unsynced = rig->options.was_unclean,
+        .is_refilling = rig->options.is_refilling,
+        .data_loss = rig->options.data_loss,
         .kept_trees = rig->options.kept_trees,
         .exchange_period_ms = rig->options.exchange_period_ms,
         .scrub_period_ms = UINT64_MAX / 4,

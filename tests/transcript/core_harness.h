@@ -62,6 +62,8 @@ struct rig_options {
     enum conflict_rule conflict;
     enum durability durability;
     bool was_unclean;
+    bool is_refilling;     /* its store is new */
+    struct view data_loss; /* the report that its store has */
     bool stays_alone;      /* no peer is there yet: every dial stays without an answer */
     bool log_is_new;       /* the store has no membership log yet */
     struct view promise;   /* that it has */
@@ -148,30 +150,31 @@ struct rig {
     bool is_silent[RIG_MEMBERS];       /* sends no pings by itself */
     uint16_t protocols[RIG_MEMBERS];   /* that the member says it speaks up to; 0: PROTOCOL_VERSION */
     int64_t wall_offset_ms[RIG_MEMBERS];
-    uint64_t on_its_way_ms;              /* what peers say was said so long ago, by their clocks */
-    uint32_t pings[RIG_MEMBERS];         /* that the shard sent it */
-    size_t last_ping_bytes;              /* the body of the latest */
-    uint64_t label;                      /* of what peers put; 0: the first */
-    uint64_t hello_fence;                /* in peers' greetings */
-    uint64_t hello_keyspaces;            /* the same: the version of their tables */
-    bool hello_agreeing;                 /* the same: an entry of the log is being chosen */
-    struct witnessed hello_remembered;   /* the same: of this node's store */
-    uint32_t moving[RIG_MEMBERS];        /* MOVING, to each */
-    uint32_t missed[RIG_MEMBERS];        /* MISSED, likewise */
-    uint32_t bounds_told[RIG_MEMBERS];   /* BOUND, to each */
-    struct message_summary last_summary; /* SUMMARY or SUMMARY ANSWER that the shard sent */
-    struct message_hello last_hello;     /* that the shard sent */
-    uint64_t attempt;                    /* of the last proof that the shard asked for */
-    uint64_t last_pull;                  /* of the last FILL that it sent */
-    uint64_t ground;                     /* of peers' proofs */
-    bool holds_scans;                    /* scans wait for scan_answers() */
-    bool shows_gossip;                   /* write down words of gossip, which are not of interest otherwise */
-    struct gossip_word last_gossip;      /* SUMMARY that the shard sent; its list is not kept */
-    struct member_record last_record;    /* that the shard sent of itself */
-    struct gossip_stamp last_stamp;      /* the same */
-    bool shows_links;                    /* write down hellos, dials, closings and what the shard traces of peers */
-    struct hybrid_time last_time;        /* of the latest object in a put */
-    uint64_t last_wire_id;               /* of the latest request sent to a peer */
+    uint64_t on_its_way_ms;                  /* what peers say was said so long ago, by their clocks */
+    uint32_t pings[RIG_MEMBERS];             /* that the shard sent it */
+    size_t last_ping_bytes;                  /* the body of the latest */
+    uint64_t label;                          /* of what peers put; 0: the first */
+    uint64_t hello_fence;                    /* in peers' greetings */
+    uint64_t hello_keyspaces;                /* the same: the version of their tables */
+    bool hello_agreeing;                     /* the same: an entry of the log is being chosen */
+    struct witnessed hello_remembered;       /* the same: of this node's store */
+    uint32_t moving[RIG_MEMBERS];            /* MOVING, to each */
+    uint32_t missed[RIG_MEMBERS];            /* MISSED, likewise */
+    size_t replica_states_told[RIG_MEMBERS]; /* the entries of the last REPLICA STATES to each */
+    uint32_t bounds_told[RIG_MEMBERS];       /* BOUND, to each */
+    struct message_summary last_summary;     /* SUMMARY or SUMMARY ANSWER that the shard sent */
+    struct message_hello last_hello;         /* that the shard sent */
+    uint64_t attempt;                        /* of the last proof that the shard asked for */
+    uint64_t last_pull;                      /* of the last FILL that it sent */
+    uint64_t ground;                         /* of peers' proofs */
+    bool holds_scans;                        /* scans wait for scan_answers() */
+    bool shows_gossip;                       /* write down words of gossip, which are not of interest otherwise */
+    struct gossip_word last_gossip;          /* SUMMARY that the shard sent; its list is not kept */
+    struct member_record last_record;        /* that the shard sent of itself */
+    struct gossip_stamp last_stamp;          /* the same */
+    bool shows_links;                        /* write down hellos, dials, closings and what the shard traces of peers */
+    struct hybrid_time last_time;            /* of the latest object in a put */
+    uint64_t last_wire_id;                   /* of the latest request sent to a peer */
     struct buffer log;
     uint64_t next_ping_ns;
 };

@@ -15,6 +15,7 @@
 #include "wire/missed_message.h"
 #include "wire/moving_message.h"
 #include "wire/question_message.h"
+#include "wire/recovery_message.h"
 #include "wire/share_message.h"
 #include "wire/witness_message.h"
 
@@ -151,6 +152,9 @@ static void take_frame(struct rig *rig, struct fake_link *fake, const struct fra
         break;
     case MESSAGE_MISSED:
         rig->missed[index_of(fake->peer)]++;
+        break;
+    case MESSAGE_REPLICA_STATES:
+        rig->replica_states_told[index_of(fake->peer)] = frame->body.size / 3;
         break;
     case MESSAGE_BOUND:
         rig->bounds_told[index_of(fake->peer)]++;

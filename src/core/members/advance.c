@@ -94,6 +94,10 @@ static void report(struct shard *shard) {
     tell_shards(shard);
 }
 
+void advance_report_soon(struct shard *shard) {
+    shard->advance->told = (struct message_report){0};
+}
+
 void advance_receive(struct shard *shard, const struct source *source, struct view body) {
     struct message_report message;
     struct advance *advance = shard->advance;

@@ -33,6 +33,8 @@ struct advance {
 void advance_init(struct shard *shard);
 void advance_adopt(struct shard *shard);
 void advance_beat(struct shard *shard);
+/* Makes the next heartbeat rewrite the node's member record, even if the report in it has not changed. */
+void advance_report_soon(struct shard *shard);
 void advance_receive(struct shard *shard, const struct source *source, struct view body);
 
 /* Every awaited member has adopted the shard's version, and no request of an earlier one is open. */

@@ -28,6 +28,14 @@ void witness_init(struct shard *shard) {
     witness->own = (struct witnessed){.store = shard->options.lineage.store};
     take_up(shard, shard->options.witnessed);
     shard->options.witnessed = (struct view){0};
+    const struct witnessed *saved = &witness->of[shard->self.value];
+    if (saved->store == witness->own.store) {
+        memcpy(witness->own.retired, saved->retired, sizeof(saved->retired));
+    }
+}
+
+bool witness_knows_earlier_store(const struct shard *shard) {
+    return shard->witness->own.retired[0] != 0;
 }
 
 /* What a member that judged well of this store remembers of others: this node had them before. */
@@ -39,6 +47,9 @@ static void learn_of_stores_before(struct shard *shard, const struct witnessed *
         witness_hear_retired(own, remembered->retired[i]);
     }
     if (memcmp(own->retired, known.retired, sizeof(known.retired)) != 0) {
+        /* Saved with what is known of the others, so that a node that restarts while it is refilled still knows. */
+        shard->witness->of[shard->self.value] = *own;
+        shard->witness->has_news = true;
         witness_tell_all(shard);
     }
 }

@@ -46,6 +46,8 @@ struct witness {
 };
 
 void witness_init(struct shard *shard);
+/* Whether some member has told this node of a store that the node had before its present one. */
+bool witness_knows_earlier_store(const struct shard *shard);
 /* What a member remembers of this node, from its greeting. False: this store was rolled back. */
 bool witness_judge(struct shard *shard, struct member_index member, const struct witnessed *remembered);
 /* BOUND, for a member that judged well of. */

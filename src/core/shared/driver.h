@@ -98,6 +98,9 @@ struct shard_options {
     bool was_clean;                 /* the last run stopped cleanly, or there was none: for INFO */
     bool may_lack_unsynced;         /* store_birth.doubts_unsynced */
     bool is_refilling; /* store_birth.doubts_all: no absence here may be believed until exchange has filled it */
+    enum refill_cause refill_cause; /* store_birth.refill_cause */
+    bool had_earlier_store;         /* something outside the store says that this node had another one before */
+    struct view data_loss;          /* store_birth.data_loss: lent for shard_new() only */
     /* store_birth.unsynced, lent for shard_new() only. NULL: the last run had the same `keyspaces`. */
     const struct unsynced_keys *unsynced;
     struct view users;      /* the table of the configuration (users/table.h), version 0: lent for shard_new() alone */

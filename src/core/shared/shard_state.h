@@ -112,6 +112,7 @@ struct shard {
     struct keyspaces *keyspaces;
     struct users *users;
     struct witness *witness;
+    struct data_loss *data_loss; /* first shard */
     struct addresses *addresses;
     struct detection *detection;
     struct progress *progress;
@@ -130,6 +131,8 @@ struct shard {
     struct filling *filling;
     struct farewell *farewell;
     struct moves *moves;
+    struct recovery *recovery;
+    struct readiness *readiness;
     struct fence *fence;
     struct reaper *reaper;
     struct router *router;

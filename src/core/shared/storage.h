@@ -25,6 +25,14 @@ enum storage_membership {
     STORAGE_MEMBERSHIP_PROMISE,
     STORAGE_MEMBERSHIP_USERS,
     STORAGE_MEMBERSHIP_USERS_PROMISE,
+    STORAGE_MEMBERSHIP_DATA_LOSS, /* members/data_loss.h */
+};
+
+/* Why a store may lack any of its data. The values are stored. */
+enum refill_cause {
+    REFILL_NEW_STORE = 0,  /* it began empty and has not been filled since */
+    REFILL_OLDER_DATA = 1, /* the operator accepted data that was rolled back */
+    REFILL_DAMAGE = 2,
 };
 
 /* One record of a scan. */

@@ -82,6 +82,29 @@ static void doubt_outlives_stops_until_all_shards_settled_it(void **state) {
     memory_leaf_free(leaf);
 }
 
+static void a_store_remembers_whether_it_is_new_or_damaged(void **state) {
+    (void)state;
+    struct memory_leaf *leaf = memory_leaf_new(MEMORY_LEAF_SIMULATED);
+    assert_int_equal(open_as(leaf, node, cluster).refill_cause, REFILL_NEW_STORE);
+    settle(leaf, 0);
+    assert_int_equal(open_as(leaf, node, cluster).refill_cause, REFILL_NEW_STORE);
+    settle(leaf, 0);
+    settle(leaf, 1);
+    struct leaf_port *port = memory_leaf_open_port(leaf);
+    struct store *store = store_new(port, (struct store_options){0});
+    struct storage storage = store_storage(store);
+    assert_int_equal(storage.raise_doubt(storage.self), STORAGE_PENDING);
+    store_end_turn(store);
+    memory_leaf_complete_all(leaf);
+    store_free(store);
+    memory_leaf_close_port(port);
+    for (int start = 0; start < 2; start++) {
+        struct store_birth birth = open_as(leaf, node, cluster);
+        assert_true(birth.doubts_all && birth.refill_cause == REFILL_DAMAGE);
+    }
+    memory_leaf_free(leaf);
+}
+
 /* ---- keys that a crash may have lost ---- */
 
 /* The default keyspace, and one for "cache:" with the given durability. */
@@ -329,7 +352,7 @@ static void a_store_in_doubt_gives_no_trees(void **state) {
     size_t records = memory_leaf_record_count(leaf, LEAF_METADATA);
     stop_with(leaf, 5, &list); /* the other shard has not settled */
     assert_int_equal(trees_given(leaf), 0);
-    assert_int_equal(memory_leaf_record_count(leaf, LEAF_METADATA), records + 1); /* a doubt for each shard */
+    assert_int_equal(memory_leaf_record_count(leaf, LEAF_METADATA), records + 2); /* shard 0: doubt and cause */
     settle(leaf, 0);
     settle(leaf, 1);
     stop_with(leaf, 6, &list);
@@ -491,7 +514,7 @@ static void a_rolled_back_store_stays_one_until_it_is_accepted(void **state) {
     assert_int_equal(memory_leaf_record_count(leaf, LEAF_HINTS), 0);
     store_birth_release(&birth);
     birth = open_as(leaf, node, cluster);
-    assert_true(!birth.is_rolled_back && birth.lineage.store == 8);
+    assert_true(!birth.is_rolled_back && birth.lineage.store == 8 && birth.refill_cause == REFILL_OLDER_DATA);
     store_birth_release(&birth);
     memory_leaf_free(leaf);
 }
@@ -500,6 +523,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_clean_stop_is_believed_once),
         cmocka_unit_test(doubt_outlives_stops_until_all_shards_settled_it),
+        cmocka_unit_test(a_store_remembers_whether_it_is_new_or_damaged),
         cmocka_unit_test(a_crash_puts_only_keys_in_doubt_that_the_last_run_did_not_sync),
         cmocka_unit_test(a_crash_during_a_keyspace_change_counts_the_table_of_each_shard),
         cmocka_unit_test(after_a_crash_of_an_older_version_changed_keyspaces_put_all_keys_in_doubt),

@@ -40,6 +40,12 @@ static void a_record_comes_back(void **state) {
     write_u8(&bytes, 5); /* a later version has more to say */
     assert_true(member_record_decode(buffer_view(&bytes), &read));
     assert_same(&record, &read);
+    record.condition.hints = 300;
+    record.condition.loss = (struct loss_report){.found_ms = 9000, .acknowledged_ms = 8000};
+    buffer_clear(&bytes);
+    member_record_encode(&bytes, &record);
+    assert_true(member_record_decode(buffer_view(&bytes), &read));
+    assert_same(&record, &read);
     buffer_release(&bytes);
 }
 
@@ -47,7 +53,7 @@ static void the_largest_fits_into_gossip(void **state) {
     (void)state;
     const uint64_t most = UINT64_MAX >> 8;
     struct member_record record = {.report = {UINT64_MAX, most, most, most, 16384, 16384, 0},
-                                   .condition = {UINT64_MAX, UINT64_MAX, UINT64_MAX}};
+                                   .condition = {UINT64_MAX, UINT64_MAX, UINT64_MAX, UINT32_MAX, {most, most}}};
     struct member_record read;
     struct buffer bytes;
     memset(record.addresses.client, 'a', MEMBER_ADDRESS_SIZE - 1);

@@ -1,0 +1,37 @@
+/* The cluster's memory that every replica of some partition lost its data (repair/recovery.h finds that out), and that
+ * an operator has acknowledged it. It lives on each node's first shard.
+ *
+ * The report is two timestamps: of the latest loss, and of the latest loss that was acknowledged. Every node gossips
+ * both in its member record, takes the maximum of what it hears, and stores the result. So the report reaches every
+ * node and survives as long as one node keeps it. A loss is open while the first timestamp is greater than the second.
+ *
+ * Invariant: an acknowledgement covers only losses that were found before it, whatever the clocks say. A new loss is
+ * stamped above every timestamp that the node knows. A node that has just started may not know the latest ones, so it
+ * keeps its new loss above what it hears until it has the record of every reachable member. */
+#ifndef GRAMME_CORE_MEMBERS_DATA_LOSS_H
+#define GRAMME_CORE_MEMBERS_DATA_LOSS_H
+
+#include "wire/member_record.h"
+
+struct shard;
+
+struct data_loss {
+    struct loss_report report;
+    struct loss_report stored; /* the last report that storage accepted */
+    bool is_provisional;       /* the latest loss was stamped before every reachable member's record had arrived */
+    uint32_t partitions_found; /* by this process, since the last acknowledgement */
+};
+
+void data_loss_init(struct shard *shard);
+void data_loss_beat(struct shard *shard);
+
+/* Any shard: every replica of this many partitions lost its data. */
+void data_loss_found(struct shard *shard, uint32_t partitions);
+/* MESSAGE_PARTITIONS_LOST, from another shard of this node. */
+void data_loss_receive(struct shard *shard, struct view body);
+
+/* First shard only. */
+bool data_loss_is_open(const struct shard *shard);
+void data_loss_acknowledge(struct shard *shard);
+
+#endif
