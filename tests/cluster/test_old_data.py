@@ -2,16 +2,20 @@
 """What older versions stored opens whole: tests/cluster/old_data/VERSION.tar.xz is the data of four nodes that one wrote.
 
 GRAMME=PROGRAM test_old_data.py --write VERSION makes such an archive with another program, of what Data says below, or
-Collections for protocol-6, the last that knew no large ones, and protocol-7, whose lists have no runs."""
+Collections for protocol-6, the last that knew no large ones, and protocol-7, whose lists have no runs.
+The archive of 0.2.0 holds what DataWithPages says, and a backup of each node."""
 
+import contextlib
 import io
 import json
 import os
+import subprocess
 import sys
 import tarfile
+import tempfile
 import time
 
-from harness import ROOT, Cluster, ReplyError, encode, eventually, replies, run_tests
+from harness import BINARY, ROOT, Cluster, ReplyError, encode, eventually, replies, run_tests
 
 FOLDER = os.path.join(ROOT, "tests", "cluster", "old_data")
 SETTINGS = {"exchange-period-ms": 1000, "partitions": 16,
@@ -102,7 +106,8 @@ class Collections:
         return found
 
     @classmethod
-    def check(cls, node, count=COUNT):
+    def check(cls, node, count=None):
+        count = count or cls.COUNT
         elements = [cls.element(number) for number in range(count)]
         asked = [("HMGET", "hash", *[element[:6] for element in elements]), ("LRANGE", "list", 0, -1),
                  ("ZRANGE", "zset", 0, -1), ("SMISMEMBER", "set", *elements)]
@@ -120,8 +125,54 @@ class Collections:
         assert cls.tell(node, [("LLEN", "list")]) == [cls.MORE - cls.COUNT - 1]
 
 
+class PagedCollections(Collections):
+    """Each is larger than 128 KiB, so its elements are stored in pages."""
+    COUNT = 300
+    MORE = 400
+
+
+class DataWithPages:
+    """Data, paged collections, and a stream, counters in a hash and a paged set that was deleted."""
+
+    @staticmethod
+    def first():
+        yield from Data.first()
+        yield from PagedCollections.first()
+        yield from (encode("SADD", "deleted set", PagedCollections.element(number)) for number in range(200))
+        yield encode("XADD", "stream", "1-1", "field", "first")
+        yield encode("HINCRBY", "sums", "field", 40)
+
+    @staticmethod
+    def second():
+        yield from Data.second()
+        yield from PagedCollections.second()
+        yield encode("DEL", "deleted set")
+        yield encode("XADD", "stream", "2-1", "field", "second")
+        yield encode("HINCRBY", "sums", "field", 2)
+
+    @staticmethod
+    def check(node):
+        Data.check(node)
+        PagedCollections.check(node)
+        asked = [("SCARD", "deleted set"), ("XRANGE", "stream", "-", "+"), ("HGET", "sums", "field")]
+        stream = [[b"1-1", [b"field", b"first"]], [b"2-1", [b"field", b"second"]]]
+        assert PagedCollections.tell(node, asked) == [0, stream, b"42"]
+
+    grow = PagedCollections.grow
+
+
 def data_of(name):
-    return Collections if name.startswith("protocol-") else Data
+    return Collections if name.startswith("protocol-") else Data if name.startswith("0.1.0") else DataWithPages
+
+
+def gramme(*words):
+    done = subprocess.run([BINARY, *words], capture_output=True, text=True, timeout=120, check=False)
+    assert done.returncode == 0, done
+    return done.stdout
+
+
+def total(nodes, figure):
+    return sum(int(node.info()[figure]) for node in nodes)
 
 
 def say(node, requests):
@@ -134,6 +185,12 @@ def is_met(node):
     return figures["gramme_partitions_met"] == figures["gramme_partitions_owned"]
 
 
+def back_up(nodes, folder):
+    for node in nodes:
+        os.makedirs(folder, exist_ok=True)
+        gramme("backup", f"{node.host}:{node.port}", os.path.join(folder, node.id))
+
+
 def write(version):
     data = data_of(version)
     with Cluster(4, settings=SETTINGS) as cluster:
@@ -144,10 +201,14 @@ def write(version):
             node.stop()
             node.start()
         cluster.wait_ready()
+        backups = os.path.join(cluster.folder, "backups")
+        backed_up = nodes if data is DataWithPages else []
+        back_up(backed_up[3:], backups)
         nodes[3].kill()
         time.sleep(1)
         say(nodes[0], data.second())
         time.sleep(3)  # of what expires
+        back_up(backed_up[:3], backups)
         nodes[2].kill()
         for node in nodes[:2]:
             node.stop()
@@ -158,14 +219,14 @@ def write(version):
             entry = tarfile.TarInfo("about.json")
             entry.size = len(text)
             archive.addfile(entry, io.BytesIO(text))
-            for node in nodes:
-                archive.add(node.folder, os.path.basename(node.folder),
+            for folder in filter(os.path.exists, [*(node.folder for node in nodes), backups]):
+                archive.add(folder, os.path.basename(folder),
                             filter=lambda entry: None if "/LOG" in entry.name or "/OPTIONS" in entry.name else entry)
 
 
-def opens_whole(name):
-    data = data_of(name)
-    with Cluster(4, start=False, settings=SETTINGS) as cluster:
+@contextlib.contextmanager
+def stopped_cluster(name, settings):
+    with Cluster(4, start=False, settings=settings) as cluster:
         with tarfile.open(os.path.join(FOLDER, name)) as archive:
             about = json.load(archive.extractfile("about.json"))
             archive.extractall(cluster.folder)
@@ -174,6 +235,12 @@ def opens_whole(name):
             node.id = identity
         for node in cluster.nodes:
             cluster.write_config(node, {})
+        yield cluster
+
+
+def opens_whole(name):
+    data = data_of(name)
+    with stopped_cluster(name, SETTINGS) as cluster:
         cluster.start()
         for node in cluster.nodes:
             data.check(node)
@@ -185,8 +252,8 @@ def opens_whole(name):
         cluster.nodes[0].kill()
         time.sleep(1)
         data.check(cluster.nodes[3])  # the one that was down has it all
-        if data is Collections:
-            Collections.grow(cluster.nodes[3])
+        if data is not Data:
+            data.grow(cluster.nodes[3])
 
 
 def test_what_older_versions_stored_opens_whole():
@@ -194,6 +261,40 @@ def test_what_older_versions_stored_opens_whole():
     assert names
     for name in names:
         opens_whole(name)
+
+
+def has_counted_hints(node):
+    try:
+        figures = node.info()
+    except (OSError, ReplyError):
+        return False
+    return "gramme_hints_held" in figures and figures["gramme_health_hints_uncounted"] == "0"
+
+
+def test_hints_stored_by_0_2_0_are_delivered():
+    with stopped_cluster("0.2.0.tar.xz", SETTINGS) as cluster:
+        *holders, absent = cluster.nodes
+        for node in holders:
+            node.start()
+        eventually(lambda: all(map(has_counted_hints, holders)), 60, "the hints are counted")
+        held = total(holders, "gramme_hints_held")
+        assert held > SMALL, held
+        absent.start()
+        eventually(lambda: total(holders, "gramme_hints_held") == 0, 60, "no hint is left")
+        assert total(holders, "gramme_hints_delivered") >= held
+
+
+def test_a_backup_made_by_0_2_0_restores():
+    with tempfile.TemporaryDirectory() as folder, Cluster(3, settings=SETTINGS) as cluster:
+        with tarfile.open(os.path.join(FOLDER, "0.2.0.tar.xz")) as archive:
+            archive.extractall(folder)
+        backups = [entry.path for entry in os.scandir(os.path.join(folder, "backups"))]
+        address = f"{cluster.nodes[0].host}:{cluster.nodes[0].port}"
+        gramme("cluster", "wait-healthy", address)
+        gramme("restore", *backups, "--into", address)
+        DataWithPages.check(cluster.nodes[1])
+        DataWithPages.grow(cluster.nodes[2])
+        assert total(cluster.nodes, "gramme_large_elements") > 0, "the collections are paged"
 
 
 if __name__ == "__main__":
