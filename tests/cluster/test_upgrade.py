@@ -21,7 +21,7 @@ def spoken(node):
 
 
 def protocol_of(binary):
-    return 10 if binary == NEXT else 9
+    return 11 if binary == NEXT else 10
 
 
 def check_links(cluster):
