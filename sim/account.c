@@ -295,7 +295,8 @@ static void notice_second_coordinator(struct account *account, const struct acco
                                       const struct stamp_record *stamp) {
     for (size_t index = 0; stamp->value_id != 0 && index + 1 < key->count; index++) {
         if (key->stamps[index]->value_id == stamp->value_id && key->stamps[index]->made_by != stamp->made_by) {
-            history_find_key(account->history, view_of_string(key->name))->in_doubt++;
+            struct instant now = account->world->now;
+            history_note_doubt(history_find_key(account->history, view_of_string(key->name)), now, now);
             return;
         }
     }
@@ -729,7 +730,6 @@ void account_left(struct account *account, uint32_t node, struct view name) {
 
 void account_lose_record(struct account *account, uint32_t node, struct view name, bool is_forgotten) {
     struct account_key *key = account_key_of(account, name);
-    key->is_lost[node] = true;
     key->is_forgotten[node] = key->is_forgotten[node] || is_forgotten;
 }
 
@@ -741,10 +741,6 @@ bool account_was_reaped(struct account *account, struct view name, const struct 
         is_reaped = stamp != NULL && stamp->is_reaped;
     }
     return is_reaped;
-}
-
-bool account_has_lost(struct account *account, uint32_t node, struct view key) {
-    return account_key_of(account, key)->is_lost[node];
 }
 
 void account_wipe_node(struct account *account, uint32_t node) {

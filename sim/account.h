@@ -64,8 +64,6 @@ void account_forget_node(struct account *account, uint32_t node);
 void account_left(struct account *account, uint32_t node, struct view key);
 /* The record of a key was damaged on its disk, or vanished, which nobody noticed so far. */
 void account_lose_record(struct account *account, uint32_t node, struct view key, bool is_forgotten);
-/* At any time of the run. */
-bool account_has_lost(struct account *account, uint32_t node, struct view key);
 /* The object's tombstones were let go by some owner: nobody is to keep them any more. */
 bool account_was_reaped(struct account *account, struct view key, const struct object *object);
 /* It lost its disk, and with it the bound of its clock. */
@@ -75,9 +73,14 @@ void account_recall(struct account *account, uint32_t node, bool is_hint, struct
 bool account_is_covered(struct account *account, struct view key, uint32_t value_id, const struct object *object);
 /* The final set of a key, the same on all its owners. */
 void account_check_final(struct account *account, struct view key, const struct object *object);
-/* After all keys: the two counters of each pair have the same additions. Where a disk was lost, one in doubt may be
- * in one of them alone: exchange brought that much of it to another owner, before. */
-void account_check_pairs(struct account *account, bool has_lost_data);
+/* What the object's counters add up to. */
+uint64_t account_sum_of(const struct object *object);
+/* The replicas of a pair have converged on these objects. The counters may differ only by transactions in doubt that
+ * have an excuse for being in one of them alone; that difference is expected from now on. */
+void account_adopt_pair(struct account *account, uint32_t first_key, const struct object *first,
+                        const struct object *second);
+/* After all keys: the two counters of each pair differ by what is expected, and by nothing else. */
+void account_check_pairs(struct account *account);
 /* What a client read of a counter then. */
 void account_check_count(struct account *account, const struct op_record *read);
 
@@ -88,14 +91,17 @@ uint32_t account_id_of(const struct value *value);
  * own. Where they may be another's too, the operation loses its id, and nothing is promised of it. */
 void account_claim(struct account *account, struct op_record *operation);
 /* Quorums were strict, and the field was shown as that id, of a set as 1; 0: it was not there. NULL, or what is wrong
- * with it. */
+ * with it. If the fault may lie with a write that missed another, *since goes back to the start of that write. */
 const char *account_problem_of_field(const struct account *account, const struct op_record *read, uint32_t field,
-                                     uint32_t id);
+                                     uint32_t id, struct instant *since);
 /* Of one that lies in pages, all of it: what reads must show. */
 void account_show(struct account *account, struct view name, const struct object *object);
 /* What a client read of a collection at the end. */
 void account_check_fields(struct account *account, const struct op_record *read);
 /* Of a collection that one client alone wrote: what the end has besides its last writes, or lacks; NULL: nothing. */
 const char *account_problem_of_solo(const struct key_record *key, const struct object *object);
+/* The replicas of a solo key have converged on this object: its writer expects that from now on. Returns false if the
+ * object holds both a string and elements. */
+bool account_adopt_solo(struct key_record *key, const struct object *object);
 
 #endif

@@ -107,15 +107,20 @@ uint64_t additions_that_count(struct account *account, const struct account_key 
     return sum;
 }
 
+uint64_t account_sum_of(const struct object *object) {
+    uint64_t sum = 0;
+    for (uint32_t index = 0; index < object->value_count; index++) {
+        bool is_counter = object->values[index].type == VALUE_COUNTER;
+        sum += is_counter ? counter_part(object, &object->values[index]) : 0;
+    }
+    return sum;
+}
+
 void counter_check_final(struct account *account, struct account_key *key, const struct object *object) {
-    uint64_t shown = 0;
     if (!key->described->is_counter) {
         return;
     }
-    for (uint32_t index = 0; index < object->value_count; index++) {
-        bool is_counter = object->values[index].type == VALUE_COUNTER;
-        shown += is_counter ? counter_part(object, &object->values[index]) : 0;
-    }
+    uint64_t shown = account_sum_of(object);
     key->additions = additions_that_count(account, key, object, 0);
     if (shown != key->additions) {
         char what[160];
@@ -144,32 +149,62 @@ void account_check_count(struct account *account, const struct op_record *read) 
     }
 }
 
-/* Of a transaction over several slots a part may be there, if it is in doubt. */
-static bool may_be_in_part(const struct history *history, uint32_t key) {
-    bool may_be = false;
-    for (size_t index = 0; index < history->count && history->keys[key].is_apart; index++) {
-        const struct op_record *operation = &history->operations[index];
-        bool is_certain = operation->outcome == OP_OK || operation->outcome == OP_FAILED;
-        may_be = may_be || (operation->name == OP_PAIR_ADD && operation->key == key && !is_certain);
+static void check_difference(struct account *account, const struct key_record *pair, uint64_t first, uint64_t second) {
+    if ((int64_t)(first - second) != pair->difference) {
+        char what[160];
+        snprintf(what, sizeof(what), "it comes to %llu, and the counter that is only raised with it to %llu",
+                 (unsigned long long)first, (unsigned long long)second);
+        account_violate(account, what, "G21", account_key_of(account, view_of_string(pair->name)), (struct dot){0}, 0);
     }
-    return may_be;
 }
 
-void account_check_pairs(struct account *account, bool has_lost_data) {
-    const struct history *history = account->history;
-    for (uint32_t index = 0; !has_lost_data && index < history->key_count; index++) {
-        const struct key_record *pair = &history->keys[index];
-        if (pair->part != PART_PAIR || pair->twin < index || may_be_in_part(history, index)) {
+static bool has_addition(struct account *account, const struct key_record *key, const struct object *object,
+                         uint32_t id) {
+    struct view name = view_of_string(key->name);
+    return !account_value_is_below(account, name, id) && account_is_covered(account, name, id, object);
+}
+
+/* Within one slot only a lost record can tear a transaction: the one node that had it all has passed on a part. */
+static enum excuse excuse_for_half(const struct history *history, const struct op_record *operation) {
+    const struct key_record *pair = &history->keys[operation->key];
+    struct instant landed = excuse_lands_by(pair, operation);
+    if (pair->is_apart) {
+        return KNOWN_HALF_TRANSACTION;
+    }
+    enum excuse excuse = excuse_between(pair, EXCUSE_BIT(LOST_DATA), operation->start, landed);
+    return excuse != EXCUSE_NONE
+               ? excuse
+               : excuse_between(&history->keys[pair->twin], EXCUSE_BIT(LOST_DATA), operation->start, landed);
+}
+
+void account_adopt_pair(struct account *account, uint32_t first_key, const struct object *first,
+                        const struct object *second) {
+    struct history *history = account->history;
+    struct key_record *pair = &history->keys[first_key];
+    pair->difference = 0;
+    for (size_t index = 0; index < history->count; index++) {
+        struct op_record *operation = &history->operations[index];
+        if (operation->name != OP_PAIR_ADD || operation->key != first_key || operation->outcome != OP_IN_DOUBT) {
             continue;
         }
-        const struct account_key *first = account_key_find(account, view_of_string(pair->name));
-        const struct account_key *second = account_key_find(account, view_of_string(history->keys[pair->twin].name));
-        uint64_t sums[2] = {first == NULL ? 0 : first->additions, second == NULL ? 0 : second->additions};
-        if (sums[0] != sums[1]) {
-            char what[160];
-            snprintf(what, sizeof(what), "it comes to %llu, and the counter that is only raised with it to %llu",
-                     (unsigned long long)sums[0], (unsigned long long)sums[1]);
-            account_violate(account, what, "G21", first != NULL ? first : second, (struct dot){0}, 0);
+        bool is_in_first = has_addition(account, pair, first, operation->value_id);
+        bool is_half = is_in_first != has_addition(account, &history->keys[pair->twin], second, operation->value_id);
+        if (is_half &&
+            (operation->is_half_done || excuse_grant(history, excuse_for_half(history, operation), operation))) {
+            operation->is_half_done = true;
+            pair->difference += is_in_first ? (int64_t)operation->value_id : -(int64_t)operation->value_id;
+        }
+    }
+    check_difference(account, pair, account_sum_of(first), account_sum_of(second));
+}
+
+void account_check_pairs(struct account *account) {
+    const struct history *history = account->history;
+    for (uint32_t index = 0; index < history->key_count; index++) {
+        const struct key_record *pair = &history->keys[index];
+        if (pair->part == PART_PAIR && index < pair->twin) {
+            check_difference(account, pair, account_key_of(account, view_of_string(pair->name))->additions,
+                             account_key_of(account, view_of_string(history->keys[pair->twin].name))->additions);
         }
     }
 }

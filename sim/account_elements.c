@@ -207,7 +207,8 @@ static bool was_replaced(const struct account *account, const struct account_key
 /* Somebody wrote the field, or the key, or removed it, after that value had been acknowledged, and was told so before
  * the read began. Who was told that nothing was there to remove has written nothing: what hid the value may have been a
  * write in doubt. */
-static bool was_outlived(const struct history *history, const struct op_record *read, uint32_t field, uint32_t id) {
+static bool was_outlived(const struct history *history, const struct op_record *read, uint32_t field, uint32_t id,
+                         struct instant *since) {
     const struct op_record *writer = &history->operations[history->writer_of[id]];
     for (size_t index = history->writer_of[id]; writer->outcome == OP_OK && index < history->count; index++) {
         const struct op_record *other = &history->operations[index];
@@ -217,6 +218,7 @@ static bool was_outlived(const struct history *history, const struct op_record *
         bool is_write = other->name == OP_SET || other->name == OP_FIELD_SET || other->removes;
         if (is_write && (is_of_key || is_of_field) && other->key == read->key && other->outcome == OP_OK &&
             writer->end.ns < other->start.ns && other->end.ns < read->start.ns) {
+            *since = other->start.ns < since->ns ? other->start : *since;
             return true;
         }
     }
@@ -225,12 +227,12 @@ static bool was_outlived(const struct history *history, const struct op_record *
 
 /* Some addition of it may still have stood when the read began. */
 static bool may_be_member(const struct account *account, const struct account_key *key, const struct op_record *read,
-                          uint32_t field) {
+                          uint32_t field, struct instant *since) {
     for (size_t index = 0; key != NULL && index < key->count; index++) {
         const struct stamp_record *stamp = key->stamps[index];
         bool is_addition = stamp->field == field + 1 && !stamp->is_removal;
         if (is_addition && !was_replaced(account, key, stamp, read->start) &&
-            (stamp->value_id == 0 || !was_outlived(account->history, read, field, stamp->value_id))) {
+            (stamp->value_id == 0 || !was_outlived(account->history, read, field, stamp->value_id, since))) {
             return true;
         }
     }
@@ -238,16 +240,16 @@ static bool may_be_member(const struct account *account, const struct account_ke
 }
 
 const char *account_problem_of_field(const struct account *account, const struct op_record *read, uint32_t field,
-                                     uint32_t id) {
+                                     uint32_t id, struct instant *since) {
     const struct key_record *described = &account->history->keys[read->key];
     const struct account_key *key = account_key_find(account, view_of_string(described->name));
     uint64_t shown = 0;
     if (described->collection == COLLECTION_SET && id != 0) {
-        return may_be_member(account, key, read, field)
+        return may_be_member(account, key, read, field, since)
                    ? NULL
                    : "all who added it were followed by a removal that was acknowledged before the read began";
     }
-    if (id != 0 && was_outlived(account->history, read, field, id)) {
+    if (id != 0 && was_outlived(account->history, read, field, id, since)) {
         return "a write or removal that came after it was acknowledged before the read began";
     }
     for (size_t index = 0; key != NULL && id != 0 && index < key->count; index++) {
@@ -369,11 +371,11 @@ const char *account_problem_of_solo(const struct key_record *key, const struct o
     for (uint32_t field = 0; field < FIELDS; field++) {
         struct shown_field shown = shown_of(object, field);
         uint32_t count = count_of(object, field);
-        if (!key_may_show(key, field, shown.set + shown.added) || (count > 0) != (key->fields[field] != 0)) {
+        uint64_t beyond = shown.set + shown.added - key_shows(key, field);
+        if (beyond > key->unseen[field] || (count > 0) != (key->fields[field] != 0)) {
             return "a sequence of writes to a collection, none in doubt, does not leave the last of each field";
         }
-        bool was_read = key->unread.ns == 0; /* or what was there may stand beside what was added unseen */
-        if (field < FIELDS_SET && count > 1 && was_read) {
+        if (field < FIELDS_SET && count > 1 && (key->siblings >> field & 1) == 0) {
             return "a sequence of writes to a collection, none in doubt, leaves two values of a field";
         }
     }
@@ -390,4 +392,39 @@ const char *account_problem_of_solo(const struct key_record *key, const struct o
                                : "a collection has an expiry that nobody set";
     }
     return NULL;
+}
+
+static void adopt_fields(struct key_record *key, const struct object *object) {
+    for (uint32_t field = 0; field < FIELDS; field++) {
+        struct shown_field shown = shown_of(object, field);
+        uint32_t count = count_of(object, field);
+        bool has_id = field < FIELDS_SET && key->collection != COLLECTION_SET;
+        key->fields[field] = count == 0 ? 0 : has_id ? (uint32_t)shown.set : ID_UNKNOWN;
+        key->sums[field] = shown.set + shown.added;
+        key->added_to[field] = shown.added;
+        key->unseen[field] = 0;
+        key->siblings |= (uint8_t)(count > 1 ? 1u << field : 0);
+        key->last_set = key->last_set == 0 ? key->fields[field] : key->last_set;
+    }
+}
+
+bool account_adopt_solo(struct key_record *key, const struct object *object) {
+    const struct value *latest = object_latest(object);
+    bool is_string = latest != NULL && latest->type == VALUE_STRING;
+    uint32_t strings = 0;
+    for (uint32_t index = 0; index < object->value_count; index++) {
+        strings += object->values[index].type == VALUE_STRING ? 1 : 0;
+    }
+    key->last_set = is_string ? value_id_of(latest->bytes) : 0;
+    key->siblings = strings > (is_string ? 1u : 0u) ? 1 : 0;
+    key->has_expiry = (is_string ? latest->expiry : object_hour(object)).at.ms != 0;
+    if (key->collection == COLLECTION_NONE) {
+        return true;
+    }
+    bool has_conflict = key->siblings != 0 || (is_string && object_has_elements(object));
+    key->string = key->last_set;
+    adopt_fields(key, object);
+    key->lingers = key->lingers || (key->last_set == 0 && object_has_elements(object));
+    key->has_expiry = key->has_expiry && key->last_set != 0;
+    return !has_conflict;
 }

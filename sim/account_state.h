@@ -50,7 +50,6 @@ struct account_key {
     size_t count;
     size_t capacity;
     struct held held[2 * SIM_NODES_MOST]; /* by place: of each node its own copy, and its hint */
-    bool is_lost[SIM_NODES_MOST];         /* its record was lost there once: memory may have it, and the disk not */
     uint64_t additions;                   /* at the end: what those that count come to */
     bool is_forgotten[SIM_NODES_MOST]; /* its record vanished there once: what it holds is not surely what it wrote */
     const struct key_record *described;

@@ -59,7 +59,7 @@ static void print_replay(const struct run_options *options) {
     printf(" --clients %u --rate %llu --time %llus", options->client_count,
            (unsigned long long)options->operations_per_s, (unsigned long long)(options->time_ns / 1000000000));
     print_workload(options);
-    printf("%s", options->is_quiet_network ? " --no-faults" : "");
+    printf("%s%s", options->is_quiet_network ? " --no-faults" : "", options->is_strict ? " --strict" : "");
     const char *before = " --faults ";
     for (int fault = 0; fault < FAULT_CLASSES; fault++) {
         if ((options->faults >> fault & 1) != 0) {
@@ -82,6 +82,7 @@ void campaign_print_result(const struct run_options *options, const struct run_r
            (unsigned long long)result->operations, (unsigned long long)result->ok, (unsigned long long)result->failed,
            (unsigned long long)result->in_doubt, (unsigned long long)result->stamps,
            (unsigned long long)result->second_rounds, (unsigned long long)result->hints);
+    excuse_counts_print(&result->excuses, result->operations);
     if (!result->passed) {
         printf("violation: %s\n", result->violation);
         print_replay(options);
@@ -194,6 +195,7 @@ struct tally {
     uint64_t passed, failed;
     double simulated_s;
     uint64_t operations;
+    struct excuse_counts excuses;
     uint64_t seeds_with[FAULT_CLASSES];
     uint64_t strikes[FAULT_CLASSES];
 };
@@ -202,6 +204,7 @@ static void tally_job(struct tally *tally, const struct crew *crew, uint32_t pla
     const struct run_result *result = &crew->results[place];
     tally->simulated_s += (double)result->simulated_ns / 1e9;
     tally->operations += result->operations;
+    excuse_counts_add(&tally->excuses, &result->excuses);
     for (int fault = 0; fault < FAULT_CLASSES; fault++) {
         tally->seeds_with[fault] += result->has_fault[fault] ? 1 : 0;
         tally->strikes[fault] += result->strikes[fault];
@@ -258,6 +261,7 @@ static void tell_tally(const struct campaign_options *options, const struct prog
     printf("%.0f simulated seconds, %llu operations in %.1f s: %.0f simulated seconds per second\n", tally->simulated_s,
            (unsigned long long)tally->operations, took_s, tally->simulated_s / took_s);
     tell_faults(tally);
+    excuse_counts_print(&tally->excuses, tally->operations);
     printf("%llu passed, %llu failed\n", (unsigned long long)tally->passed, (unsigned long long)tally->failed);
 }
 

@@ -21,6 +21,13 @@ void client_violate(struct workload *workload, const char *promise, const struct
     }
 }
 
+void client_violate_unless(struct workload *workload, enum excuse excuse, const char *promise,
+                           struct op_record *operation, const char *what) {
+    if (!excuse_grant(workload->history, excuse, operation)) {
+        client_violate(workload, promise, operation, what);
+    }
+}
+
 /* ---- connections ---- */
 
 static void client_schedule_next(struct client *client, uint64_t delay_ns) {
@@ -45,9 +52,6 @@ static void client_end_without_answer(struct client *client) {
     world_cancel(client->workload->world, &client->timeout);
     history_end(history, client->operation, OP_IN_DOUBT, client->workload->world->now);
     transaction_ended(client, operation, OP_IN_DOUBT);
-    if (!operation_only_reads(operation->name) && operation->name != OP_LIST) {
-        history->keys[operation->key].in_doubt++;
-    }
 }
 
 static void client_ended(struct sim_session *session) {
@@ -98,12 +102,12 @@ static void client_time_out(struct world *world, struct world_event *event) {
     bool was_paused = node != NULL && node->resumed.ns + patience_ns(client) > world->now.ns && node->resumed.ns > 0;
     bool is_owed = node != NULL && !node->is_paused && !was_paused;
     if (is_owed && may_have_rounds_left(client, operation)) {
+        (void)excuse_grant(client->workload->history, EXCUSE_PAGED_SLOW, operation);
         world_schedule(world, &client->timeout, patience_ns(client));
         return;
     }
-    if (is_owed) {
-        client_violate(client->workload, "G19", operation, "no answer long after the deadline, from a node that is up");
-    }
+    client_violate_unless(client->workload, is_owed ? EXCUSE_NONE : EXCUSE_PAUSED_NODE, "G19", operation,
+                          "no answer long after the deadline, from a node that is up");
     node_session_close(&client->session);
     client_end_without_answer(client);
     client_schedule_next(client, client_think(client));
@@ -354,8 +358,7 @@ static void begin_flush(struct client *client, uint32_t key, enum operation_name
     for (uint32_t index = 0; index < history->key_count; index++) {
         struct key_record *other = &history->keys[index];
         if (name == OP_FLUSH || database_of_key(view_of_string(other->name)) == database) {
-            other->in_doubt++;
-            other->is_flushed = true;
+            excuse_open(other, EXCUSE_FLUSH, client->workload->world->now);
         }
     }
     ask(client, key, name);
@@ -446,24 +449,18 @@ void client_check_id(struct client *client, struct op_record *operation, uint32_
     }
 }
 
-bool client_reads_meet_writes(const struct history *history, const struct op_record *operation) {
-    const struct key_record *key = &history->keys[operation->key];
-    const struct key_record *other = key->part == PART_PAIR ? &history->keys[key->twin] : key;
-    return key->is_durable && !key->is_sloppy && !key->is_flushed && !other->is_sloppy;
-}
-
 void client_check_count(struct client *client, struct op_record *operation, uint64_t count) {
     const struct key_record *key = &client->workload->history->keys[operation->key];
-    bool meets = client_reads_meet_writes(client->workload->history, operation);
     char what[160] = "";
     if (key->is_pure && count > key->begun) {
         snprintf(what, sizeof(what), "it shows %llu, but all additions together are %llu", (unsigned long long)count,
                  (unsigned long long)key->begun);
         client_violate(client->workload, "G3", operation, what);
-    } else if (key->is_pure && meets && count < operation->added) {
+    } else if (key->is_pure && count < operation->added) {
         snprintf(what, sizeof(what), "it shows %llu, but %llu had been added and acknowledged",
                  (unsigned long long)count, (unsigned long long)operation->added);
-        client_violate(client->workload, "G7", operation, what);
+        enum excuse excuse = excuse_during(client->workload->history, operation, EXCUSES_OF_READS);
+        client_violate_unless(client->workload, excuse, "G7", operation, what);
     }
 }
 
@@ -512,19 +509,13 @@ static void take_siblings(struct client *client, struct op_record *operation, co
     }
 }
 
-bool client_is_certain(const struct key_record *key) {
-    return key->is_solo && key->in_doubt == 0 && !key->is_sloppy && key->is_durable;
-}
-
 static void check_solo_read(struct client *client, struct op_record *operation, uint32_t id) {
     struct key_record *key = &client->workload->history->keys[operation->key];
-    if (!client_is_certain(key)) {
-        return;
-    }
-    if (id != key->last_set) {
+    if (key->is_solo && id != key->last_set) {
         char what[160];
         snprintf(what, sizeof(what), "read id %u, but the last acknowledged SET was id %u", id, key->last_set);
-        client_violate(client->workload, "G7", operation, what);
+        enum excuse excuse = excuse_during(client->workload->history, operation, EXCUSES_OF_SOLO_KEYS);
+        client_violate_unless(client->workload, excuse, "G7", operation, what);
     }
 }
 
@@ -547,14 +538,17 @@ static const struct key_record *find_listed(const struct history *history, const
 
 /* Of this client's own keys, which nobody has written since the scan began, it tells what reads would. */
 static void check_list(struct client *client, struct op_record *operation) {
-    const struct history *history = client->workload->history;
+    struct history *history = client->workload->history;
     for (uint32_t index = 0; index < history->key_count; index++) {
         const struct key_record *key = &history->keys[index];
-        bool is_own = key->owner == client->index && is_listed(history, operation, key);
-        if (!is_own || !client_is_certain(key) || key->has_expiry || (key->lingers && key->last_set == 0)) {
+        bool is_own = key->is_solo && key->owner == client->index && is_listed(history, operation, key);
+        if (!is_own || client->listed[index] == (key->last_set != 0)) {
             continue;
         }
-        if (client->listed[index] != (key->last_set != 0)) {
+        enum excuse excuse = key->lingers && key->last_set == 0
+                                 ? EXCUSE_PAGED_LINGERS
+                                 : excuse_between(key, EXCUSES_OF_SOLO_KEYS, operation->start, WINDOW_STILL_OPEN);
+        if (!excuse_grant(history, excuse, operation)) {
             operation->key = index;
             client_violate(client->workload, "G7", operation,
                            key->last_set != 0 ? "a key that was there all the time was not told"
@@ -613,6 +607,7 @@ static void take_answer(struct client *client, struct op_record *operation, cons
         break;
     case OP_SET:
         key->last_set = operation->value_id;
+        key->siblings = 0;
         key->has_expiry = false;
         break;
     case OP_DELETE:
@@ -689,12 +684,6 @@ static void client_answered(struct client *client, const struct resp_reply *repl
     transaction_ended(client, operation, outcome);
     if ((operation->name == OP_ADD || operation->name == OP_PAIR_ADD) && outcome == OP_FAILED) {
         history->keys[operation->key].begun -= operation->value_id;
-    }
-    bool is_write = !operation_only_reads(operation->name) && operation->name != OP_FLUSH &&
-                    operation->name != OP_FLUSH_DATABASE && operation->name != OP_KEYSPACE &&
-                    operation->name != OP_LIST;
-    if (outcome == OP_IN_DOUBT && is_write) {
-        history->keys[operation->key].in_doubt++;
     }
     if (outcome == OP_FAILED && history->keys[operation->key].collection != COLLECTION_NONE) {
         collection_take_error(client, operation, reply);

@@ -131,22 +131,19 @@ static int64_t number_told(const struct resp_reply *reply) {
                                                   : -1;
 }
 
-/* Without a quorum to read at, DEL writes its tombstone all the same, and tells 1; and what adds takes fields for new,
- * or their numbers for less than they are. */
-static bool may_be_blind(const struct op_record *operation, int64_t told, uint64_t expected) {
-    return (operation->name == OP_DELETE && told == 1) ||
-           (operation->name == OP_FIELD_SET && (uint64_t)told > expected) ||
-           (operation->name == OP_FIELD_ADD && told >= operation->value_id && (uint64_t)told < expected);
-}
-
 static bool is_adding(enum operation_name name) {
     return name == OP_FIELD_SET || name == OP_FIELD_ADD;
 }
 
-/* Who could not read may lack a field, or have one that others were told to remove; but no more than there are. */
+/* Without a read quorum, DEL writes its tombstone anyway and returns 1. A command that adds goes by one replica, which
+ * may lack a field or still have a removed one; but its reply cannot exceed what was ever written. */
 static bool may_be_unread(const struct key_record *key, const struct op_record *operation, int64_t told) {
-    return operation->name == OP_FIELD_SET ? (uint64_t)told <= count_fields(operation)
-                                           : (uint64_t)told <= key->offered[__builtin_ctz(operation->fields)];
+    if (key->unread.ns < operation->start.ns) {
+        return false;
+    }
+    return (operation->name == OP_DELETE && told == 1) ||
+           (operation->name == OP_FIELD_SET && (uint64_t)told <= count_fields(operation)) ||
+           (operation->name == OP_FIELD_ADD && (uint64_t)told <= key->offered[__builtin_ctz(operation->fields)]);
 }
 
 /* It is answered by an order in memory, which may lag (docs/types.md). */
@@ -157,32 +154,42 @@ static bool may_lag(const struct client *client, const struct op_record *operati
     return key->is_paged && is_by_order && isolation_is_bridged(client->workload->cluster, view_of_string(key->name));
 }
 
-static void check_number(struct client *client, const struct op_record *operation, const struct resp_reply *reply) {
+static enum excuse excuse_for_number(const struct client *client, const struct op_record *operation, int64_t told,
+                                     uint64_t expected) {
+    const struct key_record *key = &client->workload->history->keys[operation->key];
+    uint64_t unseen = operation->name == OP_FIELD_ADD ? key->unseen[__builtin_ctz(operation->fields)] : 0;
+    enum excuse window = excuse_during(client->workload->history, operation, EXCUSES_OF_SOLO_KEYS);
+    if (window != EXCUSE_NONE) {
+        return window;
+    }
+    if (may_be_unread(key, operation, told) || ((uint64_t)told > expected && (uint64_t)told <= expected + unseen)) {
+        return EXCUSE_UNREAD;
+    }
+    if ((operation->name == OP_EXPIRE || operation->name == OP_DELETE) && key->lingers && told == 1) {
+        return EXCUSE_PAGED_LINGERS;
+    }
+    return (uint64_t)told <= FIELDS && may_lag(client, operation) ? EXCUSE_PAGED_ORDER : EXCUSE_NONE;
+}
+
+static void check_number(struct client *client, struct op_record *operation, const struct resp_reply *reply) {
+    struct workload *workload = client->workload;
     int64_t told = number_told(reply);
-    struct key_record *key = &client->workload->history->keys[operation->key];
+    struct key_record *key = &workload->history->keys[operation->key];
     uint64_t expected;
     char what[160];
-    if (!client_is_certain(key)) {
-        return;
-    }
-    bool was_unread = key->unread.ns >= operation->start.ns && is_adding(operation->name);
-    if (key->string != 0 && was_unread) {
-        key->in_doubt++; /* now it holds both, until one of them is written again */
+    if (!key->is_solo) {
         return;
     }
     if (key->string != 0 && operation->name >= OP_FIELD_SET) {
-        client_violate(client->workload, "G7", operation, "a command on a collection was done on a string");
-    }
-    bool has_expected = expected_number(key, operation, &expected);
-    bool is_blind = has_expected &&
-                    ((was_unread && may_be_unread(key, operation, told)) || may_be_blind(operation, told, expected) ||
-                     (operation->name == OP_EXPIRE && key->lingers && told == 1));
-    uint64_t unseen = operation->name == OP_FIELD_ADD ? key->unseen[__builtin_ctz(operation->fields)] : 0;
-    if (!is_blind && has_expected && ((uint64_t)told < expected || (uint64_t)told > expected + unseen) &&
-        !((uint64_t)told <= FIELDS && may_lag(client, operation))) {
+        if (key->unread.ns >= operation->start.ns && is_adding(operation->name)) {
+            excuse_open(key, EXCUSE_TYPE_CONFLICT, operation->start);
+        }
+        client_violate_unless(workload, excuse_during(workload->history, operation, EXCUSES_OF_SOLO_KEYS), "G7",
+                              operation, "a command on a collection was done on a string");
+    } else if (expected_number(key, operation, &expected) && (uint64_t)told != expected) {
         snprintf(what, sizeof(what), "it tells %lld, but the writes that were acknowledged leave %llu", (long long)told,
                  (unsigned long long)expected);
-        client_violate(client->workload, "G7", operation, what);
+        client_violate_unless(workload, excuse_for_number(client, operation, told, expected), "G7", operation, what);
     }
 }
 
@@ -200,6 +207,7 @@ static void note_additions(struct key_record *key, const struct op_record *opera
         return;
     }
     bool was_unread = key->unread.ns >= operation->start.ns;
+    key->siblings = (uint8_t)((key->siblings & ~(1u << field)) | (was_unread ? 1u << field : 0));
     key->unseen[field] = was_unread ? key->unseen[field] + key->added_to[field] : 0;
     key->added_to[field] = 0;
 }
@@ -211,7 +219,7 @@ static void note_write(struct key_record *key, const struct op_record *operation
             forget_field(key, field);
         } else if (is_about(operation, field)) {
             note_additions(key, operation, field);
-            key->fields[field] = operation->value_id;
+            key->fields[field] = operation->value_id != 0 ? operation->value_id : ID_UNKNOWN;
             key->sums[field] = operation->value_id + (operation->name == OP_FIELD_ADD ? key->sums[field] : 0);
         }
     }
@@ -293,21 +301,22 @@ static void check_field(struct client *client, struct op_record *operation, uint
     const struct key_record *key = &workload->history->keys[operation->key];
     uint64_t expected = key_shows(key, field);
     char what[200];
-    if (client_is_certain(key) &&
-        (!key_may_show(key, field, shown->ids[field]) || shown->is_there[field] != (key->fields[field] != 0)) &&
-        !may_lag(client, operation)) {
+    if (key->is_solo && (shown->ids[field] != expected || shown->is_there[field] != (key->fields[field] != 0))) {
+        enum excuse excuse = key_excuse_for(key, field, shown->ids[field], operation->start);
+        excuse = excuse == EXCUSE_NONE && may_lag(client, operation) ? EXCUSE_PAGED_ORDER : excuse;
         snprintf(what, sizeof(what), "field \"%s\" shows %u, but the writes that were acknowledged leave %llu",
                  (const char *)field_name(field).data, shown->ids[field], (unsigned long long)expected);
-        client_violate(workload, "G7", operation, what);
+        client_violate_unless(workload, excuse, "G7", operation, what);
     }
     bool has_id = field < FIELDS_SET || key->collection == COLLECTION_SET;
-    bool is_strict = key->is_durable && !key->is_sloppy && !key->is_flushed && has_id;
+    struct instant since = operation->start;
     const char *problem =
-        is_strict ? workload->problem_of_field(workload->self, operation, field, shown->ids[field]) : NULL;
+        has_id ? workload->problem_of_field(workload->self, operation, field, shown->ids[field], &since) : NULL;
     if (problem != NULL) {
         snprintf(what, sizeof(what), "field \"%s\" shows id %u: %s", (const char *)field_name(field).data,
                  shown->ids[field], problem);
-        client_violate(workload, "G7", operation, what);
+        client_violate_unless(workload, excuse_between(key, EXCUSES_OF_READS, since, operation->end), "G7", operation,
+                              what);
     }
 }
 
@@ -351,10 +360,10 @@ bool collection_take_answer(struct client *client, struct op_record *operation, 
         return true;
     case OP_FIELD_SET:
         check_number(client, operation, reply);
-        note_write(key, operation);
         if (key->collection == COLLECTION_SET) {
             workload->claims(workload->self, operation);
         }
+        note_write(key, operation);
         return true;
     case OP_FIELD_ADD:
     case OP_SET:
@@ -379,7 +388,10 @@ void collection_take_error(struct client *client, struct op_record *operation, c
     /* GRAMME.GET reads a collection too, and says then who tells of it. */
     bool is_refused = view_starts_with(reply->text, VIEW("WRONGTYPE")) && operation->name != OP_READ;
     bool was_unread = key->unread.ns >= operation->start.ns; /* by what the coordinator itself knew */
-    if (is_refused && !was_unread && client_is_certain(key) && key->string == 0) {
-        client_violate(client->workload, "G7", operation, "it was refused as on a string, but there is none");
+    if (is_refused && key->is_solo && key->string == 0) {
+        enum excuse excuse =
+            was_unread ? EXCUSE_UNREAD : excuse_during(client->workload->history, operation, EXCUSES_OF_SOLO_KEYS);
+        client_violate_unless(client->workload, excuse, "G7", operation,
+                              "it was refused as on a string, but there is none");
     }
 }

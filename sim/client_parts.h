@@ -6,6 +6,9 @@
 
 void client_violate(struct workload *workload, const char *promise, const struct op_record *operation,
                     const char *what);
+/* Like client_violate(), unless the excuse is granted. */
+void client_violate_unless(struct workload *workload, enum excuse excuse, const char *promise,
+                           struct op_record *operation, const char *what);
 /* Sends the command of the client's operation. */
 void client_ask(struct client *client, const struct view *arguments, size_t count);
 /* Sends so many commands; the last reply is the operation's. */
@@ -17,11 +20,7 @@ struct view client_number_text(struct client *client, uint64_t number);
 struct view client_name_of(const struct key_record *key);
 /* Of a value that was read: somebody wrote it to that key, and was not told that he had not. */
 void client_check_id(struct client *client, struct op_record *operation, uint32_t id);
-/* R+W>N, strict quorums, one writer: the last write that was acknowledged is what is there. */
-bool client_is_certain(const struct key_record *key);
 
-/* Quorums of the operation's keys were strict, and nothing was flushed. */
-bool client_reads_meet_writes(const struct history *history, const struct op_record *operation);
 /* Of additions alone: all that were acknowledged before it was asked, where reads and writes meet, and none twice. */
 void client_check_count(struct client *client, struct op_record *operation, uint64_t count);
 

@@ -29,12 +29,14 @@ void queue_begin(struct client *client, uint32_t key) {
     } else if (name == OP_POP) {
         client_ask(client, (struct view[]){side == 0 ? VIEW("LPOP") : VIEW("RPOP"), own}, 2);
     } else if (name == OP_AWAIT_ITEM) {
+        history_add_operation_key(history, client->operation, history_first_queue(history));
         struct view other = client_name_of(&history->keys[history_first_queue(history)]);
         client_ask(client, (struct view[]){side == 0 ? VIEW("BLPOP") : VIEW("BRPOP"), own, other, VIEW("0.4")}, 4);
     } else if (name == OP_MOVE) {
         uint32_t drawn = draw_target(client, key);
         struct view target = client_name_of(&history->keys[drawn]);
         operation->is_rotation = drawn == key;
+        history_add_operation_key(history, client->operation, drawn);
         client_ask(client, (struct view[]){VIEW("LMOVE"), own, target, sides[side], VIEW("RIGHT")}, 5);
     } else {
         client_ask(client, (struct view[]){VIEW("LRANGE"), own, VIEW("0"), VIEW("-1")}, 4);

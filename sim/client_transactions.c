@@ -79,6 +79,7 @@ static void ask_pair(struct client *client, uint32_t key) {
     struct key_record *pair = &history->keys[key];
     const struct view names[2] = {client_name_of(pair), client_name_of(&history->keys[pair->twin])};
     begin(client, adds ? OP_PAIR_ADD : OP_PAIR_READ, key);
+    history_add_operation_key(history, client->operation, pair->twin);
     struct op_record *operation = &history->operations[client->operation];
     struct view number = adds ? client_number_text(client, operation->value_id) : (struct view){0};
     operation->added = pair->added;
@@ -139,6 +140,7 @@ static void ask_unlock(struct client *client) {
     begin(client, OP_UNLOCK, key);
     bool holds = lock->holder == client->index + 1;
     client->workload->history->operations[client->operation].removes = holds;
+    client->workload->history->operations[client->operation].suspect_since = lock->locked;
     lock->holder = holds ? 0 : lock->holder;
     struct view name = view_of(own, (size_t)snprintf(own, sizeof(own), "c%u", client->index));
     client_ask(client,
@@ -172,10 +174,9 @@ void transaction_begin(struct client *client) {
 
 /* ---- answers ---- */
 
-static void suspect(struct client *client, struct op_record *operation, const char *what) {
-    if (client_reads_meet_writes(client->workload->history, operation)) {
-        operation->suspect = what;
-    }
+static void suspect(struct op_record *operation, struct instant since, const char *what) {
+    operation->suspect = what;
+    operation->suspect_since = since;
 }
 
 static uint64_t count_in(struct client *client, struct op_record *operation, const struct resp_reply *reply) {
@@ -201,9 +202,8 @@ static void take_pair(struct client *client, struct op_record *operation, const 
     client_check_count(client, operation, counts[0]);
     client_check_count(client, operation, counts[1]);
     /* A flush comes before a transaction or behind it. */
-    bool meet_writes = !pair->is_sloppy && !workload->history->keys[pair->twin].is_sloppy;
-    if (counts[0] != counts[1] && meet_writes) {
-        operation->suspect = "two counters that are only raised together differ";
+    if (counts[0] != counts[1] && (int64_t)(counts[0] - counts[1]) != pair->difference) {
+        suspect(operation, operation->start, "two counters that are only raised together differ");
     }
     if (operation->value_id != 0) {
         workload->acknowledged(workload->self, &workload->history->keys[pair->twin], operation->value_id);
@@ -228,7 +228,8 @@ static void take_number(struct client *client, struct op_record *operation) {
         const struct op_record *other = &history->operations[index];
         if (other != operation && other->name == OP_COUNT_UP && other->outcome == OP_OK &&
             other->key == operation->key && other->number == operation->number) {
-            suspect(client, operation, "two clients counted up from the same number, each behind WATCH");
+            suspect(operation, other->start.ns < operation->start.ns ? other->start : operation->start,
+                    "two clients counted up from the same number, each behind WATCH");
         }
     }
 }
@@ -236,9 +237,11 @@ static void take_number(struct client *client, struct op_record *operation) {
 static void take_lock(struct client *client, struct op_record *operation) {
     struct key_record *lock = &client->workload->history->keys[operation->key];
     if (lock->holder != 0) {
-        suspect(client, operation, "it got a lock that another holds");
+        suspect(operation, lock->locked.ns < operation->start.ns ? lock->locked : operation->start,
+                "it got a lock that another holds");
     }
     lock->holder = client->index + 1;
+    lock->locked = operation->start;
 }
 
 void transaction_take_answer(struct client *client, struct op_record *operation, const struct resp_reply *reply) {
@@ -255,7 +258,7 @@ void transaction_take_answer(struct client *client, struct op_record *operation,
         break;
     case OP_UNLOCK:
         if (operation->removes && reply->integer != 1) {
-            suspect(client, operation, "a lock was gone before its holder released it");
+            suspect(operation, operation->suspect_since, "a lock was gone before its holder released it");
         }
         break;
     default:

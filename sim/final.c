@@ -171,17 +171,14 @@ static uint32_t shown_id(const struct object *object) {
     return latest == NULL || latest->type == VALUE_TOMBSTONE ? 0 : value_id_of(latest->bytes);
 }
 
-static const char *check_solo(const struct key_record *key, const struct object *object) {
-    if (!key->is_solo || !key->is_durable || key->in_doubt > 0 || key->is_sloppy) {
-        return NULL;
-    }
+static const char *problem_of_solo(const struct key_record *key, const struct object *object) {
     if (key->collection != COLLECTION_NONE) {
         return account_problem_of_solo(key, object);
     }
     if (shown_id(object) != key->last_set) {
         return "a sequence of plain SETs, none in doubt, does not leave the last";
     }
-    for (uint32_t index = 0; index < object->value_count; index++) {
+    for (uint32_t index = 0; key->siblings == 0 && index < object->value_count; index++) {
         /* A SET that was forwarded twice, since its first coordinator was slow, may stand twice: it is one value. */
         const struct value *value = &object->values[index];
         if (value->type != VALUE_TOMBSTONE && value_id_of(value->bytes) != key->last_set) {
@@ -193,6 +190,12 @@ static const char *check_solo(const struct key_record *key, const struct object 
         return key->has_expiry ? "an acknowledged EXPIRE is gone" : "an expiry stands that nobody set";
     }
     return NULL;
+}
+
+static const char *check_solo(struct account *account, const struct key_record *key, const struct object *object) {
+    const char *problem = key->is_solo ? problem_of_solo(key, object) : NULL;
+    enum excuse excuse = excuse_between(key, EXCUSES_OF_SOLO_KEYS, account->world->now, account->world->now);
+    return problem == NULL || excuse_grant(account->history, excuse, NULL) ? NULL : problem;
 }
 
 static uint64_t slowest_clock_ms(struct cluster *cluster) {
@@ -275,13 +278,14 @@ static void check_key(struct cluster *cluster, const struct key_record *key, str
         explain(violation, violation_bytes, world, "G6", key->name, "what was flushed still takes space");
     }
     bool waits_for_clocks = is_bare_tombstone(&object) && is_ahead_of_clocks(cluster, &object);
-    if (is_bare_tombstone(&object) && !waits_for_clocks && !fences_may_wait(cluster, account)) {
+    enum excuse excuse = waits_for_clocks || fences_may_wait(cluster, account) ? EXCUSE_PURGE_WAITS : EXCUSE_NONE;
+    if (is_bare_tombstone(&object) && !excuse_grant(account->history, excuse, NULL)) {
         explain(violation, violation_bytes, world, "G6", key->name, "its tombstone was not reaped");
     }
-    if (has_ended_actor(cluster, &object) && !waits_for_clocks && !fences_may_wait(cluster, account)) {
+    if (has_ended_actor(cluster, &object) && !excuse_grant(account->history, excuse, NULL)) {
         explain(violation, violation_bytes, world, "G6", key->name, "the entry of an actor that ended was not pruned");
     }
-    const char *what = check_solo(key, &object);
+    const char *what = check_solo(account, key, &object);
     if (what != NULL) {
         explain(violation, violation_bytes, world, "G17", key->name, what);
     }
@@ -327,13 +331,14 @@ static const struct paged_record *same_page(const struct paged_search *search, s
     return NULL;
 }
 
-/* No record on the way to its page has seen it and holds it no more. */
+/* No record on the way to its page has seen it and holds it no more, and no range tombstone covers it. */
 static bool is_there(const struct paged_search *search, const struct value *value) {
     uint64_t hash = page_hash(element_name(value));
     bool is_there = true;
     for (uint32_t index = 0; index < search->count; index++) {
         const struct paged_record *record = &search->records[index];
         bool is_on_the_way = page_place_contains(record->place, hash);
+        is_there = is_there && value->time.value > record->object.floor.value;
         is_there = is_there && !(is_on_the_way && context_contains(&record->object.context, value->dot) &&
                                  object_find(&record->object, value->dot) == NULL);
     }
@@ -376,7 +381,10 @@ static struct object whole_of(struct paged_search *search, struct arena *arena) 
     struct object whole = object_empty();
     uint32_t room = 0;
     for (uint32_t index = 0; index < search->count; index++) {
-        room += search->records[index].object.value_count;
+        struct paged_record *record = &search->records[index];
+        bool opens = object_decode(record->bytes, arena, &record->object);
+        ENSURE(opens);
+        room += record->object.value_count;
     }
     struct value *values = ARENA_ARRAY(arena, struct value, room);
     whole.values = values;
@@ -411,10 +419,11 @@ static void check_paged(struct cluster *cluster, const struct key_record *key, s
     const struct member_index *list = ring_preference(cluster->ring, ring_partition_of_key(cluster->ring, name));
     static struct paged_search first;
     static struct paged_search other;
-    first = (struct paged_search){.root = name};
+    first.root = other.root = name;
+    first.count = 0;
     memory_leaf_each(cluster_node_of_member(cluster, list[0])->leaf, LEAF_OBJECTS, take_page, &first);
     for (uint32_t place = 1; place < ring_replica_count(cluster->ring); place++) {
-        other = (struct paged_search){.root = name};
+        other.count = 0;
         memory_leaf_each(cluster_node_of_member(cluster, list[place])->leaf, LEAF_OBJECTS, take_page, &other);
         bool is_same = first.count == other.count;
         for (uint32_t index = 0; is_same && index < first.count; index++) {
@@ -425,17 +434,77 @@ static void check_paged(struct cluster *cluster, const struct key_record *key, s
             explain(violation, violation_bytes, world, "G5", key->name, "its owners hold different pages");
         }
     }
-    for (uint32_t index = 0; index < first.count; index++) {
-        bool opens = object_decode(first.records[index].bytes, &world->scratch, &first.records[index].object);
-        ENSURE(opens);
-    }
     struct object whole = whole_of(&first, &world->scratch);
-    const char *what = key->part == PART_QUEUE ? NULL : check_solo(key, &whole);
+    const char *what = check_solo(account, key, &whole);
     if (what != NULL) {
         explain(violation, violation_bytes, world, "G17", key->name, what);
     }
     account_show(account, name, &whole);
 }
+
+struct object final_object_of(struct cluster *cluster, const struct key_record *key) {
+    static struct paged_search search;
+    search.root = view_of_string(key->name);
+    search.count = 0;
+    const struct member_index *list = ring_preference(cluster->ring, ring_partition_of_key(cluster->ring, search.root));
+    memory_leaf_each(cluster_node_of_member(cluster, list[0])->leaf, LEAF_OBJECTS, take_page, &search);
+    struct object whole = whole_of(&search, &cluster->world->scratch);
+    return key->is_paged || search.count == 0 ? whole : search.records[0].object;
+}
+
+/* ---- convergence ---- */
+
+/* One pass over one family of a node's disk. */
+struct survey {
+    const struct history *history;
+    const struct memory_leaf *leaf;
+    enum leaf_family family;
+    bool *is_agreed; /* by key */
+    uint64_t *sums;  /* by key: of the hashes of its records */
+};
+
+static bool survey_record(void *self, struct view leaf_key, struct view value) {
+    struct survey *survey = self;
+    struct view name = view_slice(leaf_key, LEAF_KEY_PREFIX_BYTES, leaf_key.size - LEAF_KEY_PREFIX_BYTES);
+    size_t key = (size_t)(history_find_key(survey->history, name) - survey->history->keys);
+    struct view durable;
+    struct record record;
+    if (!survey->is_agreed[key]) {
+        return true;
+    }
+    survey->is_agreed[key] = survey->family == LEAF_OBJECTS &&
+                             memory_leaf_durable(survey->leaf, LEAF_OBJECTS, leaf_key, &durable) &&
+                             view_equal(durable, value) && open_record(LEAF_OBJECTS, leaf_key, value, &record);
+    survey->sums[key] += survey->is_agreed[key] ? hash64(record.object_bytes, hash64(name, 0)) : 0;
+    return true;
+}
+
+void final_keep_agreed(struct cluster *cluster, const struct history *history, bool *is_agreed) {
+    const size_t keys = history->key_count;
+    uint64_t *sums = ARENA_ARRAY(&cluster->world->scratch, uint64_t, keys * cluster->node_count);
+    memset(sums, 0, sizeof(*sums) * keys * cluster->node_count);
+    for (uint32_t index = 0; index < cluster->node_count; index++) {
+        struct survey survey = {history, cluster->nodes[index].leaf, LEAF_HINTS, is_agreed, &sums[index * keys]};
+        if (node_takes_part(&cluster->nodes[index])) {
+            memory_leaf_each(survey.leaf, LEAF_HINTS, survey_record, &survey);
+            survey.family = LEAF_OBJECTS;
+            memory_leaf_each(survey.leaf, LEAF_OBJECTS, survey_record, &survey);
+        }
+    }
+    for (size_t key = 0; key < keys; key++) {
+        if (!is_agreed[key]) {
+            continue;
+        }
+        struct view name = view_of_string(history->keys[key].name);
+        const struct member_index *list = ring_preference(cluster->ring, ring_partition_of_key(cluster->ring, name));
+        uint64_t first = sums[cluster_node_of_member(cluster, list[0])->index * keys + key];
+        for (uint32_t index = 0; is_agreed[key] && index < cluster->node_count; index++) {
+            is_agreed[key] = sums[index * keys + key] == (is_owner(cluster, &cluster->nodes[index], name) ? first : 0);
+        }
+    }
+}
+
+/* ---- the end ---- */
 
 static bool name_record(void *self, struct view key, struct view value) {
     char *text = self;

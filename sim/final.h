@@ -30,6 +30,12 @@ bool final_has_half(struct cluster *cluster, struct account *account, const stru
 /* After a crash of all, the owner would hold or cover every value of the object: a hint may leave (G9). */
 bool final_is_home(struct cluster *cluster, const struct node *owner, struct view key, const struct object *object);
 
+/* `is_agreed` has an entry for each key. An entry stays true only if all owners durably hold the same records of the
+ * key, and no other node holds a record or a hint of it. */
+void final_keep_agreed(struct cluster *cluster, const struct history *history, bool *is_agreed);
+/* The key as its first owner's disk has it, with all pages merged. The object lives in scratch memory. */
+struct object final_object_of(struct cluster *cluster, const struct key_record *key);
+
 /* Writes the first violation found and fails the world; nothing when all holds. */
 void final_check(struct cluster *cluster, struct history *history, struct account *account, char *violation,
                  size_t violation_bytes);

@@ -33,9 +33,11 @@ static const struct shard *first_shard(const struct node *node) {
     return node->shards[0].shard;
 }
 
-static bool lost_its_disk(const struct guests *guests, const struct node *node) {
+/* The node's disk was lost after the latest change of this user began. */
+static bool lost_its_disk(const struct guests *guests, const struct node *node, const struct guest_user *user) {
     const struct nemesis *nemesis = guests->nemesis;
-    return node == nemesis->victim && (nemesis->has_wiped || nemesis->has_restored || nemesis->awaits_verdict);
+    bool is_since = nemesis->disk_lost.ns != 0 && instant_after_ms(nemesis->disk_lost, ANSWER_MS).ns >= user->since.ns;
+    return node == nemesis->victim && (is_since || nemesis->awaits_verdict);
 }
 
 static bool is_known_at(const struct node *node, const struct guest_user *user) {
@@ -79,7 +81,7 @@ static bool hear_each_other(const struct guests *guests, const struct node *node
 static bool could_know_better(const struct guests *guests, const struct node *node, const struct guest_user *user) {
     for (uint32_t index = 0; index < guests->cluster->node_count; index++) {
         const struct node *other = &guests->cluster->nodes[index];
-        if (user->unknown_since[index].ns > 0 && !lost_its_disk(guests, other) &&
+        if (user->unknown_since[index].ns > 0 && !lost_its_disk(guests, other, user) &&
             hear_each_other(guests, node, other, user)) {
             return true;
         }
@@ -92,6 +94,12 @@ static bool began_too_early(const struct node *node, const struct guest_user *us
     return node->started.ns > user->since.ns && now.ns < node->started.ns + USERS_PATIENCE_MS * NS_PER_MS / 2;
 }
 
+static bool is_excused(struct guests *guests, const struct node *node, const struct guest_user *user,
+                       bool should_know) {
+    bool may_be_stale = !should_know || lost_its_disk(guests, node, user);
+    return excuse_grant(guests->history, may_be_stale ? EXCUSE_STALE_USERS : EXCUSE_NONE, NULL);
+}
+
 static void check_served(struct guest_session *session) {
     struct guests *guests = session->guests;
     const struct guest_user *user = &guests->users[session->user];
@@ -100,11 +108,12 @@ static void check_served(struct guest_session *session) {
     if (user->state == GUEST_ABSENT) {
         violate(guests, "users: %s opens node %u, and was refused for certain", user->name, node->index);
     }
-    if (user->state != GUEST_GONE || session->asked.ns <= user->since.ns || lost_its_disk(guests, node)) {
+    if (user->state != GUEST_GONE || session->asked.ns <= user->since.ns) {
         return;
     }
-    if (user->in_reach[node->index] || began_too_early(node, user, guests->world->now) ||
-        could_know_better(guests, node, user)) {
+    bool should_know = user->in_reach[node->index] || began_too_early(node, user, guests->world->now) ||
+                       could_know_better(guests, node, user);
+    if (!is_excused(guests, node, user, should_know)) {
         violate(guests, "users: %s was taken away at %.6f s, and is served by node %u, which %s", user->name,
                 (double)user->since.ns / 1e9, node->index,
                 user->in_reach[node->index] ? "was in reach then" : "could know better");
@@ -115,8 +124,8 @@ static void check_refused(struct guest_session *session) {
     struct guests *guests = session->guests;
     const struct guest_user *user = &guests->users[session->user];
     const struct node *node = session->session.node;
-    if (user->state == GUEST_PRESENT && session->asked.ns > user->since.ns && user->in_reach[node->index] &&
-        !lost_its_disk(guests, node)) {
+    if (user->state == GUEST_PRESENT && session->asked.ns > user->since.ns &&
+        !is_excused(guests, node, user, user->in_reach[node->index])) {
         violate(guests, "users: %s was made at %.6f s, and node %u does not know it", user->name,
                 (double)user->since.ns / 1e9, node->index);
     }

@@ -2,13 +2,14 @@
  * on whatever node it reaches; guests log in as them on other nodes and go on asking. What is checked:
  *
  *      - A user who was taken away, and that was answered, opens no node and keeps no session. Excused is a node that
- *        was out of reach then, while it hears nobody who knows better, and one whose disk was lost.
+ *        was out of reach then, while it hears nobody who knows better, and one whose disk was lost since.
  *      - A user who was made, and that was answered, is known to every node that was in reach.
  *      - What was refused for certain never happens.
  *      - In the end all nodes have the same table, and a change takes a moment. */
 #ifndef GRAMME_SIM_GUESTS_H
 #define GRAMME_SIM_GUESTS_H
 
+#include "sim/history.h"
 #include "sim/nemesis.h"
 
 enum { GUEST_USERS = 12, GUEST_SESSIONS = 6 };
@@ -44,6 +45,7 @@ struct guest_session {
 
 struct guests {
     struct world *world;
+    struct history *history; /* counts the excuses */
     struct cluster *cluster;
     const struct nemesis *nemesis;
     struct rng rng;

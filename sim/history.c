@@ -27,6 +27,10 @@ void history_release(struct history *history) {
         free(history->operations[index].shown);
         free(history->operations[index].read);
     }
+    for (uint32_t key = 0; key < history->key_count; key++) {
+        free(history->keys[key].windows.items);
+    }
+    free(history->key_table);
     free(history->operations);
     free(history->writer_of);
     free(history->keys);
@@ -40,11 +44,26 @@ uint32_t history_add_key(struct history *history, const struct key_record *key) 
     return history->key_count++;
 }
 
+void history_index_keys(struct history *history) {
+    history->key_table_size = 4 * history->key_count + 1;
+    history->key_table = calloc(history->key_table_size, sizeof(*history->key_table));
+    ENSURE(history->key_table != NULL);
+    for (uint32_t key = 0; key < history->key_count; key++) {
+        uint64_t place = hash64(view_of_string(history->keys[key].name), 0) % history->key_table_size;
+        while (history->key_table[place] != 0) {
+            place = (place + 1) % history->key_table_size;
+        }
+        history->key_table[place] = key + 1;
+    }
+}
+
 struct key_record *history_find_key(const struct history *history, struct view stored) {
     struct view name = page_owner(stored);
-    for (uint32_t index = 0; index < history->key_count; index++) {
-        if (view_equal(view_of_string(history->keys[index].name), name)) {
-            return &history->keys[index];
+    uint64_t place = hash64(name, 0) % history->key_table_size;
+    for (; history->key_table[place] != 0; place = (place + 1) % history->key_table_size) {
+        struct key_record *key = &history->keys[history->key_table[place] - 1];
+        if (view_equal(view_of_string(key->name), name)) {
+            return key;
         }
     }
     return NULL;
@@ -103,8 +122,35 @@ const char *operation_text(const struct history *history, const struct op_record
 }
 
 bool operation_is_on(const struct history *history, const struct op_record *operation, const struct key_record *key) {
-    const struct key_record *own = &history->keys[operation->key];
-    return own == key || (own->part == PART_PAIR && &history->keys[own->twin] == key);
+    bool is_on = false;
+    for (uint32_t at = 0; at < operation->key_count; at++) {
+        is_on = is_on || &history->keys[operation->keys[at]] == key;
+    }
+    return is_on;
+}
+
+struct instant operation_end(const struct op_record *operation) {
+    return operation->outcome == OP_PENDING ? (struct instant){UINT64_MAX} : operation->end;
+}
+
+static bool is_flush(enum operation_name name) {
+    return name == OP_FLUSH || name == OP_FLUSH_DATABASE;
+}
+
+static bool writes_its_keys(enum operation_name name) {
+    return !operation_only_reads(name) && !is_flush(name) && name != OP_KEYSPACE && name != OP_LIST;
+}
+
+void history_add_operation_key(struct history *history, size_t index, uint32_t key) {
+    struct op_record *operation = &history->operations[index];
+    ENSURE(operation->key_count < OPERATION_KEYS_MAX);
+    operation->keys[operation->key_count++] = key;
+    history->keys[key].writes_pending += writes_its_keys(operation->name) ? 1 : 0;
+}
+
+void history_note_doubt(struct key_record *key, struct instant since, struct instant now) {
+    excuse_open(key, EXCUSE_IN_DOUBT, since);
+    key->may_land_until = instant_after_ms(now, LANDING_MS);
 }
 
 size_t history_begin(struct history *history, enum operation_name name, uint32_t client, uint32_t key,
@@ -119,6 +165,8 @@ size_t history_begin(struct history *history, enum operation_name name, uint32_t
             grow(history->writer_of, &history->value_capacity, history->value_count + 1, sizeof(*history->writer_of));
         history->writer_of[operation->value_id] = (uint32_t)history->count;
     }
+    history->flushes_pending += is_flush(name) ? 1 : 0;
+    history_add_operation_key(history, history->count, key);
     return history->count++;
 }
 
@@ -127,6 +175,17 @@ void history_end(struct history *history, size_t index, enum op_outcome outcome,
     operation->outcome = outcome;
     operation->end = now;
     history->outcomes[operation->name][outcome]++;
+    for (uint32_t at = 0; writes_its_keys(operation->name) && at < operation->key_count; at++) {
+        struct key_record *key = &history->keys[operation->keys[at]];
+        key->writes_pending--;
+        if (outcome == OP_IN_DOUBT) {
+            history_note_doubt(key, operation->start, now);
+        }
+    }
+    history->flushes_pending -= is_flush(operation->name) ? 1 : 0;
+    for (uint32_t key = 0; is_flush(operation->name) && outcome == OP_IN_DOUBT && key < history->key_count; key++) {
+        history->keys[key].may_land_until = instant_after_ms(now, LANDING_MS);
+    }
 }
 
 void history_set_shown(struct history *history, size_t index, const uint32_t *ids, uint32_t count,
@@ -168,7 +227,8 @@ uint64_t key_shows(const struct key_record *key, uint32_t field) {
                                              : key->sums[field];
 }
 
-bool key_may_show(const struct key_record *key, uint32_t field, uint64_t shown) {
+enum excuse key_excuse_for(const struct key_record *key, uint32_t field, uint64_t shown, struct instant since) {
     uint64_t least = key_shows(key, field);
-    return shown >= least && shown <= least + key->unseen[field];
+    bool has_unseen_additions = shown > least && shown <= least + key->unseen[field];
+    return has_unseen_additions ? EXCUSE_UNREAD : excuse_between(key, EXCUSES_OF_SOLO_KEYS, since, WINDOW_STILL_OPEN);
 }

@@ -3,7 +3,7 @@
 #ifndef GRAMME_SIM_HISTORY_H
 #define GRAMME_SIM_HISTORY_H
 
-#include "sim/world.h"
+#include "sim/excuses.h"
 
 enum operation_name {
     OP_SET,            /* plain SET */
@@ -49,11 +49,22 @@ enum op_outcome { OP_PENDING, OP_OK, OP_FAILED, OP_IN_DOUBT };
 enum collection_kind { COLLECTION_NONE, COLLECTION_HASH, COLLECTION_SET, COLLECTION_SORTED_SET, COLLECTION_KINDS };
 enum { FIELDS_SET = 4, FIELDS = 6 };
 
+enum {
+    OPERATION_KEYS_MAX = 6,
+    /* How long a write in doubt may take to reach a replica, unless a pause or a network partition holds it up. */
+    LANDING_MS = 2000,
+};
+
+/* Stands for a value that is there, but does not say which operation wrote it. */
+#define ID_UNKNOWN UINT32_MAX
+
 struct op_record {
     enum operation_name name;
     enum op_outcome outcome;
     uint32_t client;
     uint32_t key;
+    uint32_t keys[OPERATION_KEYS_MAX]; /* all that it uses, `key` first */
+    uint32_t key_count;
     uint32_t value_id; /* 0: writes no value */
     uint32_t *shown;   /* ids that the context it carried was shown with */
     uint32_t shown_count;
@@ -69,7 +80,10 @@ struct op_record {
     uint64_t number;     /* COUNT_UP: what it wrote */
     bool is_rotation;    /* MOVE: to the list from which it takes, which is done in one piece */
     bool is_at_right;    /* of a list */
-    const char *suspect; /* what is wrong with its answer, unless one in doubt explains it (sim/isolation.h); or NULL */
+    const char *suspect; /* how its reply breaks isolation, to be judged at the end (sim/isolation.h); or NULL */
+    struct instant suspect_since; /* the start of the earliest operation that takes part in that */
+    bool is_excused;
+    bool is_half_done; /* a write in doubt that was found on some of its keys only */
 };
 
 enum { KEY_NAME_SIZE = 40 };
@@ -91,24 +105,25 @@ struct key_record {
     bool is_durable;   /* `sync` */
     bool is_solo;      /* one client alone writes it, with plain SETs */
     uint32_t owner;    /* that client */
-    uint32_t in_doubt; /* writes whose fate nobody knows */
     uint32_t last_set; /* solo: id of the last SET that was acknowledged; 0: deleted or never */
-    bool is_sloppy;    /* a fallback took a write of it: quorums were not strict, a read may miss it until it is home */
-    struct instant lost; /* since then an owner that has forgotten a part of it counts for R; 0: never */
-    bool is_counter;     /* numbers are added to it */
-    bool is_pure;        /* and nothing else is done to it but reading */
-    bool is_flushed;     /* a FLUSHALL has begun */
-    uint64_t added;      /* by additions that were acknowledged */
-    uint64_t begun;      /* by additions that were begun and have not certainly failed */
-    bool has_expiry;     /* solo: as the last acknowledged EXPIRE or PERSIST left it */
+    uint8_t siblings;  /* solo: the fields that may have several values, a bit for each; a string is field 0 */
+    struct excuse_windows windows;
+    uint32_t writes_pending;
+    struct instant may_land_until; /* a write in doubt may reach a replica until then */
+    bool is_counter;               /* numbers are added to it */
+    bool is_pure;                  /* and nothing else is done to it but reading */
+    uint64_t added;                /* by additions that were acknowledged */
+    uint64_t begun;                /* by additions that were begun and have not certainly failed */
+    bool has_expiry;               /* solo: as the last acknowledged EXPIRE or PERSIST left it */
     enum key_part part;
-    struct instant unread;  /* a write of it went on though too few owners could be read, the last time */
-    struct instant damaged; /* a record of it turned bad or vanished, or a disk was lost, the last time */
-    bool lingers;           /* paged: its root may have outlived its last element; until a SET or DEL */
-    struct instant mended;  /* by a hint or a read, at some owner, the last time */
-    uint32_t twin;          /* of a pair: the other counter. What was added stands at the first of them */
-    bool is_apart;          /* the two of a pair lie in different slots */
-    uint32_t holder;        /* of a lock: the client that knows that it has it, and one more; 0: nobody */
+    struct instant unread; /* a write of it went on though too few owners could be read, the last time */
+    bool lingers;          /* paged: its root may have outlived its last element; until a SET or DEL */
+    struct instant mended; /* by a hint or a read, at some owner, the last time */
+    uint32_t twin;         /* of a pair: the other counter. What was added stands at the first of them */
+    bool is_apart;         /* the two of a pair lie in different slots */
+    int64_t difference;    /* first of a pair: its lead over the second, which half-written transactions left */
+    uint32_t holder;       /* of a lock: the client that knows that it has it, and one more; 0: nobody */
+    struct instant locked; /* when the holder asked for the lock */
     enum collection_kind collection;
     bool is_mixed; /* and sometimes it is a string: plain SETs are among the writes */
     bool is_paged; /* a collection or a list that is split when it has more than a few elements (ring/page.h) */
@@ -131,28 +146,42 @@ struct history {
     size_t value_capacity;
     struct key_record *keys;
     uint32_t key_count;
+    uint32_t *key_table; /* open addressing by the hash of a name: a key's index plus one; 0: free */
+    uint32_t key_table_size;
+    uint32_t flushes_pending;
     uint64_t outcomes[OP_NAMES][4];
+    uint64_t granted[EXCUSE_KINDS];
+    bool is_strict;      /* known failures are violations */
+    enum excuse refused; /* the first known failure of a strict run */
 };
 
 void history_init(struct history *history);
 void history_release(struct history *history);
 uint32_t history_add_key(struct history *history, const struct key_record *key);
+/* Call it once, when all keys have their final names; history_find_key() needs it. */
+void history_index_keys(struct history *history);
 struct key_record *history_find_key(const struct history *history, struct view name);
 /* Of the lists that items are pushed to; key_count: there are none. */
 uint32_t history_first_queue(const struct history *history);
 /* Begins an operation; a write of a value gets a new id. Returns its index: records move as the history grows. */
 size_t history_begin(struct history *history, enum operation_name name, uint32_t client, uint32_t key,
                      struct instant now);
+/* The operation uses this key too. */
+void history_add_operation_key(struct history *history, size_t operation, uint32_t key);
+/* A write may have been applied, or may still be, without its client knowing. */
+void history_note_doubt(struct key_record *key, struct instant since, struct instant now);
 void history_end(struct history *history, size_t operation, enum op_outcome outcome, struct instant now);
 void history_set_shown(struct history *history, size_t operation, const uint32_t *ids, uint32_t count,
                        struct instant asked);
 void history_add_read(struct history *history, size_t operation, uint32_t id);
+/* For an operation that has not ended, a time that never comes. */
+struct instant operation_end(const struct op_record *operation);
 bool operation_writes_value(enum operation_name name);
 /* Of one key, and changes nothing. */
 bool operation_only_reads(enum operation_name name);
 /* The command, where it is one. */
 const char *operation_text(const struct history *history, const struct op_record *operation);
-/* The key is the operation's, or the other one of its pair. */
+/* The operation uses the key. */
 bool operation_is_on(const struct history *history, const struct op_record *operation, const struct key_record *key);
 
 struct view field_name(uint32_t field);
@@ -164,7 +193,7 @@ uint32_t value_id_of(struct view bytes);
 /* What a read shows of a field whose collection one client alone writes: a number, an id, of members of a set 1; 0: it
  * is not there. */
 uint64_t key_shows(const struct key_record *key, uint32_t field);
-/* That, or with additions on top that were not seen by whoever set the field without a quorum to read at. */
-bool key_may_show(const struct key_record *key, uint32_t field, uint64_t shown);
+/* The excuse for a field of a solo key that shows something else than key_shows() since that time. */
+enum excuse key_excuse_for(const struct key_record *key, uint32_t field, uint64_t shown, struct instant since);
 
 #endif

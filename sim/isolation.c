@@ -86,79 +86,35 @@ bool isolation_is_bridged(struct cluster *cluster, struct view key) {
     return false;
 }
 
-static struct discord *last_discord(const struct isolation *isolation, uint32_t key) {
-    for (size_t at = isolation->count; at-- > 0;) {
-        if (isolation->discords[at].key == key) {
-            return &isolation->discords[at];
-        }
-    }
-    return NULL;
-}
-
-static void begin_discord(struct isolation *isolation, uint32_t key, struct instant now) {
-    if (isolation->count == isolation->capacity) {
-        isolation->capacity = isolation->capacity == 0 ? 64 : 2 * isolation->capacity;
-        isolation->discords = realloc(isolation->discords, isolation->capacity * sizeof(*isolation->discords));
-        ENSURE(isolation->discords != NULL);
-    }
-    isolation->discords[isolation->count++] = (struct discord){key, now, {UINT64_MAX}};
-}
-
-/* True: all agree, and on the same one as before. */
-static bool look_at(struct isolation *isolation, uint32_t key, bool *ret_is_agreed) {
-    struct node_id first = agreed_first(isolation->cluster, view_of_string(isolation->history->keys[key].name));
-    bool is_same = node_id_equal(first, isolation->firsts[key]);
-    isolation->firsts[key] = first;
-    *ret_is_agreed = *ret_is_agreed && !node_id_equal(first, nobody);
-    return is_same;
-}
-
-static void make_room(struct isolation *isolation) {
-    uint32_t count = isolation->history->key_count;
-    if (count > isolation->firsts_count) {
-        isolation->firsts = realloc(isolation->firsts, count * sizeof(*isolation->firsts));
-        ENSURE(isolation->firsts != NULL);
-        memset(isolation->firsts + isolation->firsts_count, 0,
-               (count - isolation->firsts_count) * sizeof(*isolation->firsts));
-        isolation->firsts_count = count;
-    }
-}
-
 /* What one owner has under way while all come to take another for the first is as if they disagreed for that moment. */
 static void look(struct world *world, struct world_event *event) {
     struct isolation *isolation = CONTAINER_OF(event, struct isolation, look);
-    const struct key_record *keys = isolation->history->keys;
-    make_room(isolation);
-    for (uint32_t key = 0; key < isolation->history->key_count; key++) {
-        const struct key_record *record = &keys[key];
-        bool is_second = record->part == PART_PAIR && record->twin < key; /* operations name the first */
-        if (record->part == PART_NONE || is_second) {
+    for (uint32_t index = 0; index < isolation->history->key_count; index++) {
+        struct key_record *key = &isolation->history->keys[index];
+        if (key->part == PART_NONE) {
             continue;
         }
-        bool is_agreed = true;
-        bool is_same = look_at(isolation, key, &is_agreed);
-        is_same = (!record->is_apart || look_at(isolation, record->twin, &is_agreed)) && is_same;
-        struct discord *last = last_discord(isolation, key);
-        bool is_open = last != NULL && last->to.ns == UINT64_MAX;
-        if (!is_open && (!is_agreed || !is_same)) {
-            begin_discord(isolation, key, world->now);
-            last = last_discord(isolation, key);
-            is_open = true;
+        struct node_id first = agreed_first(isolation->cluster, view_of_string(key->name));
+        bool is_agreed = !node_id_equal(first, nobody);
+        if (!is_agreed || !node_id_equal(first, isolation->firsts[index])) {
+            excuse_open(key, EXCUSE_COORDINATOR_CHANGE, world->now);
         }
-        if (is_open && is_agreed) {
-            last->to = world->now;
+        if (is_agreed) {
+            excuse_close(key, EXCUSE_BIT(COORDINATOR_CHANGE), world->now);
         }
+        isolation->firsts[index] = first;
     }
 }
 
-void isolation_init(struct isolation *isolation, struct cluster *cluster, const struct history *history) {
+void isolation_init(struct isolation *isolation, struct cluster *cluster, struct history *history) {
     *isolation = (struct isolation){.cluster = cluster, .history = history, .look.happen = look};
+    isolation->firsts = calloc(history->key_count, sizeof(*isolation->firsts));
+    ENSURE(isolation->firsts != NULL);
     isolation_look_again(isolation);
 }
 
 void isolation_release(struct isolation *isolation) {
     world_cancel(isolation->cluster->world, &isolation->look);
-    free(isolation->discords);
     free(isolation->firsts);
 }
 
@@ -186,54 +142,39 @@ void isolation_watch(struct isolation *isolation, const struct trace_record *rec
 
 /* ---- judging ---- */
 
-static struct instant end_of(const struct op_record *operation) {
-    return operation->outcome == OP_PENDING ? (struct instant){UINT64_MAX} : operation->end;
-}
-
-static bool was_in_discord(const struct isolation *isolation, const struct op_record *operation) {
-    for (size_t at = 0; at < isolation->count; at++) {
-        const struct discord *discord = &isolation->discords[at];
-        if (discord->key == operation->key && discord->from.ns <= end_of(operation).ns &&
-            discord->to.ns >= operation->start.ns) {
-            return true;
-        }
+static bool share_a_key(const struct history *history, const struct op_record *one, const struct op_record *other) {
+    bool do_share = false;
+    for (uint32_t at = 0; at < one->key_count; at++) {
+        do_share = do_share || operation_is_on(history, other, &history->keys[one->keys[at]]);
     }
-    return false;
+    return do_share;
 }
 
-/* Who finds his lock gone has held it since he took it: somebody else may have been given it then. */
-static struct instant began(const struct history *history, const struct op_record *breach) {
-    const struct op_record *first = breach;
-    while (breach->name == OP_UNLOCK && first > history->operations &&
-           !(first->name == OP_LOCK && first->client == breach->client && first->key == breach->key)) {
-        first--;
+enum excuse isolation_excuse(const struct history *history, const struct op_record *operation, struct instant since) {
+    /* A flush takes all of a transaction or nothing of it, so it cannot make the counters of a pair differ. */
+    bool is_pair = history->keys[operation->key].part == PART_PAIR;
+    uint32_t kinds = EXCUSES_OF_READS | EXCUSE_BIT(IN_DOUBT) | EXCUSE_BIT(COORDINATOR_CHANGE);
+    kinds &= is_pair ? ~EXCUSE_BIT(FLUSH) : ~0u;
+    enum excuse excuse = excuse_during(history, operation, kinds);
+    for (uint32_t at = 0; excuse == EXCUSE_NONE && at < operation->key_count; at++) {
+        excuse = excuse_between(&history->keys[operation->keys[at]], kinds, since, operation->end);
     }
-    return first->name == OP_LOCK ? first->start : breach->start;
-}
-
-bool isolation_explains(const struct isolation *isolation, const struct op_record *breach) {
-    const struct history *history = isolation->history;
-    const struct instant since = began(history, breach);
-    const struct key_record *keys = history->keys;
-    for (size_t at = 0; at < history->count; at++) {
+    for (size_t at = 0; excuse == EXCUSE_NONE && at < history->count; at++) {
         const struct op_record *other = &history->operations[at];
-        bool is_of_queues = keys[breach->key].part == PART_QUEUE && keys[other->key].part == PART_QUEUE; /* it moved */
-        bool may_matter = (other->key == breach->key || is_of_queues) && other->start.ns <= breach->end.ns;
-        bool is_in_doubt = other->outcome != OP_OK && other->outcome != OP_FAILED && !operation_only_reads(other->name);
-        bool ran_beside = end_of(other).ns >= since.ns;
-        if (may_matter && (is_in_doubt || (ran_beside && was_in_discord(isolation, other)))) {
-            return true;
+        bool overlaps = other->start.ns <= operation->end.ns && other->end.ns >= since.ns;
+        if (overlaps && share_a_key(history, operation, other)) {
+            excuse = excuse_during(history, other, EXCUSE_BIT(COORDINATOR_CHANGE));
         }
     }
-    return false;
+    return excuse;
 }
 
-const struct op_record *isolation_find_breach(const struct isolation *isolation) {
-    const struct history *history = isolation->history;
-    for (size_t index = 0; history != NULL && index < history->count; index++) {
-        const struct op_record *breach = &history->operations[index];
-        if (breach->suspect != NULL && !isolation_explains(isolation, breach)) {
-            return breach;
+const struct op_record *isolation_find_breach(struct history *history) {
+    for (size_t index = 0; index < history->count; index++) {
+        struct op_record *operation = &history->operations[index];
+        if (operation->suspect != NULL &&
+            !excuse_grant(history, isolation_excuse(history, operation, operation->suspect_since), operation)) {
+            return operation;
         }
     }
     return NULL;

@@ -33,6 +33,7 @@ static const char *const usage_text =
     "  --transactions   some clients run transactions and scripts; else they do in half of the seeds\n"
     "  --queues         the same clients push, pop and move items of lists; else they do in a third of those\n"
     "  --no-pages, --no-guests, --no-transactions    none of these, whatever the seed\n"
+    "  --strict         known failures fail the run; otherwise they are only counted\n"
     "  --trace FILE     a readable trace; - is the standard output\n"
     "  --mutant NAME    plant a bug (gramme-sim-mutant only)\n"
     "  --from N         first of --seeds; default 1\n"
@@ -99,6 +100,7 @@ enum option_code {
     OPTION_NO_TRANSACTIONS,
     OPTION_NO_GUESTS,
     OPTION_NO_PAGES,
+    OPTION_STRICT,
     OPTION_TRACE,
     OPTION_MUTANT,
     OPTION_LIST,
@@ -109,21 +111,37 @@ enum option_code {
 };
 
 static const struct option long_options[] = {
-    {"seed", required_argument, NULL, OPTION_SEED},     {"seeds", required_argument, NULL, OPTION_SEEDS},
-    {"for", required_argument, NULL, OPTION_FOR},       {"from", required_argument, NULL, OPTION_FROM},
-    {"jobs", required_argument, NULL, OPTION_JOBS},     {"nodes", required_argument, NULL, OPTION_NODES},
-    {"shards", required_argument, NULL, OPTION_SHARDS}, {"clients", required_argument, NULL, OPTION_CLIENTS},
-    {"rate", required_argument, NULL, OPTION_RATE},     {"time", required_argument, NULL, OPTION_TIME},
-    {"no-faults", no_argument, NULL, OPTION_NO_FAULTS}, {"hashes", no_argument, NULL, OPTION_HASHES},
-    {"trace", required_argument, NULL, OPTION_TRACE},   {"mutant", required_argument, NULL, OPTION_MUTANT},
-    {"list-mutants", no_argument, NULL, OPTION_LIST},   {"kill-mutants", no_argument, NULL, OPTION_KILL},
-    {"budget", required_argument, NULL, OPTION_BUDGET}, {"keep-going", no_argument, NULL, OPTION_KEEP_GOING},
-    {"help", no_argument, NULL, OPTION_HELP},           {"transactions", no_argument, NULL, OPTION_TRANSACTIONS},
-    {"queues", no_argument, NULL, OPTION_QUEUES},       {"guests", no_argument, NULL, OPTION_GUESTS},
-    {"pages", no_argument, NULL, OPTION_PAGES},         {"no-transactions", no_argument, NULL, OPTION_NO_TRANSACTIONS},
-    {"no-guests", no_argument, NULL, OPTION_NO_GUESTS}, {"no-pages", no_argument, NULL, OPTION_NO_PAGES},
-    {"faults", required_argument, NULL, OPTION_FAULTS}, {"floors", no_argument, NULL, OPTION_FLOORS},
-    {"read-one", no_argument, NULL, OPTION_READ_ONE},   {NULL, 0, NULL, 0},
+    {"seed", required_argument, NULL, OPTION_SEED},
+    {"seeds", required_argument, NULL, OPTION_SEEDS},
+    {"for", required_argument, NULL, OPTION_FOR},
+    {"from", required_argument, NULL, OPTION_FROM},
+    {"jobs", required_argument, NULL, OPTION_JOBS},
+    {"nodes", required_argument, NULL, OPTION_NODES},
+    {"shards", required_argument, NULL, OPTION_SHARDS},
+    {"clients", required_argument, NULL, OPTION_CLIENTS},
+    {"rate", required_argument, NULL, OPTION_RATE},
+    {"time", required_argument, NULL, OPTION_TIME},
+    {"no-faults", no_argument, NULL, OPTION_NO_FAULTS},
+    {"hashes", no_argument, NULL, OPTION_HASHES},
+    {"trace", required_argument, NULL, OPTION_TRACE},
+    {"mutant", required_argument, NULL, OPTION_MUTANT},
+    {"list-mutants", no_argument, NULL, OPTION_LIST},
+    {"kill-mutants", no_argument, NULL, OPTION_KILL},
+    {"budget", required_argument, NULL, OPTION_BUDGET},
+    {"keep-going", no_argument, NULL, OPTION_KEEP_GOING},
+    {"help", no_argument, NULL, OPTION_HELP},
+    {"transactions", no_argument, NULL, OPTION_TRANSACTIONS},
+    {"queues", no_argument, NULL, OPTION_QUEUES},
+    {"guests", no_argument, NULL, OPTION_GUESTS},
+    {"pages", no_argument, NULL, OPTION_PAGES},
+    {"no-transactions", no_argument, NULL, OPTION_NO_TRANSACTIONS},
+    {"no-guests", no_argument, NULL, OPTION_NO_GUESTS},
+    {"no-pages", no_argument, NULL, OPTION_NO_PAGES},
+    {"faults", required_argument, NULL, OPTION_FAULTS},
+    {"floors", no_argument, NULL, OPTION_FLOORS},
+    {"read-one", no_argument, NULL, OPTION_READ_ONE},
+    {"strict", no_argument, NULL, OPTION_STRICT},
+    {NULL, 0, NULL, 0},
 };
 
 struct command {
@@ -224,6 +242,9 @@ static const char *take_option(struct command *command, int option, const char *
         return NULL;
     case OPTION_FAULTS:
         return faults_parse(value, &run->faults) ? NULL : "--faults wants names such as wipe,partition";
+    case OPTION_STRICT:
+        run->is_strict = true;
+        return NULL;
     case OPTION_TRACE:
         run->trace_path = value;
         return NULL;

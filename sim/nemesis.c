@@ -122,6 +122,7 @@ static bool crash(struct nemesis *nemesis, struct node *node) {
 static void lose_disk(struct nemesis *nemesis, struct node *node, const char *how) {
     world_trace(nemesis->world, "node %u %s", node->index, how);
     nemesis->last_loss = nemesis->world->now;
+    nemesis->disk_lost = nemesis->world->now;
     nemesis->awaits_verdict = false;
     node_crash(node, 0);
     nemesis->node_gone(nemesis->self, node);

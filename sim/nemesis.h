@@ -66,6 +66,7 @@ struct nemesis {
     bool has_restored;
     bool awaits_verdict;      /* the victim runs on the copy */
     struct instant last_loss; /* WIPE, CORRUPT, FORGET or RESTORE */
+    struct instant disk_lost; /* the last WIPE or RESTORE */
     uint64_t interval_ns;
     struct steward steward;
     struct world_event next;

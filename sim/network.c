@@ -118,6 +118,7 @@ static void wait_for_passage(struct network *network, struct endpoint *end, stru
     const uint64_t tick_ns = 250 * NS_PER_MS;
     uint64_t due_ns = (network->world->now.ns / tick_ns + 1) * tick_ns;
     end->last_due_ns = due_ns > end->last_due_ns ? due_ns : end->last_due_ns;
+    network->last_wait = end->node != NULL ? network->world->now : network->last_wait;
     world_schedule(network->world, event, due_ns - network->world->now.ns);
 }
 

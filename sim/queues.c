@@ -1,30 +1,33 @@
 #include "sim/queues.h"
 
 #include "base/ensure.h"
+#include "sim/isolation.h"
 
 #include <stdlib.h>
 
 /* Of one item. */
 struct fate {
-    uint32_t given;    /* to so many consumers */
-    uint32_t there;    /* in so many lists at the end */
-    size_t last_given; /* by that operation */
+    uint32_t count;         /* how many consumers were given it, plus how many lists have it at the end */
+    struct op_record *last; /* the last operation that counted */
+};
+
+struct judgement {
+    struct history *history;
+    struct fate *fates; /* by id */
+    bool *is_spent;     /* by operation: it was in doubt, and has excused an item already */
 };
 
 static bool takes_for_good(enum operation_name name) {
     return name == OP_POP || name == OP_AWAIT_ITEM;
 }
 
-static void follow(const struct history *history, size_t last_reads, struct fate *fates) {
-    for (size_t index = 0; index < history->count; index++) {
-        const struct op_record *operation = &history->operations[index];
-        bool is_given = takes_for_good(operation->name);
-        bool is_there = operation->name == OP_QUEUE_READ && index >= last_reads;
-        for (uint32_t at = 0; (is_given || is_there) && at < operation->read_count; at++) {
-            struct fate *fate = &fates[operation->read[at]];
-            fate->given += is_given ? 1 : 0;
-            fate->there += is_there ? 1 : 0;
-            fate->last_given = index;
+static void follow(struct judgement *judgement, size_t last_reads) {
+    for (size_t index = 0; index < judgement->history->count; index++) {
+        struct op_record *operation = &judgement->history->operations[index];
+        bool counts = takes_for_good(operation->name) || (operation->name == OP_QUEUE_READ && index >= last_reads);
+        for (uint32_t at = 0; counts && at < operation->read_count; at++) {
+            judgement->fates[operation->read[at]].count++;
+            judgement->fates[operation->read[at]].last = operation;
         }
     }
 }
@@ -42,110 +45,116 @@ static bool takes(const struct op_record *operation, uint32_t id) {
            place_in(operation, id) < operation->read_count;
 }
 
-/* One list gave it away twice, or has it still, and an owner had forgotten by then that it was gone. */
-static bool was_back(const struct history *history, uint32_t list, size_t last_reads, uint32_t id) {
-    uint32_t count = 0;
-    struct instant last = {0};
-    for (size_t index = 0; index < history->count; index++) {
-        const struct op_record *operation = &history->operations[index];
-        bool is_there =
-            operation->name == OP_QUEUE_READ && index >= last_reads && place_in(operation, id) < operation->read_count;
-        if (operation->key == list && (is_there || takes(operation, id))) {
-            count++;
-            last = operation->end;
-        }
-    }
-    return count > 1 && history->keys[list].lost.ns != 0 && history->keys[list].lost.ns < last.ns;
+static struct op_record *push_of(const struct history *history, uint32_t id) {
+    return &history->operations[history->writer_of[id]];
 }
 
-/* It left a list twice where the nodes disagreed who serves that, or where one had forgotten that it was gone. */
-static bool may_be_taken_twice(const struct history *history, const struct isolation *isolation, size_t last_reads,
-                               uint32_t id) {
+/* A rotation of a paged list writes two pages at once. The only node that had them may have lost the item's new one. */
+static bool may_lose_an_item(const struct history *history, const struct op_record *operation) {
+    const struct key_record *list = &history->keys[operation->key];
+    return takes_for_good(operation->name) || (operation->is_rotation && list->is_paged &&
+                                               excuse_between(list, EXCUSE_BIT(LOST_DATA), operation->start,
+                                                              excuse_lands_by(list, operation)) != EXCUSE_NONE);
+}
+
+static bool may_copy_an_item(const struct history *history, const struct op_record *operation) {
+    (void)history;
+    return operation->name == OP_MOVE;
+}
+
+/* Uses up the earliest operation in doubt that fits and may have met the item. Items come in the order of their pushes,
+ * so a later item has no use for an operation that an earlier one has passed over. */
+static bool spend_doubt(struct judgement *judgement, uint32_t id,
+                        bool (*fits)(const struct history *, const struct op_record *)) {
+    struct history *history = judgement->history;
+    const struct op_record *last = judgement->fates[id].last;
     for (size_t index = 0; index < history->count; index++) {
-        const struct op_record *operation = &history->operations[index];
-        if (takes(operation, id) &&
-            (isolation_explains(isolation, operation) || was_back(history, operation->key, last_reads, id))) {
-            return true;
+        struct op_record *operation = &history->operations[index];
+        if (operation->outcome == OP_IN_DOUBT && !judgement->is_spent[index] && fits(history, operation) &&
+            excuse_lands_by(&history->keys[operation->key], operation).ns >= push_of(history, id)->start.ns &&
+            (last == NULL || operation->start.ns <= last->end.ns)) {
+            judgement->is_spent[index] = true;
+            return excuse_grant(history, EXCUSE_IN_DOUBT, operation);
         }
     }
     return false;
 }
 
-/* It writes two pages in one piece. One node alone may have had them, and lost the one to which the item went. */
-static bool may_be_torn(const struct history *history, const struct op_record *move) {
-    const struct key_record *list = &history->keys[move->key];
-    return move->is_rotation && list->is_paged && list->damaged.ns >= move->start.ns;
+static enum excuse excuse_for_duplicate(const struct history *history, uint32_t id) {
+    enum excuse excuse = EXCUSE_NONE;
+    for (size_t index = 0; excuse == EXCUSE_NONE && index < history->count; index++) {
+        const struct op_record *operation = &history->operations[index];
+        excuse = takes(operation, id) ? isolation_excuse(history, operation, operation->start) : EXCUSE_NONE;
+    }
+    return excuse;
 }
 
-/* Pops whose end nobody knows, and which may have taken something that was pushed by then, or a moment later: what a
- * node has forwarded before it stopped is done for as long as its deadline allows. */
-static uint32_t count_doubtful(const struct history *history, struct instant since) {
-    enum { DEADLINE_MS = 350 /* sim/run.c */ };
-    uint32_t count = 0;
-    for (size_t index = 0; index < history->count; index++) {
-        const struct op_record *operation = &history->operations[index];
-        bool is_over = operation->outcome == OP_OK || operation->outcome == OP_FAILED;
-        bool is_before = is_over || (operation->outcome == OP_IN_DOUBT &&
-                                     instant_after_ms(operation->end, DEADLINE_MS).ns < since.ns);
-        count += (takes_for_good(operation->name) || may_be_torn(history, operation)) && !is_before ? 1 : 0;
+/* A flush that began after the push, or was not over by then, may rightly have taken the item. */
+static bool may_be_flushed(const struct history *history, const struct op_record *push) {
+    return excuse_between(&history->keys[push->key], EXCUSE_BIT(FLUSH), push->start, WINDOW_STILL_OPEN) != EXCUSE_NONE;
+}
+
+static const char *judge_item(struct judgement *judgement, uint32_t id) {
+    struct history *history = judgement->history;
+    const struct fate *fate = &judgement->fates[id];
+    const struct op_record *push = push_of(history, id);
+    if (push->outcome == OP_OK && fate->count == 0 && !may_be_flushed(history, push) &&
+        !spend_doubt(judgement, id, may_lose_an_item)) {
+        return "an item that was pushed and acknowledged is gone, and no pop that is in doubt can have taken it";
     }
-    return count;
+    if (fate->count > 1 && !excuse_grant(history, excuse_for_duplicate(history, id), fate->last) &&
+        !spend_doubt(judgement, id, may_copy_an_item)) {
+        return "an item was given away twice, or is still there";
+    }
+    return NULL;
 }
 
 /* The later of two pushes by one client to the same end stands further out. */
 static bool is_in_order(const struct history *history, const struct op_record *read, uint32_t first, uint32_t second) {
-    const struct op_record *earlier = &history->operations[history->writer_of[read->read[first]]];
-    const struct op_record *later = &history->operations[history->writer_of[read->read[second]]];
+    const struct op_record *earlier = push_of(history, read->read[first]);
+    const struct op_record *later = push_of(history, read->read[second]);
     bool is_pair = earlier->client == later->client && earlier->is_at_right == later->is_at_right &&
                    earlier->key == read->key && later->key == read->key && earlier->outcome == OP_OK &&
                    later->outcome == OP_OK && earlier->end.ns <= later->start.ns;
     return !is_pair || (first < second) == later->is_at_right;
 }
 
-/* Only of the first list: into the others items are moved. */
-static void judge_order(struct history *history) {
-    const uint32_t first_key = history_first_queue(history);
-    for (size_t index = 0; index < history->count; index++) {
-        struct op_record *read = &history->operations[index];
-        for (uint32_t first = 0; read->name == OP_QUEUE_READ && read->key == first_key && first < read->read_count;
-             first++) {
-            for (uint32_t second = 0; second < read->read_count; second++) {
-                if (!is_in_order(history, read, first, second)) {
-                    read->suspect = "what one client pushed does not stand in the order of its pushes";
-                }
-            }
-            if (place_in(read, read->read[first]) != first) {
-                read->suspect = "an item is twice in one list";
+/* A push gets a wrong position if its coordinator has not seen the one before. */
+static const char *judge_order(struct history *history, struct op_record *read, uint32_t *ret_id) {
+    for (uint32_t second = 0; second < read->read_count; second++) {
+        struct op_record *push = push_of(history, read->read[second]);
+        *ret_id = push->value_id;
+        for (uint32_t first = 0; !push->is_excused && first < read->read_count; first++) {
+            if (!is_in_order(history, read, first, second) &&
+                !excuse_grant(history, isolation_excuse(history, push, push->start), push)) {
+                return "what one client pushed does not stand in the order of its pushes";
             }
         }
+        if (place_in(read, push->value_id) != second &&
+            !excuse_grant(history, isolation_excuse(history, push, push->start), read)) {
+            return "an item is twice in one list";
+        }
     }
+    return NULL;
 }
 
-const char *queues_judge(struct history *history, const struct isolation *isolation, size_t last_reads,
-                         uint32_t *ret_id) {
-    struct fate *fates = calloc(history->value_count + 1, sizeof(*fates));
-    uint32_t gone = 0;
-    struct instant first_gone = {UINT64_MAX};
-    ENSURE(fates != NULL);
-    follow(history, last_reads, fates);
-    for (uint32_t id = 1; id <= history->value_count; id++) {
-        const struct op_record *push = &history->operations[history->writer_of[id]];
-        const struct fate *fate = &fates[id];
-        if (push->name != OP_PUSH || history->keys[push->key].is_flushed) {
-            continue;
-        }
-        if (push->outcome == OP_OK && fate->given + fate->there == 0) {
-            *ret_id = id;
-            gone++;
-            first_gone = push->start.ns < first_gone.ns ? push->start : first_gone;
-        }
-        if (fate->given + fate->there > 1 && !may_be_taken_twice(history, isolation, last_reads, id)) {
-            history->operations[fate->last_given].suspect = "an item was given away twice, or is still there";
-        }
+const char *queues_judge(struct history *history, size_t last_reads, uint32_t *ret_id) {
+    struct judgement judgement = {history, calloc(history->value_count + 1, sizeof(struct fate)),
+                                  calloc(history->count + 1, sizeof(bool))};
+    const char *problem = NULL;
+    ENSURE(judgement.fates != NULL && judgement.is_spent != NULL);
+    follow(&judgement, last_reads);
+    for (uint32_t id = 1; problem == NULL && id <= history->value_count; id++) {
+        problem = push_of(history, id)->name == OP_PUSH ? judge_item(&judgement, id) : NULL;
+        *ret_id = id;
     }
-    free(fates);
-    judge_order(history);
-    return gone > count_doubtful(history, first_gone)
-               ? "an item that was pushed and acknowledged is gone, and no pop that is in doubt can have taken it"
-               : NULL;
+    free(judgement.fates);
+    free(judgement.is_spent);
+    /* Only the first list has a known order: items are moved into the others. */
+    const uint32_t first_list = history_first_queue(history);
+    for (size_t index = 0; problem == NULL && index < history->count; index++) {
+        struct op_record *read = &history->operations[index];
+        problem = read->name == OP_QUEUE_READ && read->key == first_list ? judge_order(history, read, ret_id) : NULL;
+    }
+    return problem;
 }

@@ -1,17 +1,16 @@
-/* What queues promise. Of the items whose push was acknowledged none is gone: each was given to somebody, or is still
- * there, or a pop that ended in doubt may have taken it; so a move never leaves an item in neither list. Each is given
- * to one consumer alone, and what one client pushes stands in the order of its pushes, as long as the nodes agree who
- * is first and nothing is in doubt: who is shown otherwise is suspect (sim/isolation.h). Of an item that was given away
- * twice it may be any of its moves that met a disagreement, long before the second consumer had it. */
+/* What queues promise (G22). Every item whose push was acknowledged was given to a consumer or is still in a list, so a
+ * move never leaves an item in neither list. Each item is given to one consumer, and one client's pushes keep their
+ * order.
+ *
+ * A pop in doubt excuses one lost item, and a move in doubt one duplicate. Other duplicates, and a wrong order, need a
+ * window (sim/excuses.h) around an operation that handled the item. */
 #ifndef GRAMME_SIM_QUEUES_H
 #define GRAMME_SIM_QUEUES_H
 
 #include "sim/history.h"
-#include "sim/isolation.h"
 
 /* The lists as they are at the end were read by operations from `last_reads` on. NULL, or what is wrong, with the id of
- * the item. Marks what is suspect. */
-const char *queues_judge(struct history *history, const struct isolation *isolation, size_t last_reads,
-                         uint32_t *ret_id);
+ * the item. */
+const char *queues_judge(struct history *history, size_t last_reads, uint32_t *ret_id);
 
 #endif

@@ -6,6 +6,7 @@
 #include "replica/replica.h"
 #include "sim/account.h"
 #include "sim/client.h"
+#include "sim/convergence.h"
 #include "sim/detection.h"
 #include "sim/final.h"
 #include "sim/guests.h"
@@ -39,6 +40,7 @@ struct run {
     struct nemesis nemesis;
     struct workload workload;
     struct isolation isolation;
+    struct convergence convergence;
     struct guests guests;
     bool has_guests;
     struct rng rng;
@@ -61,18 +63,24 @@ __attribute__((format(printf, 2, 3))) static void report(struct run *run, const 
     run->world.failed = true;
 }
 
+/* The node should hold the object durably. Returns true if it does, or if it has an excuse. */
+static bool is_held_at(struct run *run, const struct node *node, const struct trace_record *record) {
+    const uint64_t under_way_most_ns = 6 * NS_PER_S; /* it may have lost its disk while its answer was under way */
+    if (account_is_flushed(&run->account, record->key, record->object) ||
+        account_was_reaped(&run->account, record->key, record->object) ||
+        final_is_home(&run->cluster, node, record->key, record->object)) {
+        return true;
+    }
+    struct instant now = run->world.now;
+    struct instant since = {now.ns > under_way_most_ns ? now.ns - under_way_most_ns : 0};
+    enum excuse excuse =
+        excuse_between(history_find_key(&run->history, record->key), EXCUSE_BIT(LOST_DATA), since, now);
+    return node == run->nemesis.victim && excuse_grant(&run->history, excuse, NULL);
+}
+
 /* G9: an owner that acknowledged a hint keeps it through a crash, or what followed it. */
 static void check_is_home(struct run *run, const struct trace_record *record) {
-    const uint64_t under_way_most_ns = 6 * NS_PER_S; /* it may have lost its disk while its answer was under way */
-    const struct nemesis *nemesis = &run->nemesis;
-    const struct node *victim = nemesis->victim;
-    bool is_to_victim = victim != NULL && victim->index == record->peer.value;
-    bool is_excused = is_to_victim && (run->world.now.ns < nemesis->last_loss.ns + under_way_most_ns ||
-                                       account_has_lost(&run->account, victim->index, record->key));
-    is_excused = is_excused || account_is_flushed(&run->account, record->key, record->object);
-    is_excused = is_excused || account_was_reaped(&run->account, record->key, record->object);
-    if (!is_excused &&
-        !final_is_home(&run->cluster, &run->cluster.nodes[record->peer.value], record->key, record->object)) {
+    if (!is_held_at(run, &run->cluster.nodes[record->peer.value], record)) {
         report(run, "G9 key %.*s: a hint was taken for delivered that its owner would lose in a crash",
                (int)record->key.size, (const char *)record->key.data);
     }
@@ -93,32 +101,29 @@ static void check_let_go(struct run *run, const struct trace_record *record) {
     const struct ring *ring = run->cluster.ring;
     struct partition partition = ring_partition_of_key(ring, record->key);
     const struct member_index *list = ring_preference(ring, partition);
-    const struct node *victim = run->nemesis.victim;
-    bool is_excused = account_is_flushed(&run->account, record->key, record->object) ||
-                      account_was_reaped(&run->account, record->key, record->object);
-    for (uint32_t place = 0; !is_excused && place < ring_replica_count(ring); place++) {
-        const struct node *owner = cluster_node_of_member(&run->cluster, list[place]);
-        if (owner != victim && !final_is_home(&run->cluster, owner, record->key, record->object)) {
+    for (uint32_t place = 0; place < ring_replica_count(ring); place++) {
+        if (!is_held_at(run, cluster_node_of_member(&run->cluster, list[place]), record)) {
             report(run, "G10 key %.*s: a former owner deletes what an owner has not", (int)record->key.size,
                    (const char *)record->key.data);
         }
     }
 }
 
-/* G10: from the moment that reads ask the new owners, these have what was acknowledged, W of them each value. It is
- * checked where every write of a key had strict quorums: elsewhere some copies are hints, on their way. */
+/* G10: from the moment that reads ask the new owners, these have what was acknowledged, W of them each value. After
+ * a sloppy quorum some of the copies may still be hints. */
 static void check_committed(struct run *run) {
     for (uint32_t index = 0; index < run->history.key_count; index++) {
         const struct key_record *key = &run->history.keys[index];
         struct view name = view_of_string(key->name);
-        bool is_checked = !key->is_paged && key->is_solo && key->is_durable && key->in_doubt == 0 && !key->is_sloppy &&
-                          key->last_set != 0 && !account_value_is_below(&run->account, name, key->last_set);
+        bool is_checked = !key->is_paged && key->is_solo && key->last_set != 0 && key->last_set != ID_UNKNOWN &&
+                          !account_value_is_below(&run->account, name, key->last_set);
         if (!is_checked) {
             continue;
         }
-        uint32_t lost = run->nemesis.last_loss.ns > 0 ? 1 : 0;
         struct durable_copies copies = final_durable_copies(&run->cluster, &run->account, name, key->last_set);
-        if (copies.owners + lost < WRITE_QUORUM) {
+        uint32_t kinds = EXCUSES_OF_SOLO_KEYS | (copies.owners + 1 == WRITE_QUORUM ? EXCUSE_BIT(LOST_DATA) : 0);
+        enum excuse excuse = excuse_between(key, kinds, run->world.now, run->world.now);
+        if (copies.owners < WRITE_QUORUM && !excuse_grant(&run->history, excuse, NULL)) {
             report(run, "G10 key %s: id %u is on %u of the owners that reads are to ask from now on, not %u", key->name,
                    key->last_set, copies.owners, (unsigned)WRITE_QUORUM);
         }
@@ -133,17 +138,28 @@ static void note_version(struct run *run) {
     run->version = version;
 }
 
+/* Only owners that are in sync count for a read. */
+static bool reads_are_strict(const struct run *run) {
+    const struct keyspace *keyspace = &run->cluster.keyspaces.keyspaces[0];
+    return keyspace->primary_read_quorum >= keyspace->read_quorum;
+}
+
+/* With strict quorums a fallback's copy is only an extra one, and excuses nothing. */
+static void note_sloppy(struct run *run, struct view key) {
+    if (!reads_are_strict(run)) {
+        excuse_open(history_find_key(&run->history, key), EXCUSE_SLOPPY_QUORUM, run->world.now);
+    }
+}
+
 /* A fallback that read for owners out of reach keeps what it saw, and unless quorums are strict that counts for R. So
  * does the copy of an owner that misses a write while the partition moves, and is a fallback afterwards. */
 static void note_fallback(struct run *run, const struct node *node, struct view key) {
-    const struct keyspace *keyspace = &run->cluster.keyspaces.keyspaces[0];
     struct partition partition = ring_partition_of_key(run->cluster.ring, key);
-    bool is_strict = keyspace->primary_read_quorum >= keyspace->read_quorum;
     const struct shard *shard = node->shards[partition_shard(partition, node->shard_count)].shard;
     uint32_t other_owners;
     (void)ring_other_owners(shard->ring, partition, &other_owners);
-    if (!is_strict && (replica_family(shard, partition) == STORAGE_HINTS || other_owners > 0)) {
-        history_find_key(&run->history, key)->is_sloppy = true;
+    if (replica_family(shard, partition) == STORAGE_HINTS || other_owners > 0) {
+        note_sloppy(run, key);
     }
 }
 
@@ -180,10 +196,11 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
     }
     run->second_rounds += record->kind == TRACE_SECOND_ROUND ? 1 : 0;
     if (record->kind == TRACE_HINTED) {
-        history_find_key(&run->history, record->key)->is_sloppy = true;
+        note_sloppy(run, record->key);
         run->hints++;
     } else if (record->kind == TRACE_UNREAD) {
         history_find_key(&run->history, record->key)->unread = run->world.now;
+        excuse_open(history_find_key(&run->history, record->key), EXCUSE_UNREAD, run->world.now);
     } else if (record->kind == TRACE_LINGERS) {
         history_find_key(&run->history, record->key)->lingers = true;
     } else if (record->kind == TRACE_STORED) {
@@ -234,19 +251,24 @@ static bool was_just_mended(const struct run *run, const struct key_record *pair
  * key larger.
  */
 static void check_groups(struct run *run, const struct node *node, uint64_t just_begun_ns) {
-    const struct history *history = &run->history;
-    bool has_lost = node == run->nemesis.victim && run->nemesis.last_loss.ns > 0;
+    struct history *history = &run->history;
     bool was_short =
         node->memory_is_short || (node->relieved.ns > 0 && node->relieved.ns + NS_PER_S > run->world.now.ns);
-    for (size_t index = history->count; !has_lost && !was_short && index-- > 0;) {
-        const struct op_record *operation = &history->operations[index];
+    for (size_t index = history->count; index-- > 0;) {
+        struct op_record *operation = &history->operations[index];
         const struct key_record *pair = &history->keys[operation->key];
         if (operation->start.ns + just_begun_ns < run->world.now.ns) {
             return;
         }
-        if (operation->name == OP_PAIR_ADD && !pair->is_apart && !was_just_mended(run, pair) &&
-            final_has_half(&run->cluster, &run->account, node, view_of_string(pair->name),
-                           view_of_string(history->keys[pair->twin].name), operation->value_id)) {
+        if (operation->name != OP_PAIR_ADD || pair->is_apart ||
+            !final_has_half(&run->cluster, &run->account, node, view_of_string(pair->name),
+                            view_of_string(history->keys[pair->twin].name), operation->value_id)) {
+            continue;
+        }
+        enum excuse excuse =
+            node == run->nemesis.victim ? excuse_during(history, operation, EXCUSE_BIT(LOST_DATA)) : EXCUSE_NONE;
+        excuse = was_short || was_just_mended(run, pair) ? EXCUSE_KEY_BY_KEY : excuse;
+        if (!excuse_grant(history, excuse, operation)) {
             report(run,
                    "G21 key %s: after a crash node %u would have id %u there, and not at the other counter of the pair",
                    pair->name, node->index, operation->value_id);
@@ -261,46 +283,40 @@ static void node_gone(void *self, struct node *node) {
     account_forget_node(&run->account, node->index);
 }
 
-static void note_lost(const struct run *run, struct key_record *key) {
-    key->lost = key->lost.ns == 0 ? run->world.now : key->lost;
+static void note_lost(struct run *run, struct key_record *key, bool may_be_believed) {
+    excuse_open(key, EXCUSE_LOST_DATA, run->world.now);
+    if (may_be_believed) {
+        excuse_open(key, EXCUSE_STALE_REPLICA, run->world.now);
+    }
 }
 
 static void node_wiped(void *self, struct node *node) {
     struct run *run = self;
-    const struct keyspace *keyspace = &run->cluster.keyspaces.keyspaces[0];
     account_wipe_node(&run->account, node->index);
     /* Unless quorums are strict, what an uninformed owner has counts for R, be it old. And where R is 1, a node that
      * was put back to an old disk answers alone until it meets one that knows better. */
-    bool is_strict = keyspace->primary_read_quorum >= keyspace->read_quorum && keyspace->read_quorum > 1;
+    bool may_be_believed = !reads_are_strict(run) || run->cluster.keyspaces.keyspaces[0].read_quorum == 1;
     for (uint32_t index = 0; index < run->history.key_count; index++) {
-        struct key_record *key = &run->history.keys[index];
-        key->damaged = run->world.now;
-        if (!is_strict) {
-            key->is_sloppy = true;
-            note_lost(run, key);
-        }
+        note_lost(run, &run->history.keys[index], may_be_believed);
     }
 }
 
 static void record_lost(void *self, struct node *node, struct view name, bool is_forgotten) {
     struct run *run = self;
     struct key_record *key = history_find_key(&run->history, name);
-    const struct keyspace *keyspace = &run->cluster.keyspaces.keyspaces[0];
-    key->damaged = run->world.now;
     if (!key->is_paged) {
         account_lose_record(&run->account, node->index, name, is_forgotten);
     }
     /* That a record vanished is noticed by a scrub at the earliest: until then it is believed to be absent. Damage is
      * noticed, but where quorums are not strict, what an uninformed owner has counts for R, be it old. */
-    bool is_strict = keyspace->primary_read_quorum >= keyspace->read_quorum;
-    if (is_forgotten || !is_strict) {
-        note_lost(run, key);
-        key->is_sloppy = true;
-    }
+    note_lost(run, key, is_forgotten || !reads_are_strict(run));
 }
 
 static void recall(void *self, struct node *node, bool is_hint, struct view key, const struct object *object) {
     struct run *run = self;
+    if (is_hint) {
+        note_sloppy(run, key); /* a crash may bring back a hint that had been deleted */
+    }
     if (!is_paged(run, key)) {
         account_recall(&run->account, node->index, is_hint, key, object);
     }
@@ -323,16 +339,18 @@ static void acknowledged(void *self, const struct key_record *key, uint32_t valu
     uint32_t primary = run->cluster.keyspaces.keyspaces[0].primary_write_quorum;
     uint32_t owners_least = primary < WRITE_QUORUM ? primary : WRITE_QUORUM; /* N may have been lowered to that */
     /* One that had stored it may have lost its disk before the last answer came. */
-    const struct op_record *operation = &run->history.operations[run->history.writer_of[value_id]];
-    uint32_t lost = run->nemesis.last_loss.ns > 0 && run->nemesis.last_loss.ns >= operation->start.ns ? 1 : 0;
-    bool suffices = copies.all + lost >= WRITE_QUORUM && copies.owners + lost >= owners_least;
+    struct op_record *operation = &run->history.operations[run->history.writer_of[value_id]];
+    bool suffices = copies.all >= WRITE_QUORUM && copies.owners >= owners_least;
+    bool lacks_one = copies.all + 1 >= WRITE_QUORUM && copies.owners + 1 >= owners_least;
+    bool has_lost = run->nemesis.last_loss.ns >= operation->start.ns;
+    enum excuse excuse = lacks_one && has_lost ? EXCUSE_LOST_DATA : EXCUSE_NONE;
     bool is_below = account_value_is_below(&run->account, view_of_string(key->name), value_id);
     for (uint32_t index = 0; key->part == PART_PAIR && index < run->cluster.node_count; index++) {
         if (run->cluster.nodes[index].is_up) {
             check_groups(run, &run->cluster.nodes[index], 10 * NS_PER_MS);
         }
     }
-    if (key->is_durable && !suffices && !is_below) {
+    if (key->is_durable && !suffices && !is_below && !excuse_grant(&run->history, excuse, operation)) {
         report(run,
                "G14 key %s: id %u was acknowledged and would survive on %u nodes, %u of them owners, not %u and %u",
                key->name, value_id, copies.all, copies.owners, (unsigned)WRITE_QUORUM, owners_least);
@@ -367,9 +385,11 @@ static void claims(void *self, struct op_record *operation) {
     }
 }
 
-static const char *problem_of_field(void *self, const struct op_record *read, uint32_t field, uint32_t id) {
+static const char *problem_of_field(void *self, const struct op_record *read, uint32_t field, uint32_t id,
+                                    struct instant *since) {
     struct run *run = self;
-    return run->history.keys[read->key].is_paged ? NULL : account_problem_of_field(&run->account, read, field, id);
+    return run->history.keys[read->key].is_paged ? NULL
+                                                 : account_problem_of_field(&run->account, read, field, id, since);
 }
 
 /* ---- knobs ---- */
@@ -574,6 +594,7 @@ static void begin_guests(struct run *run, const struct run_options *options) {
     run->has_guests = has_guests(options);
     run->cluster.has_users = run->has_guests;
     guests_init(&run->guests, &run->world, &run->cluster, &run->nemesis, options->seed);
+    run->guests.history = &run->history;
 }
 
 /* In quick succession in an eighth of the seeds that have any. */
@@ -586,6 +607,7 @@ static void run_init(struct run *run, const struct run_options *options) {
     world_init(&run->world);
     rng_init(&run->rng, options->seed);
     history_init(&run->history);
+    run->history.is_strict = options->is_strict;
     account_init(&run->account, &run->world, &run->history);
     add_keys(run, options);
     make_keyspaces(run, options, &keyspaces);
@@ -633,6 +655,8 @@ static void run_init(struct run *run, const struct run_options *options) {
     }
     uint32_t usual_key_count = run->history.key_count;
     uint32_t transacting = has_transactions(options) ? begin_transactions(run, options) : 0;
+    history_index_keys(&run->history);
+    convergence_init(&run->convergence, &run->cluster, &run->history, &run->account);
     workload_init(&run->workload, &run->world, &run->cluster, &run->history, options->client_count, transacting,
                   think_ns, &run->rng);
     run->workload.usual_key_count = usual_key_count;
@@ -650,6 +674,7 @@ static void run_init(struct run *run, const struct run_options *options) {
 static void run_release(struct run *run) {
     workload_stop(&run->workload);
     nemesis_release(&run->nemesis);
+    convergence_release(&run->convergence);
     if (run->isolation.cluster != NULL) {
         isolation_release(&run->isolation);
     }
@@ -790,13 +815,19 @@ static void collect(struct run *run, const struct run_options *options, struct r
     } else if (run->account.has_violation) {
         snprintf(result->violation, sizeof(result->violation), "%s", run->account.violation);
     }
-    const struct op_record *breach = isolation_find_breach(&run->isolation);
-    if (!run->world.failed && breach != NULL) {
+    const struct op_record *breach = run->world.failed ? NULL : isolation_find_breach(&run->history);
+    if (breach != NULL) {
         snprintf(result->violation, sizeof(result->violation), "G21 key %s, %s by client %u at %.6f s: %s",
                  run->history.keys[breach->key].name, operation_text(&run->history, breach), breach->client,
                  (double)breach->end.ns / 1e9, breach->suspect);
         run->world.failed = true;
     }
+    if (run->history.refused != EXCUSE_NONE) {
+        size_t length = strlen(result->violation);
+        snprintf(result->violation + length, sizeof(result->violation) - length, " (known failure %s)",
+                 excuse_name(run->history.refused));
+    }
+    result->excuses = excuse_counts_of(&run->history);
     result->passed = !run->world.failed;
     result->trace_hash = run->world.trace_hash;
     result->simulated_ns = run->world.now.ns;
@@ -868,14 +899,14 @@ static void converge(struct run *run, struct run_result *result) {
     wait_for_words_under_way(run);
     final_check(&run->cluster, &run->history, &run->account, result->violation, sizeof(result->violation));
     if (!run->world.failed) {
-        account_check_pairs(&run->account, run->nemesis.last_loss.ns > 0);
+        account_check_pairs(&run->account);
     }
     uint64_t repairs_before = run->repairs;
     uint64_t let_go_before = run->account.let_go;
     size_t last_reads = run->history.count;
     read_everything(run, result);
     uint32_t id = 0;
-    const char *what = run->world.failed ? NULL : queues_judge(&run->history, &run->isolation, last_reads, &id);
+    const char *what = run->world.failed ? NULL : queues_judge(&run->history, last_reads, &id);
     if (what != NULL) {
         report(run, "G22 id %u: %s", id, what);
     }

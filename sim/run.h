@@ -4,6 +4,7 @@
 
 #include "base/mutant.h"
 #include "base/view.h"
+#include "sim/excuses.h"
 #include "sim/nemesis.h"
 
 /* Which keys are hashes, sets and sorted sets. Drawn from the seed: none in half of them, all in a quarter. */
@@ -33,6 +34,7 @@ struct run_options {
     bool is_quiet_network;  /* no faults at all */
     uint32_t faults;        /* these classes and no others; 0: drawn */
     bool reads_one;         /* R is 1 and W is N: much ends within the step in which it began */
+    bool is_strict;         /* known failures fail the run (sim/excuses.h) */
     enum run_hashes hashes;
     enum run_transactions transactions;
     enum run_queues queues;
@@ -48,6 +50,7 @@ struct run_result {
     uint64_t simulated_ns;
     uint64_t operations, ok, failed, in_doubt;
     uint64_t events, deliveries, stamps, second_rounds, hints;
+    struct excuse_counts excuses;
     uint32_t nodes, shards;
     char faults[160];
     bool has_fault[FAULT_CLASSES];

@@ -1,0 +1,139 @@
+#include "sim/convergence.h"
+
+#include "members/roster.h"
+#include "sim/final.h"
+
+enum { LOOK_MS = 250 };
+
+#define CLOSED_HERE (~EXCUSE_BIT(COORDINATOR_CHANGE))
+
+/* A paused node, or a message that waits behind a network partition, can hold a write for any length of time. */
+static bool is_stalled(const struct cluster *cluster) {
+    bool is_stalled = instant_after_ms(cluster->network.last_wait, LOOK_MS).ns >= cluster->world->now.ns;
+    for (uint32_t index = 0; index < cluster->node_count; index++) {
+        is_stalled = is_stalled || (cluster->nodes[index].is_up && cluster->nodes[index].is_paused);
+    }
+    return is_stalled;
+}
+
+static void extend_landing_times(struct convergence *convergence) {
+    struct instant now = convergence->cluster->world->now;
+    for (uint32_t index = 0; index < convergence->history->key_count; index++) {
+        struct key_record *key = &convergence->history->keys[index];
+        if (key->may_land_until.ns >= now.ns) {
+            key->may_land_until = instant_after_ms(now, LANDING_MS);
+        }
+    }
+}
+
+static bool members_are_at_rest(const struct cluster *cluster) {
+    bool are_at_rest = ring_phase(cluster->ring) == RING_REST;
+    for (uint32_t index = 0; index < cluster->node_count; index++) {
+        const struct node *node = &cluster->nodes[index];
+        for (uint32_t at = 0; node->is_up && at < node->shard_count; at++) {
+            are_at_rest = are_at_rest && roster_version(node->shards[at].shard) == ring_version(cluster->ring);
+        }
+    }
+    return are_at_rest;
+}
+
+static bool flush_is_over(const struct convergence *convergence, struct view name) {
+    const struct cluster *cluster = convergence->cluster;
+    uint64_t latest = floors_of_key(&convergence->account->floor, name).value;
+    bool is_over = convergence->history->flushes_pending == 0;
+    for (uint32_t index = 0; index < cluster->node_count; index++) {
+        const struct node *node = &cluster->nodes[index];
+        is_over = is_over && (node->is_up || !node_takes_part(node));
+        for (uint32_t at = 0; node->is_up && at < node->shard_count; at++) {
+            struct floors floors = shard_flush_floor(node->shards[at].shard);
+            is_over = is_over && floors_of_key(&floors, name).value == latest;
+        }
+    }
+    return is_over;
+}
+
+/* Nothing that is under way can change the key any more. */
+static bool is_quiet(const struct convergence *convergence, const struct key_record *key) {
+    bool is_flushing = (key->windows.open & EXCUSE_BIT(FLUSH)) != 0;
+    return key->writes_pending == 0 && key->may_land_until.ns < convergence->cluster->world->now.ns &&
+           (!is_flushing || flush_is_over(convergence, view_of_string(key->name)));
+}
+
+/* The two counters of a pair converge together; any other key is its own partner. */
+static uint32_t partner_of(const struct history *history, uint32_t key) {
+    return history->keys[key].part == PART_PAIR ? history->keys[key].twin : key;
+}
+
+static struct object agreed_object(struct convergence *convergence, const struct key_record *key) {
+    struct object object = final_object_of(convergence->cluster, key);
+    struct hybrid_time floor = floors_of_key(&convergence->account->floor, view_of_string(key->name));
+    return floor.value == 0 ? object : object_above(&object, floor, &convergence->cluster->world->scratch);
+}
+
+static void restart_expectations(struct convergence *convergence, uint32_t index, uint32_t closed) {
+    struct key_record *key = &convergence->history->keys[index];
+    if (key->is_solo && (closed & EXCUSES_OF_SOLO_KEYS) != 0) {
+        struct object object = agreed_object(convergence, key);
+        if (!account_adopt_solo(key, &object)) {
+            excuse_open(key, EXCUSE_TYPE_CONFLICT, convergence->cluster->world->now);
+        }
+    }
+    if (key->is_counter && (closed & EXCUSE_BIT(FLUSH)) != 0) {
+        struct object object = agreed_object(convergence, key);
+        key->added = account_sum_of(&object);
+    }
+    if (key->part == PART_PAIR && index < key->twin) {
+        struct object first = agreed_object(convergence, key);
+        struct object second = agreed_object(convergence, &convergence->history->keys[key->twin]);
+        account_adopt_pair(convergence->account, index, &first, &second);
+        key->added = account_sum_of(&second) < key->added ? account_sum_of(&second) : key->added;
+    }
+}
+
+static void close_windows(struct convergence *convergence) {
+    struct history *history = convergence->history;
+    struct world *world = convergence->cluster->world;
+    bool *has_converged = ARENA_ARRAY(&world->scratch, bool, history->key_count);
+    bool has_candidates = false;
+    for (uint32_t index = 0; index < history->key_count; index++) {
+        const struct key_record *key = &history->keys[index];
+        uint32_t open = key->windows.open | history->keys[partner_of(history, index)].windows.open;
+        has_converged[index] = (open & CLOSED_HERE) != 0 && is_quiet(convergence, key);
+        has_candidates = has_candidates || has_converged[index];
+    }
+    if (!has_candidates) {
+        return;
+    }
+    final_keep_agreed(convergence->cluster, history, has_converged);
+    for (uint32_t index = 0; index < history->key_count; index++) {
+        if (has_converged[index] && has_converged[partner_of(history, index)]) {
+            struct key_record *key = &history->keys[index];
+            uint32_t closed = key->windows.open & CLOSED_HERE;
+            world_trace(world, "the replicas of %s have converged", key->name);
+            excuse_close(key, closed, world->now);
+            restart_expectations(convergence, index, closed);
+        }
+    }
+}
+
+static void look(struct world *world, struct world_event *event) {
+    struct convergence *convergence = CONTAINER_OF(event, struct convergence, look);
+    if (is_stalled(convergence->cluster)) {
+        extend_landing_times(convergence);
+    }
+    if (members_are_at_rest(convergence->cluster)) {
+        close_windows(convergence);
+    }
+    world_schedule(world, event, LOOK_MS * NS_PER_MS);
+}
+
+void convergence_init(struct convergence *convergence, struct cluster *cluster, struct history *history,
+                      struct account *account) {
+    *convergence =
+        (struct convergence){.cluster = cluster, .history = history, .account = account, .look.happen = look};
+    world_schedule(cluster->world, &convergence->look, LOOK_MS * NS_PER_MS);
+}
+
+void convergence_release(struct convergence *convergence) {
+    world_cancel(convergence->cluster->world, &convergence->look);
+}

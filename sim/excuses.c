@@ -1,0 +1,157 @@
+#include "sim/excuses.h"
+
+#include "base/ensure.h"
+#include "sim/history.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+const char *excuse_name(enum excuse excuse) {
+    static const char *const names[EXCUSE_KINDS] = {
+        [EXCUSE_NONE] = "none",
+        [EXCUSE_IN_DOUBT] = "in-doubt",
+        [EXCUSE_SLOPPY_QUORUM] = "sloppy-quorum",
+        [EXCUSE_STALE_REPLICA] = "stale-replica",
+        [EXCUSE_FLUSH] = "flush",
+        [EXCUSE_UNREAD] = "unread",
+        [EXCUSE_TYPE_CONFLICT] = "type-conflict",
+        [EXCUSE_LOST_DATA] = "lost-data",
+        [EXCUSE_COORDINATOR_CHANGE] = "coordinator-change",
+        [EXCUSE_PAUSED_NODE] = "paused-node",
+        [EXCUSE_KEY_BY_KEY] = "key-by-key",
+        [EXCUSE_PURGE_WAITS] = "purge-waits",
+        [EXCUSE_STALE_USERS] = "stale-users",
+        [EXCUSE_PAGED_ORDER] = "paged-order",
+        [EXCUSE_PAGED_LINGERS] = "paged-lingers",
+        [EXCUSE_PAGED_SLOW] = "paged-slow",
+        [KNOWN_HALF_TRANSACTION] = "half-transaction",
+    };
+    return names[excuse];
+}
+
+/* ---- windows ---- */
+
+static bool is_among(uint32_t kinds, enum excuse kind) {
+    return (kinds >> kind & 1) != 0;
+}
+
+static struct excuse_window *latest_window(struct excuse_windows *windows, enum excuse kind) {
+    struct excuse_window *window = &windows->items[windows->count - 1];
+    while (window->kind != kind) {
+        window--;
+    }
+    return window;
+}
+
+void excuse_open(struct key_record *key, enum excuse kind, struct instant from) {
+    struct excuse_windows *windows = &key->windows;
+    if (is_among(windows->open, kind)) {
+        struct excuse_window *window = latest_window(windows, kind);
+        window->from = from.ns < window->from.ns ? from : window->from;
+        return;
+    }
+    struct excuse_window *items = realloc(windows->items, sizeof(*items) * (windows->count + 1));
+    ENSURE(items != NULL);
+    items[windows->count++] = (struct excuse_window){kind, from, WINDOW_STILL_OPEN};
+    windows->items = items;
+    windows->open |= UINT32_C(1) << kind;
+}
+
+void excuse_close(struct key_record *key, uint32_t kinds, struct instant now) {
+    for (int kind = 0; kind < EXCUSE_KINDS; kind++) {
+        if (is_among(key->windows.open & kinds, (enum excuse)kind)) {
+            latest_window(&key->windows, (enum excuse)kind)->to = now;
+        }
+    }
+    key->windows.open &= ~kinds;
+}
+
+static const struct excuse_window *find_window(const struct key_record *key, uint32_t kinds, struct instant from,
+                                               struct instant to) {
+    for (size_t index = 0; index < key->windows.count; index++) {
+        const struct excuse_window *window = &key->windows.items[index];
+        if (is_among(kinds, window->kind) && window->from.ns <= to.ns && window->to.ns >= from.ns) {
+            return window;
+        }
+    }
+    return NULL;
+}
+
+enum excuse excuse_between(const struct key_record *key, uint32_t kinds, struct instant from, struct instant to) {
+    const struct excuse_window *window = find_window(key, kinds, from, to);
+    return window == NULL ? EXCUSE_NONE : window->kind;
+}
+
+enum excuse excuse_during(const struct history *history, const struct op_record *operation, uint32_t kinds) {
+    enum excuse excuse = EXCUSE_NONE;
+    for (uint32_t at = 0; excuse == EXCUSE_NONE && at < operation->key_count; at++) {
+        excuse = excuse_between(&history->keys[operation->keys[at]], kinds, operation->start, operation_end(operation));
+    }
+    return excuse;
+}
+
+struct instant excuse_lands_by(const struct key_record *key, const struct op_record *operation) {
+    if (operation->outcome != OP_IN_DOUBT) {
+        return operation_end(operation);
+    }
+    const struct excuse_window *window = find_window(key, EXCUSE_BIT(IN_DOUBT), operation->end, operation->end);
+    return window == NULL ? operation->end : window->to;
+}
+
+/* ---- counts ---- */
+
+bool excuse_grant(struct history *history, enum excuse excuse, struct op_record *operation) {
+    if (excuse == EXCUSE_NONE) {
+        return false;
+    }
+    if (excuse >= KNOWN_FAILURES_FIRST && history->is_strict) {
+        history->refused = history->refused == EXCUSE_NONE ? excuse : history->refused;
+        return false;
+    }
+    history->granted[excuse]++;
+    if (operation != NULL) {
+        operation->is_excused = true;
+    }
+    return true;
+}
+
+struct excuse_counts excuse_counts_of(const struct history *history) {
+    struct excuse_counts counts = {0};
+    memcpy(counts.granted, history->granted, sizeof(counts.granted));
+    for (size_t index = 0; index < history->count; index++) {
+        const struct op_record *operation = &history->operations[index];
+        counts.excused_operations += operation->is_excused ? 1 : 0;
+        bool is_exposed = operation->outcome != OP_PENDING && excuse_during(history, operation, ~0u) != EXCUSE_NONE;
+        counts.exposed_operations += is_exposed ? 1 : 0;
+    }
+    return counts;
+}
+
+void excuse_counts_add(struct excuse_counts *sum, const struct excuse_counts *counts) {
+    for (int kind = 0; kind < EXCUSE_KINDS; kind++) {
+        sum->granted[kind] += counts->granted[kind];
+    }
+    sum->excused_operations += counts->excused_operations;
+    sum->exposed_operations += counts->exposed_operations;
+}
+
+static void print_granted(const struct excuse_counts *counts, const char *title, int first, int end) {
+    const char *separator = "";
+    printf("%s:", title);
+    for (int kind = first; kind < end; kind++) {
+        if (counts->granted[kind] > 0) {
+            printf("%s %s %llu", separator, excuse_name((enum excuse)kind), (unsigned long long)counts->granted[kind]);
+            separator = ",";
+        }
+    }
+    printf("%s\n", separator[0] == 0 ? " none" : "");
+}
+
+void excuse_counts_print(const struct excuse_counts *counts, uint64_t operations) {
+    double percent = operations == 0 ? 0 : 100.0 / (double)operations;
+    print_granted(counts, "excuses granted", EXCUSE_NONE + 1, KNOWN_FAILURES_FIRST);
+    print_granted(counts, "known failures", KNOWN_FAILURES_FIRST, EXCUSE_KINDS);
+    printf("%llu operations excused (%.3f %%); %.1f %% ran while a window was open on one of their keys\n",
+           (unsigned long long)counts->excused_operations, (double)counts->excused_operations * percent,
+           (double)counts->exposed_operations * percent);
+}
