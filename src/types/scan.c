@@ -16,6 +16,10 @@ static bool read_options(struct type_call *call, struct scan_options *ret) {
         if (has_value && type_is(call, i, VIEW("match"))) {
             ret->pattern = call->arguments[i + 1];
             ret->has_pattern = true;
+            if (pattern_is_too_complex(ret->pattern)) {
+                type_error(call, VIEW(PATTERN_TOO_COMPLEX));
+                return false;
+            }
         } else if (has_value && type_is(call, i, VIEW("count"))) {
             if (!type_integer(call, i + 1, &count)) {
                 return false;

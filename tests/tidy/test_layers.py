@@ -103,6 +103,7 @@ EXTRA_SYMBOLS = {
     "base/ensure.c": {"abort", "write"},
     "base/float_text.c": {"strtold", "strtod", "snprintf"},
     "base/geohash.c": {"sin", "cos", "asin", "sqrt"},
+    "base/pattern.c": {"memmem"},  # searches in linear time
     "types/geo.c": {"snprintf"},
     "script": LUA_SYMBOLS | STRING_SYMBOLS,
     "script/sandbox.c": {"luaopen_base", "luaopen_math"},

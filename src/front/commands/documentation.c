@@ -311,6 +311,10 @@ void run_command_list(struct call *call) {
         call_syntax_error(call);
         return;
     }
+    if (filter == FILTER_PATTERN && pattern_is_too_complex(wanted)) {
+        call_error(call, VIEW(PATTERN_TOO_COMPLEX));
+        return;
+    }
     resp_write_set(call->reply, list_names(NULL, filter, wanted), call_protocol(call));
     (void)list_names(call->reply, filter, wanted);
 }

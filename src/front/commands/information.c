@@ -36,6 +36,12 @@ static const struct view password_setting = {(const uint8_t *)"requirepass", 11}
 void run_config_get(struct call *call) {
     struct front *front = call->front;
     struct settings settings = {call, &front->encoding, 0};
+    for (size_t i = 2; i < call->count; i++) {
+        if (pattern_is_too_complex(call->arguments[i])) {
+            call_error(call, VIEW(PATTERN_TOO_COMPLEX));
+            return;
+        }
+    }
     buffer_clear(settings.reply);
     front->port.configuration(front->port.self, emit_setting, &settings);
     for (unsigned i = 0; i < LATENCY_SETTINGS; i++) {

@@ -63,6 +63,10 @@ static struct operation ask(struct front *front, const struct chain *chain) {
 
 static void begin(struct call *call, const struct pending_kind *kind, struct chain *chain, struct view pattern) {
     struct front *front = call->front;
+    if (pattern_is_too_complex(pattern)) {
+        call_error(call, VIEW(PATTERN_TOO_COMPLEX));
+        return;
+    }
     if (call_must_wait_alone(call)) {
         return;
     }

@@ -1,4 +1,5 @@
 /* PUBSUB: who listens to what, in the whole cluster or, for clients that ask every node, at this one. */
+#include "base/pattern.h"
 #include "front/commands/commands.h"
 #include "front/threads.h"
 
@@ -149,6 +150,8 @@ static void ask(struct call *call, const struct kinds *kinds, enum channel_kind 
 static void ask_channels(struct call *call, enum channel_kind channels) {
     if (call->count > 3) {
         call_wrong_arity(call, call->command);
+    } else if (call->count == 3 && pattern_is_too_complex(call->arguments[2])) {
+        call_error(call, VIEW(PATTERN_TOO_COMPLEX));
     } else {
         ask(call, &channels_kinds, channels);
     }
