@@ -31,9 +31,21 @@ static struct view without_blanks(struct view text) {
     return text;
 }
 
+/* Empty lines before the request line are ignored (RFC 9112, 2.2). They count toward the size limit. */
+static size_t leading_empty_lines_size(struct view bytes) {
+    size_t size = 0;
+    for (;;) {
+        size_t end = size + (size < bytes.size && bytes.data[size] == '\r' ? 1 : 0);
+        if (end == bytes.size || bytes.data[end] != '\n') {
+            return size;
+        }
+        size = end + 1;
+    }
+}
+
 /* The size of the head with its empty line; 0: it is not there yet. */
-static size_t head_size(struct view bytes) {
-    for (size_t at = 0; at + 1 < bytes.size; at++) {
+static size_t head_size(struct view bytes, size_t start) {
+    for (size_t at = start; at + 1 < bytes.size; at++) {
         bool ends_line = bytes.data[at] == '\n';
         if (ends_line && bytes.data[at + 1] == '\n') {
             return at + 2;
@@ -54,8 +66,33 @@ static bool has_control_bytes(struct view line) {
     return false;
 }
 
+/* Reads a target in origin form, "/path?query", or absolute form, "http://host/path?query" (RFC 9112, 3.2). Only the
+ * absolute form sets `ret_host`. False when the target has neither form. */
+static bool read_target(struct view target, struct view *ret_host, struct view *ret_path) {
+    target = view_slice(target, 0, view_find(target, '?'));
+    size_t slash = view_find(target, '/');
+    struct view scheme = view_slice(target, 0, slash);
+    struct view rest = view_slice(target, slash, target.size - slash);
+    *ret_path = target;
+    if (slash == 0) {
+        return target.size > 0;
+    }
+    bool is_http = view_equal_ignoring_case(scheme, VIEW("http:")) || view_equal_ignoring_case(scheme, VIEW("https:"));
+    if (!is_http || !view_starts_with(rest, VIEW("//"))) {
+        return false;
+    }
+    struct view after_slashes = view_slice(rest, 2, rest.size - 2);
+    struct view host = view_slice(after_slashes, 0, view_find(after_slashes, '/'));
+    bool has_path = host.size < after_slashes.size;
+    *ret_host = host;
+    *ret_path =
+        has_path ? view_slice(after_slashes, host.size, after_slashes.size - host.size) : view_slice(rest, 0, 1);
+    /* A user name before the host can disguise the host (RFC 9110, 4.2.4). */
+    return host.size > 0 && view_find(host, '@') == host.size;
+}
+
 /* 0, or why not. */
-static uint16_t read_first_line(struct view line, struct http_request *request) {
+static uint16_t read_first_line(struct view line, struct http_request *request, struct view *ret_target_host) {
     struct view method = take_word(&line);
     struct view target = take_word(&line);
     bool is_old = view_equal(line, VIEW("HTTP/1.0"));
@@ -68,9 +105,9 @@ static uint16_t read_first_line(struct view line, struct http_request *request) 
     request->method = view_equal(method, VIEW("GET"))    ? HTTP_GET
                       : view_equal(method, VIEW("HEAD")) ? HTTP_HEAD
                                                          : HTTP_OTHER_METHOD;
-    request->path = view_slice(target, 0, view_find(target, '?'));
     request->stays = !is_old;
-    return target.data[0] == '/' || request->method == HTTP_OTHER_METHOD ? 0 : BAD_REQUEST;
+    return read_target(target, ret_target_host, &request->path) || request->method == HTTP_OTHER_METHOD ? 0
+                                                                                                        : BAD_REQUEST;
 }
 
 /* Said once at most: who says it twice may mean either. */
@@ -78,6 +115,19 @@ static uint16_t keep_once(struct view *to, struct view value) {
     bool is_first = to->size == 0;
     *to = value;
     return is_first && value.size > 0 ? 0 : BAD_REQUEST;
+}
+
+/* Whether a comma-separated list contains the token (RFC 9110, 5.6.1). */
+static bool has_token(struct view list, struct view token) {
+    for (size_t at = 0; at < list.size;) {
+        struct view rest = view_slice(list, at, list.size - at);
+        struct view item = view_slice(rest, 0, view_find(rest, ','));
+        if (view_equal_ignoring_case(without_blanks(item), token)) {
+            return true;
+        }
+        at += item.size + 1;
+    }
+    return false;
 }
 
 static uint16_t read_field(struct view line, struct http_request *request) {
@@ -93,7 +143,7 @@ static uint16_t read_field(struct view line, struct http_request *request) {
     if (view_equal_ignoring_case(name, VIEW("authorization"))) {
         return keep_once(&request->authorization, value);
     }
-    if (view_equal_ignoring_case(name, VIEW("connection")) && view_equal_ignoring_case(value, VIEW("close"))) {
+    if (view_equal_ignoring_case(name, VIEW("connection")) && has_token(value, VIEW("close"))) {
         request->stays = false;
     }
     bool has_length = view_equal_ignoring_case(name, VIEW("content-length")) && !view_equal(value, VIEW("0"));
@@ -102,24 +152,31 @@ static uint16_t read_field(struct view line, struct http_request *request) {
 
 static uint16_t read_head(struct view head, struct http_request *request) {
     struct view line = take_line(&head);
-    uint16_t problem = has_control_bytes(line) ? BAD_REQUEST : read_first_line(line, request);
+    struct view target_host = {0};
+    uint16_t problem = has_control_bytes(line) ? BAD_REQUEST : read_first_line(line, request, &target_host);
     bool needs_host = request->stays;
     while (problem == 0 && (line = take_line(&head)).size > 0) {
         problem = has_control_bytes(line) ? BAD_REQUEST : read_field(line, request);
     }
-    return problem == 0 && needs_host && request->host.size == 0 ? BAD_REQUEST : problem;
+    if (problem == 0 && needs_host && request->host.size == 0) {
+        return BAD_REQUEST;
+    }
+    /* The host in an absolute target overrides the Host field (RFC 9112, 3.2.2). */
+    request->host = target_host.size > 0 ? target_host : request->host;
+    return problem;
 }
 
 enum http_reading http_request_read(struct view bytes, struct http_request *ret_request, size_t *ret_size,
                                     uint16_t *ret_status) {
-    size_t size =
-        head_size(view_slice(bytes, 0, bytes.size < HTTP_REQUEST_BYTES_MOST ? bytes.size : HTTP_REQUEST_BYTES_MOST));
+    bytes = view_slice(bytes, 0, bytes.size < HTTP_REQUEST_BYTES_MOST ? bytes.size : HTTP_REQUEST_BYTES_MOST);
+    size_t start = leading_empty_lines_size(bytes);
+    size_t size = head_size(bytes, start);
     *ret_request = (struct http_request){.method = HTTP_OTHER_METHOD};
     if (size == 0) {
         *ret_status = HEAD_TOO_LARGE;
         return bytes.size < HTTP_REQUEST_BYTES_MOST ? HTTP_MORE : HTTP_REFUSED;
     }
     *ret_size = size;
-    *ret_status = read_head(view_slice(bytes, 0, size), ret_request);
+    *ret_status = read_head(view_slice(bytes, start, size - start), ret_request);
     return *ret_status == 0 ? HTTP_REQUEST : HTTP_REFUSED;
 }

@@ -48,6 +48,11 @@ void http_response_write(struct buffer *output, const struct http_response *resp
     add_number(output, response->body.size);
     add(output, "\r\n");
     add(output, statuses[at].more);
+    if (response->date != NULL) {
+        add(output, "Date: ");
+        add(output, response->date);
+        add(output, "\r\n");
+    }
     add(output, "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
                 "connect-src 'self'; frame-ancestors 'none'\r\n"
                 "Cross-Origin-Resource-Policy: same-origin\r\n"

@@ -11,7 +11,8 @@ struct http_response {
     uint16_t status;
     const char *type;
     struct view body;
-    bool is_head; /* the body is left out, but not its size */
+    const char *date; /* the value of the Date field (RFC 9110, 5.6.7); NULL: no such field */
+    bool is_head;     /* the body is left out, but not its size */
     bool stays;
 };
 

@@ -3,10 +3,12 @@
 
 import base64
 import contextlib
+import email.utils
 import http.client
 import json
 import socket
 import sys
+import time
 
 from harness import Cluster, encode, eventually, run_tests
 from test_loading import start_held
@@ -52,6 +54,10 @@ def test_documents():
             head = ask(node, path, method="HEAD")
             assert (head.status, head.body) == (200, "")
         assert ask(node, "/nothing").status == 404
+        date = ask(node, "/health/live").getheader("Date")
+        assert date and abs(email.utils.parsedate_to_datetime(date).timestamp() - time.time()) < 600, date
+        assert ask(node, f"http://{node.host}/state.json").status == 200
+        assert ask(node, "http://elsewhere.example/state.json", {"Host": node.host}).status == 421
         ring = json.loads(ask(node, "/ring.json").body)
         assert ring["members"] == [node.id] and ring["owners"] == [[0]] * 1024
 

@@ -50,6 +50,9 @@ static void test_who_stays(void **state) {
     } cases[] = {
         {"GET / HTTP/1.1\nHost: a\n\n", true},
         {"GET / HTTP/1.1\nHost: a\nConnection: Close\n\n", false},
+        {"GET / HTTP/1.1\nHost: a\nConnection: TE, close\n\n", false},
+        {"GET / HTTP/1.1\nHost: a\nConnection: ,close ,TE\nConnection: TE\n\n", false},
+        {"GET / HTTP/1.1\nHost: a\nConnection: TE, closed,\n\n", true},
         {"GET / HTTP/1.0\n\n", false},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -58,6 +61,33 @@ static void test_who_stays(void **state) {
         uint16_t status;
         assert_int_equal(http_request_read(view_of_string(cases[i].text), &request, &size, &status), HTTP_REQUEST);
         assert_int_equal(request.stays, cases[i].stays);
+    }
+}
+
+static void test_absolute_targets_and_leading_empty_lines(void **state) {
+    (void)state;
+    static const struct {
+        const char *text;
+        const char *host;
+        const char *path;
+    } cases[] = {
+        {"GET http://b:8001/metrics?x=/y HTTP/1.1\r\nHost: a\r\n\r\n", "b:8001", "/metrics"},
+        {"GET HTTPS://[::1]?x=/y HTTP/1.1\r\nHost: a\r\n\r\n", "[::1]", "/"},
+        {"GET http://b HTTP/1.0\r\n\r\n", "b", "/"},
+        {"\r\n\n\r\nGET /metrics HTTP/1.1\r\nHost: a\r\n\r\n", "a", "/metrics"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct view text = view_of_string(cases[i].text);
+        struct http_request request;
+        size_t size;
+        uint16_t status;
+        for (size_t part = 0; part < text.size; part++) {
+            assert_int_equal(http_request_read(view_slice(text, 0, part), &request, &size, &status), HTTP_MORE);
+        }
+        assert_int_equal(http_request_read(text, &request, &size, &status), HTTP_REQUEST);
+        assert_int_equal(size, text.size);
+        assert_true(view_equal(request.host, view_of_string(cases[i].host)));
+        assert_true(view_equal(request.path, view_of_string(cases[i].path)));
     }
 }
 
@@ -75,10 +105,15 @@ static void test_what_is_refused(void **state) {
         {"GET / HTTP/1.1\r\nHost: a\x01\r\n\r\n", 400},
         {"GET / HTTP/1.1\r\nHost: a\rX: b\r\n\r\n", 400},
         {"GET / HTTP/1.1\r\nno field\r\n\r\n", 400},
-        {"GET http://a/ HTTP/1.1\r\nHost: a\r\n\r\n", 400},
+        {"GET http://a/ HTTP/1.1\r\n\r\n", 400},
+        {"GET ftp://a/ HTTP/1.1\r\nHost: a\r\n\r\n", 400},
+        {"GET http:/a HTTP/1.1\r\nHost: a\r\n\r\n", 400},
+        {"GET http:/// HTTP/1.1\r\nHost: a\r\n\r\n", 400},
+        {"GET http://localhost:1@a/ HTTP/1.1\r\nHost: a\r\n\r\n", 400},
+        {"GET ?a HTTP/1.1\r\nHost: a\r\n\r\n", 400},
         {"GET /\r\n\r\n", 400},
         {"*1\r\n$4\r\nPING\r\n\r\n", 400},
-        {"\r\n\r\n", 400},
+        {" \r\n\r\n", 400},
         {"GET / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\n", 413},
         {"GET / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n", 413},
         {"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", 505},
@@ -122,11 +157,9 @@ static void test_the_limit(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_is_understood),
-        cmocka_unit_test(test_in_pieces),
-        cmocka_unit_test(test_who_stays),
-        cmocka_unit_test(test_what_is_refused),
-        cmocka_unit_test(test_other_methods_are_read),
+        cmocka_unit_test(test_what_is_understood), cmocka_unit_test(test_absolute_targets_and_leading_empty_lines),
+        cmocka_unit_test(test_in_pieces),          cmocka_unit_test(test_who_stays),
+        cmocka_unit_test(test_what_is_refused),    cmocka_unit_test(test_other_methods_are_read),
         cmocka_unit_test(test_the_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
