@@ -6,6 +6,7 @@
 #include "server/config/encoding.h"
 #include "server/config/parser.h"
 #include "server/config/settings.h"
+#include "server/control_group.h"
 #include "server/memory.h"
 #include "wire/member_record.h"
 
@@ -123,8 +124,8 @@ static bool read_whole(const char *path, struct buffer *text, struct config_erro
 }
 
 static uint32_t processor_count(void) {
-    long count = sysconf(_SC_NPROCESSORS_ONLN);
-    return count < 1 ? 1 : count > LIMIT_SHARDS ? LIMIT_SHARDS : (uint32_t)count;
+    uint32_t count = usable_processors();
+    return count > LIMIT_SHARDS ? LIMIT_SHARDS : count;
 }
 
 static bool load(const char *path, const struct ring_options *shape, struct config *ret_config,

@@ -1,5 +1,7 @@
 #include "server/memory.h"
 
+#include "server/control_group.h"
+
 #include <stddef.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -53,6 +55,6 @@ void memory_give_back(void) {
 
 uint64_t memory_of_machine(void) {
     uint64_t machine = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
-    uint64_t group = number_of_file("/sys/fs/cgroup/memory.max", "%llu"); /* or the word "max" */
-    return group != 0 && group < machine ? group : machine;
+    uint64_t group = control_group_memory_bytes("");
+    return group < machine ? group : machine;
 }
