@@ -1,6 +1,7 @@
 #include "front/rights.h"
 
 #include "base/pattern.h"
+#include "front/absent_commands.h"
 #include "front/categories.h"
 #include "front/commands/commands.h"
 #include "users/words.h"
@@ -51,7 +52,7 @@ static const char *read_rule(const struct command_index *commands, struct view r
     size_t bar = view_find(name, '|');
     const struct command *command = command_find(commands, view_slice(name, 0, bar), &refusal);
     if (command == NULL) {
-        return refusal == NULL ? unknown_name : NULL;
+        return refusal != NULL || command_is_absent(view_slice(name, 0, bar)) ? NULL : unknown_name;
     }
     ret_rule->command = command;
     if (bar == name.size) {
@@ -64,7 +65,12 @@ static const char *read_rule(const struct command_index *commands, struct view r
     }
     size_t next_bar = view_find(behind, '|');
     ret_rule->command = command_find_subcommand(command, view_slice(behind, 0, next_bar));
-    if (ret_rule->command == NULL || (next_bar < behind.size && !ret_rule->allows)) {
+    /* DEBUG has no subcommands in Redis, where "+debug|word" allows any word as the first argument. */
+    bool allows_debug_word =
+        ret_rule->allows && behind.size > 0 && view_equal(view_of_string(command->name), VIEW("debug"));
+    bool is_known =
+        ret_rule->command != NULL || allows_debug_word || command_is_absent(view_slice(name, 0, bar + 1 + next_bar));
+    if (!is_known || (next_bar < behind.size && !ret_rule->allows)) {
         return unknown_name;
     }
     return next_bar < behind.size ? "Allowing first-arg of a subcommand is not supported" : NULL;
@@ -161,6 +167,17 @@ bool rights_have_key(const struct rights *rights, unsigned uses, struct view key
     return rights->user.has_all_keys;
 }
 
+bool rights_read_all_keys(const struct rights *rights) {
+    struct view bytes = buffer_view(&rights->keys);
+    const struct key_rule *rules = (const void *)bytes.data;
+    for (size_t i = 0; i < bytes.size / sizeof(*rules); i++) {
+        if ((rules[i].uses & USER_READS) != 0 && view_equal(rules[i].pattern, VIEW("*"))) {
+            return true;
+        }
+    }
+    return rights->user.has_all_keys;
+}
+
 bool rights_have_channel(const struct rights *rights, struct view channel, bool is_pattern) {
     struct view rest = buffer_view(&rights->user.channels);
     struct view word;
@@ -179,19 +196,38 @@ static unsigned uses_of(uint32_t key_flags) {
     return ((key_flags & KEY_ACCESS) != 0 ? USER_READS : 0U) | ((key_flags & writes) != 0 ? USER_WRITES : 0U);
 }
 
+/* ZADD with INCR replies with the new score, although its key flags, which are those of Redis, say that it only writes.
+ * The options end at the first score, so a member named "incr" does not count. */
+static bool is_zadd_incr(const struct command *command, const struct view *arguments, size_t count) {
+    static const char *const other_options[] = {"nx", "xx", "gt", "lt", "ch"};
+    bool is_option = view_equal(view_of_string(command->name), VIEW("zadd"));
+    for (size_t i = 2; is_option && i < count; i++) {
+        if (view_equal_ignoring_case(arguments[i], VIEW("incr"))) {
+            return true;
+        }
+        is_option = false;
+        for (size_t j = 0; j < sizeof(other_options) / sizeof(other_options[0]); j++) {
+            is_option = is_option || view_equal_ignoring_case(arguments[i], view_of_string(other_options[j]));
+        }
+    }
+    return false;
+}
+
 static enum denial check_keys(const struct rights *rights, const struct command *command, const struct view *arguments,
                               size_t count, struct view *ret_key) {
     if (rights->user.has_all_keys) {
         return DENIED_NOTHING;
     }
-    /* They have no keys, and reach all. */
-    if (command->run == run_flushall) {
+    /* Neither names a key, but a flush deletes every key and MONITOR shows what is written to every key. */
+    if (command->run == run_flushall || (command->run == run_monitor && !rights_read_all_keys(rights))) {
         *ret_key = VIEW("*");
         return DENIED_KEY;
     }
+    uint32_t extra_flags = is_zadd_incr(command, arguments, count) ? KEY_ACCESS : 0;
     for (size_t key = command_next_key(command, arguments, count, 0); key != 0;
          key = command_next_key(command, arguments, count, key)) {
-        if (!rights_have_key(rights, uses_of(command_key_flags(command, arguments, count, key)), arguments[key])) {
+        uint32_t flags = command_key_flags(command, arguments, count, key) | extra_flags;
+        if (!rights_have_key(rights, uses_of(flags), arguments[key])) {
             *ret_key = arguments[key];
             return DENIED_KEY;
         }

@@ -48,6 +48,8 @@ enum denial rights_check(struct rights *rights, const struct command *command, c
                          size_t count, struct view *ret_object);
 /* `uses`: of enum user_key_right, all of which are needed; 0: any will do. */
 bool rights_have_key(const struct rights *rights, unsigned uses, struct view key);
+/* Whether the user has ~* or %R~*. MONITOR and the slow log show other clients' values only to such a user. */
+bool rights_read_all_keys(const struct rights *rights);
 /* A pattern that is listened to must be one that the user has, word for word. */
 bool rights_have_channel(const struct rights *rights, struct view channel, bool is_pattern);
 

@@ -419,8 +419,8 @@ static const struct command table[] = {
      "Tells the context and all concurrent values of a hash's field", LEAF},
     {"gramme.hset", run_gramme_hset, -4, COMMAND_WRITE | COMMAND_DENYOOM, GROUP_HASH, ONE_KEY(KEY_RW | KEY_UPDATE),
      NULL, GRAMME_VERSION, "Writes a field's value that follows what a context has seen", LEAF},
-    {"gramme.explain", run_gramme_explain, 2, COMMAND_READONLY, GROUP_SERVER, ONE_KEY(KEY_RO), random_output,
-     GRAMME_VERSION, "Tells where a key lies and what each of its owners holds", LEAF},
+    {"gramme.explain", run_gramme_explain, 2, COMMAND_READONLY, GROUP_SERVER, ONE_KEY(KEY_RO | KEY_ACCESS),
+     random_output, GRAMME_VERSION, "Tells where a key lies and what each of its owners holds", LEAF},
 
     {"gramme.keyspaces", run_gramme_keyspaces, 1, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, GRAMME_VERSION,
      "Tells the version of the table of keyspaces, and each of them", LEAF},

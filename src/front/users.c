@@ -212,8 +212,10 @@ static bool may_listen_on(const struct session *session) {
     for (struct list_node *node = list_first(subscriptions); node != NULL; node = list_next(subscriptions, node)) {
         const struct channel *channel = CONTAINER_OF(node, struct subscription, of_session)->channel;
         bool is_pattern = channel->kind == CHANNEL_PATTERN;
-        if (channel->kind != CHANNEL_MONITOR &&
-            !rights_have_channel(session->user, blob_view(&channel->name), is_pattern)) {
+        bool is_permitted = channel->kind == CHANNEL_MONITOR
+                                ? rights_read_all_keys(session->user)
+                                : rights_have_channel(session->user, blob_view(&channel->name), is_pattern);
+        if (!is_permitted) {
             return false;
         }
     }

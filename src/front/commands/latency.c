@@ -1,6 +1,7 @@
 /* SLOWLOG, LATENCY, DEBUG SLEEP: what took long, in all threads of this node (Redis command reference). */
 #include "front/commands/commands.h"
 #include "front/latency.h"
+#include "front/rights.h"
 #include "front/text.h"
 #include "front/threads.h"
 
@@ -126,14 +127,21 @@ static void write_cut(struct buffer *reply, struct view start, size_t more, cons
     resp_write_bulk(reply, view_of(text, (size_t)(to - text)));
 }
 
-static void write_typed(struct buffer *reply, struct view text) {
+/* Arguments hold values, so a user who may not read every key sees only the names of commands. */
+static bool sees_arguments(const struct session *session) {
+    return session != NULL &&
+           (!session->is_restricted || (session->user != NULL && rights_read_all_keys(session->user)));
+}
+
+static void write_typed(struct buffer *reply, struct view text, bool with_arguments) {
     struct reader typed = reader_of(text);
     size_t total = latency_typed_count(&typed);
     uint32_t kept = count_typed(typed);
+    kept = with_arguments || kept == 0 ? kept : 1;
     size_t bytes;
     struct view start;
     resp_write_array(reply, kept + (kept < total ? 1 : 0));
-    while (latency_read_typed(&typed, &bytes, &start)) {
+    for (uint32_t i = 0; i < kept && latency_read_typed(&typed, &bytes, &start); i++) {
         if (start.size == bytes) {
             resp_write_bulk(reply, start);
         } else {
@@ -145,12 +153,12 @@ static void write_typed(struct buffer *reply, struct view text) {
     }
 }
 
-static void write_slow(struct buffer *reply, const struct slow *slow) {
+static void write_slow(struct buffer *reply, const struct slow *slow, bool with_arguments) {
     resp_write_array(reply, 7);
     resp_write_integer(reply, (int64_t)slow->id);
     resp_write_integer(reply, (int64_t)slow->second);
     resp_write_integer(reply, (int64_t)slow->us);
-    write_typed(reply, slow->typed);
+    write_typed(reply, slow->typed, with_arguments);
     resp_write_bulk(reply, slow->address);
     resp_write_bulk(reply, slow->client);
     write_phases(reply, slow->phases);
@@ -167,7 +175,7 @@ static void finish_get(struct answer *answer) {
     uint32_t told = answer->pending->option < count ? answer->pending->option : count;
     resp_write_array(answer->reply, told);
     for (uint32_t i = 0; i < told; i++) {
-        write_slow(answer->reply, &slow[i]);
+        write_slow(answer->reply, &slow[i], sees_arguments(answer->pending->session));
     }
 }
 
@@ -190,6 +198,11 @@ void run_slowlog_get(struct call *call) {
     }
     if (call->count == 3 && (!view_to_int64(call->arguments[2], &count) || count < -1)) {
         call_error(call, VIEW("ERR count should be greater than or equal to -1"));
+        return;
+    }
+    /* The web page asks on behalf of a visitor only to learn how much to show (server/monitor/admission.h). */
+    if (call->session->is_uncounted && !sees_arguments(call->session)) {
+        resp_write_integer(call->reply, 0);
         return;
     }
     uint8_t word = THREAD_SLOW;

@@ -83,10 +83,11 @@ static size_t read_replies(struct view text, struct view replies[REPLIES_MOST]) 
 }
 
 static enum admission_outcome judge(const struct admission *admission, const struct view *replies,
-                                    bool *ret_sees_slow) {
+                                    enum slow_detail *ret_slow_detail) {
     struct view of_info = replies[admission->has_login ? 1 : 0];
     bool is_wrong = admission->has_login && replies[0].data[0] == '-';
-    *ret_sees_slow = replies[admission->has_login ? 2 : 1].data[0] == '*';
+    uint8_t of_slow_log = replies[admission->has_login ? 2 : 1].data[0];
+    *ret_slow_detail = of_slow_log == '*' ? SLOW_ARGUMENTS : of_slow_log == ':' ? SLOW_NAMES : SLOW_HIDDEN;
     if (is_wrong || view_starts_with(of_info, VIEW("-NOAUTH"))) {
         return ADMISSION_NEEDS_LOGIN;
     }
@@ -96,7 +97,7 @@ static enum admission_outcome judge(const struct admission *admission, const str
     return of_info.data[0] == '$' ? ADMISSION_GRANTED : ADMISSION_REFUSED;
 }
 
-enum admission_outcome admission_read(struct admission *admission, bool *ret_sees_slow) {
+enum admission_outcome admission_read(struct admission *admission, enum slow_detail *ret_slow_detail) {
     struct view replies[REPLIES_MOST];
     size_t room = ADMISSION_ANSWER_BYTES_MOST - buffer_size(&admission->answer);
     ssize_t count = recv(admission->descriptor, buffer_reserve(&admission->answer, room + 1), room, 0);
@@ -107,7 +108,7 @@ enum admission_outcome admission_read(struct admission *admission, bool *ret_see
     size_t wanted = admission->has_login ? 3 : 2;
     size_t found = read_replies(buffer_view(&admission->answer), replies);
     if (found >= wanted) {
-        return judge(admission, replies, ret_sees_slow);
+        return judge(admission, replies, ret_slow_detail);
     }
     /* Strangers from other machines are told why, and sent away at once. */
     bool is_denied = found > 0 && view_starts_with(replies[found - 1], VIEW("-DENIED"));

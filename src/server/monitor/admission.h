@@ -3,7 +3,7 @@
  *
  *      AUTH name password      if the request had them; a certificate may have named him already
  *      INFO                    refused: he sees nothing
- *      SLOWLOG GET             refused: he sees no commands of others
+ *      SLOWLOG GET             refused: he sees no commands of others; an integer: he sees only their names
  *
  * Every rule for clients holds here by that, with no rule of its own: users and their rights, that strangers from other
  * machines are not served while `default` needs no password, how long a wrong password takes, ACL LOG. No other node is
@@ -12,6 +12,7 @@
 #define GRAMME_SERVER_MONITOR_ADMISSION_H
 
 #include "server/loop.h"
+#include "server/monitor/state.h"
 
 enum { ADMISSION_ANSWER_BYTES_MOST = 4096 };
 
@@ -38,7 +39,7 @@ enum admission_outcome {
 /* `names`: what the visitor's certificate names, sized. While there are loops. */
 bool admission_begin(struct admission *admission, struct node *node, const struct arrival *visitor, struct view names,
                      const struct admission_login *login);
-enum admission_outcome admission_read(struct admission *admission, bool *ret_sees_slow);
+enum admission_outcome admission_read(struct admission *admission, enum slow_detail *ret_slow_detail);
 /* At any time. */
 void admission_end(struct admission *admission);
 

@@ -84,7 +84,7 @@ static void answer_with(struct monitor *monitor, struct visitor *visitor, const 
         metrics_write(monitor->node, overview, text);
         answer(monitor, visitor, 200, EXPOSITION_TYPE, buffer_view(text));
     } else if (view_equal(path, VIEW("/state.json"))) {
-        state_write(monitor->node, overview, visitor->sees_slow, text);
+        state_write(monitor->node, overview, visitor->slow_detail, text);
         answer(monitor, visitor, 200, "application/json", buffer_view(text));
     } else if (overview != NULL && overview->ring != NULL) {
         state_write_ring(overview, text);
@@ -143,7 +143,7 @@ static void ask_for_admission(struct monitor *monitor, struct visitor *visitor) 
 
 static void hear_admission(struct monitor *monitor, struct visitor *visitor) {
     const struct page *page = page_of(visitor->request.path);
-    switch (admission_read(&visitor->admission, &visitor->sees_slow)) {
+    switch (admission_read(&visitor->admission, &visitor->slow_detail)) {
     case ADMISSION_WAITS:
         break;
     case ADMISSION_GRANTED:

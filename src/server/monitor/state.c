@@ -181,7 +181,7 @@ static size_t find_slow(const struct overview *overview, struct slow *slow) {
     return count;
 }
 
-static void write_typed(struct json *json, struct view text) {
+static void write_typed(struct json *json, struct view text, size_t words_max) {
     struct reader typed = reader_of(text);
     size_t total = latency_typed_count(&typed);
     size_t told = 0;
@@ -190,7 +190,7 @@ static void write_typed(struct json *json, struct view text) {
     struct buffer word;
     buffer_init(&word);
     json_begin(json, VIEW("words"), '[');
-    for (; latency_read_typed(&typed, &bytes, &start); told++) {
+    for (; told < words_max && latency_read_typed(&typed, &bytes, &start); told++) {
         buffer_clear(&word);
         buffer_append_view(&word, start);
         buffer_append_view(&word, start.size < bytes ? VIEW("\u2026") : VIEW(""));
@@ -201,7 +201,7 @@ static void write_typed(struct json *json, struct view text) {
     json_number(json, VIEW("more"), total - told);
 }
 
-static void write_slow(struct json *json, const struct overview *overview) {
+static void write_slow(struct json *json, const struct overview *overview, enum slow_detail detail) {
     struct slow slow[SLOW_SHOWN];
     size_t count = find_slow(overview, slow);
     json_begin(json, VIEW("slow"), '[');
@@ -210,7 +210,7 @@ static void write_slow(struct json *json, const struct overview *overview) {
         json_number(json, VIEW("at"), slow[i].second);
         json_number(json, VIEW("us"), slow[i].us);
         json_text(json, VIEW("client"), slow[i].address);
-        write_typed(json, slow[i].typed);
+        write_typed(json, slow[i].typed, detail == SLOW_ARGUMENTS ? SIZE_MAX : 1);
         json_end(json, '}');
     }
     json_end(json, ']');
@@ -218,7 +218,8 @@ static void write_slow(struct json *json, const struct overview *overview) {
 
 /* ---- the documents ---- */
 
-void state_write(const struct node *node, const struct overview *overview, bool shows_slow, struct buffer *text) {
+void state_write(const struct node *node, const struct overview *overview, enum slow_detail slow_detail,
+                 struct buffer *text) {
     struct json json = {.output = text};
     json_begin(&json, JSON_NO_NAME, '{');
     write_node(&json, node, overview);
@@ -232,8 +233,8 @@ void state_write(const struct node *node, const struct overview *overview, bool 
         write_commands(&json, &overview->figures);
         write_keyspaces(&json, overview);
         write_troubles(&json);
-        if (shows_slow) {
-            write_slow(&json, overview);
+        if (slow_detail != SLOW_HIDDEN) {
+            write_slow(&json, overview, slow_detail);
         }
     }
     json_end(&json, '}');

@@ -5,8 +5,12 @@
 
 #include "server/monitor/overview.h"
 
-/* `overview`: NULL while the node reads its data. `shows_slow`: the visitor may see what others typed. */
-void state_write(const struct node *node, const struct overview *overview, bool shows_slow, struct buffer *text);
+/* How much of other clients' slow commands a visitor may see. */
+enum slow_detail { SLOW_HIDDEN, SLOW_NAMES, SLOW_ARGUMENTS };
+
+/* `overview`: NULL while the node reads its data. */
+void state_write(const struct node *node, const struct overview *overview, enum slow_detail slow_detail,
+                 struct buffer *text);
 
 /* { ring, members: [id], owners: [[place among the members] by partition] } */
 void state_write_ring(const struct overview *overview, struct buffer *text);

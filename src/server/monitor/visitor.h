@@ -28,7 +28,7 @@ struct visitor {
     struct http_request request; /* borrows from the input */
     size_t request_size;
     struct admission admission;
-    bool sees_slow;
+    enum slow_detail slow_detail;
     uint64_t round; /* WAITING: of questions to the shards */
 };
 
