@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <openssl/pem.h>
 #include <stdio.h>
 #include <strings.h>
 #include <sys/random.h>
@@ -20,13 +21,18 @@ static bool find_authority(const char *folder, struct issued *paths, struct cert
            make_path(paths->key, folder, "ca", ".key", ret_error);
 }
 
+static bool make_folder(const char *folder, struct certificate_error *ret_error) {
+    return mkdir(folder, 0700) == 0 || errno == EEXIST ||
+           certificate_fail(ret_error, "cannot make the folder %s: %s", folder, strerror(errno));
+}
+
 bool authority_found(const char *folder, uint32_t days, struct certificate_error *ret_error) {
     struct certificate_order order = {.kind = CERTIFICATE_OF_AUTHORITY, .days = days};
     struct certificate authority;
     struct issued paths;
     uint32_t number;
-    if (mkdir(folder, 0700) != 0 && errno != EEXIST) {
-        return certificate_fail(ret_error, "cannot make the folder %s: %s", folder, strerror(errno));
+    if (!make_folder(folder, ret_error)) {
+        return false;
     }
     if (getrandom(&number, sizeof(number), 0) != (ssize_t)sizeof(number)) {
         return certificate_fail(ret_error, "cannot get random numbers: %s", strerror(errno));
@@ -62,11 +68,24 @@ static bool copy_unless_there(const char *from, const char *to, struct certifica
     return is_written || certificate_fail(ret_error, "cannot write %s: %s", to, strerror(errno));
 }
 
+/* Those who trust only the root need an intermediate authority's certificate to verify what it signed. */
+static bool append_if_intermediate(X509 *authority, const char *path, struct certificate_error *ret_error) {
+    if (X509_self_signed(authority, 0) == 1) {
+        return true;
+    }
+    FILE *file = fopen(path, "ae");
+    bool is_written = file != NULL && PEM_write_X509(file, authority) == 1;
+    if (file != NULL && fclose(file) != 0) {
+        is_written = false;
+    }
+    return is_written || certificate_fail(ret_error, "cannot write %s: %s", path, strerror(errno));
+}
+
 bool authority_issue(const char *folder, const struct certificate_order *order, const char *to, const char *name,
                      struct issued *ret, struct certificate_error *ret_error) {
     struct issued paths;
     struct certificate authority;
-    struct certificate made;
+    struct certificate made = {0};
     if (!find_authority(folder, &paths, ret_error)) {
         return false;
     }
@@ -78,13 +97,11 @@ bool authority_issue(const char *folder, const struct certificate_order *order, 
         !certificate_read_authority(paths.certificate, paths.key, &authority, ret_error)) {
         return false;
     }
-    bool is_made = certificate_make(order, &authority, &made, ret_error);
-    certificate_release(&authority);
-    if (!is_made) {
-        return false;
-    }
-    bool is_written = certificate_write(&made, ret->certificate, ret->key, ret_error) &&
+    bool is_written = certificate_make(order, &authority, &made, ret_error) && make_folder(to, ret_error) &&
+                      certificate_write(&made, ret->certificate, ret->key, ret_error) &&
+                      append_if_intermediate(authority.x509, ret->certificate, ret_error) &&
                       copy_unless_there(paths.certificate, ret->authority, ret_error);
+    certificate_release(&authority);
     certificate_release(&made);
     return is_written;
 }

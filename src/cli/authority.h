@@ -24,7 +24,7 @@ struct issued {
 };
 
 /* Signs, and writes `to`/NAME.crt and `to`/NAME.key, with the authority's certificate as `to`/ca.crt beside them unless
- * there is one. */
+ * there is one. Makes the folder `to` if it is missing. */
 bool authority_issue(const char *folder, const struct certificate_order *order, const char *to, const char *name,
                      struct issued *ret, struct certificate_error *ret_error);
 

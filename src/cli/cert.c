@@ -1,8 +1,11 @@
 #include "cli/authority.h"
 #include "cli/cert_show.h"
+#include "cli/certificate_access.h"
 #include "cli/command.h"
 #include "cli/options.h"
+#include "tls/acceptance.h"
 
+#include <errno.h>
 #include <stdio.h>
 
 enum { AUTHORITY, CONFIG, TO, NAMES, DAYS, OPTION_COUNT };
@@ -68,6 +71,35 @@ static bool add_names(const struct cert_call *call, struct node_hosts *hosts) {
     return true;
 }
 
+/* A renewed certificate keeps the names of the current one, since clients may connect by any of them. */
+static void add_current_names(const struct config *config, struct node_hosts *hosts) {
+    const struct tls_options options = {.certificate_file = config->tls.certificate,
+                                        .key_file = config->tls.key,
+                                        .authority_file = "",
+                                        .cluster = config->secrets.cluster};
+    char problem[TLS_PROBLEM_SIZE];
+    char host[TLS_HOST_SIZE];
+    struct node_id node;
+    struct tls_credentials *current = tls_credentials_load(&options, problem);
+    bool is_own = current != NULL && tls_credentials_node(current, &node) && node_id_equal(node, config->node);
+    for (size_t nth = 0; is_own && tls_nth_host(current, nth, host); nth++) {
+        (void)node_hosts_add(hosts, host);
+    }
+    tls_credentials_release(current);
+}
+
+/* The node must still be able to read the new files after they are moved over the current ones. */
+static void copy_current_access(const struct cert_call *call, const struct config *config,
+                                const struct issued *issued) {
+    if (!certificate_copy_access(config->tls.key, issued->key) ||
+        !certificate_copy_access(config->tls.certificate, issued->certificate)) {
+        command_complain(call->command,
+                         "cannot give the new files the owner and mode of the current ones (%s); install them with "
+                         "cp rather than mv",
+                         strerror(errno));
+    }
+}
+
 static int run_node(const struct cert_call *call) {
     const char *path = call->options[CONFIG].value;
     struct config config;
@@ -86,8 +118,10 @@ static int run_node(const struct cert_call *call) {
         fprintf(stderr, "%s\n", error.text);
         return EXIT_CODE_CONFIGURATION;
     }
+    if (call->options[NAMES].value == NULL) {
+        add_current_names(&config, &hosts);
+    }
     authority_order_node(&config, &hosts, &order);
-    config_release(&config);
     folder_of(path, folder);
     int code = issue(call, &order, call->options[TO].value != NULL ? call->options[TO].value : folder, "node", &issued);
     if (code == EXIT_CODE_OK) {
@@ -96,7 +130,9 @@ static int run_node(const struct cert_call *call) {
             printf("%s %s", i == 0 ? "" : ",", hosts.host[i]);
         }
         printf("\n");
+        copy_current_access(call, &config, &issued);
     }
+    config_release(&config);
     return code;
 }
 
@@ -220,11 +256,12 @@ const struct command command_cert = {
         "  show     whose certificates these are, who signed them, and when they end\n"
         "\n"
         "  --authority DIR   ca: where the authority is; keep its key off the nodes\n"
-        "  --to DIR          where the new files go, with a copy of ca.crt\n"
+        "  --to DIR          where the new files go, with a copy of ca.crt; DIR is made if it is missing\n"
         "  --days N          until the certificate ends: 365; an authority 3650\n"
         "\n"
-        "Nothing is overwritten. To renew a certificate, make the new one in another folder, then move its two files\n"
-        "over the old ones.\n"
+        "Nothing is overwritten. To renew a certificate, make the new one in another folder, then copy its two files\n"
+        "over the old ones with cp, which keeps their owner and mode. If 'node' can read the old files, the new ones\n"
+        "get the same owner and mode, so mv works too, and the same names unless --names is given.\n"
         "\n"
         "Exit codes: 0 ok, 1 failure (show: one is not valid today), 2 usage, 3 the configuration is not legal.\n",
     .run = run_cert,

@@ -2,6 +2,8 @@
 
 #include "cli/options.h"
 #include "server/certificates.h"
+#include "cli/certificate_access.h"
+#include "tls/acceptance.h"
 #include "server/config.h"
 #include "server/config_text.h"
 #include "server/server.h"
@@ -210,16 +212,42 @@ static void print_members(const struct config *config) {
     ring_free(ring);
 }
 
-/* As a node does that starts with it. */
+/* These may be intended, so they do not fail the check. */
+static void warn_of_certificate(const struct config *config, struct certificates *certificates) {
+    struct tls_credentials *credentials = certificates_now(certificates);
+    const char *unreadable = certificate_unreadable_file(config);
+    char host[MEMBER_ADDRESS_SIZE];
+    uint16_t port;
+    if (config->tls.authority[0] != '\0' && !tls_is_from_own_authority(credentials)) {
+        printf("warning: %s does not verify against tls-ca-cert-file; clients that trust only that authority will "
+               "refuse it\n",
+               config->tls.certificate);
+    }
+    if (config_split_address(config->members[config->self].client_address, host, &port) &&
+        !tls_covers_host(credentials, host)) {
+        printf("warning: %s is not valid for %s; clients that connect to that address will refuse it\n",
+               config->tls.certificate, host);
+    }
+    if (unreadable != NULL) {
+        printf("warning: the owner of %s cannot read %s; change the file's owner or mode, or the node will not start "
+               "as that user\n",
+               config->data, unreadable);
+    }
+    tls_credentials_release(credentials);
+}
+
 static bool check_certificates(const struct config *config, const char *path) {
     struct certificates *certificates;
     char problem[TLS_PROBLEM_SIZE];
-    if (!certificates_open(config, &certificates, problem)) {
+    bool is_good = certificates_open(config, &certificates, problem) &&
+                   (certificates == NULL || certificates_check(certificates, problem));
+    if (!is_good) {
         fprintf(stderr, "%s: %s\n", path, problem);
-        return false;
+    } else if (certificates != NULL) {
+        warn_of_certificate(config, certificates);
     }
     certificates_close(certificates);
-    return true;
+    return is_good;
 }
 
 static int run_check_config(const struct command *command, int argc, char **argv) {
@@ -257,7 +285,8 @@ const struct command command_check_config = {
     .arguments = "FILE",
     .summary = "read a configuration and say what is wrong with it, or what it means",
     .help = "Reads FILE as 'gramme server --config FILE' would, and shows the settings (but no secrets) and the\n"
-            "members with their shares of the ring. Nothing is started or changed.\n"
+            "members with their shares of the ring. It also checks that peers and clients would accept the node's\n"
+            "certificate. Nothing is started or changed.\n"
             "\n"
             "Exit codes: 0 the configuration is legal, 2 usage, 3 it is not.\n",
     .run = run_check_config,

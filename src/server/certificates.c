@@ -3,6 +3,7 @@
 #include "base/ensure.h"
 #include "base/hash.h"
 #include "server/log.h"
+#include "tls/acceptance.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -17,7 +18,8 @@ struct certificates {
     struct tls_options options;
     struct node_id node; /* whose name the certificate must have, where peers are to see it */
     bool is_for_peers;
-    pthread_mutex_t mutex; /* of what follows, up to the figures */
+    char host[MEMBER_ADDRESS_SIZE]; /* at which clients reach this node */
+    pthread_mutex_t mutex;          /* of what follows, up to the figures */
     struct tls_credentials *now;
     uint64_t files; /* as they were when `now` was read */
     int64_t looked_ms;
@@ -60,6 +62,18 @@ static bool names_this_node(const struct certificates *certificates, const struc
     return tls_credentials_node(credentials, &node) && node_id_equal(node, certificates->node);
 }
 
+/* Whether peers and clients would accept `next`. `current` is the certificate that it replaces, or NULL. */
+static bool would_be_accepted(const struct certificates *certificates, const struct tls_credentials *current,
+                              const struct tls_credentials *next, char ret_problem[TLS_PROBLEM_SIZE]) {
+    char reason[TLS_PROBLEM_SIZE];
+    if (tls_check_usable(next, certificates->is_for_peers, reason) &&
+        (current == NULL || tls_check_successor(current, next, certificates->host, reason))) {
+        return true;
+    }
+    (void)snprintf(ret_problem, TLS_PROBLEM_SIZE, "%.200s: %.300s", certificates->options.certificate_file, reason);
+    return false;
+}
+
 /* The mutex is held, or nobody else is there yet. */
 static bool load(struct certificates *certificates, char ret_problem[TLS_PROBLEM_SIZE]) {
     uint64_t files = look_at_files(&certificates->options);
@@ -73,6 +87,10 @@ static bool load(struct certificates *certificates, char ret_problem[TLS_PROBLEM
                        "%s: it does not name this node, as tls-peers needs: gramme:CLUSTER-ID/NODE-ID among its "
                        "alternative names, with the ids of this configuration",
                        certificates->options.certificate_file);
+        return false;
+    }
+    if (certificates->now != NULL && !would_be_accepted(certificates, certificates->now, credentials, ret_problem)) {
+        tls_credentials_release(credentials);
         return false;
     }
     tls_credentials_release(certificates->now);
@@ -128,6 +146,10 @@ bool certificates_open(const struct config *config, struct certificates **ret_ce
     };
     certificates->node = config->node;
     certificates->is_for_peers = config->tls.peers != CONFIG_PEERS_PLAIN;
+    uint16_t port;
+    if (config->self < config->member_count) {
+        (void)config_split_address(config->members[config->self].client_address, certificates->host, &port);
+    }
     if (!load(certificates, ret_problem)) {
         certificates_close(certificates);
         return false;
@@ -151,6 +173,13 @@ struct tls_credentials *certificates_now(struct certificates *certificates) {
     return now;
 }
 
+bool certificates_check(struct certificates *certificates, char ret_problem[TLS_PROBLEM_SIZE]) {
+    struct tls_credentials *now = certificates_now(certificates);
+    bool is_accepted = would_be_accepted(certificates, NULL, now, ret_problem);
+    tls_credentials_release(now);
+    return is_accepted;
+}
+
 bool certificates_reload(struct certificates *certificates, char ret_problem[TLS_PROBLEM_SIZE]) {
     pthread_mutex_lock(&certificates->mutex);
     bool is_good = renew(certificates, ret_problem);
@@ -162,7 +191,11 @@ bool certificates_look(struct certificates *certificates, int64_t now_ms) {
     char problem[TLS_PROBLEM_SIZE];
     bool is_well = true;
     pthread_mutex_lock(&certificates->mutex);
-    if (now_ms - certificates->looked_ms >= LOOK_EACH_MS) {
+    if (certificates->looked_ms == 0 && !would_be_accepted(certificates, NULL, certificates->now, problem)) {
+        log_event(CONFIG_LOG_ERROR, "certificate-unusable",
+                  "why=\"%s\" meaning=\"TLS connections will fail until it is replaced\"", problem);
+    }
+    if (certificates->looked_ms == 0 || now_ms - certificates->looked_ms >= LOOK_EACH_MS) {
         certificates->looked_ms = now_ms;
         if (look_at_files(&certificates->options) != certificates->files && !renew(certificates, problem)) {
             is_well = !certificates->did_not_fit;

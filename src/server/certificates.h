@@ -1,5 +1,7 @@
 /* The certificate by which this node speaks TLS, as its files have it: renewed files are taken without a restart, and
- * files that don't fit each other leave the node with what it has. From any thread. */
+ * files that peers or clients would refuse (tls/acceptance.h) leave the node with what it has. At startup there is
+ * nothing to fall back on, so the node logs an error and uses such a certificate: its clock may be what is wrong, and
+ * the files can be replaced while it runs. From any thread. */
 #ifndef GRAMME_SERVER_CERTIFICATES_H
 #define GRAMME_SERVER_CERTIFICATES_H
 
@@ -17,6 +19,8 @@ void certificates_close(struct certificates *certificates); /* NULL: nothing */
 /* For one connection: to be released. */
 struct tls_credentials *certificates_now(struct certificates *certificates);
 
+/* False, with a sentence, when peers or clients would refuse the certificate in use. */
+bool certificates_check(struct certificates *certificates, char ret_problem[TLS_PROBLEM_SIZE]);
 /* Reads the files anew. False, with a sentence, when they are no good. */
 bool certificates_reload(struct certificates *certificates, char ret_problem[TLS_PROBLEM_SIZE]);
 /* Call it often: looks each minute whether the files were replaced. Certificate and key are replaced one after the

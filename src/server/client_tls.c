@@ -60,6 +60,8 @@ struct client_trust *client_trust_new(const struct client_tls_files *files, char
     ENSURE(context != NULL);
     ERR_clear_error();
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
+    /* An intermediate authority is a trust anchor too, as it is for the nodes. */
+    (void)X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
     bool is_legal = SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1 && are_readable(files, ret_problem) &&
                     load(context, files, ret_problem);
     ERR_clear_error();

@@ -122,6 +122,8 @@ static void configure(SSL_CTX *context) {
 static void add_authority(SSL_CTX *context, const struct material *material, bool names_it) {
     X509_STORE *store = X509_STORE_new();
     ENSURE(store != NULL);
+    /* By default OpenSSL trusts only self-signed roots, and the file may hold an intermediate authority instead. */
+    (void)X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
     for (int i = 0; i < sk_X509_num(material->authority); i++) {
         X509 *certificate = sk_X509_value(material->authority, i);
         (void)X509_STORE_add_cert(store, certificate);

@@ -6,12 +6,13 @@ import subprocess
 
 
 class Authority:
-    """Signs certificates; its files lie in a folder that is there."""
+    """Signs certificates; its files lie in a folder that is there. With a `parent` it is an intermediate authority."""
 
-    def __init__(self, folder, name="authority"):
+    def __init__(self, folder, name="authority", parent=None):
         self.folder = folder
         self.name = name
-        self.certificate, self.key = self._make(name, ["-addext", "basicConstraints=critical,CA:TRUE",
+        signer = ["-CA", parent.certificate, "-CAkey", parent.key] if parent else []
+        self.certificate, self.key = self._make(name, [*signer, "-addext", "basicConstraints=critical,CA:TRUE",
                                                        "-addext", "keyUsage=critical,keyCertSign"])
 
     def _make(self, name, arguments):
@@ -21,11 +22,20 @@ class Authority:
                        check=True, capture_output=True)
         return certificate, key
 
-    def sign(self, name, names="DNS:localhost,IP:127.0.0.1", days=365):
-        """The files of a certificate and its key. `names`: its alternative names."""
+    def sign(self, name, names="DNS:localhost,IP:127.0.0.1", days=365, usage=None):
+        """The files of a certificate and its key. `names`: its alternative names. `usage`: its extended key usage."""
         return self._make(name, ["-CA", self.certificate, "-CAkey", self.key, "-days", str(days),
                                  "-addext", f"subjectAltName={names}",
-                                 "-addext", "basicConstraints=critical,CA:FALSE"])
+                                 "-addext", "basicConstraints=critical,CA:FALSE",
+                                 *(["-addext", f"extendedKeyUsage={usage}"] if usage else [])])
+
+    def expire(self, files):
+        """Signs the certificate again with an end date of yesterday. Returns the files."""
+        request = subprocess.run(["openssl", "x509", "-in", files[0], "-key", files[1], "-x509toreq",
+                                  "-copy_extensions", "copy"], check=True, capture_output=True).stdout
+        subprocess.run(["openssl", "x509", "-req", "-out", files[0], "-CA", self.certificate, "-CAkey", self.key,
+                        "-copy_extensions", "copy", "-days", "-1"], input=request, check=True, capture_output=True)
+        return files
 
     def sign_node(self, node, file_name=None, cluster_id=None, node_id=None):
         """One that proves to other nodes who it is."""

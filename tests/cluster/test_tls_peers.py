@@ -114,6 +114,7 @@ def test_a_certificate_of_another_authority_is_refused():
         configure(stranger, authority, "require", files)
         check_refused(cluster, stranger, "its certificate is refused: unable to get local issuer certificate",
                       "the other end refuses: unknown CA")
+        assert says(stranger, "certificate-unusable", "does not verify against tls-ca-cert-file")
 
 
 def test_a_node_that_speaks_no_tls_is_kept_out():
