@@ -49,6 +49,9 @@
 /* A node that stood still for so long may have been out of reach for others, who went on without it. */
 enum { AWAY_MS = SILENCE_MS - HEARTBEAT_MS };
 
+/* One long reply must not keep its memory for good. */
+enum { KEPT_ENCODED_BYTES = 4 * 1024 * 1024 };
+
 static void shard_beat(struct shard *shard) {
     if (shard_now(shard).ns - shard->last_heartbeat.ns > AWAY_MS * NS_PER_MS) {
         orders_doubt(shard);
@@ -79,6 +82,8 @@ static void shard_beat(struct shard *shard) {
     witness_beat(shard);
     front_beat(shard->front, shard_now(shard));
     clock_bound_keep(shard);
+    buffer_clear(&shard->encoded);
+    buffer_shrink(&shard->encoded, KEPT_ENCODED_BYTES);
     if (lanes_clock_is_off(shard)) {
         shard_trace_peer(shard, TRACE_CLOCK_OFF, shard->self, NULL);
     }
@@ -105,6 +110,9 @@ void shard_tick(struct shard *shard, struct moment moment) {
             break;
         case ALARM_REQUEST_HEDGE:
             coordinator_on_hedge(shard, alarm);
+            break;
+        case ALARM_DEFERRED_REQUESTS:
+            coordinator_start_deferred(shard);
             break;
         case ALARM_EVERYONE:
             everyone_on_deadline(shard);

@@ -5,6 +5,8 @@
 #include "front/scripted.h"
 #include "front/users.h"
 #include "front/watched.h"
+#include "ring/database.h"
+#include "ring/page.h"
 #include "ring/slot.h"
 #include "wire/message.h"
 
@@ -14,10 +16,13 @@ struct look {
     bool only_sets_and_reads;
     bool is_in_one_slot;
     bool has_several_keys;
+    bool reads_several_keys;
+    bool has_invalid_key;
     size_t command_count;
     size_t key_count;
-    struct view first;  /* as its client named it */
-    struct buffer keys; /* sized */
+    struct view first;      /* as its client named it */
+    struct view first_read; /* NULL data: none yet */
+    struct buffer keys;     /* sized */
     struct buffer entries;
     struct view unknown[LOOKUP_MOST]; /* names of scripts whose texts are not here */
     size_t unknown_count;
@@ -40,7 +45,13 @@ static bool is_plain_set(const struct command *command, const struct view *argum
            is_named(command, VIEW("setex")) || is_named(command, VIEW("psetex"));
 }
 
-static void add_key(struct look *look, struct view key) {
+static void add_key(struct look *look, struct view key, bool is_read) {
+    if (is_read && look->first_read.data == NULL) {
+        look->first_read = key;
+    }
+    look->reads_several_keys = look->reads_several_keys || (is_read && !view_equal(key, look->first_read));
+    look->has_invalid_key = look->has_invalid_key || key.size > LIMIT_KEY_BYTES - DATABASE_MARK_BYTES ||
+                            page_has_mark(key) || database_of_key(key) != 0;
     if (look->key_count == 0) {
         look->first = key;
     }
@@ -93,7 +104,7 @@ static void look_at_command(struct call *exec, const struct view *arguments, siz
     look->only_sets_and_reads = look->only_sets_and_reads && (is_read || is_plain_set(command, arguments, count));
     for (size_t key = command_next_key(command, arguments, count, 0); key != 0;
          key = command_next_key(command, arguments, count, key)) {
-        add_key(look, arguments[key]);
+        add_key(look, arguments[key], is_read);
     }
     if (is_script(command)) {
         note_name(exec, command, arguments, look);
@@ -110,7 +121,7 @@ static void look_at_command(struct call *exec, const struct view *arguments, siz
 
 static void look_at_all(struct call *exec, struct look *look) {
     struct reader reader = reader_of(buffer_view(&exec->session->batch->commands));
-    while (look->can_run_on_copies && reader_left(&reader) > 0) {
+    while (reader_left(&reader) > 0) {
         size_t count = (size_t)read_varint(&reader);
         struct view *arguments = ARENA_ARRAY(exec->turn->arena, struct view, count);
         for (size_t i = 0; i < count; i++) {
@@ -121,7 +132,7 @@ static void look_at_all(struct call *exec, struct look *look) {
     }
 }
 
-/* Sets and reads of several slots have nothing to gain: they go to their owners by themselves, side by side. */
+/* Plain SETs in several slots go to their coordinators in parallel, and need no quorum for reading. */
 static bool gains(const struct look *look) {
     return look->command_count > 1 && look->key_count > 0 && look->key_count <= BATCH_KEYS_MOST &&
            (look->is_in_one_slot || !look->only_sets_and_reads);
@@ -158,7 +169,11 @@ static void plan_of(struct call *exec, struct look *look, struct batch_plan *ret
     struct front *front = exec->front;
     bool watches = exec->session->watched_count > 0;
     *ret_plan = (struct batch_plan){0};
-    if (look->can_run_on_copies && (watches || gains(look)) &&
+    bool is_needed = watches || gains(look);
+    ret_plan->reads_several_keys = look->reads_several_keys;
+    ret_plan->may_fall_back =
+        !is_needed && look->reads_several_keys && look->key_count <= BATCH_READING_KEYS_MAX && !look->has_invalid_key;
+    if (look->can_run_on_copies && (is_needed || ret_plan->may_fall_back) &&
         front->port.all_speak(front->port.self, PROTOCOL_WITH_GROUPS)) {
         encode(exec, look, ret_plan);
         ret_plan->is_in_one_piece = buffer_size(&ret_plan->encoded) <= LIMIT_VALUE_BYTES;

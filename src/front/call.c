@@ -10,6 +10,7 @@
 #include "front/users.h"
 #include "ring/database.h"
 #include "ring/page.h"
+#include "wire/limit_errors.h"
 
 /* ---- replies at once ---- */
 
@@ -195,6 +196,11 @@ static struct pending *begin_one(struct call *call, const struct pending_kind *k
     if (!fits) {
         return NULL;
     }
+    if ((operation->flags & OPERATION_SCRIPT) != 0 &&
+        backlogs_are_full(call->front, call->session->backlog.counted_bytes)) {
+        call_error(call, VIEW(BACKLOG_FULL_ERROR)); /* its reply may be long, and cannot be dropped */
+        return NULL;
+    }
     *ret_turn = session_turn(call->front, call->session, operation);
     call->has_to_wait = *ret_turn == KEY_TURN_LATER;
     return call->has_to_wait ? NULL : pending_begin(call->front, call->session, kind, 1);
@@ -323,10 +329,14 @@ static void batch_queue(struct call *call) {
     for (size_t i = 0; i < call->count; i++) {
         size += call->arguments[i].size + VARINT_BYTES_MOST;
     }
-    if (buffer_size(&batch->commands) + size > LIMIT_COMMAND_BYTES || batch->count == LIMIT_ARGUMENTS) {
+    size += buffer_size(&batch->commands);
+    bool is_too_big = size > LIMIT_COMMAND_BYTES || batch->count == LIMIT_ARGUMENTS;
+    if (is_too_big ||
+        (size >= BACKLOG_LONG_BYTES && backlogs_are_full(call->front, call->session->backlog.counted_bytes))) {
         batch->is_aborted = true;
         buffer_release(&batch->commands);
-        call_error(call, VIEW("ERR the commands queued since MULTI are too many or too big"));
+        call_error(call, is_too_big ? VIEW("ERR the commands queued since MULTI are too many or too big")
+                                    : VIEW(BACKLOG_FULL_ERROR));
         return;
     }
     write_varint(&batch->commands, call->count);
@@ -408,6 +418,19 @@ static void enter_database(struct call *call) {
     call->arguments = arguments;
 }
 
+/* Commands on keys are limited where they run. Others, such as COMMAND INFO, make their replies here. */
+static void run_handler(struct call *call) {
+    if (call->command->keys.first != 0 || call->command->group == GROUP_TRANSACTIONS) {
+        call->command->run(call);
+        return;
+    }
+    struct resp_limit limit = resp_limit_begin(call->reply, call->front->options.reply_bytes);
+    call->command->run(call);
+    if (!resp_limit_end(call->reply, limit)) {
+        call_error(call, VIEW(LIMIT_ERROR_REPLY));
+    }
+}
+
 static void call_dispatch(struct call *call) {
     if (!call_resolve(call)) {
         return;
@@ -448,7 +471,7 @@ static void call_dispatch(struct call *call) {
     if (call->session->database != 0) {
         enter_database(call);
     }
-    call->command->run(call);
+    run_handler(call);
 }
 
 /* Of an immediate reply. CLIENT REPLY ON answers for itself; what it was before does not hide that. */

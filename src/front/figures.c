@@ -194,6 +194,7 @@ void figures_list_stats(const struct figures *figures, const struct figure_list 
     figure_count(list, VIEW("acl_access_denied_cmd"), statistics->denied_commands);
     figure_count(list, VIEW("acl_access_denied_key"), statistics->denied_keys);
     figure_count(list, VIEW("acl_access_denied_channel"), statistics->denied_channels);
+    figure_count(list, VIEW("gramme_transactions_unisolated"), statistics->unisolated_reads);
     figure_count(list, VIEW("expired_keys"), figures->keys.expired);
     figure_count(list, VIEW("evicted_keys"), 0);
     figure_level(list, VIEW("pubsub_channels"), figures->channels[CHANNEL_PLAIN]);

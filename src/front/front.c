@@ -13,6 +13,7 @@ struct front *front_new(struct front_options options, struct front_port port) {
     struct front *front = pool_take(&memory);
     front->memory = memory;
     front->options = options;
+    front->options.reply_bytes = options.reply_bytes != 0 ? options.reply_bytes : LIMIT_OUTPUT_BYTES;
     front->port = port;
     front->next_session = options.client_id_base;
     command_index_init(&front->commands);

@@ -95,6 +95,7 @@ struct front_options {
     uint32_t shard_index;
     uint32_t shard_count;
     uint32_t max_pipelined;        /* commands of one session in flight; further input waits */
+    size_t reply_bytes;            /* the longest reply of one command; 0: LIMIT_OUTPUT_BYTES */
     uint32_t max_strangers;        /* clients that have not logged in yet; the oldest give way. 0: any number */
     uint64_t client_id_base;       /* CLIENT ID: unique over the node's shards */
     uint32_t moved_port_offset;    /* ports of sessions that redirect lie so far above those that members tell */
@@ -222,6 +223,7 @@ bool session_sleeps(const struct session *session);
 struct front_statistics {
     uint64_t commands, errors, connections_total, connections_now, keyspace_hits, keyspace_misses;
     uint64_t denied_passwords, denied_commands, denied_keys, denied_channels;
+    uint64_t unisolated_reads; /* transactions that read several keys and ran command by command */
     uint64_t connections_refused, input_bytes, output_bytes; /* the driver counts these, of clients */
 };
 void front_statistics(const struct front *front, struct front_statistics *ret_statistics);

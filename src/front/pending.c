@@ -6,6 +6,7 @@
 #include "types/type_call.h"
 #include "version/object_codec.h"
 #include "version/shown.h"
+#include "wire/limit_errors.h"
 #include "wire/resp_writer.h"
 
 /* Who wants several keys may have to wait for others, one after the other. */
@@ -50,6 +51,7 @@ struct pending *pending_begin_apart(struct front *front, const struct pending_ki
 static void give_parts(struct front *front, struct pending *pending) {
     uint32_t count = (uint32_t)(pending->gathered.size / sizeof(struct part));
     for (uint32_t part = 0; part < count; part++) {
+        front->backlogs.gathered_bytes -= pending_part(pending, part)->bytes.size;
         blob_give(&front->blobs, &pending_part(pending, part)->bytes);
     }
     blob_give(&front->blobs, &pending->gathered);
@@ -342,7 +344,27 @@ void pending_wake(struct front *front, struct pending *pending, struct answer *a
     chain_go_on(front, answer);
 }
 
+/* The result of a read can be dropped without harm. Returns the error that takes its place, or NULL. */
+static const struct result *refusal_of_read(struct front *front, const struct pending *pending,
+                                            const struct result *result) {
+    static const struct result too_long = {
+        .outcome = OUTCOME_REFUSED, .detail = {(const uint8_t *)LIMIT_ERROR_REPLY, sizeof(LIMIT_ERROR_REPLY) - 1}};
+    static const struct result full = {.outcome = OUTCOME_REFUSED,
+                                       .detail = {(const uint8_t *)BACKLOG_FULL_ERROR, sizeof(BACKLOG_FULL_ERROR) - 1}};
+    bool is_long = pending->gathered_bytes + pending->pieces_bytes + result->object.size >= BACKLOG_LONG_BYTES;
+    if (!is_long || pending->command == NULL || (pending->command->flags & COMMAND_READONLY) == 0 ||
+        command_runs_script(pending->command)) {
+        return NULL;
+    }
+    if (pending->pieces_bytes > front->options.reply_bytes) {
+        return &too_long;
+    }
+    return backlogs_are_full(front, pending->gathered_bytes) ? &full : NULL;
+}
+
 void pending_answer(struct front *front, struct flight *flight, struct answer *answer) {
+    const struct result *refusal = refusal_of_read(front, flight->pending, answer->result);
+    answer->result = refusal != NULL ? refusal : answer->result;
     answer->pending = flight->pending;
     answer->part = flight->part;
     if (flight->key != NULL) {
@@ -389,9 +411,13 @@ bool answer_keep(struct answer *answer, struct view bytes) {
     struct pending *pending = answer->pending;
     struct part *part = pending_part(pending, answer->part);
     pending->gathered_bytes += bytes.size;
-    if (pending->gathered_bytes > LIMIT_OUTPUT_BYTES) {
+    if (pending->gathered_bytes > answer->front->options.reply_bytes) {
+        answer_count_failure(answer, OUTCOME_REFUSED,
+                             pending->gathered_bytes > LIMIT_OUTPUT_BYTES ? VIEW(LIMIT_ERROR_VALUES)
+                                                                          : VIEW(LIMIT_ERROR_REPLY));
         return false;
     }
+    answer->front->backlogs.gathered_bytes += bytes.size;
     part->bytes = blob_copy(&answer->front->blobs, bytes);
     part->is_there = true;
     return true;
@@ -417,8 +443,8 @@ bool scatter_has_room(const struct pending *pending) {
 }
 
 /* What it gathered is too long for a reply: the error needs no more operations than the one that ends it. */
-static void scatter_cut_short(struct pending *pending) {
-    if (pending->gathered_bytes > LIMIT_OUTPUT_BYTES) {
+static void scatter_cut_short(const struct front *front, struct pending *pending) {
+    if (pending->gathered_bytes > front->options.reply_bytes) {
         pending->parts = pending->submitted + 1;
     }
 }
@@ -453,7 +479,7 @@ void scatter_begin(struct front *front, struct pending *pending, const struct vi
             session->scatter = pending;
             return;
         }
-        scatter_cut_short(pending);
+        scatter_cut_short(front, pending);
         parts = pending->parts;
         pending_submit_in_turn(front, pending, part, &operation, turn);
     }
@@ -479,7 +505,7 @@ void scatter_continue(struct front *front, struct session *session) {
             reader.position = position;
             break;
         }
-        scatter_cut_short(pending);
+        scatter_cut_short(front, pending);
         bool is_last = part + 1 == pending->parts;
         session->scatter = is_last ? NULL : pending;
         pending_submit_in_turn(front, pending, part, &operation, turn);

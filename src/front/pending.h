@@ -124,7 +124,8 @@ void pending_orphan_all(struct front *front, struct session *session);
 /* Room for what is kept of each part. */
 void pending_gather_parts(struct front *front, struct pending *pending, uint32_t count);
 struct part *pending_part(struct pending *pending, uint32_t part);
-/* Keeps bytes of the answer's part; false when the command has gathered more than a reply may hold. */
+/* Keeps bytes of the answer's part. False, with the failure counted, when the command has gathered more than a reply
+ * may hold. */
 bool answer_keep(struct answer *answer, struct view bytes);
 
 /* ---- scatter: one operation for each key, at most SCATTER_WINDOW of them at a time ---- */

@@ -315,6 +315,7 @@ static void set_sizes(struct shard_options *options, const struct stage *stage) 
     options->floor_pages = FLOOR_PAGES;
     options->heads_bytes = shard_record_bytes(stage) / HEADS_SHARE;
     options->scan_records = SCAN_RECORDS;
+    options->budget = budget_for(stage->config->memory_limit_bytes, stage->node.shard_count);
 }
 
 /* What the store may lack, and why. */
@@ -384,6 +385,7 @@ static bool make_loops(struct stage *stage) {
     }
     struct store_options store_options = {
         .buffer_bytes = shard_record_bytes(stage) - options.heads_bytes,
+        .pacing_bytes = options.budget.unwritten_bytes,
         .hash_seed = place_seed(config),
     };
     struct loop *loops = calloc(node->shard_count, sizeof(*loops));

@@ -1,7 +1,8 @@
 #include "store/group_commit.h"
 
-void group_commit_init(struct group_commit *group, struct leaf_port *port) {
-    *group = (struct group_commit){.port = port, .number = 1, .durability = DURABILITY_NONE};
+void group_commit_init(struct group_commit *group, struct leaf_port *port, size_t pacing_bytes) {
+    *group =
+        (struct group_commit){.port = port, .pacing_bytes = pacing_bytes, .number = 1, .durability = DURABILITY_NONE};
     leaf_batch_init(&group->batch);
 }
 
@@ -85,7 +86,8 @@ void group_commit_delete(struct group_commit *group, enum leaf_family family, st
 }
 
 enum storage_status group_commit_ask(struct group_commit *group, enum durability durability, uint64_t token) {
-    if (durability == DURABILITY_NONE) {
+    bool is_paced = token != 0 && group->pacing_bytes != 0 && group_commit_backlog(group) > group->pacing_bytes;
+    if (durability == DURABILITY_NONE && !is_paced) {
         return STORAGE_FOUND;
     }
     group->durability = strongest(group->durability, durability);

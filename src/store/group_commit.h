@@ -35,6 +35,7 @@ struct aside {
 
 struct group_commit {
     struct leaf_port *port;
+    size_t pacing_bytes;
     struct leaf_batch batch; /* collecting */
     struct batch_tokens tokens;
     enum durability durability;     /* strongest asked in the batch */
@@ -50,7 +51,7 @@ struct group_commit {
     uint64_t writes;
 };
 
-void group_commit_init(struct group_commit *group, struct leaf_port *port);
+void group_commit_init(struct group_commit *group, struct leaf_port *port, size_t pacing_bytes);
 void group_commit_release(struct group_commit *group);
 
 /* Adds a put of `value_bytes` to the batch and returns where they go. Must not have failed. */
@@ -59,7 +60,9 @@ uint8_t *group_commit_put(struct group_commit *group, enum leaf_family family, s
 /* The same of a deletion. */
 void group_commit_delete(struct group_commit *group, enum leaf_family family, struct view key,
                          enum durability durability);
-/* Asks for the token (0: for nothing) when the batch that is collecting is durable. The answer for storage.h. */
+/* Asks for the token (0: for nothing) when the batch that is collecting is durable. The answer for storage.h. A
+ * write without durability is done at once, unless more than `pacing_bytes` are waiting for the disk: then it waits for
+ * its batch too, so that clients slow down to the speed of the disk instead of filling the memory. */
 enum storage_status group_commit_ask(struct group_commit *group, enum durability durability, uint64_t token);
 /* Asks for the token, which is not 0, when all that was written so far was synced aside. */
 enum storage_status group_commit_ask_aside(struct group_commit *group, uint64_t token);

@@ -32,7 +32,7 @@ struct store *store_new(struct leaf_port *port, struct store_options options) {
         port->operations->hand_on(port, true);
         store->objects.is_near_leaf = true;
     }
-    group_commit_init(&store->group, port);
+    group_commit_init(&store->group, port, options.pacing_bytes);
     memory_pages_init(&store->pages, port, options.hash_seed);
     scans_init(&store->scans, port, &store->objects, &store->pages);
     buffer_init(&store->leaf_key);

@@ -21,6 +21,7 @@ enum { STORE_BACKLOG_BYTES_MOST = 128 * 1024 * 1024 };
 
 struct store_options {
     size_t buffer_bytes; /* budget of clean records kept in memory; dirty ones are kept beyond it */
+    size_t pacing_bytes; /* see group_commit_ask(); 0: none */
     uint64_t hash_seed;  /* of the cluster: the place of a key within its partition */
     uint32_t shard_index;
     uint32_t shard_count; /* of the node; 0: one */

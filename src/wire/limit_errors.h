@@ -8,8 +8,12 @@
 #define LIMIT_ERROR_REPLY                                                                                              \
     "ERR the reply would be longer than 64 MiB or a quarter of memory-limit; nothing was written. Ask for less at a "  \
     "time"
+#define LIMIT_ERROR_VALUES "ERR the values together are longer than 64 MiB"
 #define LIMIT_ERROR_WHOLE_COLLECTION                                                                                   \
     "ERR the collection is larger than 64 MiB or than memory-limit allows: read it by HSCAN, SSCAN, ZSCAN or LRANGE"
+#define LIMIT_ERROR_ELEMENTS                                                                                           \
+    "ERR the command needs more memory than memory-limit allows for one; nothing was written. Use a shorter range or " \
+    "a smaller count"
 #define LIMIT_ERROR_TRANSACTION_MEMORY                                                                                 \
     "ERR the script or transaction needs more memory than memory-limit allows for one; nothing was written. Use "      \
     "fewer or smaller keys at a time"

@@ -315,6 +315,7 @@ static void make_shard(struct rig *rig) {
         .slow_us = rig->options.slow_ms != 0 ? (int64_t)rig->options.slow_ms * 1000 : -1,
         .max_pipelined = 128,
         .max_requests = rig->options.max_requests != 0 ? rig->options.max_requests : 4096,
+        .budget = rig->options.budget,
         .background_latency_ms = 50,
         .prune_pause_ms = 5000,
         .storage = disk_storage(&rig->disk),

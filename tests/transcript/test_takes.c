@@ -170,7 +170,7 @@ static void a_reservation_that_nobody_ends_is_forgotten(void **state) {
     rig_free(rig);
 }
 
-/* Each has the next one woken, within one step. */
+/* Each has the next one woken, thousands within one step. */
 static void a_push_passes_many_who_waited_and_have_gone(void **state) {
     enum { GONE = 10000 };
     (void)state;
@@ -183,6 +183,7 @@ static void a_push_passes_many_who_waited_and_have_gone(void **state) {
     }
     client_of(rig, 1, "BLPOP k 0");
     client(rig, "RPUSH k x");
+    pass_ms(rig, 50);
     assert_true(was_said(rig, "client 1: [k") && was_said(rig, ", x]"));
     rig_forget(rig);
     rig_free(rig);

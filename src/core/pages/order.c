@@ -138,12 +138,18 @@ static struct collection *open_page(struct shard *shard, const struct order *ord
     return collection_of(object, order->kind, shard_wall(shard), &shard->scratch);
 }
 
+static void add_item(struct order *order, const struct item *item) {
+    size_t bytes = item->name.size + item->bytes.size;
+    order->element_bytes_max = bytes > order->element_bytes_max ? bytes : order->element_bytes_max;
+    (void)ranked_add(&order->ranked, large_score(order->kind, item), item->name);
+}
+
 void order_add_page(struct shard *shard, struct order *order, const struct object *object) {
     const struct collection *page = open_page(shard, order, object);
     for (uint32_t i = 0; i < page->count; i++) {
         const struct item *item = page->items[i];
         if (!object->is_split || !view_equal(item->name, page_presence())) {
-            (void)ranked_add(&order->ranked, large_score(order->kind, item), item->name);
+            add_item(order, item);
         }
     }
 }
@@ -215,7 +221,7 @@ static void change_page(struct shard *shard, struct order *order, const struct o
         const struct item *item = new->items[i];
         /* A field keeps its place. Any other element may have left the order for whoever is taking it. */
         if (order->kind != VALUE_FIELD || collection_find(old, item->name) == NULL) {
-            (void)ranked_add(&order->ranked, large_score(order->kind, item), item->name);
+            add_item(order, item);
         }
     }
 }

@@ -31,6 +31,7 @@ struct order {
     struct partition partition;
     enum value_type kind;
     struct hybrid_time floor; /* of the last flush when it was begun */
+    size_t element_bytes_max; /* of all elements that it has ever had */
     bool is_ready;
     bool is_awaited; /* somebody waits for its first element */
     uint32_t looks;  /* at a collection that may be empty, and could not be read */

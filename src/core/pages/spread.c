@@ -538,8 +538,9 @@ static bool reads_too_much(const struct shard *shard, struct spread_job *job, co
         return false;
     }
     const struct budget *budget = &shard->load.budget;
+    bool is_reply = job->operation.kind == OPERATION_READ || spread_pops(job);
     job->bytes += answer.size;
-    return job->bytes > (job->operation.kind == OPERATION_READ ? budget->reply_bytes : budget->transaction_bytes) ||
+    return job->bytes > (is_reply ? budget->reply_bytes : budget->transaction_bytes) ||
            (view_starts_with(answer, VIEW("-")) && limit_error_in(answer));
 }
 

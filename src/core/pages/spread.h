@@ -111,6 +111,7 @@ struct spread_job {
     uint32_t done;   /* parts that wrote */
     uint32_t shared; /* arguments with which all parts' commands begin */
     bool is_launching;
+    bool was_measured;    /* a pop: it has looked at its elements, and its reply will fit */
     bool builds;          /* the index, for whoever waits for it */
     bool begins_anew;     /* CLEARS: what has expired, before something is added */
     bool gives_back;      /* CLEARS: what has expired, for its space alone (spread_expired.c) */
@@ -252,6 +253,8 @@ void spread_keep_root(struct shard *shard, struct view root, struct partition pa
 /* Somebody may have added an element while the job deleted the root. */
 void spread_restore_root(struct shard *shard, const struct spread_job *job);
 /* spread_window.c */
+/* The command removes elements and replies with them. */
+bool spread_pops(const struct spread_job *job);
 void spread_order(struct shard *shard, struct spread_job *job);
 void spread_looked(struct shard *shard, struct spread_job *job);
 void spread_put(struct shard *shard, struct spread_job *job);

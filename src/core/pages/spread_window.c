@@ -7,6 +7,7 @@
 #include "requests/router.h"
 #include "requests/waits.h"
 #include "shared/shard_state.h"
+#include "wire/limit_errors.h"
 
 enum {
     PUSH_MS = 100 /* a push waits so long for the order, and as long for the number of elements that it is to tell */
@@ -16,6 +17,10 @@ enum {
 enum { RUNS_A_PAGE = 3 };
 
 /* ---- choosing ---- */
+
+bool spread_pops(const struct spread_job *job) {
+    return job->command != NULL && (job->command->form == LARGE_POPS || job->command->form == LARGE_TAKES);
+}
 
 static bool is_reserved(const struct view *reserved, size_t count, struct view name) {
     bool is_reserved = false;
@@ -136,6 +141,22 @@ static bool read_wanted(const struct type_call *call, const struct large_command
     return call->count <= command->first || view_to_int64(call->arguments[command->first], ret);
 }
 
+/* Each element costs a part of the job, however short it is. False: the job was refused. */
+static bool has_room_for(struct shard *shard, struct spread_job *job, uint64_t count) {
+    bool has_room = count <= shard->load.budget.transaction_bytes / sizeof(struct spread_part);
+    if (!has_room) {
+        spread_finish_outcome(shard, job, OUTCOME_REFUSED, LIMIT_ERROR_ELEMENTS);
+    }
+    return has_room;
+}
+
+/* Elements that were taken must reach the client. So a pop whose reply might be too long only looks at first. */
+static enum interest interest_of_pop(const struct shard *shard, const struct spread_job *job, const struct order *order,
+                                     uint64_t count) {
+    bool surely_fits = count <= 1 || count * order->element_bytes_max <= shard->load.budget.reply_bytes;
+    return surely_fits || job->was_measured ? TAKES : LOOKS;
+}
+
 static void begin_random(struct shard *shard, struct spread_job *job, struct order *order,
                          const struct type_call *call) {
     bool takes = job->command->form == LARGE_TAKES;
@@ -146,6 +167,11 @@ static void begin_random(struct shard *shard, struct spread_job *job, struct ord
         return;
     }
     uint64_t count = wanted < 0 ? 0 - (uint64_t)wanted : (uint64_t)wanted;
+    count = count < order->ranked.count ? count : order->ranked.count;
+    if (!has_room_for(shard, job, count)) {
+        return;
+    }
+    takes = takes && interest_of_pop(shard, job, order, count) == TAKES;
     choose_by_chance(shard, job, order, count, takes);
     job->state = takes ? SPREAD_TAKES : SPREAD_LOOKS;
     spread_push_on(shard, job);
@@ -170,9 +196,12 @@ static void begin_window(struct shard *shard, struct spread_job *job, struct ord
         tell_what_is_wrong(shard, job, order, call);
     } else if (form == LARGE_SPAN) {
         tell(shard, job, (int64_t)count);
+    } else if (!has_room_for(shard, job, count + window.more_to - window.more_from)) {
+        return;
     } else if (form == LARGE_POPS) {
-        choose_at_end(shard, job, order, count, window.from > 0, TAKES);
-        job->state = SPREAD_TAKES;
+        enum interest interest = interest_of_pop(shard, job, order, count);
+        choose_at_end(shard, job, order, count, window.from > 0, interest);
+        job->state = interest == TAKES ? SPREAD_TAKES : SPREAD_LOOKS;
         spread_push_on(shard, job);
     } else {
         choose_from(shard, job, order, window.from, window.to);
@@ -465,6 +494,11 @@ static void looked(struct shard *shard, struct spread_job *job) {
         if (spread_has_failed(shard, job)) {
             return;
         }
+    }
+    if (job->state == SPREAD_LOOKS && spread_pops(job)) {
+        job->was_measured = true;
+        spread_order(shard, job);
+        return;
     }
     size_t count = elements_of(shard, job, &elements);
     if (form == LARGE_SETTLES) {

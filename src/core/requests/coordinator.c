@@ -23,6 +23,9 @@ void coordinator_init(struct shard *shard) {
     map_init(&coordinator->holds, 64);
     map_init(&coordinator->spent, 16);
     list_init(&coordinator->active);
+    list_init(&coordinator->locked);
+    list_init(&coordinator->deferred);
+    coordinator->next_step.kind = ALARM_DEFERRED_REQUESTS;
     list_init(&coordinator->unstamped);
     list_init(&coordinator->large);
     pool_init(&coordinator->request_pool, sizeof(struct request), 64);
@@ -34,7 +37,8 @@ void coordinator_init(struct shard *shard) {
 void coordinator_release(struct shard *shard) {
     struct coordinator *coordinator = shard->coordinator;
     struct list_node *node;
-    while ((node = list_take_first(&coordinator->active)) != NULL) {
+    while ((node = list_take_first(&coordinator->active)) != NULL ||
+           (node = list_take_first(&coordinator->locked)) != NULL) {
         ring_free(CONTAINER_OF(node, struct request, active)->ring);
     }
     map_release(&coordinator->requests);
@@ -301,6 +305,20 @@ static void take_turn(struct coordinator *coordinator, struct request *request) 
     coordinator->large_bytes += request->turn_bytes;
 }
 
+static void await_next_step(struct shard *shard) {
+    timers_schedule(&shard->timers, &shard->coordinator->next_step.timer, (struct instant){shard_now(shard).ns + 1});
+}
+
+/* A write holds its key meanwhile, so that later requests on the key stay behind it. */
+static void defer(struct shard *shard, struct request *request) {
+    if (request->operation.kind != OPERATION_READ) {
+        hold_key(shard, request);
+    }
+    request->state = REQUEST_DEFERRED;
+    list_push_back(&shard->coordinator->deferred, &request->waiting);
+    await_next_step(shard);
+}
+
 /* Starts it, or lets it wait for its turn, with its key held: what comes after it on that key stays behind it. The
  * arguments of a read go to no disk and no other owner, and its key may be held by one that it has passed. */
 static void request_enter(struct shard *shard, struct request *request) {
@@ -313,6 +331,9 @@ static void request_enter(struct shard *shard, struct request *request) {
     }
     if (is_large) {
         take_turn(coordinator, request);
+    } else if (load_step_is_full(shard) && !MUTANT(HOLD_ENDS_EARLY)) {
+        defer(shard, request);
+        return;
     }
     request_start(shard, request);
 }
@@ -350,7 +371,7 @@ static bool is_ended_here(const struct request *request) {
 /* Its time counts from its turn on: it was not late while it waited behind what moved. */
 static void start_in_turn(struct shard *shard, struct request *request) {
     list_remove(&request->waiting);
-    take_turn(shard->coordinator, request);
+    request->state = REQUEST_QUEUED;
     request->queued_us = (uint32_t)((shard_now(shard).ns - request->begun.ns) / NS_PER_US);
     request->begun = shard_now(shard);
     if (is_ended_here(request)) {
@@ -360,9 +381,10 @@ static void start_in_turn(struct shard *shard, struct request *request) {
                     instant_after_ms(shard_now(shard), request->operation.deadline_ms));
     struct view key = arena_copy(&shard->scratch, request->operation.key);
     bool goes_on_holding = operation_holds_key(&request->operation);
+    bool releases_key = request->holds_key && !goes_on_holding;
     request->holds_key = goes_on_holding;
     request_start(shard, request);
-    if (!goes_on_holding) {
+    if (releases_key) {
         hold_end(shard, key);
     }
 }
@@ -375,13 +397,25 @@ static void large_ended(struct shard *shard) {
         if (!has_room_for_large(coordinator, request)) {
             return;
         }
+        take_turn(coordinator, request);
         start_in_turn(shard, request);
+    }
+}
+
+void coordinator_start_deferred(struct shard *shard) {
+    struct list_node *node;
+    while ((node = list_first(&shard->coordinator->deferred)) != NULL) {
+        if (load_step_is_full(shard)) {
+            await_next_step(shard);
+            return;
+        }
+        start_in_turn(shard, CONTAINER_OF(node, struct request, waiting));
     }
 }
 
 /* It holds its key and has not begun. */
 static bool waits_for_turn(const struct request *request) {
-    return request->state == REQUEST_QUEUED && request->holds_key;
+    return (request->state == REQUEST_QUEUED || request->state == REQUEST_DEFERRED) && request->holds_key;
 }
 
 struct request *request_next_waiting(const struct shard *shard, struct view key, const struct request *last) {
@@ -539,6 +573,9 @@ static struct request *request_new(struct shard *shard, const struct operation *
 
 static void request_free(struct shard *shard, struct request *request) {
     struct coordinator *coordinator = shard->coordinator;
+    if (request->state == REQUEST_HELD) {
+        holds_unlock(shard, request);
+    }
     map_remove(&coordinator->requests, &request->node);
     list_remove(&request->active);
     if (list_node_linked(&request->waiting)) {
@@ -791,8 +828,8 @@ static bool request_is_moving(struct shard *shard, const struct request *request
     if (since_ms >= deadline_ms * DEADLINES_MOST + progress_pace_ms(request->bytes.size)) {
         return false;
     }
-    if (request->state == REQUEST_QUEUED) {
-        return is_behind_large(shard, request);
+    if (request->state == REQUEST_QUEUED || request->state == REQUEST_DEFERRED) {
+        return request->state == REQUEST_DEFERRED || is_behind_large(shard, request);
     }
     bool was_begun = request->state == REQUEST_READING || request->round > 0;
     bool is_moving = since_ms < deadline_ms + progress_pace_ms(shard->load.bytes) ||
@@ -819,42 +856,47 @@ void coordinator_on_deadline(struct shard *shard, struct alarm *alarm) {
         return;
     }
     shard->coordinator->deadlines++;
-    if (waits_for_turn(request)) {
+    if (waits_for_turn(request) || request->state == REQUEST_DEFERRED) {
         request_finish_outcome(shard, request, OUTCOME_BUSY, "");
     } else {
         request_finish_short(shard, request);
     }
 }
 
-/* Requests are listed in the order in which they began. */
-static const struct request *oldest_of(const struct shard *shard) {
-    const struct list_node *node = list_first(&shard->coordinator->active);
-    return node != NULL ? CONTAINER_OF(node, struct request, active) : NULL;
-}
+/* The oldest ring version and the oldest label among some requests. */
+struct oldest {
+    uint64_t version;
+    uint64_t label;
+};
 
-uint64_t coordinator_oldest_version(const struct shard *shard) {
-    const struct list *active = &shard->coordinator->active;
-    uint64_t oldest = ring_version(shard->ring);
-    for (const struct list_node *node = list_first(active); node != NULL; node = list_next(active, node)) {
-        uint64_t version = ring_version(CONTAINER_OF(node, struct request, active)->ring);
-        oldest = version < oldest ? version : oldest;
+static struct oldest find_oldest(const struct shard *shard) {
+    const struct list *lists[] = {&shard->coordinator->active, &shard->coordinator->locked};
+    struct oldest oldest = {ring_version(shard->ring), UINT64_MAX};
+    for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+        for (const struct list_node *node = list_first(lists[i]); node != NULL; node = list_next(lists[i], node)) {
+            const struct request *request = CONTAINER_OF(node, struct request, active);
+            uint64_t version = ring_version(request->ring);
+            oldest.version = version < oldest.version ? version : oldest.version;
+            oldest.label = request->fence < oldest.label ? request->fence : oldest.label;
+        }
     }
     return oldest;
 }
 
-uint64_t coordinator_oldest_label(const struct shard *shard) {
-    const struct request *oldest = oldest_of(shard);
-    return oldest != NULL ? oldest->fence : UINT64_MAX;
+uint64_t coordinator_oldest_version(const struct shard *shard) {
+    return find_oldest(shard).version;
 }
 
-/* Writes take long: more of them would take longer still. Not counted is what a large one takes by itself, nor what
- * stays held. */
+uint64_t coordinator_oldest_label(const struct shard *shard) {
+    return find_oldest(shard).label;
+}
+
+/* Writes take long: more of them would take longer still. Not counted is what a large one takes by itself. */
 bool coordinator_is_behind(const struct shard *shard) {
-    const struct list *active = &shard->coordinator->active;
-    const struct request *oldest = oldest_of(shard);
-    while (oldest != NULL && oldest->state == REQUEST_HELD) {
-        const struct list_node *next = list_next(active, &oldest->active);
-        oldest = next != NULL ? CONTAINER_OF(next, struct request, active) : NULL;
+    const struct list_node *first = list_first(&shard->coordinator->active);
+    const struct request *oldest = first != NULL ? CONTAINER_OF(first, struct request, active) : NULL;
+    if (!list_empty(&shard->coordinator->deferred)) {
+        return true;
     }
     if (oldest == NULL || oldest->state != REQUEST_STORING) {
         return false;

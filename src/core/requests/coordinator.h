@@ -75,6 +75,7 @@ enum {
 
 enum request_state {
     REQUEST_QUEUED,
+    REQUEST_DEFERRED, /* to a later step, because this one is full (shared/load.h); a write holds its key */
     REQUEST_READING,
     REQUEST_HELD, /* HOLD: whoever asked has the answer, and may settle (holds.h) */
     REQUEST_STORING,
@@ -196,6 +197,9 @@ struct spent_actor {
 struct coordinator {
     struct map requests;
     struct list active;
+    struct list locked;   /* struct request: HELD, and therefore not among the active, which are searched often */
+    struct list deferred; /* struct request, in the order in which they came */
+    struct alarm next_step;
     struct pool request_pool;
     struct list unstamped; /* struct request: wait for a later clock bound */
     struct map holds;      /* struct key_hold by hash of key */
@@ -230,6 +234,7 @@ void coordinator_on_put_answer(struct shard *shard, const struct source *source,
 void coordinator_on_read_answer(struct shard *shard, const struct source *source, struct view body);
 void coordinator_peer_lost(struct shard *shard, struct member_index member);
 void coordinator_on_deadline(struct shard *shard, struct alarm *alarm);
+void coordinator_start_deferred(struct shard *shard);
 void coordinator_on_hedge(struct shard *shard, struct alarm *alarm);
 
 #define STORE_FAILED_DETAIL "IOERR this node's store has failed and takes no writes; nothing was written"
@@ -245,7 +250,7 @@ void coordinator_stamps_again(struct shard *shard);
 uint64_t coordinator_oldest_version(const struct shard *shard);
 /* Nor began under an earlier label; UINT64_MAX: none is under way. */
 uint64_t coordinator_oldest_label(const struct shard *shard);
-/* The oldest write is slow: disks or peers are behind. */
+/* Requests wait for a later step, or the oldest write is slow because disks or peers are behind. */
 bool coordinator_is_behind(const struct shard *shard);
 /* This node's own write of a round is as durable as asked, or failed. */
 void request_stored(struct shard *shard, uint64_t id, uint32_t round, bool is_durable);

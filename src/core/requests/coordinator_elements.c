@@ -78,6 +78,7 @@ static bool run_command(struct shard *shard, struct request *request, const stru
         .rng = &shard->rng,
         .arena = &shard->scratch,
         .reply = told,
+        .reply_bytes_max = load_reply_bytes(shard, &request->operation),
     };
     bool is_reading = request->operation.kind == OPERATION_READ;
     const struct type_command *command = NULL;

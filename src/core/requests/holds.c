@@ -67,8 +67,26 @@ static bool take_stamp(struct shard *shard, struct request *request, struct copy
     return true;
 }
 
+static void lock(struct shard *shard, struct request *request, size_t bytes) {
+    request->state = REQUEST_HELD;
+    request->held.locked_bytes = bytes;
+    list_remove(&request->active);
+    list_push_back(&shard->coordinator->locked, &request->active);
+    shard->load.locks++;
+    shard->load.locked_bytes += bytes;
+}
+
+void holds_unlock(struct shard *shard, struct request *request) {
+    list_remove(&request->active);
+    list_push_back(&shard->coordinator->active, &request->active);
+    shard->load.locks--;
+    shard->load.locked_bytes -= request->held.locked_bytes;
+    request->held.locked_bytes = 0;
+}
+
 void request_hold(struct shard *shard, struct request *request, const struct copy *copy) {
     struct copy own = *copy;
+    size_t bytes = copy->record.object_bytes.size + HOLD_OVERHEAD_BYTES;
     if (!source_is_heard(&request->origin.source)) {
         /* The key would be held for nothing. Whoever stood still for a moment begins anew. */
         request_finish_outcome(shard, request, OUTCOME_UNCHANGED, "");
@@ -77,6 +95,10 @@ void request_hold(struct shard *shard, struct request *request, const struct cop
     if (has_put_under_way(shard, request)) {
         request->state = REQUEST_QUEUED;
         list_push_back(&shard->holds->behind_puts, &request->waiting);
+        return;
+    }
+    if (shard->load.locks > 0 && shard->load.locked_bytes + bytes > shard->load.budget.locked_bytes) {
+        request_finish_outcome(shard, request, OUTCOME_BUSY, "");
         return;
     }
     request->state = REQUEST_QUEUED; /* as long as it has no stamp */
@@ -97,7 +119,7 @@ void request_hold(struct shard *shard, struct request *request, const struct cop
     blob_give(&shard->blobs, &request->before);
     request->before = blob_copy(&shard->blobs, buffer_view(&encoded));
     buffer_release(&encoded);
-    request->state = REQUEST_HELD;
+    lock(shard, request, bytes);
     timers_cancel(&shard->timers, &request->hedge.timer);
     shard->holds->given++;
     /* Whoever asked may settle before this returns. */
@@ -131,11 +153,11 @@ void holds_peer_lost(struct shard *shard, struct member_index member) {
     struct coordinator *coordinator = shard->coordinator;
     uint64_t *ids = ARENA_ARRAY(&shard->scratch, uint64_t, coordinator->requests.size);
     size_t count = 0;
-    for (struct list_node *node = list_first(&coordinator->active); node != NULL;
-         node = list_next(&coordinator->active, node)) {
+    for (struct list_node *node = list_first(&coordinator->locked); node != NULL;
+         node = list_next(&coordinator->locked, node)) {
         const struct request *request = CONTAINER_OF(node, struct request, active);
         const struct lane *lane = request->origin.source.lane;
-        if (request->state == REQUEST_HELD && lane != NULL && member_index_equal(lane->peer->member, member) &&
+        if (lane != NULL && member_index_equal(lane->peer->member, member) &&
             !peer_still_answers(shard, member, request->partition)) {
             ids[count++] = request->id;
         }

@@ -40,6 +40,7 @@ struct held {
     struct local_actor local;  /* ... and with that write */
     bool was_first;            /* router_is_first() */
     uint64_t group;            /* 0: it is in none */
+    size_t locked_bytes;       /* that it counts for while it is HELD */
 };
 
 struct holds {
@@ -51,6 +52,8 @@ void holds_init(struct shard *shard);
 
 /* ---- for the coordinator ---- */
 
+/* The request is HELD no longer: it is written, or ends. */
+void holds_unlock(struct shard *shard, struct request *request);
 /* What kept the request from its stamp, or its group from being written, is over. */
 void holds_resume(struct shard *shard, struct request *request);
 /* The time of one that is HELD, or of its group, is over. */

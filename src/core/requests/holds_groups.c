@@ -110,6 +110,9 @@ struct change {
 /* False: the group waits, or has failed. */
 static bool load(struct shard *shard, struct group *group, struct change *change) {
     struct request *request = change->request;
+    if (request->state == REQUEST_HELD) {
+        holds_unlock(shard, request);
+    }
     request->state = REQUEST_STORING;
     if (hold_is_over(shard, request)) {
         fail(shard, group, OUTCOME_UNCHANGED, "");

@@ -9,6 +9,9 @@ enum {
     TRANSACTION_BYTES_MIN = 2 * (LIMIT_VALUE_BYTES + 1024 * 1024),
     TRANSACTION_BYTES_MAX = 512 * 1024 * 1024,
     STEP_BYTES = 8 * 1024 * 1024,
+    UNWRITTEN_DIVISOR = 64,
+    UNWRITTEN_BYTES_MIN = 1024 * 1024,
+    UNWRITTEN_BYTES_MAX = 16 * 1024 * 1024,
 };
 
 static size_t clamp(uint64_t bytes, size_t min, size_t max) {
@@ -24,5 +27,6 @@ struct budget budget_for(uint64_t memory_limit, uint32_t shard_count) {
         .transaction_bytes = transaction_bytes,
         .locked_bytes = transaction_bytes + transaction_bytes / 2 + LIMIT_RESTORED_BYTES,
         .step_bytes = STEP_BYTES,
+        .unwritten_bytes = clamp(limit / UNWRITTEN_DIVISOR / shard_count, UNWRITTEN_BYTES_MIN, UNWRITTEN_BYTES_MAX),
     };
 }

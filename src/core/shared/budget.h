@@ -16,6 +16,8 @@ struct budget {
     size_t locked_bytes;
     /* Scratch memory after which a step starts no more requests. */
     size_t step_bytes;
+    /* Of writes that wait for the disk, beyond which even those without durability are not acknowledged at once. */
+    size_t unwritten_bytes;
 };
 
 /* `memory_limit` is that of the whole node; 0: none. The largest value can always be read and renamed. */

@@ -7,6 +7,7 @@
 #include "ring/keyspace.h"
 #include "ring/ring.h"
 #include "ring/unsynced_keys.h"
+#include "shared/budget.h"
 #include "shared/storage.h"
 #include "shared/trace.h"
 #include "version/lineage.h"
@@ -130,6 +131,7 @@ struct shard_options {
     uint32_t slow_most;
     uint32_t latency_threshold_ms;
     bool debug_commands;
+    struct budget budget;           /* all zeros: that of a node without a memory limit */
     uint32_t max_requests;          /* operations under way at once; past it, BUSY (shared/load.h) */
     uint64_t prune_pause_ms;        /* between passes over a partition for the sake of vectors */
     uint32_t background_latency_ms; /* see shared/load.h */

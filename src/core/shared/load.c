@@ -6,7 +6,8 @@
 #include "wire/share_message.h"
 
 void load_init(struct shard *shard) {
-    shard->load.budget = budget_for(0, shard->options.shard_count);
+    const struct shard_options *options = &shard->options;
+    shard->load.budget = options->budget.step_bytes != 0 ? options->budget : budget_for(0, options->shard_count);
     shard->load.share = LOAD_SHARE_WHOLE;
     shard->load.usual_ns = LOAD_USUAL_MS * NS_PER_MS;
     shard->load.window_ends = instant_after_ms(shard_now(shard), LOAD_WINDOW_MS);
@@ -20,14 +21,26 @@ size_t load_reply_bytes(const struct shard *shard, const struct operation *opera
     return writes_page ? LIMIT_OUTPUT_BYTES : shard->load.budget.reply_bytes;
 }
 
+bool load_step_is_full(const struct shard *shard) {
+    return arena_bytes(&shard->scratch) > shard->load.budget.step_bytes || shard->load.step_is_late;
+}
+
+void load_script_ran(struct shard *shard) {
+    shard->load.step_is_late = shard_clock(shard).ns > instant_after_ms(shard_now(shard), LOAD_STEP_MS).ns;
+}
+
+static uint32_t working_requests(const struct shard *shard) {
+    return shard->load.requests - shard->load.locks;
+}
+
 bool load_is_crowded(const struct shard *shard) {
-    return shard->load.requests >= shard->options.max_requests / 2 || shard->load.bytes >= LOAD_BYTES_MOST / 2;
+    return working_requests(shard) >= shard->options.max_requests / 2 || shard->load.bytes >= LOAD_BYTES_MOST / 2;
 }
 
 static bool has_room(const struct shard *shard, const struct operation *operation) {
     size_t bytes = operation->key.size + operation->value.size + operation->context.size;
     bool has_bytes = shard->load.bytes == 0 || shard->load.bytes + bytes <= LOAD_BYTES_MOST;
-    return shard->load.requests < shard->options.max_requests && has_bytes;
+    return working_requests(shard) < shard->options.max_requests && has_bytes;
 }
 
 /* A command on a collection, or a script, may take away, and tells by itself if it does not

@@ -7,6 +7,10 @@
  * and last until the last of it was worked off. When the node's memory is at its limit, values are refused, from
  * clients and from other nodes; deletions and hints on their way home are not.
  *
+ * Steps. A step frees its scratch memory only when it ends, and serves nobody else meanwhile. On a single node, or with
+ * R=1, a request can finish without waiting for anything and start the next, thousands of times. So once a step has
+ * used its budget (shared/budget.h), further requests start in a later step.
+ *
  * Background work (exchange, scrubs, reaping, hints on their way home) has budgets for each heartbeat. Their share is
  * halved when, of the operations that ended in a second, one in a hundred was slow, and doubled when not, down to a
  * sixteenth: a cluster that is always slow must still mend itself. Slow is what took longer than
@@ -28,6 +32,7 @@ struct shard;
 
 enum {
     LOAD_BYTES_MOST = 128 * 1024 * 1024, /* of operations under way; one alone may have more */
+    LOAD_STEP_MS = 10,                   /* after scripts have run for so long, the step is full */
     LOAD_SHARE_WHOLE = 16,
     LOAD_REST_MOST_MS = 500, /* a step that took very long waited for a disk or a peer */
     LOAD_WINDOW_MS = 1000,
@@ -43,19 +48,22 @@ enum load_steps {
 
 struct load {
     struct budget budget;
-    uint32_t requests;    /* operations under way, coordinated here or forwarded */
-    uint64_t bytes;       /* of these */
-    bool memory_is_short; /* of the node, as its driver says */
-    bool disk_is_full;    /* likewise */
-    uint64_t turned_away; /* operations */
-    uint64_t refused;     /* other nodes' puts */
-    uint32_t share;       /* of background work, in sixteenths */
-    uint32_t ended;       /* operations, in this window */
-    uint32_t slow;        /* of these */
-    uint32_t asked;       /* by clients, here or by way of another node, in this window */
-    bool is_idle;         /* nobody asked in the last one */
-    uint32_t quiet;       /* windows in a row in which nothing went on by itself, here */
-    uint64_t usual_ns;    /* one operation in a hundred takes longer in such windows, an estimate */
+    uint32_t requests;     /* operations under way, coordinated here or forwarded */
+    uint64_t bytes;        /* of these */
+    uint32_t locks;        /* of these, keys that are locked for transactions; they wait, and crowd nobody out */
+    uint64_t locked_bytes; /* of those */
+    bool step_is_late;     /* scripts have used up this step's time */
+    bool memory_is_short;  /* of the node, as its driver says */
+    bool disk_is_full;     /* likewise */
+    uint64_t turned_away;  /* operations */
+    uint64_t refused;      /* other nodes' puts */
+    uint32_t share;        /* of background work, in sixteenths */
+    uint32_t ended;        /* operations, in this window */
+    uint32_t slow;         /* of these */
+    uint32_t asked;        /* by clients, here or by way of another node, in this window */
+    bool is_idle;          /* nobody asked in the last one */
+    uint32_t quiet;        /* windows in a row in which nothing went on by itself, here */
+    uint64_t usual_ns;     /* one operation in a hundred takes longer in such windows, an estimate */
     struct instant window_ends;
 };
 
@@ -64,6 +72,10 @@ void load_init(struct shard *shard);
 bool load_admits(struct shard *shard, const struct operation *operation);
 /* The longest reply of a command on that key. What a page replies is only a part of a client's reply. */
 size_t load_reply_bytes(const struct shard *shard, const struct operation *operation);
+/* No further request may start in this step. */
+bool load_step_is_full(const struct shard *shard);
+/* A script has run. Unlike commands, scripts take time without taking scratch memory. */
+void load_script_ran(struct shard *shard);
 /* Half of what may be is under way. */
 bool load_is_crowded(const struct shard *shard);
 /* A put from elsewhere would bring values here. */

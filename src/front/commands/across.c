@@ -22,8 +22,8 @@ static void gather_across(struct answer *answer) {
         return;
     }
     answer_count(answer);
-    if (answer->result->outcome == OUTCOME_DONE && !answer_keep(answer, answer->result->object)) {
-        answer_count_failure(answer, OUTCOME_REFUSED, VIEW("ERR the collections together are larger than 64 MiB"));
+    if (answer->result->outcome == OUTCOME_DONE) {
+        (void)answer_keep(answer, answer->result->object);
     }
 }
 
@@ -91,6 +91,7 @@ static bool next_across(struct answer *answer, struct operation *ret_operation) 
         .rng = &rng,
         .arena = answer->arena,
         .reply = &answer->front->encoding,
+        .reply_bytes_max = answer->front->options.reply_bytes,
         .protocol = pending->protocol,
     };
     call.arguments = arguments;

@@ -389,8 +389,8 @@ static void gather_bitop(struct answer *answer) {
     const struct value *value = answer_count_shown(answer);
     if (value != NULL && value_is_element(value)) {
         answer_count_failure(answer, OUTCOME_REFUSED, VIEW(TYPE_WRONG));
-    } else if (value != NULL && !answer_keep(answer, value->bytes)) {
-        answer_count_failure(answer, OUTCOME_REFUSED, VIEW("ERR the values together are longer than 64 MiB"));
+    } else if (value != NULL) {
+        (void)answer_keep(answer, value->bytes);
     }
 }
 

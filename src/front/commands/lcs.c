@@ -14,8 +14,8 @@ static void gather_lcs(struct answer *answer) {
     const struct value *value = answer_count_shown(answer);
     if (value != NULL && value_is_element(value)) {
         answer_count_failure(answer, OUTCOME_REFUSED, VIEW("ERR The specified keys must contain string values"));
-    } else if (value != NULL && !answer_keep(answer, value->bytes)) {
-        answer_count_failure(answer, OUTCOME_REFUSED, VIEW("ERR the values together are longer than 64 MiB"));
+    } else if (value != NULL) {
+        (void)answer_keep(answer, value->bytes);
     }
 }
 

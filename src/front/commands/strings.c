@@ -446,8 +446,8 @@ void run_getrange(struct call *call) {
 static void gather_mget(struct answer *answer) {
     const struct value *value = answer_count_shown(answer);
     bool is_string = value != NULL && !value_is_element(value);
-    if (is_string && !answer_keep(answer, value->bytes)) {
-        answer_count_failure(answer, OUTCOME_REFUSED, VIEW("ERR the values together are longer than 64 MiB"));
+    if (is_string) {
+        (void)answer_keep(answer, value->bytes);
     }
 }
 

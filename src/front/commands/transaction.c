@@ -5,6 +5,7 @@
 #include "front/monitors.h"
 #include "front/reports.h"
 #include "front/watched.h"
+#include "wire/limit_errors.h"
 
 void run_multi(struct call *call) {
     struct session *session = call->session;
@@ -68,6 +69,21 @@ static void finish_exec(struct answer *answer) {
 static const struct pending_kind exec_kind = {
     .gather = report_deliver, .finish = finish_exec, .is_alone = true, .outlives_session = true};
 
+/* The session has kept its commands for this. */
+static void finish_or_fall_back(struct answer *answer) {
+    struct session *session = answer->pending->session;
+    if (answer->result->outcome == OUTCOME_REFUSED && limit_error_in(answer->result->detail)) {
+        answer->front->statistics.unisolated_reads++;
+        begin_batch(answer->front, session, answer->reply);
+        return;
+    }
+    session_end_batch(answer->front, session);
+    finish_exec(answer);
+}
+
+static const struct pending_kind fallible_exec_kind = {
+    .gather = report_deliver, .finish = finish_or_fall_back, .is_alone = true, .outlives_session = true};
+
 static void submit(struct call *call, const struct pending_kind *kind, struct batch_plan *plan) {
     call_submit(call, kind, 0,
                 &(struct operation){
@@ -77,6 +93,10 @@ static void submit(struct call *call, const struct pending_kind *kind, struct ba
                     .value = buffer_view(&plan->encoded),
                 });
     buffer_release(&plan->encoded);
+    struct session *session = call->session;
+    if (session->in_flight == 0 && session->batch != NULL && !session->batch->is_running) {
+        session_end_batch(call->front, session); /* it was refused before it began */
+    }
 }
 
 /* ---- EXEC ---- */
@@ -93,12 +113,15 @@ static void run_batch(struct call *call) {
     }
     if (plan.is_in_one_piece) {
         monitors_show_batch(call);
-        session_end_batch(call->front, session);
-        submit(call, &exec_kind, &plan);
+        if (!plan.may_fall_back) {
+            session_end_batch(call->front, session);
+        }
+        submit(call, plan.may_fall_back ? &fallible_exec_kind : &exec_kind, &plan);
         watched_clear(session);
         return;
     }
     buffer_release(&plan.encoded);
+    call->front->statistics.unisolated_reads += plan.reads_several_keys ? 1 : 0;
     if (session->watched_count == 0) {
         begin_batch(call->front, session, call->reply);
         return;

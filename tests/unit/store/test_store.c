@@ -17,10 +17,13 @@ struct rig {
     struct storage storage;
 };
 
+enum { PACING_BYTES = 1024 * 1024 };
+
 static struct rig rig_new(enum memory_leaf_kind kind, size_t buffer_bytes) {
     struct rig rig = {.leaf = memory_leaf_new(kind)};
     rig.port = memory_leaf_open_port(rig.leaf);
-    rig.store = store_new(rig.port, (struct store_options){.buffer_bytes = buffer_bytes, .hash_seed = 42});
+    rig.store = store_new(
+        rig.port, (struct store_options){.buffer_bytes = buffer_bytes, .pacing_bytes = PACING_BYTES, .hash_seed = 42});
     rig.storage = store_storage(rig.store);
     return rig;
 }
@@ -163,6 +166,25 @@ static void at_most_two_batches_are_under_way(void **state) {
     store_statistics(rig.store, &statistics);
     assert_int_equal(statistics.batches, 3);
     assert_int_equal(statistics.batched_writes, 5);
+    rig_free(&rig);
+}
+
+static void writes_without_durability_wait_for_a_disk_that_is_behind(void **state) {
+    (void)state;
+    static const uint8_t bytes[PACING_BYTES / 2];
+    const struct view value = view_of(bytes, sizeof(bytes));
+    struct rig rig = rig_new(MEMORY_LEAF_SIMULATED, 0);
+    for (uint64_t token = 1; token <= 3; token++) { /* two batches are under way, and the third write waits for none */
+        assert_int_equal(write_at(&rig, VIEW("k"), value, DURABILITY_NONE, token), STORAGE_FOUND);
+        store_end_turn(rig.store);
+    }
+    assert_int_equal(write_at(&rig, VIEW("k"), value, DURABILITY_NONE, 4), STORAGE_PENDING);
+    memory_leaf_complete_all(rig.leaf);
+    gives_nothing(&rig);
+    store_end_turn(rig.store);
+    memory_leaf_complete_all(rig.leaf);
+    gives(&rig, STORAGE_FOUND, 4);
+    assert_int_equal(write_at(&rig, VIEW("k"), value, DURABILITY_NONE, 5), STORAGE_FOUND);
     rig_free(&rig);
 }
 
@@ -548,6 +570,7 @@ int main(void) {
         cmocka_unit_test(durability_none_asks_for_no_event),
         cmocka_unit_test(an_entry_stays_dirty_until_its_latest_version_rests),
         cmocka_unit_test(at_most_two_batches_are_under_way),
+        cmocka_unit_test(writes_without_durability_wait_for_a_disk_that_is_behind),
         cmocka_unit_test(a_disk_that_hangs_fills_no_memory),
         cmocka_unit_test(reads_of_a_key_are_joined),
         cmocka_unit_test(a_write_overtakes_a_read_that_is_under_way),

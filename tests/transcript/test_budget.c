@@ -1,0 +1,156 @@
+/* What a reply, a transaction and a step may take (shared/budget.h). */
+#include "core_harness.h"
+#include "requests/holds.h"
+#include "shared/shard_state.h"
+
+#include <stdio.h>
+
+enum { PLENTY = 64 * 1024 * 1024 };
+
+#define REPLY_TOO_LONG  "client: -ERR the reply would be longer than..."
+#define TOO_MUCH_MEMORY "client: -ERR the script or transaction needs more memory..."
+
+static struct budget with_defaults(struct budget budget) {
+    return (struct budget){
+        .reply_bytes = budget.reply_bytes != 0 ? budget.reply_bytes : PLENTY,
+        .transaction_bytes = budget.transaction_bytes != 0 ? budget.transaction_bytes : PLENTY,
+        .locked_bytes = budget.locked_bytes != 0 ? budget.locked_bytes : PLENTY,
+        .step_bytes = budget.step_bytes != 0 ? budget.step_bytes : PLENTY,
+    };
+}
+
+/* One node, whose requests finish within the step in which they begin. */
+static struct rig *single_node(struct budget budget, size_t collection_bytes) {
+    struct rig *rig = rig_new((struct rig_options){
+        .members = 1, .replicas = 1, .budget = with_defaults(budget), .collection_bytes = collection_bytes});
+    rig->disk.writes_at_once = true;
+    rig_key(rig, "i", "A");
+    rig_key(rig, "j", "A");
+    return rig;
+}
+
+static void prepare(struct rig *rig, const char *command) {
+    client(rig, "%s", command);
+    assert_false(was_said(rig, "client: -"));
+    rig_forget(rig);
+}
+
+static void expect_reply(struct rig *rig, const char *reply) {
+    assert_true(was_said(rig, reply));
+    rig_forget(rig);
+}
+
+static void a_long_reply_is_refused_and_nothing_is_written(void **state) {
+    (void)state;
+    const size_t record_sizes[] = {0, 100}; /* one record, and pages */
+    const char *commands[] = {"HMGET i f f f f", "HRANDFIELD i -9223372036854 WITHVALUES", "LRANGE j 0 -1", "LPOP j 4",
+                              "LMPOP 1 j RIGHT COUNT 4"};
+    for (size_t size = 0; size < 2; size++) {
+        struct rig *rig = single_node((struct budget){.reply_bytes = 1000}, record_sizes[size]);
+        prepare(rig, "HSET i f x*300 g y*300");
+        prepare(rig, "RPUSH j a*300 b*300 c*300 d*300");
+        for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+            client(rig, "%s", commands[i]);
+            says(rig, REPLY_TOO_LONG);
+        }
+        client(rig, "LLEN j");
+        says(rig, "client: :4");
+        prepare(rig, "HMGET i f f f");
+        prepare(rig, "LPOP j 3");
+        rig_free(rig);
+    }
+}
+
+/* The one long element makes the pop look at its elements before it takes them. */
+static void a_pop_that_might_be_too_long_is_done_if_it_fits(void **state) {
+    (void)state;
+    struct rig *rig = single_node((struct budget){.reply_bytes = 1000}, 100);
+    prepare(rig, "RPUSH j a b c x*900");
+    client(rig, "LPOP j 3");
+    expect_reply(rig, "client: [a, b, c]");
+    client(rig, "LLEN j");
+    says(rig, "client: :1");
+    rig_free(rig);
+}
+
+static void replies_that_the_front_makes_have_the_same_limit(void **state) {
+    (void)state;
+    struct rig *rig = single_node((struct budget){.reply_bytes = 1000}, 0);
+    const char *commands[] = {"MGET i i i i", "COMMAND INFO set set set set set set set set set set",
+                              "XREAD STREAMS j j j j j j 0 0 0 0 0 0"};
+    prepare(rig, "SET i x*300");
+    prepare(rig, "XADD j * f x*300");
+    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+        client(rig, "%s", commands[i]);
+        says(rig, REPLY_TOO_LONG);
+    }
+    rig_free(rig);
+}
+
+static void a_transaction_past_its_budget_writes_nothing(void **state) {
+    (void)state;
+    const char *scripts[] = {
+        "redis.call('set',KEYS[1],1)redis.call('setrange',KEYS[2],20000,'x')",           /* what it makes */
+        "('x'):rep(50):gsub('x',function()redis.call('set',KEYS[1],('x'):rep(500))end)", /* what it sends to be written
+                                                                                          */
+        "redis.call('set',KEYS[1],1)redis.call('publish','news',('x'):rep(20000))",      /* what it publishes */
+        "redis.call('set',KEYS[1],1)redis.call('strlen','long')",                        /* what it reads */
+    };
+    struct rig *rig = single_node((struct budget){.transaction_bytes = 10000}, 0);
+    prepare(rig, "SET long x*8000");
+    for (size_t i = 0; i < sizeof(scripts) / sizeof(scripts[0]); i++) {
+        client(rig, "EVAL %s 2 i j", scripts[i]);
+        says(rig, TOO_MUCH_MEMORY);
+        assert_int_equal(rig->shard->load.locks, 0);
+        assert_int_equal(rig->shard->load.locked_bytes, 0);
+    }
+    rig_free(rig);
+}
+
+static void a_shard_locks_only_so_many_bytes(void **state) {
+    (void)state;
+    struct rig *rig = single_node((struct budget){.locked_bytes = HOLD_OVERHEAD_BYTES + 1}, 0);
+    client(rig, "EVAL return(1) 2 i j");
+    says(rig, "client: -BUSY...");
+    client(rig, "EVAL return(1) 2 i i");
+    says(rig, "client: :1");
+    rig_free(rig);
+}
+
+static void a_full_step_leaves_requests_to_later_steps_in_order(void **state) {
+    enum { PUSHES = 40, STEP_BYTES = 20000 };
+    (void)state;
+    struct rig *rig = single_node((struct budget){.step_bytes = STEP_BYTES}, 0);
+    struct buffer pipeline;
+    buffer_init(&pipeline);
+    for (int i = 0; i < PUSHES; i++) {
+        char line[32];
+        (void)snprintf(line, sizeof(line), "RPUSH list %d\r\n", i);
+        buffer_append_view(&pipeline, view_of_string(line));
+    }
+    prepare(rig, "PING");
+    shard_session_input(rig->shard, rig->sessions[0], buffer_view(&pipeline), rig->moment);
+    assert_in_range(arena_bytes(&rig->shard->scratch), STEP_BYTES, 2 * STEP_BYTES);
+    buffer_release(&pipeline);
+    client_of(rig, 1, "GET i");
+    assert_true(was_said(rig, "client 1: "));
+    assert_false(was_said(rig, "client: :40"));
+    pass_ms(rig, 100);
+    expect_reply(rig, "client: :40");
+    client(rig, "LRANGE list 0 -1");
+    says(rig, "client: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, "
+              "26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39]");
+    rig_free(rig);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_long_reply_is_refused_and_nothing_is_written),
+        cmocka_unit_test(a_pop_that_might_be_too_long_is_done_if_it_fits),
+        cmocka_unit_test(replies_that_the_front_makes_have_the_same_limit),
+        cmocka_unit_test(a_transaction_past_its_budget_writes_nothing),
+        cmocka_unit_test(a_shard_locks_only_so_many_bytes),
+        cmocka_unit_test(a_full_step_leaves_requests_to_later_steps_in_order),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
