@@ -2,14 +2,15 @@
 
 #include "base/codec.h"
 #include "base/ensure.h"
+#include "base/limits.h"
 #include "base/mutant.h"
 #include "base/name_index.h"
 #include "version/counter.h"
 
-/* Of the numbers that are added, each part is counted by itself. */
-enum part { PART_WHOLE, PART_FRACTION, PART_COUNT };
-
-enum { COUNTER_HEAD_BYTES = COUNTER_BYTES + 1 };
+enum {
+    COUNTER_HEAD_BYTES = COUNTER_BYTES + 1,
+    ACTOR_POOL_SIZE = LIMIT_CONTEXT_ENTRIES,
+};
 
 /* ---- one value ---- */
 
@@ -31,13 +32,22 @@ struct view element_bytes(const struct value *value) {
     return read_bytes(&reader, reader_left(&reader));
 }
 
-static enum part counter_part_of(const struct value *value) {
-    return value->bytes.size > COUNTER_BYTES ? (enum part)value->bytes.data[COUNTER_BYTES] : PART_WHOLE;
+enum element_part element_counter_part(const struct value *value) {
+    return value->bytes.size > COUNTER_BYTES ? (enum element_part)value->bytes.data[COUNTER_BYTES] : ELEMENT_PART_WHOLE;
+}
+
+struct view element_counter_bytes(struct view name, enum element_part part, uint64_t sum, struct arena *arena) {
+    size_t size = COUNTER_HEAD_BYTES + name.size;
+    struct buffer bytes = {.data = arena_take(arena, size), .capacity = size};
+    write_u64(&bytes, sum);
+    write_u8(&bytes, (uint8_t)part);
+    write_bytes(&bytes, name);
+    return buffer_view(&bytes);
 }
 
 void element_sum_take(struct element_sum *sum, const struct object *object, const struct value *counter) {
     uint64_t part = counter_part(object, counter);
-    if (counter_part_of(counter) == PART_WHOLE) {
+    if (element_counter_part(counter) == ELEMENT_PART_WHOLE) {
         sum->whole += part;
     } else {
         sum->parts += (int64_t)part;
@@ -57,7 +67,7 @@ bool element_is_whole(const struct value *value) {
         return true;
     }
     if (value_is_counter(value)) {
-        return value->bytes.size >= COUNTER_HEAD_BYTES && value->bytes.data[COUNTER_BYTES] < PART_COUNT;
+        return value->bytes.size >= COUNTER_HEAD_BYTES && value->bytes.data[COUNTER_BYTES] < ELEMENT_PART_COUNT;
     }
     (void)read_sized(&reader);
     return !reader.failed && (value->type != VALUE_SCORE || reader_left(&reader) == SCORE_BYTES);
@@ -89,6 +99,7 @@ struct rewriting {
     struct element_write *write;
     struct wall_time now;
     struct expiry hour;
+    struct context followed; /* the contexts that the client gave, joined */
     struct arena *arena;
     struct value *fresh; /* in the order of dots */
     struct value *gone;  /* likewise */
@@ -108,7 +119,7 @@ static struct expiry present_expiry(const struct rewriting *rewriting) {
     return holds ? *hour : (struct expiry){{0}, {0}};
 }
 
-static void add_fresh(struct rewriting *rewriting, enum value_type type, struct dot dot, const struct buffer *bytes) {
+static void add_fresh(struct rewriting *rewriting, enum value_type type, struct dot dot, struct view bytes) {
     uint32_t place = rewriting->fresh_count++;
     for (; place > 0 && dot_compare(dot, rewriting->fresh[place - 1].dot) < 0; place--) {
         rewriting->fresh[place] = rewriting->fresh[place - 1];
@@ -119,8 +130,8 @@ static void add_fresh(struct rewriting *rewriting, enum value_type type, struct 
         .expiry = present_expiry(rewriting),
         .type = type,
         .format = VALUE_FORMAT,
-        .hash = hash128(buffer_view(bytes)),
-        .bytes = buffer_view(bytes),
+        .hash = hash128(bytes),
+        .bytes = bytes,
     };
 }
 
@@ -129,14 +140,20 @@ static void set_element(struct rewriting *rewriting, const struct element_change
     struct buffer bytes = {.data = arena_take(rewriting->arena, most), .capacity = most};
     write_sized(&bytes, change->name);
     write_bytes(&bytes, change->bytes);
-    add_fresh(rewriting, rewriting->write->kind, change->dot, &bytes);
+    add_fresh(rewriting, rewriting->write->kind, change->dot, buffer_view(&bytes));
 }
 
 /* The actor that adds to that part of that element for whoever has `actor` under this key. */
-static uint64_t adding_actor(uint64_t actor, enum value_type type, enum part part, struct view name) {
-    uint64_t seed = actor * UINT64_C(0x9e3779b97f4a7c15) + (uint64_t)type * PART_COUNT + part;
+static uint64_t adding_actor(uint64_t actor, enum value_type type, enum element_part part, struct view name) {
+    uint64_t seed = actor * UINT64_C(0x9e3779b97f4a7c15) + (uint64_t)type * ELEMENT_PART_COUNT + part;
     uint64_t own = actor_of_run(actor_run_tag(actor), hash64(name, seed));
     return own == 0 || own == actor ? own + 1 : own;
+}
+
+/* Each actor of the key has a pool of consecutive actors for each part. This is the first of them. */
+static uint64_t first_pooled_actor(uint64_t key_actor, enum element_part part) {
+    uint64_t hashed = actor_of_run(actor_run_tag(key_actor), hash64(view_of(&key_actor, sizeof(key_actor)), part));
+    return hashed / ACTOR_POOL_SIZE * ACTOR_POOL_SIZE + 1;
 }
 
 static uint64_t last_event_of(const struct context *context, uint64_t actor) {
@@ -152,18 +169,60 @@ static uint64_t last_event_of(const struct context *context, uint64_t actor) {
     return is_there ? context->vector[low].n : 0;
 }
 
-static uint64_t part_actor(const struct element_write *write, uint64_t actor, enum part part, struct view name) {
-    enum value_type type = write->kind == VALUE_SCORE ? VALUE_SCORE_COUNTER : VALUE_FIELD_COUNTER;
-    return adding_actor(actor, type, part, name);
+static enum value_type counter_type_of(const struct element_write *write) {
+    return write->kind == VALUE_SCORE ? VALUE_SCORE_COUNTER : VALUE_FIELD_COUNTER;
+}
+
+/* The pooled actor that counts for that part of the element, if there is one; otherwise the element's own actor. */
+static uint64_t part_actor(const struct object *object, uint64_t key_actor, enum value_type type,
+                           enum element_part part, struct view name) {
+    uint64_t first = first_pooled_actor(key_actor, part);
+    for (uint32_t i = object_find_place(object, (struct dot){first, 0});
+         i < object->value_count && object->values[i].dot.actor - first < ACTOR_POOL_SIZE; i++) {
+        if (object->values[i].type == type && view_equal(element_name(&object->values[i]), name)) {
+            return object->values[i].dot.actor;
+        }
+    }
+    return adding_actor(key_actor, type, part, name);
+}
+
+/* An actor is free if it is new, or if all that it has counted was reset. In the second case its sum continues from
+ * the reset, so the next element that it counts for starts at zero. */
+static bool actor_is_free(const struct rewriting *rewriting, uint64_t actor) {
+    const struct context *context = &rewriting->object->context;
+    const struct reset *reset = context_reset_of(context, actor);
+    struct dot unreset = {actor, reset == NULL ? 1 : reset->dot.n + 1};
+    bool is_free = actor != rewriting->stamp->dot.actor && !context_contains_from(context, unreset);
+    for (uint32_t i = 0; is_free && i < rewriting->fresh_count; i++) {
+        is_free = rewriting->fresh[i].dot.actor != actor;
+    }
+    return is_free;
+}
+
+/* Once the version vector is long, a new counter takes a free actor from the pool. From then on the vector grows with
+ * the number of counters that exist at one time, not with the number of elements that were ever incremented. */
+static uint64_t counter_actor(const struct rewriting *rewriting, enum element_part part, struct view name) {
+    const struct object *object = rewriting->object;
+    uint64_t key_actor = rewriting->stamp->dot.actor;
+    uint64_t actor = part_actor(object, key_actor, counter_type_of(rewriting->write), part, name);
+    if (object->context.vector_count < ELEMENT_OWN_ACTORS_MAX || last_event_of(&object->context, actor) != 0) {
+        return actor;
+    }
+    actor = first_pooled_actor(key_actor, part);
+    while (!actor_is_free(rewriting, actor)) {
+        actor++;
+    }
+    return actor;
 }
 
 uint32_t elements_own_counters(const struct object *object, uint64_t actor, const struct element_write *write,
                                struct arena *arena, const struct value ***ret_counters) {
-    const struct value **counters = ARENA_ARRAY(arena, const struct value *, (size_t)PART_COUNT * write->count);
+    const struct value **counters = ARENA_ARRAY(arena, const struct value *, (size_t)ELEMENT_PART_COUNT * write->count);
     uint32_t count = 0;
     for (uint32_t i = 0; i < write->count; i++) {
-        for (int part = 0; write->changes[i].verb == ELEMENT_ADD && part < PART_COUNT; part++) {
-            uint64_t own = part_actor(write, actor, (enum part)part, write->changes[i].name);
+        for (int part = 0; write->changes[i].verb == ELEMENT_ADD && part < ELEMENT_PART_COUNT; part++) {
+            uint64_t own =
+                part_actor(object, actor, counter_type_of(write), (enum element_part)part, write->changes[i].name);
             const struct value *counter = object_counter_of(object, own);
             counters[count] = counter;
             count += counter != NULL ? 1 : 0;
@@ -173,30 +232,27 @@ uint32_t elements_own_counters(const struct object *object, uint64_t actor, cons
     return count;
 }
 
-static void add_part(struct rewriting *rewriting, struct element_change *change, enum part part, int64_t addend) {
+static void add_part(struct rewriting *rewriting, struct element_change *change, enum element_part part,
+                     int64_t addend) {
     const struct object *object = rewriting->object;
-    enum value_type type = rewriting->write->kind == VALUE_SCORE ? VALUE_SCORE_COUNTER : VALUE_FIELD_COUNTER;
-    uint64_t actor = part_actor(rewriting->write, rewriting->stamp->dot.actor, part, change->name);
-    size_t size = COUNTER_HEAD_BYTES + change->name.size;
-    struct buffer bytes = {.data = arena_take(rewriting->arena, size), .capacity = size};
-    write_u64(&bytes, counter_sum_so_far(object, actor) + (uint64_t)addend);
-    write_u8(&bytes, (uint8_t)part);
-    write_bytes(&bytes, change->name);
+    uint64_t actor = counter_actor(rewriting, part, change->name);
+    uint64_t sum = counter_sum_so_far(object, actor) + (uint64_t)addend;
     change->dot = (struct dot){actor, last_event_of(&object->context, actor) + 1};
-    add_fresh(rewriting, type, change->dot, &bytes);
+    add_fresh(rewriting, counter_type_of(rewriting->write), change->dot,
+              element_counter_bytes(change->name, part, sum, rewriting->arena));
 }
 
 /* The sum of fractions stays below one whole. */
 static void add_to_element(struct rewriting *rewriting, struct element_change *change) {
     struct fixed addend = change->addend;
     if (addend.parts != 0) {
-        uint64_t actor = part_actor(rewriting->write, rewriting->stamp->dot.actor, PART_FRACTION, change->name);
+        uint64_t actor = counter_actor(rewriting, ELEMENT_PART_FRACTION, change->name);
         bool is_whole = (int64_t)counter_sum_so_far(rewriting->object, actor) + addend.parts >= FIXED_PARTS;
-        add_part(rewriting, change, PART_FRACTION, addend.parts - (is_whole ? FIXED_PARTS : 0));
+        add_part(rewriting, change, ELEMENT_PART_FRACTION, addend.parts - (is_whole ? FIXED_PARTS : 0));
         addend.whole += is_whole ? 1 : 0;
     }
     if (change->addend.parts == 0 || addend.whole != 0) {
-        add_part(rewriting, change, PART_WHOLE, addend.whole);
+        add_part(rewriting, change, ELEMENT_PART_WHOLE, addend.whole);
     }
 }
 
@@ -216,27 +272,6 @@ static void make_fresh(struct rewriting *rewriting) {
         }
     }
     write->events = (uint32_t)(next.n - rewriting->stamp->dot.n);
-}
-
-/* Sets what would be one counter too many. */
-static void settle_additions(const struct object *object, struct element_write *write, const struct name_index *index,
-                             struct arena *arena) {
-    uint32_t *counters = ARENA_ARRAY(arena, uint32_t, write->count);
-    bool has_room = object->context.vector_count < ELEMENT_ACTORS_MOST;
-    memset(counters, 0, sizeof(*counters) * write->count);
-    for (uint32_t i = 0; i < object->value_count; i++) {
-        const struct value *value = &object->values[i];
-        if (value_is_counter(value) && value_kind(value) == write->kind) {
-            uint32_t place = name_index_find(index, element_name(value));
-            counters[place < write->count ? place : 0] += place < write->count ? 1 : 0;
-        }
-    }
-    for (uint32_t i = 0; i < write->count; i++) {
-        bool is_one_too_many = !has_room || counters[i] >= ELEMENT_COUNTERS_MOST;
-        if (write->changes[i].verb == ELEMENT_ADD && is_one_too_many) {
-            write->changes[i].verb = ELEMENT_SET;
-        }
-    }
 }
 
 /* ---- what becomes of those before ---- */
@@ -270,6 +305,11 @@ static bool is_replaced(const struct element_change *change, const struct value 
 static enum fate fate_of(const struct rewriting *rewriting, const struct value *value, const struct name_index *index) {
     const struct element_write *write = rewriting->write;
     if (write->replaces_all || MUTANT(FIELD_COVERS_ALL)) {
+        return FATE_GONE;
+    }
+    /* A client's context can name a pooled actor that has moved on to another element. Its earlier counter was removed
+     * by a write that this copy has not seen yet. */
+    if (value_is_counter(value) && context_contains(&rewriting->followed, value->dot)) {
         return FATE_GONE;
     }
     if (value_kind(value) == write->kind) {
@@ -324,8 +364,7 @@ static bool hand_on_hour(struct rewriting *rewriting) {
 }
 
 static void leave_tombstone(struct rewriting *rewriting) {
-    struct buffer nothing = {0};
-    add_fresh(rewriting, VALUE_TOMBSTONE, rewriting->write->changes[rewriting->write->count - 1].dot, &nothing);
+    add_fresh(rewriting, VALUE_TOMBSTONE, rewriting->write->changes[rewriting->write->count - 1].dot, (struct view){0});
     rewriting->fresh[0].expiry = (struct expiry){{0}, {0}};
     rewriting->kept[rewriting->kept_count++] = rewriting->fresh[0];
 }
@@ -416,7 +455,7 @@ static struct object write_alone(const struct rewriting *rewriting) {
 struct object elements_write(const struct object *object, const struct stamp *stamp, struct element_write *write,
                              struct wall_time now, struct arena *arena, struct object *ret_alone) {
     ENSURE(write->count > 0 && !context_contains(&object->context, stamp->dot));
-    size_t fresh_most = (size_t)PART_COUNT * write->count + 1;
+    size_t fresh_most = (size_t)ELEMENT_PART_COUNT * write->count + 1;
     struct rewriting rewriting = {
         .object = object,
         .stamp = stamp,
@@ -433,7 +472,7 @@ struct object elements_write(const struct object *object, const struct stamp *st
         uint32_t place = name_index_add(&index, write->changes[i].name);
         ENSURE(place == i);
     }
-    settle_additions(object, write, &index, arena);
+    rewriting.followed = join_followed(&rewriting, &(struct context){0});
     make_fresh(&rewriting);
     part_values(&rewriting, &index);
     bool changes_others = hand_on_hour(&rewriting);

@@ -15,6 +15,7 @@
 
 enum {
     ENTRIES_AT_ONCE = 64, /* of one vector, to be pruned: the next pass takes the rest */
+    FOLDS_AT_ONCE = 16,   /* of one object and pass: each fold rewrites the object */
 };
 
 /* Every member can be asked, and nobody holds what he is not to hold: what he has might come back. */
@@ -174,6 +175,9 @@ static void tell_owners(struct shard *shard, enum fence_message_kind kind, const
  * are (replica/forebears.h). */
 static bool is_bound(struct shard *shard, const struct message_proof *message, const struct proof_key *key,
                      const struct copy *copy) {
+    if (message->aim == PROOF_FOLDS) {
+        return copy->object.is_split; /* a page may fold what its ancestors hold: its context keeps covering that */
+    }
     bool prunes = message->aim == PROOF_PRUNES;
     enum storage_family family = replica_family(shard, message->partition);
     bool is_below = page_is(key->key) && (prunes ? forebears_know(shard, key->key, proof_entry(key->what).actor)
@@ -183,8 +187,16 @@ static bool is_bound(struct shard *shard, const struct message_proof *message, c
     return (is_below && !MUTANT(PAGE_UNBOUND)) || is_above;
 }
 
-static bool is_as_meant(const struct shard *shard, enum proof_aim aim, const struct proof_key *key,
-                        const struct copy *copy) {
+static bool fold_counters(struct shard *shard, const struct proof_key *key, const struct copy *copy,
+                          struct object *ret_folded) {
+    return counter_fold_apply(&copy->object, shard->due->runs, proof_fold(key->what), &shard->scratch, ret_folded);
+}
+
+static bool is_as_meant(struct shard *shard, enum proof_aim aim, const struct proof_key *key, const struct copy *copy) {
+    if (aim == PROOF_FOLDS) {
+        struct object folded;
+        return fold_counters(shard, key, copy, &folded);
+    }
     if (aim == PROOF_PRUNES) {
         struct dot entry = proof_entry(key->what);
         const struct local_actor *local = &copy->record.local;
@@ -274,7 +286,12 @@ static void on_proven(struct shard *shard, struct member_index from, const struc
 static void let_go(struct shard *shard, const struct message_proof *message, const struct proof_key *key,
                    const struct copy *copy) {
     struct reaper *reaper = shard->reaper;
-    if (message->aim == PROOF_PRUNES) {
+    if (message->aim == PROOF_FOLDS) {
+        struct object folded;
+        bool is_done = fold_counters(shard, key, copy, &folded) &&
+                       replica_write(shard, message->partition, key->key, copy, &folded, 0, 0) != STORAGE_ERROR;
+        reaper->folded += is_done ? 1 : 0;
+    } else if (message->aim == PROOF_PRUNES) {
         bool is_done = replica_prune(shard, message->partition, key->key, copy, proof_entry(key->what));
         reaper->pruned += is_done ? 1 : 0;
     } else {
@@ -464,6 +481,15 @@ static bool has_expired_pages(struct shard *shard, struct partition partition, s
            forebears_are_needed(shard, STORAGE_OBJECTS, partition, key);
 }
 
+static void propose_folds(struct shard *shard, struct partition partition, struct view key,
+                          const struct object *object) {
+    struct counter_fold folds[FOLDS_AT_ONCE];
+    uint32_t count = due_folds(shard, object, folds, FOLDS_AT_ONCE);
+    for (uint32_t index = 0; index < count && lanes_all_surely_speak(shard, PROTOCOL_WITH_COUNTER_FOLDS); index++) {
+        propose(shard, partition, key, PROOF_FOLDS, proof_of_fold(folds[index]), (struct hybrid_time){0});
+    }
+}
+
 static void take_record(struct shard *shard, struct partition partition, const struct storage_scanned *scanned) {
     struct record record;
     struct object object;
@@ -492,6 +518,7 @@ static void take_record(struct shard *shard, struct partition partition, const s
                 object_greatest_time(&object));
         return;
     }
+    propose_folds(shard, partition, scanned->key, &object);
     const struct context *context = &object.context;
     uint32_t place = due_next_prunable(shard, &object, 0);
     for (uint32_t count = 0; place < context->vector_count && count < ENTRIES_AT_ONCE; count++) {
@@ -615,4 +642,5 @@ void reaper_figures(const struct shard *shard, const struct figure_list *list) {
     figure_count(list, VIEW("gramme_tombstones_reaped"), reaper->reaped);
     figure_count(list, VIEW("gramme_tombstones_changed"), reaper->changed);
     figure_count(list, VIEW("gramme_vector_entries_pruned"), reaper->pruned);
+    figure_count(list, VIEW("gramme_counters_folded"), reaper->folded);
 }

@@ -47,20 +47,19 @@ void due_runs_changed(struct shard *shard) {
     }
 }
 
-/* Probably: its run is none of the present ones. */
-static bool actor_has_ended(const struct due *due, uint64_t actor) {
-    uint16_t tag = actor_run_tag(actor);
-    return (due->runs[tag / 64] >> (tag % 64) & 1) == 0;
-}
-
 /* The next entry, from that place on, that is to be pruned; the count of entries when there is none. */
 uint32_t due_next_prunable(const struct shard *shard, const struct object *object, uint32_t from) {
     uint32_t place = from;
-    while (place < object->context.vector_count && !(actor_has_ended(shard->due, object->context.vector[place].actor) &&
-                                                     object_may_prune(object, object->context.vector[place]))) {
+    while (place < object->context.vector_count &&
+           !(actor_has_ended(shard->due->runs, object->context.vector[place].actor) &&
+             object_may_prune(object, object->context.vector[place]))) {
         place++;
     }
     return place;
+}
+
+uint32_t due_folds(struct shard *shard, const struct object *object, struct counter_fold *ret_folds, uint32_t max) {
+    return object->is_split ? 0 : counter_folds_find(object, shard->due->runs, &shard->scratch, ret_folds, max);
 }
 
 /* When all that the object holds is deleted or surely expired; 0: never, by itself. Of a collection whose last elements
@@ -83,14 +82,15 @@ static uint64_t now_ms(const struct shard *shard) {
 }
 
 /* When a partition with that object in it is to be looked through next, monotonic; 0: never for its sake. */
-static uint64_t due_ms_for(const struct shard *shard, const struct object *object) {
+static uint64_t due_ms_for(struct shard *shard, const struct object *object) {
     uint64_t at_ms = reapable_ms(object);
     uint64_t wall_ms = shard_wall(shard).ms;
     uint64_t wait_ms = at_ms > wall_ms ? at_ms - wall_ms : 0;
     if (at_ms == 1) {
         return now_ms(shard) + DUE_TOMBSTONES_MS;
     }
-    if (due_next_prunable(shard, object, 0) < object->context.vector_count) {
+    struct counter_fold fold;
+    if (due_next_prunable(shard, object, 0) < object->context.vector_count || due_folds(shard, object, &fold, 1) > 0) {
         return now_ms(shard) + shard->options.prune_pause_ms;
     }
     return at_ms == 0 ? 0 : now_ms(shard) + (wait_ms > DUE_EXPIRED_MS ? wait_ms : DUE_EXPIRED_MS);

@@ -1,11 +1,13 @@
 /* What a partition holds that is to be given back one day, as far as this shard is the one to see to that: bare
- * tombstones, values that have expired, entries of vectors whose actors have ended. Each object that is written tells
- * when it will be time to look through its partition; the reaper does, and proves that it may go (repair/reaper.h). */
+ * tombstones, values that have expired, counters and entries of vectors whose actors have ended. Each object that is
+ * written tells when it will be time to look through its partition; the reaper does, and proves that it may go
+ * (repair/reaper.h). */
 #ifndef GRAMME_CORE_REPLICA_DUE_H
 #define GRAMME_CORE_REPLICA_DUE_H
 
 #include "base/figure.h"
 #include "ring/ring.h"
+#include "version/counter_fold.h"
 #include "version/object.h"
 
 struct shard;
@@ -64,6 +66,9 @@ void due_end_pass(struct shard *shard, enum due_reader reader);
 bool due_is_reapable(const struct shard *shard, const struct object *object);
 /* The next entry of the vector, from that place on, that is to be pruned; the count of entries when there is none. */
 uint32_t due_next_prunable(const struct shard *shard, const struct object *object, uint32_t from);
+/* Finds up to `max` elements whose counters should be folded, and returns how many it found. A split object has none:
+ * its elements are incremented, and folded, in its pages. */
+uint32_t due_folds(struct shard *shard, const struct object *object, struct counter_fold *ret_folds, uint32_t max);
 
 /* For those who look: partitions in which there may be something to reap for this shard, and the age of the oldest
  * tombstone in them (it grows while a member is away, since nothing is reaped without it). */

@@ -551,24 +551,6 @@ static void test_fractions_are_carried_over(void **state) {
     assert_fields(*state, &less, 1000, "down=-40");
 }
 
-/* Each run of each coordinator has a counter of its own, which nobody could give up. */
-static void test_many_actors_leave_few_counters(void **state) {
-    struct object object = object_empty();
-    for (uint64_t actor = 1; actor <= 100; actor++) {
-        struct fixed one = {1, 0};
-        const struct collection *hash = collection_of(&object, VALUE_FIELD, early, *state);
-        const struct item *item = collection_find(hash, VIEW("n"));
-        char text[8];
-        (void)snprintf(text, sizeof(text), "%u", (unsigned)actor);
-        assert_int_equal(item == NULL, actor == 1);
-        object = write_one(*state, &object, actor * 1000, 10 + actor, VALUE_FIELD,
-                           (struct element_change){
-                               .name = VIEW("n"), .bytes = view_of_string(text), .verb = ELEMENT_ADD, .addend = one});
-        assert_true(object.value_count <= ELEMENT_COUNTERS_MOST + 1);
-    }
-    assert_fields(*state, &object, 1000, "n=100");
-}
-
 /* A clock that is behind the stamps gives the hour to what is written just before it. */
 static void test_the_hour_holds_for_those_that_were_given_it(void **state) {
     struct object nothing = object_empty();
@@ -623,7 +605,6 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_a_write_that_replaces_all, setup, teardown),
         cmocka_unit_test_setup_teardown(test_many_fields_are_found, setup, teardown),
         cmocka_unit_test_setup_teardown(test_fractions_are_carried_over, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_many_actors_leave_few_counters, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_hour_holds_for_those_that_were_given_it, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_hour_outlives_who_bore_it, setup, teardown),
         cmocka_unit_test_setup_teardown(test_nothing_is_left_of_two_removals, setup, teardown),

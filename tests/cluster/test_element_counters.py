@@ -1,0 +1,102 @@
+#!/usr/bin/python3
+"""Increments of hash fields and sorted set members stay exact across restarts, diverged replicas and a fold."""
+
+import sys
+
+from harness import Cluster, ReplyError, eventually, run_tests
+
+SETTINGS = {"exchange-period-ms": 1000, "read-quorum": 1}
+# An increment by 1.5 leaves two counters, so four restarts leave the eight that are worth folding.
+RESTARTS = 4
+STEP = 1.5
+SCRIPT = "return redis.call('HINCRBYFLOAT', KEYS[1], 'scripted', ARGV[1])"
+# All keys share a slot, so they have the same replicas.
+HASHES = ("{k}small", "{k}paged")
+BOARD = "{k}board"
+ELEMENTS = 3 * len(HASHES) + 1
+
+
+def increment_all(node):
+    with node.connect() as client:
+        client.command("ZINCRBY", BOARD, STEP, "member")
+        for key in HASHES:
+            client.command("HINCRBYFLOAT", key, "plain", STEP)
+            client.command("EVAL", SCRIPT, 1, key, STEP)
+            client.command("MULTI")
+            client.command("HINCRBYFLOAT", key, "queued", STEP)
+            client.command("HGET", key, "queued")
+            client.command("EXEC")
+
+
+def values_at(node):
+    with node.connect() as client:
+        values = [value for key in HASHES for value in client.command("HMGET", key, "plain", "scripted", "queued")]
+        return [float(value or 0) for value in [*values, client.command("ZSCORE", BOARD, "member")]]
+
+
+def expect_increments(cluster, count):
+    eventually(lambda: all(values_at(node) == [count * STEP] * ELEMENTS for node in cluster.nodes), 60,
+               f"every node shows {count} increments of each element")
+
+
+def serves_with(node, member_count):
+    try:
+        with node.connect() as client:
+            client.command("EVAL", "return redis.call('SET', KEYS[1], 1)", 1, "{k}probe")
+        return node.info("cluster")["gramme_members_reachable"] == str(member_count)
+    except (OSError, ReplyError):
+        return False
+
+
+def wait_connected(nodes):
+    eventually(lambda: all(serves_with(node, len(nodes)) for node in nodes), 60,
+               f"{len(nodes)} nodes take writes, and reach each other but no other node")
+
+
+def run_only(cluster, nodes):
+    for node in cluster.nodes:
+        if node not in nodes and node.is_running():
+            assert node.stop() == 0
+    for node in nodes:
+        if not node.is_running():
+            node.start()
+    wait_connected(nodes)
+
+
+def restart(cluster, node):
+    assert node.stop() == 0
+    run_only(cluster, cluster.nodes)
+
+
+def test_increments_stay_exact():
+    with Cluster(4, settings=SETTINGS) as cluster:
+        wait_connected(cluster.nodes)
+        by_port = {node.port: node for node in cluster.nodes}
+        first, second, third = (by_port[int(replica["address"].rsplit(b":", 1)[1])]
+                                for replica in cluster.nodes[0].explain([BOARD])[0] if replica["role"] == b"owner")
+        (fallback,) = set(cluster.nodes) - {first, second, third}
+        with first.connect() as client:
+            for batch in range(3):
+                client.command("HSET", "{k}paged", *(word for i in range(400) for word in (f"{batch}:{i}", "x" * 200)))
+        for _ in range(RESTARTS):
+            increment_all(first)
+            restart(cluster, first)
+        expect_increments(cluster, RESTARTS)
+
+        # The two sides take turns, so neither sees the other's increments, as in a network partition.
+        for side in ([first, fallback], [second, third]):
+            run_only(cluster, side)
+            increment_all(side[0])
+        run_only(cluster, cluster.nodes)
+        expect_increments(cluster, RESTARTS + 2)
+
+        restart(cluster, fallback)  # makes the reaper scan now instead of after its usual pause
+        eventually(lambda: all(int(node.info()["gramme_counters_folded"]) > 0 for node in (first, second, third))
+                   and int(first.info()["gramme_counters_folded"]) >= ELEMENTS, 120, "every element was folded")
+        expect_increments(cluster, RESTARTS + 2)
+        increment_all(first)
+        expect_increments(cluster, RESTARTS + 3)
+
+
+if __name__ == "__main__":
+    sys.exit(run_tests(globals()))
