@@ -569,7 +569,7 @@ void ranked_check(const struct ranked *ranked) {
     check_below(&root, ranked->height);
 
     struct ranked_cursor cursor = ranked_from(ranked, 0);
-    struct ranked_entry before;
+    struct ranked_entry before = {0};
     struct ranked_entry entry;
     for (bool has_before = false; ranked_next(&cursor, &entry); has_before = true, before = entry) {
         ENSURE(!has_before || before.score < entry.score ||

@@ -4,6 +4,7 @@ installing neither starts a node nor touches the data of one."""
 
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -19,6 +20,7 @@ EXPOSURE_MOST = 2.0
 PLACES = {"bin/gramme", "share/bash-completion/completions/gramme", "share/man/man1/gramme.1",
           "share/man/man1/gramme-init.1", "share/man/man1/gramme-cluster.1", "lib/sysusers.d/gramme.conf",
           "lib/tmpfiles.d/gramme.conf"}
+UNIT = ("usr/" if shutil.which("dh_movetousr") else "") + "lib/systemd/system/gramme.service"  # see debian/rules
 _package = []
 
 
@@ -39,7 +41,7 @@ def unpack(folder):
 
 def test_lintian_finds_nothing():
     changes = package().replace(".deb", ".changes")
-    done = subprocess.run(["lintian", "--allow-root", "--fail-on", "error,warning", changes],
+    done = subprocess.run(["lintian", "--allow-root", "--profile", "debian", "--fail-on", "error,warning", changes],
                           capture_output=True, text=True, check=False)
     assert done.returncode == 0 and not done.stdout.strip(), done.stdout + done.stderr
 
@@ -47,7 +49,7 @@ def test_lintian_finds_nothing():
 def test_all_is_where_it_belongs():
     files = {line.split(maxsplit=5)[5] for line in run("dpkg-deb", "--contents", package()).splitlines()}
     wanted = {f"./usr/{place}{'.gz' if '/man/' in place else ''}" for place in PLACES}
-    wanted |= {"./lib/systemd/system/gramme.service", "./etc/needrestart/conf.d/gramme.conf",
+    wanted |= {f"./{UNIT}", "./etc/needrestart/conf.d/gramme.conf",
                "./usr/share/doc/gramme/README.md", "./usr/share/doc/gramme/docs/operations.md"}
     assert wanted <= files, wanted - files
     owned = [name for name in files if re.match(r"\./(var/lib|etc)/gramme/?", name)]
@@ -70,7 +72,7 @@ def test_installing_starts_and_deletes_nothing():
 def test_the_unit_is_legal_and_tight():
     with tempfile.TemporaryDirectory() as folder:
         unpack(folder)
-        unit = os.path.join(folder, "lib/systemd/system/gramme.service")
+        unit = os.path.join(folder, UNIT)
         said = run("systemd-analyze", "security", "--offline=true", unit)
         exposure = float(re.search(r"Overall exposure level for gramme.service: ([\d.]+)", said)[1])
         assert exposure < EXPOSURE_MOST, said
