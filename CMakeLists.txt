@@ -6,7 +6,7 @@ set(GRAMME_SANITIZE "" CACHE STRING "Sanitizers for the whole build, comma separ
 option(GRAMME_FUZZ "Build the fuzz targets with libFuzzer (clang) instead of the replay driver" OFF)
 option(GRAMME_COVERAGE "Instrument for gcov" OFF)
 # CI sets the variable. Elsewhere the new warnings of a newer compiler must not stop a build.
-option(GRAMME_WERROR "Treat warnings as errors" $ENV{GRAMME_WERROR})
+option(GRAMME_WERROR "Treat warnings as errors" $ENV{GRAMME_STRICT})
 option(BUILD_TESTING "Build the tests, where cmocka is installed" ON)
 
 include(cmake/flags.cmake)

@@ -21,7 +21,7 @@ import time
 
 from generated_collections import PAYLOADS as COLLECTIONS, FORMS, SCORES, WAITING, cleared_away, look_at
 from same_replies import differences, harness, read_reply
-from servers import MOVED_OFFSET, RedisCluster
+from servers import MOVED_OFFSET, RedisCluster, require_redis_7_0
 
 BATCH = 400
 PATIENCE_S = 15
@@ -368,6 +368,7 @@ def compare(seed, redis_port, gramme_port, by_scripts=False):
 
 def run(count, seed, nodes, by_scripts=False, most_told=20):
     """The number of commands, and lines that tell of differences."""
+    require_redis_7_0()
     sent, told = 0, []
     settings = {"storage": "memory", "partitions": 16, "answers-for": "cluster", "moved-port-offset": MOVED_OFFSET}
     with harness.Cluster(nodes, settings=settings, room=MOVED_OFFSET) as gramme:
@@ -392,7 +393,10 @@ def main():
     parser.add_argument("--scripts", action="store_true")
     arguments = parser.parse_args()
     began = time.monotonic()
-    sent, told = run(arguments.commands, arguments.seed, arguments.nodes, arguments.scripts)
+    try:
+        sent, told = run(arguments.commands, arguments.seed, arguments.nodes, arguments.scripts)
+    except harness.Skipped as reason:
+        return f"differential.py cannot run: {reason}"
     for line in told:
         print(line)
     print(f"{sent} commands in {time.monotonic() - began:.1f} s, {len(told)} replies that differ and are not documented")

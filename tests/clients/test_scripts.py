@@ -16,7 +16,7 @@ from django.conf import settings
 
 import runaway_scripts
 from same_replies import read_reply
-from servers import RedisCluster, harness, start_gramme
+from servers import RedisCluster, harness, require_redis_7_0, start_gramme
 
 # Text, keys, arguments. Between them the key "k" is as it was left.
 SCRIPTS = [
@@ -122,6 +122,7 @@ def answers(port, protocol):
 
 
 def test_scripts_are_answered_as_redis_does():
+    require_redis_7_0()
     cluster, _ = start_gramme()
     with cluster, RedisCluster(nodes=1) as origin:
         differing = []

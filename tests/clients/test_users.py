@@ -7,7 +7,7 @@ import sys
 
 import differential
 from differential import harness
-from servers import RedisCluster
+from servers import RedisCluster, require_redis_7_0
 
 SETTINGS = {"storage": "memory", "partitions": 16}
 SHA = "2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881"  # of x
@@ -98,6 +98,7 @@ def differences(redis, gramme, seed, categories):
 
 
 def test_generated_rules_give_the_same_rights():
+    require_redis_7_0()
     with harness.Cluster(1, settings=SETTINGS) as gramme:
         redis = RedisCluster(1)
         try:
@@ -139,6 +140,7 @@ def talk(port):
 
 
 def test_who_logs_in_is_told_the_same():
+    require_redis_7_0()
     with harness.Cluster(1, settings=SETTINGS) as gramme:
         redis = RedisCluster(1)
         try:

@@ -433,6 +433,16 @@ def eventually(condition, seconds, what):
         time.sleep(0.02)
 
 
+class Skipped(Exception):
+    """The test cannot run on this machine, for the reason given."""
+
+
+def skip(reason):
+    """Ends the running test without a verdict. In CI that is a failure, so that no test stops running unnoticed."""
+    assert os.environ.get("GRAMME_STRICT") != "ON", f"CI may not skip a test: {reason}"
+    raise Skipped(reason)
+
+
 def run_tests(names):
     """Runs every test_... of the module whose globals() these are, or those that the command line names; the exit
     status."""
@@ -450,17 +460,20 @@ def run_tests_on(cluster, names):
 
 def run_each(functions):
     """Runs them, by name, and counts; the exit status."""
-    passed = failed = 0
+    passed = failed = skipped = 0
     for name, function in functions.items():
         began = time.monotonic()
         try:
             function()
             passed += 1
             print(f"ok   {name} ({time.monotonic() - began:.1f} s)", flush=True)
+        except Skipped as reason:
+            skipped += 1
+            print(f"skip {name}: {reason}", flush=True)
         except Exception:  # whatever it is, the other tests are still worth running
             failed += 1
             print(f"FAIL {name} ({time.monotonic() - began:.1f} s)\n{traceback.format_exc()}", flush=True)
         finally:
             _close_all()
-    print(f"{passed} passed, {failed} failed")
-    return 1 if failed or not passed else 0
+    print(f"{passed} passed, {failed} failed" + (f", {skipped} skipped" if skipped else ""))
+    return 1 if failed or not passed + skipped else 0
