@@ -16,6 +16,11 @@ BOARD = "{k}board"
 ELEMENTS = 3 * len(HASHES) + 1
 
 
+def fill_paged_hash(client):
+    for batch in range(3):
+        client.command("HSET", "{k}paged", *(word for i in range(400) for word in (f"{batch}:{i}", "x" * 200)))
+
+
 def increment_all(node):
     with node.connect() as client:
         client.command("ZINCRBY", BOARD, STEP, "member")
@@ -76,8 +81,7 @@ def test_increments_stay_exact():
                                 for replica in cluster.nodes[0].explain([BOARD])[0] if replica["role"] == b"owner")
         (fallback,) = set(cluster.nodes) - {first, second, third}
         with first.connect() as client:
-            for batch in range(3):
-                client.command("HSET", "{k}paged", *(word for i in range(400) for word in (f"{batch}:{i}", "x" * 200)))
+            fill_paged_hash(client)
         for _ in range(RESTARTS):
             increment_all(first)
             restart(cluster, first)
@@ -96,6 +100,18 @@ def test_increments_stay_exact():
         expect_increments(cluster, RESTARTS + 2)
         increment_all(first)
         expect_increments(cluster, RESTARTS + 3)
+
+
+def test_a_field_whose_counters_outgrow_a_page_stays_visible():
+    name = b"n" * 3000
+    with Cluster(1, settings={"replicas": 1}) as cluster, cluster.nodes[0].connect() as client:
+        fill_paged_hash(client)
+        client.command("HSET", "{k}paged", name, 1)
+        for _ in range(24):
+            client.command("HINCRBYFLOAT", "{k}paged", name, STEP)
+        reply = client.command("HGETALL", "{k}paged")
+        assert dict(zip(reply[::2], reply[1::2])).get(name) == b"37"
+        assert client.command("HLEN", "{k}paged") == 1201
 
 
 if __name__ == "__main__":

@@ -26,6 +26,14 @@ bool request_may_split(struct shard *shard, const struct request *request) {
            request->operation.key.size + PAGE_NAME_BYTES_MOST <= LIMIT_KEY_BYTES;
 }
 
+/* The counters of one element can outgrow a page, and no split separates them. The deepest page has no children, so it
+ * must keep them. */
+static bool is_deepest_page(struct view key) {
+    struct page_place place;
+    (void)page_root(key, &place);
+    return place.digits == PAGE_DIGITS_MOST;
+}
+
 bool request_splits(struct shard *shard, const struct request *request, const struct object *object) {
     bool is_page = page_is(request->operation.key);
     size_t most = is_page ? shard->options.page_bytes : shard->options.collection_bytes;
@@ -41,8 +49,9 @@ bool request_splits(struct shard *shard, const struct request *request, const st
         count += value_is_element(value) ? 1 : 0;
         bytes += value_is_element(value) ? value->bytes.size + ITEM_BYTES_MORE : 0;
     }
-    return has_presence || (bytes > most && !object->is_split && !has_entries &&
-                            (!is_page || count >= PAGE_ELEMENTS_LEAST) && request_may_split(shard, request));
+    return has_presence ||
+           (bytes > most && !object->is_split && !has_entries && !is_deepest_page(request->operation.key) &&
+            (!is_page || count >= PAGE_ELEMENTS_LEAST) && request_may_split(shard, request));
 }
 
 /* Why it can't be written, or NULL. */
