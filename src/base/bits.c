@@ -133,19 +133,19 @@ static uint64_t combine(enum bit_operation operation, uint64_t a, uint64_t b) {
     return ~a;
 }
 
-/* `to` with one more string; what that lacks is clear. */
-static void combine_one(enum bit_operation operation, struct view from, uint8_t *to, size_t size) {
+/* Combines the first `size` bytes of `to` with those of `from`. */
+static void combine_one(enum bit_operation operation, const uint8_t *from, uint8_t *to, size_t size) {
     size_t at = 0;
-    for (; at + WORD_BYTES <= size && at + WORD_BYTES <= from.size; at += WORD_BYTES) {
+    for (; at + WORD_BYTES <= size; at += WORD_BYTES) {
         uint64_t a;
         uint64_t b;
         memcpy(&a, to + at, sizeof(a));
-        memcpy(&b, from.data + at, sizeof(b));
+        memcpy(&b, from + at, sizeof(b));
         a = combine(operation, a, b);
         memcpy(to + at, &a, sizeof(a));
     }
     for (; at < size; at++) {
-        to[at] = (uint8_t)combine(operation, to[at], at < from.size ? from.data[at] : 0);
+        to[at] = (uint8_t)combine(operation, to[at], from[at]);
     }
 }
 
@@ -155,9 +155,17 @@ void bits_combine(enum bit_operation operation, const struct view *from, size_t 
         memcpy(to, from[0].data, from[0].size);
     }
     if (operation == BITS_NOT) {
-        combine_one(operation, from[0], to, size);
+        combine_one(operation, to, to, size);
     }
+    /* A short string counts as padded with zeros. They change nothing in OR and XOR, and AND clears that part once at
+     * the end, so each string costs only its own size. */
+    size_t shortest = size;
     for (size_t i = 1; i < count; i++) {
-        combine_one(operation, from[i], to, size);
+        size_t common = from[i].size < size ? from[i].size : size;
+        combine_one(operation, from[i].data, to, common);
+        shortest = common < shortest ? common : shortest;
+    }
+    if (operation == BITS_AND) {
+        memset(to + shortest, 0, size - shortest);
     }
 }

@@ -81,9 +81,13 @@ size_t command_full_name(const struct command *command, char name[COMMAND_NAME_B
     return parent + own;
 }
 
+/* The search for the word is repeated for each key, so it is kept short. XREAD has only two options to put before it.
+ */
+enum { STREAMS_PLACE_MAX = 64 };
+
 /* Behind the word STREAMS, in XREAD; 0: there is none. */
 static size_t first_stream(const struct view *arguments, size_t count) {
-    for (size_t i = 1; i + 1 < count; i++) {
+    for (size_t i = 1; i + 1 < count && i <= STREAMS_PLACE_MAX; i++) {
         if (view_equal_ignoring_case(arguments[i], VIEW("streams"))) {
             return i + 1;
         }

@@ -438,6 +438,13 @@ static bool scatter_is_full(const struct pending *pending) {
     return pending->submitted - pending->answered >= SCATTER_WINDOW;
 }
 
+/* Operations that are answered at once never fill the window. So a step also begins at most one window of them, and
+ * other clients are served before the next. A transaction's commands run on copies and must finish in their step. */
+static bool scatter_must_pause(const struct pending *pending, uint32_t submitted_before) {
+    bool has_done_enough = pending->submitted - submitted_before >= SCATTER_WINDOW && !pending->session->is_on_copies;
+    return has_done_enough || scatter_is_full(pending);
+}
+
 bool scatter_has_room(const struct pending *pending) {
     return pending->submitted - pending->answered <= SCATTER_WINDOW / 2;
 }
@@ -473,7 +480,7 @@ void scatter_begin(struct front *front, struct pending *pending, const struct vi
     for (uint32_t part = 0; part < parts; part++) {
         const struct view *own = arguments + part * stride;
         struct operation operation = scatter_operation(kind, own[0], stride == 2 ? own[1] : (struct view){0});
-        enum key_turn turn = scatter_is_full(pending) ? KEY_TURN_LATER : session_turn(front, session, &operation);
+        enum key_turn turn = scatter_must_pause(pending, 0) ? KEY_TURN_LATER : session_turn(front, session, &operation);
         if (turn == KEY_TURN_LATER) {
             scatter_keep_rest(front, pending, own, (parts - part) * stride);
             session->scatter = pending;
@@ -493,7 +500,7 @@ void scatter_continue(struct front *front, struct session *session) {
     pending->rest = (struct blob){0};
     struct reader reader = reader_of(blob_view(&rest));
     reader.position = pending->rest_position;
-    while (!scatter_is_full(pending)) {
+    for (uint32_t submitted_before = pending->submitted; !scatter_must_pause(pending, submitted_before);) {
         size_t position = reader.position;
         uint32_t part = pending->submitted;
         struct view key = read_sized(&reader);

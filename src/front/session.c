@@ -206,6 +206,7 @@ static void session_run(struct front *front, struct session *session, struct vie
         session->waits_paused = false;
         if (session->scatter != NULL) {
             scatter_continue(front, session);
+            step = session->scatter == NULL ? INPUT_USED : INPUT_WAITS;
         } else if (batch_is_running(session)) {
             step = batch_run_next(front, session, turn) ? INPUT_USED : INPUT_WAITS;
         } else {

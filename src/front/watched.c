@@ -1,6 +1,7 @@
 #include "front/watched.h"
 
 #include "base/codec.h"
+#include "base/name_index.h"
 
 static bool watched_read(struct reader *reader, struct watched_key *ret_key) {
     if (reader_left(reader) == 0) {
@@ -11,17 +12,21 @@ static bool watched_read(struct reader *reader, struct watched_key *ret_key) {
     return true;
 }
 
-void watched_add(struct session *session, struct view key, uint64_t print) {
-    struct reader reader = reader_of(buffer_view(&session->watched));
+void watched_add(struct session *session, const struct watched_key *keys, size_t count, struct arena *arena) {
+    /* A copy, because the index borrows the names and the buffer moves when it grows. */
+    struct reader reader = reader_of(arena_copy(arena, buffer_view(&session->watched)));
+    struct name_index known = name_index_new(session->watched_count + count, session->id, arena);
     struct watched_key watched;
     while (watched_read(&reader, &watched)) {
-        if (view_equal(watched.key, key)) {
-            return;
+        (void)name_index_add(&known, watched.key);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (name_index_add(&known, keys[i].key) == session->watched_count) {
+            write_sized(&session->watched, keys[i].key);
+            write_u64(&session->watched, keys[i].print);
+            session->watched_count++;
         }
     }
-    write_sized(&session->watched, key);
-    write_u64(&session->watched, print);
-    session->watched_count++;
 }
 
 void watched_clear(struct session *session) {

@@ -6,7 +6,7 @@
 #include "wire/script_message.h"
 
 /* One that is watched already stays as it was. */
-void watched_add(struct session *session, struct view key, uint64_t print);
+void watched_add(struct session *session, const struct watched_key *keys, size_t count, struct arena *arena);
 void watched_clear(struct session *session);
 /* Their names are borrowed from the session. */
 const struct watched_key *watched_keys(const struct session *session, struct arena *arena, size_t *ret_count);

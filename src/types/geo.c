@@ -74,14 +74,14 @@ static bool read_unit(struct type_call *call, size_t argument, double *ret_m) {
 /* ---- what they are told ---- */
 
 static void write_place(struct type_call *call, struct place place) {
-    char *text = arena_take(call->arena, FLOAT_TEXT_BYTES_MOST);
+    char text[FLOAT_TEXT_BYTES_MOST];
     resp_write_array(call->reply, 2);
     resp_write_double(call->reply, view_of(text, float_store(text, place.longitude)), call->protocol);
     resp_write_double(call->reply, view_of(text, float_store(text, place.latitude)), call->protocol);
 }
 
 static void write_distance(struct type_call *call, double distance) {
-    char *text = arena_take(call->arena, FLOAT_TEXT_BYTES_MOST);
+    char text[FLOAT_TEXT_BYTES_MOST];
     resp_write_bulk(call->reply, view_of(text, double_store_places(text, distance, 4)));
 }
 

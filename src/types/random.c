@@ -22,12 +22,23 @@ static void write_one(struct type_call *call, const struct item *item, bool with
     write(call, item, with_value);
 }
 
+/* Each item is formatted once and then copied, since formatting millions of scores would take seconds. */
 static void write_repeating(struct type_call *call, const struct collection *collection, uint64_t wanted,
                             bool with_value, write_item *write) {
     struct item **items = collection_sorted(collection, item_as_they_stand);
+    struct view *formatted = ARENA_ARRAY(call->arena, struct view, collection->count);
+    memset(formatted, 0, collection->count * sizeof(*formatted));
     resp_write_array(call->reply, with_value && call->protocol < 3 ? 2 * wanted : wanted);
     for (uint64_t i = 0; i < wanted && resp_fits(call->reply, 0); i++) {
-        write_one(call, items[rng_below(call->rng, collection->count)], with_value, write);
+        uint64_t drawn = rng_below(call->rng, collection->count);
+        size_t before = buffer_size(call->reply);
+        if (formatted[drawn].size > 0) {
+            resp_write_raw(call->reply, formatted[drawn]);
+            continue;
+        }
+        write_one(call, items[drawn], with_value, write);
+        struct view reply = buffer_view(call->reply);
+        formatted[drawn] = arena_copy(call->arena, view_slice(reply, before, reply.size - before));
     }
 }
 

@@ -1,5 +1,6 @@
 /* SORT and SORT_RO: the items of a list, or the members of a set or a sorted set, put in order. Keys that a pattern
  * names lie on other nodes, which a command on one key doesn't see: so there is no BY or GET with them. */
+#include "base/limits.h"
 #include "types/commands.h"
 #include "types/list_position.h"
 #include "version/shown.h"
@@ -167,7 +168,7 @@ void type_sort_ro(struct type_call *call) {
     }
     limit(&sorting, &texts);
     resp_write_array(call->reply, texts.count * sorting.get_count);
-    for (uint32_t i = 0; i < texts.count; i++) {
+    for (uint32_t i = 0; i < texts.count && resp_fits(call->reply, 0); i++) {
         for (size_t get = 0; get < sorting.get_count; get++) {
             if (sorting.gets[get]) {
                 resp_write_bulk(call->reply, text_at(&texts, i));
@@ -176,6 +177,16 @@ void type_sort_ro(struct type_call *call) {
             }
         }
     }
+}
+
+/* Each GET stores every element once more. The repeats may add as much as one command could push. */
+static bool repeats_fit(const struct sorting *sorting, const struct texts *texts) {
+    uint64_t repeats = sorting->get_count - 1;
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < texts->count; i++) {
+        bytes += texts->items[i]->name.size;
+    }
+    return repeats * texts->count <= LIMIT_ARGUMENTS && repeats * bytes <= LIMIT_COMMAND_BYTES;
 }
 
 /* SORT with STORE: first the key where the result goes, then the source, and its options without STORE. */
@@ -189,6 +200,12 @@ void type_sort(struct type_call *call) {
         return;
     }
     limit(&sorting, &texts);
+    if (!repeats_fit(&sorting, &texts)) {
+        type_error(call,
+                   VIEW("ERR the collection would be larger than SORT allows: repeated GET options may add at most "
+                        "1048576 elements or 64 MiB; use fewer"));
+        return;
+    }
     struct collection *list = type_replace(call, VALUE_ITEM);
     int64_t number = position_number_at(call->now);
     for (uint32_t i = 0; i < texts.count; i++) {

@@ -165,14 +165,21 @@ static double join_scores(enum aggregate aggregate, double a, double b) {
 
 /* The smallest first: an intersection looks at its members alone. Sums are made in that order too, as in Redis, since
  * the last digit depends on it. */
-static void sort_sources(struct combination *combination) {
-    for (size_t i = 1; i < combination->count; i++) {
-        struct source source = combination->sources[i];
-        size_t place = i;
-        for (; place > 0 && source.members->count < combination->sources[place - 1].members->count; place--) {
-            combination->sources[place] = combination->sources[place - 1];
+static void sort_sources(struct combination *combination, struct arena *arena) {
+    struct source *sources = combination->sources;
+    struct source *with_bit = ARENA_ARRAY(arena, struct source, combination->count);
+    /* A radix sort, one bit of the sizes at a time: it is stable, and linear in the number of sources. */
+    for (uint32_t bit = 1; bit != 0; bit <<= 1) {
+        size_t clear = 0;
+        size_t set = 0;
+        for (size_t i = 0; i < combination->count; i++) {
+            if ((sources[i].members->count & bit) != 0) {
+                with_bit[set++] = sources[i];
+            } else {
+                sources[clear++] = sources[i];
+            }
         }
-        combination->sources[place] = source;
+        memcpy(sources + clear, with_bit, set * sizeof(*sources));
     }
 }
 
@@ -222,12 +229,15 @@ static void subtract(const struct combination *combination, struct collection *r
     const struct source *first = &combination->sources[0];
     for (uint32_t i = 0; i < first->members->item_count; i++) {
         const struct item *item = first->members->items[i];
-        bool is_elsewhere = false;
-        for (size_t other = 1; !is_elsewhere && other < combination->count; other++) {
-            is_elsewhere = collection_find(combination->sources[other].members, item->name) != NULL;
-        }
-        if (!is_elsewhere) {
-            (void)collection_set(result, item->name, score_bytes(weighted_score(first, item), result->arena));
+        (void)collection_set(result, item->name, score_bytes(weighted_score(first, item), result->arena));
+    }
+    for (size_t other = 1; other < combination->count; other++) {
+        const struct collection *members = combination->sources[other].members;
+        for (uint32_t i = 0; result->count > 0 && i < members->item_count; i++) {
+            struct item *item = collection_find(result, members->items[i]->name);
+            if (item != NULL) {
+                collection_remove(result, item);
+            }
         }
     }
 }
@@ -241,7 +251,7 @@ static void combine(struct type_call *call, enum operation operation, enum outco
     if (operation == OPERATION_DIFFERENCE) {
         subtract(&combination, result);
     } else {
-        sort_sources(&combination);
+        sort_sources(&combination, call->arena);
         if (operation == OPERATION_UNION) {
             unite(&combination, result);
         } else {

@@ -495,6 +495,8 @@ static bool read_reading(struct type_call *call, struct reading *ret) {
     if ((call->count - ret->keys) % 2 == 1) {
         type_error(call, VIEW("ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be "
                               "specified."));
+    } else if (ret->count > call->source_count) {
+        type_syntax_error(call); /* options were repeated so often that the keys were not found */
     }
     return !call->has_failed;
 }

@@ -24,6 +24,7 @@ static const char *const phrases[] = {
     "the collection is larger than",
     "a collection of this size can't be used",
     "the key's history is too long",
+    "pattern is too complex",
 };
 
 static bool contains(struct view text, struct view phrase) {

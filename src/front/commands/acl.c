@@ -351,6 +351,10 @@ void acl_set_user(struct call *call, struct view name, const struct view *typed,
     struct view *rules = ARENA_ARRAY(call->turn->arena, struct view, count + 1);
     struct user_line line;
     struct user user;
+    if (count > USERS_RULES_MOST) {
+        call_error(call, VIEW("ERR ACL SETUSER takes at most 1024 rules; split them over several commands"));
+        return;
+    }
     user_init(&user);
     if (users_find(buffer_view(&call->front->users), name, &line)) {
         (void)user_read(&user, line.rules);

@@ -73,9 +73,11 @@ static struct operation store(struct answer *answer, const struct element_write 
 static bool next_across(struct answer *answer, struct operation *ret_operation) {
     struct pending *pending = answer->pending;
     struct across across = across_of(pending);
+    if (across.is_over || pending->answered < across.sources || pending->tally.failed > 0) {
+        return false;
+    }
     struct object *sources = ARENA_ARRAY(answer->arena, struct object, across.sources);
-    if (across.is_over || pending->answered < across.sources || pending->tally.failed > 0 ||
-        !read_sources(answer, across.sources, sources)) {
+    if (!read_sources(answer, across.sources, sources)) {
         return false;
     }
     const struct object nothing = object_empty();

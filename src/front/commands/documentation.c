@@ -191,7 +191,7 @@ void run_command_info(struct call *call) {
         return;
     }
     resp_write_array(call->reply, call->count - 2);
-    for (size_t i = 2; i < call->count; i++) {
+    for (size_t i = 2; i < call->count && resp_fits(call->reply, 0); i++) {
         const struct command *command = find_by_full_name(call, call->arguments[i]);
         if (command != NULL) {
             write_entry(call->reply, command, call_protocol(call));
@@ -252,7 +252,7 @@ void run_command_docs(struct call *call) {
         known += find_by_full_name(call, call->arguments[i]) != NULL ? 1 : 0;
     }
     resp_write_map(call->reply, known, protocol);
-    for (size_t i = 2; i < call->count; i++) {
+    for (size_t i = 2; i < call->count && resp_fits(call->reply, 0); i++) {
         const struct command *command = find_by_full_name(call, call->arguments[i]);
         if (command != NULL) {
             write_documentation(call->reply, command, protocol);

@@ -33,9 +33,16 @@ static const struct view events_setting = {(const uint8_t *)"notify-keyspace-eve
 /* Of the user `default`, as in Redis, on every member. */
 static const struct view password_setting = {(const uint8_t *)"requirepass", 11};
 
+/* Each pattern is matched against every setting. */
+enum { PATTERNS_MAX = 512 };
+
 void run_config_get(struct call *call) {
     struct front *front = call->front;
     struct settings settings = {call, &front->encoding, 0};
+    if (call->count - 2 > PATTERNS_MAX) {
+        call_error(call, VIEW("ERR CONFIG GET takes at most 512 patterns; use * to get all settings"));
+        return;
+    }
     for (size_t i = 2; i < call->count; i++) {
         if (pattern_is_too_complex(call->arguments[i])) {
             call_error(call, VIEW(PATTERN_TOO_COMPLEX));

@@ -21,8 +21,10 @@ enum pop_state { POP_ASK, POP_TAKE, POP_LEAVE, POP_OVER };
  * pieces are the reply, and of an offer the item's position and digest. */
 struct pops {
     struct blocking blocking;
-    uint32_t count; /* of keys */
-    uint32_t next;  /* that is tried */
+    uint32_t count;       /* of keys */
+    uint32_t next;        /* that is tried */
+    uint32_t cursor;      /* the key that key_at() found last */
+    size_t cursor_offset; /* where that key is stored, counted from the end of this struct */
     enum pop_state state;
     bool offers;       /* in two steps */
     bool was_repeated; /* the step that is under way */
@@ -39,17 +41,25 @@ static struct pops *pops_of(struct pending *pending) {
     return (struct pops *)(void *)pending->extra.data;
 }
 
-static struct pop_key *keys_of(struct answer *answer) {
-    const struct pops *pops = pops_of(answer->pending);
-    struct pop_key *keys = ARENA_ARRAY(answer->arena, struct pop_key, pops->count);
+/* Keys are tried in order, so resuming at the last one keeps a pass over all of them linear. */
+static struct pop_key key_at(struct answer *answer, uint32_t index) {
+    struct pops *pops = pops_of(answer->pending);
     struct reader reader = reader_of(blob_view(&answer->pending->extra));
-    reader.position = sizeof(*pops);
-    for (uint32_t i = 0; i < pops->count; i++) {
-        keys[i].key = read_sized(&reader);
-        keys[i].shown = read_sized(&reader);
-        keys[i].command = read_sized(&reader);
+    if (index < pops->cursor) {
+        pops->cursor = 0;
+        pops->cursor_offset = 0;
     }
-    return keys;
+    reader.position = sizeof(*pops) + pops->cursor_offset;
+    for (;; pops->cursor++) {
+        struct pop_key key;
+        pops->cursor_offset = reader.position - sizeof(*pops);
+        key.key = read_sized(&reader);
+        key.shown = read_sized(&reader);
+        key.command = read_sized(&reader);
+        if (pops->cursor == index) {
+            return key;
+        }
+    }
 }
 
 /* ---- what was answered ---- */
@@ -62,7 +72,7 @@ static void take_offer(struct answer *answer, struct pops *pops) {
         struct buffer told;
         buffer_init(&told);
         resp_write_array(&told, 2);
-        resp_write_bulk(&told, keys_of(answer)[pops->next - 1].shown);
+        resp_write_bulk(&told, key_at(answer, pops->next - 1).shown);
         resp_write_bulk(&told, bytes);
         pending_add_piece(answer->front, answer->pending, buffer_view(&told));
         pending_add_piece(answer->front, answer->pending, position);
@@ -136,7 +146,7 @@ static struct operation operation_on(struct answer *answer, struct view key, str
 }
 
 static struct operation step_with_item(struct answer *answer, const struct pops *pops) {
-    struct view key = keys_of(answer)[pops->next - 1].key;
+    struct view key = key_at(answer, pops->next - 1).key;
     struct reader pieces = pending_pieces(answer->pending);
     (void)read_sized(&pieces);
     struct view position = read_sized(&pieces);
@@ -154,15 +164,14 @@ static bool next_pop(struct answer *answer, struct operation *ret_operation) {
         return true;
     }
     while (pops->state == POP_ASK && !pops->blocking.is_over && pending->tally.failed == 0) {
-        const struct pop_key *keys = keys_of(answer);
         if (pops->next < pops->count) {
-            const struct pop_key *key = &keys[pops->next++];
-            *ret_operation = operation_on(answer, key->key, key->command);
+            struct pop_key key = key_at(answer, pops->next++);
+            *ret_operation = operation_on(answer, key.key, key.command);
             return true;
         }
         struct view *names = ARENA_ARRAY(answer->arena, struct view, pops->count);
         for (uint32_t i = 0; i < pops->count; i++) {
-            names[i] = keys[i].key;
+            names[i] = key_at(answer, i).key;
         }
         pops->next = 0;
         if (blocking_begin(answer, names, pops->count)) {

@@ -11,8 +11,9 @@
  * and the key as its client names it, both sized. The pieces are what was found, or an error. */
 struct reads {
     struct blocking blocking;
-    uint32_t count; /* of keys */
-    uint32_t next;  /* that is asked */
+    uint32_t count;    /* of keys */
+    uint32_t next;     /* that is asked */
+    size_t key_offset; /* in `extra`, of the key that was asked last */
     uint32_t found;
     bool has_error;
 };
@@ -26,26 +27,26 @@ struct read_key {
     struct view key;
     struct view shown;
     struct position position;
-    size_t place; /* of the position in `extra` */
 };
 
 static struct reads *reads_of(struct pending *pending) {
     return (struct reads *)(void *)pending->extra.data;
 }
 
-static struct read_key *read_keys(struct answer *answer, struct view *ret_most) {
-    const struct reads *reads = reads_of(answer->pending);
-    struct read_key *keys = ARENA_ARRAY(answer->arena, struct read_key, reads->count);
+/* Returns a reader at the first key. */
+static struct reader open_keys(struct answer *answer, struct view *ret_most) {
     struct reader reader = reader_of(blob_view(&answer->pending->extra));
-    reader.position = sizeof(*reads);
-    *ret_most = arena_copy(answer->arena, read_sized(&reader));
-    for (uint32_t i = 0; i < reads->count; i++) {
-        keys[i].place = reader.position;
-        memcpy(&keys[i].position, read_bytes(&reader, sizeof(struct position)).data, sizeof(struct position));
-        keys[i].key = arena_copy(answer->arena, read_sized(&reader));
-        keys[i].shown = arena_copy(answer->arena, read_sized(&reader));
-    }
-    return keys;
+    reader.position = sizeof(struct reads);
+    *ret_most = read_sized(&reader);
+    return reader;
+}
+
+static struct read_key take_key(struct answer *answer, struct reader *reader) {
+    struct read_key key;
+    memcpy(&key.position, read_bytes(reader, sizeof(key.position)).data, sizeof(key.position));
+    key.key = arena_copy(answer->arena, read_sized(reader));
+    key.shown = read_sized(reader);
+    return key;
 }
 
 static struct view question(struct answer *answer, const struct read_key *key, struct view most) {
@@ -65,13 +66,12 @@ static void gather_read(struct answer *answer) {
         return;
     }
     if (reply.size > 3 && reply.data[0] == '+') {
-        struct view most;
-        struct read_key *key = &read_keys(answer, &most)[reads->next - 1];
+        struct position position = {0};
         struct view last = view_slice(reply, 1, reply.size - 3);
-        ENSURE(last.size <= sizeof(key->position.text));
-        key->position.size = (uint8_t)last.size;
-        memcpy(key->position.text, last.data, last.size);
-        memcpy(answer->pending->extra.data + key->place, &key->position, sizeof(key->position));
+        ENSURE(last.size <= sizeof(position.text));
+        position.size = (uint8_t)last.size;
+        memcpy(position.text, last.data, last.size);
+        memcpy(answer->pending->extra.data + reads->key_offset, &position, sizeof(position));
         return;
     }
     if (reply.size > 0 && reply.data[0] == '-') {
@@ -83,13 +83,14 @@ static void gather_read(struct answer *answer) {
 }
 
 /* True: it waits. */
-static bool wait_for_news(struct answer *answer, const struct read_key *keys) {
+static bool wait_for_news(struct answer *answer, struct reader keys) {
     uint32_t count = reads_of(answer->pending)->count;
     struct view *names = ARENA_ARRAY(answer->arena, struct view, count);
     struct view *questions = ARENA_ARRAY(answer->arena, struct view, count);
     for (uint32_t i = 0; i < count; i++) {
-        names[i] = keys[i].key;
-        questions[i] = question(answer, &keys[i], VIEW("1"));
+        struct read_key key = take_key(answer, &keys);
+        names[i] = key.key;
+        questions[i] = question(answer, &key, VIEW("1"));
     }
     return blocking_begin_with(answer, names, questions, count);
 }
@@ -98,14 +99,19 @@ static bool next_read(struct answer *answer, struct operation *ret_operation) {
     struct reads *reads = reads_of(answer->pending);
     while (!reads->has_error && !reads->blocking.is_over && answer->pending->tally.failed == 0) {
         struct view most;
-        const struct read_key *keys = read_keys(answer, &most);
+        struct reader keys = open_keys(answer, &most);
         if (reads->next < reads->count) {
-            const struct read_key *key = &keys[reads->next++];
+            if (reads->next++ > 0) {
+                keys.position = reads->key_offset;
+                (void)take_key(answer, &keys);
+            }
+            reads->key_offset = keys.position;
+            struct read_key key = take_key(answer, &keys);
             *ret_operation = (struct operation){
                 .kind = OPERATION_READ,
                 .flags = OPERATION_ON_TYPE,
-                .key = key->key,
-                .value = question(answer, key, most),
+                .key = key.key,
+                .value = question(answer, &key, most),
             };
             return true;
         }

@@ -29,11 +29,12 @@ static void finish_watch(struct answer *answer) {
     if (!answer_all_good(answer)) {
         return;
     }
+    struct watched_key *watched = ARENA_ARRAY(answer->arena, struct watched_key, pending->parts);
     for (uint32_t i = 0; i < pending->parts; i++) {
-        uint64_t print;
-        memcpy(&print, pending_part(pending, i)->bytes.data, sizeof(print));
-        watched_add(pending->session, read_sized(&keys), print);
+        watched[i].key = read_sized(&keys);
+        memcpy(&watched[i].print, pending_part(pending, i)->bytes.data, sizeof(watched[i].print));
     }
+    watched_add(pending->session, watched, pending->parts, answer->arena);
     resp_write_raw(answer->reply, VIEW("+OK\r\n"));
 }
 

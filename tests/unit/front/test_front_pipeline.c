@@ -392,12 +392,21 @@ static void test_scatter_window(void **state) {
     ask(world, "MGET k0 k500 k999", "*3\r\n$5\r\nfirst\r\n$5\r\nfirst\r\n$5\r\nlater\r\n");
 }
 
+static void resume_until_done(struct world *world) {
+    for (int step = 0; step < 100 && session_has_more(world->session); step++) {
+        world_resume(world);
+    }
+}
+
 static void test_scatter_at_once(void **state) {
     struct world *world = *state;
     send_many(world, "MSET", " v", 3000);
+    assert_true(world->submitted < 1000); /* the step ends early, so that other clients are served */
+    resume_until_done(world);
     expect(world, "+OK\r\n+OK\r\n");
     assert_int_equal(world->submitted, 3001);
     send_many(world, "EXISTS", "", 3500);
+    resume_until_done(world);
     expect(world, ":3000\r\n+OK\r\n");
 }
 
@@ -420,7 +429,7 @@ static void test_scatter_mixed(void **state) {
     world->holds = false;
     world_resume(world);
     world_release_all(world);
-    world_resume(world);
+    resume_until_done(world);
     struct view reply = world_take(world);
     assert_true(view_starts_with(reply, VIEW("*600\r\n")));
     assert_int_equal(view_count(reply, "$-1\r\n"), 600);
