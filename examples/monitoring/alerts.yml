@@ -25,6 +25,21 @@ groups:
           summary: "{{ $labels.instance }} runs, and has not met the other nodes"
           description: "Its log says what it waits for."
 
+      - alert: GrammeCatchingUp
+        expr: gramme_catching_up == 1
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has been failing its readiness probe for an hour"
+          description: "Its /health/ready says what it waits for. Do not replace another node meanwhile."
+
+      - alert: GrammeDataLost
+        expr: max by (job) (gramme_trouble{trouble="data-lost"}) == 1
+        labels: {severity: page}
+        annotations:
+          summary: "Every replica of some partitions has lost its data"
+          description: "Restore a backup or accept the loss, then run 'gramme cluster acknowledge-loss'."
+
       - alert: GrammeWritesRefused
         expr: rate(gramme_error_noreplicas_total[5m]) > 0
         for: 2m
@@ -57,7 +72,7 @@ groups:
           description: "Start it, or, if it will never come back, 'gramme cluster replace' it."
 
       - alert: GrammeTrouble
-        expr: gramme_trouble{trouble!="began-empty"} == 1
+        expr: gramme_trouble{trouble!~"began-empty|data-lost"} == 1
         for: 5m
         labels: {severity: ticket}
         annotations:

@@ -23,6 +23,7 @@ static const struct subcommand subcommands[] = {
     {.name = "status", .run = cluster_status},
     {.name = "ring", .run = cluster_ring},
     {.name = "check", .run = cluster_check},
+    {.name = "acknowledge-loss", .run = cluster_acknowledge_loss},
     {.name = "join", .words = {"NODE"}, .run = cluster_join},
     {.name = "leave", .words = {"NODE"}, .run = cluster_leave},
     {.name = "replace", .words = {"OLD", "NEW"}, .run = cluster_replace, .may_be_of_dead = true},
@@ -111,6 +112,7 @@ const struct command command_cluster = {
                  "       gramme cluster weight NODE N [--json] [HOST:PORT]\n"
                  "       gramme cluster replicas N [--json] [HOST:PORT]\n"
                  "       gramme cluster commit DIGEST [--json] [HOST:PORT]\n"
+                 "       gramme cluster acknowledge-loss [--json] [HOST:PORT]\n"
                  "       gramme cluster wait-healthy [--timeout S] [--json] [HOST:PORT]",
     .summary = "show and change the members, or wait until all is well",
     .help =
@@ -139,6 +141,9 @@ const struct command command_cluster = {
         "  commit         does what the plan of that digest has told, if nothing has changed since\n"
         "  watch          shows the change until its end; it goes on whether anybody watches or not\n"
         "  abort          undoes the change under way while new owners still fill themselves; drops what is staged\n"
+        "\n"
+        "When every replica of some partitions has lost its data, status warns and check fails until you run\n"
+        "acknowledge-loss. That only ends the report: to get the data back, restore a backup.\n"
         "\n"
         "wait-healthy waits, 60 s unless told, until another node may be stopped: every member is ready and reaches\n"
         "all others, none may lack data, no hints are waiting, and exchange has compared all that each owns with the\n"

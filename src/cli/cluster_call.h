@@ -24,6 +24,8 @@ int cluster_status(const struct cluster_call *call);
 int cluster_ring(const struct cluster_call *call);
 /* cluster_check.c */
 int cluster_check(const struct cluster_call *call);
+/* cluster_acknowledge.c */
+int cluster_acknowledge_loss(const struct cluster_call *call);
 /* cluster_plan.c */
 int cluster_plan(const struct cluster_call *call);
 /* cluster_change.c */

@@ -68,7 +68,9 @@ const char *trouble_in_health(const char *text) {
         for (char *at = strchr(name, '-'); at != NULL; at = strchr(at, '-')) {
             *at = '_';
         }
-        if (!is_note(nth) && information_number(text, name, 0) != 0) {
+        /* Waiting cannot undo a loss, and the loss does not make it unsafe to stop a node. */
+        bool is_awaited = !is_note(nth) && (TROUBLE_DATA_LOST >> nth & 1) == 0;
+        if (is_awaited && information_number(text, name, 0) != 0) {
             return trouble_name(nth);
         }
     }

@@ -18,6 +18,7 @@ struct waiting {
     uint32_t members;
     bool is_reached; /* the node that was named */
     bool is_healthy;
+    bool has_lost_data;
     char node[MEMBER_TEXT_SIZE];
     char why[WHY_SIZE];
 };
@@ -67,7 +68,10 @@ static void judge(struct waiting *waiting, const char *node, const char *text) {
     } else if (met < owned) {
         waits(waiting, node, "has compared %" PRIu64 " of its %" PRIu64 " partitions with the other owners", met,
               owned);
+    } else if (information_number(text, "gramme_health_catching_up", 0) != 0) {
+        waits(waiting, node, "is still catching up: its /health/ready says why");
     }
+    waiting->has_lost_data = waiting->has_lost_data || information_number(text, "gramme_health_data_lost", 0) != 0;
 }
 
 static void ask_member(struct waiting *waiting, const char *node) {
@@ -141,6 +145,9 @@ int wait_healthy(const struct command *command, const struct address *address, u
         printf("healthy: %u members, after %lld.%lld s\n", waiting.members, waited_ms / 1000, waited_ms % 1000 / 100);
     } else {
         command_complain(command, "not healthy after %u s: %s %s", timeout_s, waiting.node, waiting.why);
+    }
+    if (waiting.has_lost_data && !json) {
+        command_complain(command, "warning: the cluster %s", trouble_sentence("data-lost").text);
     }
     if (waiting.is_healthy) {
         return EXIT_CODE_OK;

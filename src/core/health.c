@@ -2,6 +2,8 @@
 
 #include "core/shard.h"
 #include "links/lane.h"
+#include "members/data_loss.h"
+#include "repair/readiness.h"
 #include "replica/hint_count.h"
 #include "replica/informed.h"
 #include "replica/replica.h"
@@ -19,5 +21,10 @@ struct shard_health shard_health(const struct shard *shard) {
         .hints_uncounted = shard->hint_count->uncounted,
         .hints_held = shard->hint_count->held,
         .requests = shard_requests_under_way(shard),
+        .readiness = shard->readiness->state,
     };
+}
+
+uint32_t shard_lost_partitions(const struct shard *shard) {
+    return shard->data_loss->partitions_found;
 }

@@ -2,6 +2,8 @@
 #ifndef GRAMME_CORE_HEALTH_H
 #define GRAMME_CORE_HEALTH_H
 
+#include "shared/readiness_state.h"
+
 #include <stdint.h>
 
 struct shard;
@@ -15,8 +17,11 @@ struct shard_health {
     uint32_t hints_uncounted; /* partitions that may hold hints from before the start */
     uint64_t hints_held;
     uint32_t requests; /* under way */
+    enum readiness_state readiness;
 };
 
 struct shard_health shard_health(const struct shard *shard);
+/* First shard: how many partitions this process found lost on every owner, since the last acknowledgement. */
+uint32_t shard_lost_partitions(const struct shard *shard);
 
 #endif

@@ -10,6 +10,7 @@
 #include "links/progress.h"
 #include "members/advance.h"
 #include "members/council.h"
+#include "members/data_loss.h"
 #include "members/everyone.h"
 #include "members/flush.h"
 #include "members/keyspaces.h"
@@ -25,7 +26,9 @@
 #include "repair/flush_sweep.h"
 #include "repair/hints.h"
 #include "repair/moves.h"
+#include "repair/readiness.h"
 #include "repair/reaper.h"
+#include "repair/recovery.h"
 #include "replica/complete_pages.h"
 #include "replica/due.h"
 #include "replica/hint_count.h"
@@ -222,6 +225,7 @@ static void peer_lost(struct shard *shard, struct member_index member) {
 static void partition_lost(struct shard *shard, struct partition partition) {
     exchange_on_lost(shard);
     moves_lost(shard, partition);
+    recovery_partition_lost(shard, partition);
     orders_partition_lost(shard, partition);
 }
 
@@ -234,6 +238,7 @@ static void adopt(struct shard *shard, struct ring *ring) {
     orders_doubt(shard); /* an owner that was none for a while has not heard of what was written */
     filling_adopt(shard);
     moves_adopt(shard);
+    recovery_adopt(shard);
     advance_adopt(shard);
     farewell_adopt(shard);
     hint_count_adopt(shard);
@@ -261,6 +266,7 @@ struct whole {
     struct keyspaces keyspaces;
     struct users users;
     struct witness witness;
+    struct data_loss data_loss;
     struct addresses addresses;
     struct detection detection;
     struct progress progress;
@@ -279,6 +285,8 @@ struct whole {
     struct filling filling;
     struct farewell farewell;
     struct moves moves;
+    struct recovery recovery;
+    struct readiness readiness;
     struct advance advance;
     struct fence fence;
     struct reaper reaper;
@@ -311,6 +319,7 @@ static struct shard *take_whole(struct arena *permanent) {
     shard->keyspaces = &whole->keyspaces;
     shard->users = &whole->users;
     shard->witness = &whole->witness;
+    shard->data_loss = &whole->data_loss;
     shard->addresses = &whole->addresses;
     shard->detection = &whole->detection;
     shard->progress = &whole->progress;
@@ -329,6 +338,8 @@ static struct shard *take_whole(struct arena *permanent) {
     shard->filling = &whole->filling;
     shard->farewell = &whole->farewell;
     shard->moves = &whole->moves;
+    shard->recovery = &whole->recovery;
+    shard->readiness = &whole->readiness;
     shard->advance = &whole->advance;
     shard->fence = &whole->fence;
     shard->reaper = &whole->reaper;
@@ -378,6 +389,12 @@ static void requests_init(struct shard *shard) {
     holds_init(shard);
     groups_init(shard);
     transactions_init(shard);
+}
+
+static void catch_up_init(struct shard *shard) {
+    data_loss_init(shard);
+    recovery_init(shard);
+    readiness_update(shard);
 }
 
 struct shard *shard_new(const struct shard_options *options, struct moment moment) {
@@ -438,6 +455,7 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     keyspaces_init(shard);
     users_init(shard);
     stage_init(shard);
+    catch_up_init(shard);
     shard_open_front(shard);
     shard->heartbeat.kind = ALARM_HEARTBEAT;
     shard->later.kind = ALARM_LATER;

@@ -8,6 +8,7 @@
 #include "members/advance.h"
 #include "members/clock_bound.h"
 #include "members/council.h"
+#include "members/data_loss.h"
 #include "members/everyone.h"
 #include "members/flush.h"
 #include "members/keyspaces.h"
@@ -24,7 +25,9 @@
 #include "repair/flush_sweep.h"
 #include "repair/hints.h"
 #include "repair/moves.h"
+#include "repair/readiness.h"
 #include "repair/reaper.h"
+#include "repair/recovery.h"
 #include "replica/label.h"
 #include "replica/replica.h"
 #include "replica/trees.h"
@@ -60,6 +63,7 @@ static void shard_beat(struct shard *shard) {
     council_beat(shard);
     stage_beat(shard);
     moves_beat(shard, coordinator_oldest_version(shard));
+    data_loss_beat(shard);
     advance_beat(shard);
     records_beat(shard);
     farewell_beat(shard);
@@ -68,7 +72,9 @@ static void shard_beat(struct shard *shard) {
     hints_beat(shard);
     trees_beat(shard);
     filling_beat(shard);
+    recovery_beat(shard); /* first, so that peers hear of a loss before the next comparison */
     exchange_beat(shard);
+    readiness_update(shard);
     detection_beat(shard);
     fence_beat(shard, coordinator_oldest_label(shard));
     reaper_beat(shard);
@@ -265,6 +271,10 @@ static void receive_of_members(struct shard *shard, const struct source *source,
     case MESSAGE_BOUND:
     case MESSAGE_STORES_BEFORE:
         witness_receive(shard, source, kind, body);
+        break;
+    case MESSAGE_REPLICA_STATES:
+    case MESSAGE_PARTITIONS_LOST:
+        recovery_receive(shard, source, kind, body);
         break;
     default:
         break; /* a later protocol's; its sender does without an answer */

@@ -258,6 +258,7 @@ static const struct command_note table[] = {
     {"gramme.members|stage", ONE, "Used by `gramme cluster`."},
     {"gramme.members|unstage", ONE, "Used by `gramme cluster`."},
     {"gramme.members|commit", ONE, "Used by `gramme cluster`."},
+    {"gramme.members|acknowledge-loss", ONE, "Used by `gramme cluster acknowledge-loss`."},
     {"gramme.members|seek", LOG, "Used by nodes that join."},
     {"gramme.members", MEMBERS, "JSON: members, phase of the change under way, what is staged. " NEVER},
     {"gramme.backup", "O(N) where N is the number of files of the store",

@@ -184,6 +184,8 @@ static const struct command members_table[] = {
      "Drops what was prepared of a node, or all of it", PART_OF("gramme.members")},
     {"commit", run_gramme_members_commit, -2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, GRAMME_VERSION,
      "Begins the changes that were prepared", PART_OF("gramme.members")},
+    {"acknowledge-loss", run_gramme_members_acknowledge_loss, 2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL,
+     GRAMME_VERSION, "Ends the report that every replica of some partitions lost its data", PART_OF("gramme.members")},
     {"seek", run_gramme_members_seek, 9, ADMIN_FLAGS | COMMAND_NO_AUTH | COMMAND_SECRET, GROUP_SERVER, NO_KEYS, NULL,
      GRAMME_VERSION, "Tells a node that wants to join what it has to know", PART_OF("gramme.members")},
     HELP_OF("gramme.members"),

@@ -1,8 +1,11 @@
 #include "server/condition.h"
 
+#include "core/health.h"
 #include "members/troubles.h"
 #include "server/loop.h"
 #include "server/node_leaf.h"
+#include "server/probe.h"
+#include "server/service_manager.h"
 
 static uint64_t storage_troubles(const struct node *node) {
     switch (node_leaf_state(node->leaf)) {
@@ -64,6 +67,48 @@ static void log_what_was_compared(struct condition *condition, const struct loop
     }
 }
 
+static void log_data_loss(struct condition *condition, const struct loop *loop, uint64_t own) {
+    if ((own & TROUBLE_DATA_LOST) == 0) {
+        if (condition->loss_looks > 0) {
+            log_event(CONFIG_LOG_INFO, "loss-acknowledged", "meaning=\"an operator has acknowledged the lost data\"");
+        }
+        condition->loss_looks = 0;
+    } else if (condition->loss_looks++ % CONDITION_LOSS_LOOKS == 0) {
+        log_event(
+            CONFIG_LOG_ERROR, "all-replicas-lost",
+            "partitions_found_here=%u meaning=\"every replica of some partitions was wiped or damaged before any "
+            "was refilled\" do=\"restore a backup or accept the loss, then run 'gramme cluster acknowledge-loss'\"",
+            shard_lost_partitions(loop->shard));
+    }
+}
+
+static void tell_readiness(struct condition *condition, const struct node *node) {
+    enum readiness_state state = probe_state(node);
+    enum readiness_state told = condition->told_readiness;
+    if (state == told || condition->looks < CONDITION_START_LOOKS || node_phase(node) != NODE_RUNNING) {
+        return;
+    }
+    condition->told_readiness = state;
+    if (state != READINESS_READY) {
+        log_event(CONFIG_LOG_INFO, "catching-up", "why=\"this node %s\"", probe_explanation(state));
+        service_manager_tell("STATUS=%s", probe_explanation(state));
+    } else if (told != READINESS_STARTING) {
+        log_event(CONFIG_LOG_INFO, "caught-up", "meaning=\"this node passes its readiness probe\"");
+        service_manager_tell("STATUS=serves clients at %s", node->config->members[node->config->self].client_address);
+    }
+}
+
+/* Hints that are not counted yet make this at least one. */
+static uint64_t hints_of_node(const struct node *node) {
+    const struct loop *loops = atomic_load(&node->loops);
+    uint64_t hints = 0;
+    for (uint32_t index = 0; index < node->shard_count; index++) {
+        hints += atomic_load_explicit(&loops[index].figures.hints_held, memory_order_relaxed) +
+                 atomic_load_explicit(&loops[index].figures.hints_uncounted, memory_order_relaxed);
+    }
+    return hints;
+}
+
 void condition_look(struct loop *loop) {
     struct node *node = loop->node;
     struct condition *condition = &loop->condition;
@@ -71,8 +116,11 @@ void condition_look(struct loop *loop) {
         storage_troubles(node) | disk_troubles(condition, node) | client_troubles(condition, node, loop_now(loop));
     found |= atomic_load_explicit(&node->memory_is_short, memory_order_relaxed) ? TROUBLE_MEMORY_SHORT : 0;
     troubles_tell(loop->shard, found);
+    troubles_tell_hints(loop->shard, hints_of_node(node));
     uint64_t own = troubles_own(loop->shard);
     atomic_store_explicit(&node->troubles, own, memory_order_relaxed);
+    log_data_loss(condition, loop, own);
+    tell_readiness(condition, node);
     if (condition->looks++ % CONDITION_COMPARE_LOOKS == 0) {
         log_what_was_compared(condition, loop, own);
     }

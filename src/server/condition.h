@@ -5,6 +5,7 @@
 #define GRAMME_SERVER_CONDITION_H
 
 #include "base/identity.h"
+#include "shared/readiness_state.h"
 
 struct loop;
 
@@ -14,6 +15,8 @@ enum {
     CONDITION_FULL_MS = 5000,     /* after the last client that found no room */
     CONDITION_COMPARE_LOOKS = 10, /* between two at the other members */
     CONDITION_SAY_LOOKS = 3,      /* of these, that what they tell must last to be logged */
+    CONDITION_START_LOOKS = 20,   /* a node that catches up within these does not log that it had to */
+    CONDITION_LOSS_LOOKS = 6000,  /* between two log lines about an unacknowledged loss: ten minutes */
 };
 
 struct condition {
@@ -22,6 +25,8 @@ struct condition {
     uint32_t looks;
     uint32_t other_secret_looks;
     bool has_told_of_empty_folder;
+    enum readiness_state told_readiness; /* STARTING: nothing was logged yet */
+    uint32_t loss_looks;                 /* since the open loss was first seen; 0: there is none */
 };
 
 /* Each HOUSEKEEPING_MS, on the first loop's thread. */

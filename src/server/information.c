@@ -6,6 +6,7 @@
 #include "server/certificates.h"
 #include "server/memory.h"
 #include "server/node_leaf.h"
+#include "server/probe.h"
 #include "wire/troubles.h"
 
 #include <stdarg.h>
@@ -148,6 +149,7 @@ static void list_health(const struct node *node, const struct figure_list *list)
         missing = of_shard > missing ? of_shard : missing;
     }
     figure_level(list, VIEW("gramme_health_ready"), atomic_load(&node->ready_shards) == node->shard_count ? 1 : 0);
+    figure_level(list, VIEW("gramme_health_catching_up"), probe_state(node) != READINESS_READY ? 1 : 0);
     figure_level(list, VIEW("gramme_health_leaving"), node_phase(node) != NODE_RUNNING ? 1 : 0);
     figure_level(list, VIEW("gramme_health_storage_failed"), atomic_load(&node->failed) ? 1 : 0);
     figure_level(list, VIEW("gramme_health_members_missing"), missing);
@@ -214,6 +216,7 @@ static void publish_health(struct loop *loop) {
     atomic_store_explicit(&figures->hints_uncounted, health.hints_uncounted, memory_order_relaxed);
     atomic_store_explicit(&figures->hints_held, health.hints_held, memory_order_relaxed);
     atomic_store_explicit(&figures->requests, health.requests, memory_order_relaxed);
+    atomic_store_explicit(&figures->readiness, health.readiness, memory_order_relaxed);
 }
 
 void information_publish(struct loop *loop) {

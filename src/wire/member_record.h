@@ -23,6 +23,10 @@ struct loss_report {
     uint64_t acknowledged_ms; /* the `found_ms` of the latest loss that an operator acknowledged */
 };
 
+static inline bool loss_report_is_open(struct loss_report report) {
+    return report.found_ms > report.acknowledged_ms;
+}
+
 void loss_report_encode(struct buffer *buffer, struct loss_report report);
 /* On false the reader has failed. */
 bool loss_report_decode(struct reader *reader, struct loss_report *ret_report);

@@ -15,6 +15,7 @@
 #include "wire/member_record.h"
 #include "wire/message.h"
 #include "wire/question_message.h"
+#include "wire/recovery_message.h"
 #include "wire/script_message.h"
 #include "wire/script_report.h"
 #include "wire/share_message.h"
@@ -380,6 +381,18 @@ static void check_request(uint8_t kind, struct view body) {
     }
 }
 
+static void check_replica_states(struct view body) {
+    struct reader list = reader_of(body);
+    struct replica_state_entry entry;
+    struct buffer again;
+    buffer_init(&again);
+    while (message_next_replica_state(&list, &entry)) {
+        message_add_replica_state(&again, entry);
+    }
+    ENSURE(list.failed || view_equal(buffer_view(&again), body));
+    buffer_release(&again);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size == 0) {
         return 0;
@@ -399,6 +412,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_question(body);
     } else if (kind >= MESSAGE_FENCE && kind <= MESSAGE_REAP) {
         check_fence(kind, body);
+    } else if (kind == MESSAGE_REPLICA_STATES) {
+        check_replica_states(body);
     } else if (kind == MESSAGE_PARCEL) {
         check_parcel(body);
     } else if (kind >= MESSAGE_FAREWELL && kind <= MESSAGE_FILL) {

@@ -93,7 +93,7 @@ void data_loss_receive(struct shard *shard, struct view body) {
 }
 
 bool data_loss_is_open(const struct shard *shard) {
-    return shard->data_loss->report.found_ms > shard->data_loss->report.acknowledged_ms;
+    return loss_report_is_open(shard->data_loss->report);
 }
 
 void data_loss_acknowledge(struct shard *shard) {

@@ -65,11 +65,17 @@ void troubles_tell(struct shard *shard, uint64_t found) {
     own->troubles |= shard->witness->began_empty ? TROUBLE_BEGAN_EMPTY : 0;
 }
 
+void troubles_tell_hints(struct shard *shard, uint64_t hints) {
+    shard->records->of[shard->self.value].condition.hints = hints < UINT32_MAX ? hints : UINT32_MAX;
+}
+
 uint64_t troubles_of(const struct shard *shard, struct member_index member) {
     if (!member_index_equal(member, shard->self) && !peer_is_alive(shard, member)) {
         return 0; /* what it told last may be long over */
     }
-    return shard->records->of[member.value].condition.troubles |
+    const struct member_condition *condition = &shard->records->of[member.value].condition;
+    bool reports_loss = member_index_equal(member, shard->self) && loss_report_is_open(condition->loss);
+    return condition->troubles | (reports_loss ? TROUBLE_DATA_LOST : 0) |
            (has_other_secret(shard, member) ? TROUBLE_OTHER_SECRET : 0);
 }
 

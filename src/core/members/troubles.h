@@ -16,6 +16,8 @@ uint64_t troubles_secret_mark(const struct cluster_id *cluster, const struct sec
 
 /* First shard: what the node has found of itself. */
 void troubles_tell(struct shard *shard, uint64_t found);
+/* First shard: how many hints all shards of the node hold. */
+void troubles_tell_hints(struct shard *shard, uint64_t hints);
 /* First shard: all of a member, this one included; 0 of one that does not tell. */
 uint64_t troubles_of(const struct shard *shard, struct member_index member);
 /* First shard: of this node. */

@@ -3,6 +3,7 @@
 #include "repair/exchange.h"
 #include "repair/filling.h"
 #include "repair/moves.h"
+#include "repair/recovery.h"
 #include "replica/informed.h"
 #include "replica/replica.h"
 #include "replica/trees.h"
@@ -18,6 +19,7 @@ void exchange_spend(struct shard *shard, uint64_t bytes) {
 /* ---- meetings ---- */
 
 static void met(struct shard *shard, struct partition partition, struct member_index peer) {
+    recovery_found_equal(shard, partition, peer);
     informed_meet(shard, partition, peer);
     moves_met(shard, partition, peer);
 }

@@ -248,6 +248,15 @@ void run_gramme_members_commit(struct call *call) {
     submit(call, &change_kind, value);
 }
 
+void run_gramme_members_acknowledge_loss(struct call *call) {
+    struct buffer *value = &call->front->encoding;
+    if (!call_must_wait_alone(call)) {
+        buffer_clear(value);
+        write_u8(value, MEMBERS_ACKNOWLEDGE_LOSS);
+        submit(call, &change_kind, value);
+    }
+}
+
 /* ---- who wants to join ---- */
 
 /* SEEK cluster-id proof id zone weight client-address peer-address */

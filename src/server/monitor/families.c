@@ -41,6 +41,7 @@ static const struct {
     {"gramme_records_damaged", NULL, "Records that were found damaged, and are filled by other owners"},
     /* The node as a whole. */
     {"gramme_health_ready", "gramme_ready", "1: the node has met the others, and serves"},
+    {"gramme_health_catching_up", "gramme_catching_up", "1: the node may lack data, and fails its readiness probe"},
     {"gramme_health_leaving", "gramme_leaving", "1: the node stops"},
     {"gramme_health_members_missing", "gramme_members_missing", "Members that are out of reach, or stop"},
     {"gramme_health_storage_failed", "", ""},

@@ -1,0 +1,59 @@
+/* gramme cluster acknowledge-loss: ends the report that every replica of some partitions lost its data. */
+#include "cli/cluster_call.h"
+#include "cli/cluster_state.h"
+#include "cli/troubles.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static void note_loss(void *self, const char *who, const char *name) {
+    (void)who;
+    bool *has_loss = self;
+    *has_loss = *has_loss || strcmp(name, "data-lost") == 0;
+}
+
+/* Returns an exit code. Sets `*was_reported` if the node reported a loss. */
+static int acknowledge_at(struct cluster_state *state, bool *was_reported) {
+    const struct view words[] = {VIEW("GRAMME.MEMBERS"), VIEW("ACKNOWLEDGE-LOSS")};
+    bool has_loss = false;
+    troubles_each(cluster_list(state, "members"), note_loss, &has_loss);
+    *was_reported = *was_reported || has_loss;
+    return has_loss ? cluster_state_ask(state, words, sizeof(words) / sizeof(words[0]), NULL) : EXIT_CODE_OK;
+}
+
+/* Gossip would spread the acknowledgement too, but a `cluster check` right afterwards should already pass. Members that
+ * cannot be asked now hear of it by gossip. */
+static int acknowledge_at_members(const struct cluster_state *asked, bool *was_reported) {
+    int code = EXIT_CODE_OK;
+    size_t index;
+    json_t *member;
+    json_array_foreach((json_t *)cluster_list(asked, "members"), index, member) {
+        struct address address;
+        struct cluster_state state;
+        if (code == EXIT_CODE_OK && cluster_is(member, "reachable") &&
+            address_parse(cluster_text(member, "client"), &address)) {
+            cluster_state_init(&state, asked->command, &address);
+            if (cluster_state_read(&state, true) == EXIT_CODE_OK) {
+                code = acknowledge_at(&state, was_reported);
+            }
+            cluster_state_release(&state);
+        }
+    }
+    return code;
+}
+
+int cluster_acknowledge_loss(const struct cluster_call *call) {
+    struct cluster_state state;
+    bool was_reported = false;
+    cluster_state_init(&state, call->command, &call->address);
+    int code = cluster_state_read(&state, false);
+    code = code == EXIT_CODE_OK ? acknowledge_at(&state, &was_reported) : code;
+    code = code == EXIT_CODE_OK ? acknowledge_at_members(&state, &was_reported) : code;
+    cluster_state_release(&state);
+    if (code == EXIT_CODE_OK && call->json) {
+        printf("{\"acknowledged\":%s}\n", was_reported ? "true" : "false");
+    } else if (code == EXIT_CODE_OK) {
+        puts(was_reported ? "acknowledged the loss of data" : "nothing to acknowledge: no member reports lost data");
+    }
+    return code;
+}

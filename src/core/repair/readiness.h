@@ -1,0 +1,37 @@
+/* Whether a shard has caught up enough for its node to pass the readiness probe. Orchestrators take the probe to mean
+ * "the next node may be replaced", and load balancers take it to mean "send clients here".
+ *
+ *      JOINING --the ring makes the node an owner--+
+ *      COMPARING --equal to every reachable owner--+--> READY
+ *      REFILLING --equal to every other owner--> AWAITING_HINTS --no member holds hints--> READY
+ *
+ * A shard whose data is intact starts as READY, and so does a new store once it is known to be the node's first one
+ * (repair/recovery.h). A shard goes to REFILLING, from any state, when it learns that its store is a replacement. It
+ * starts as COMPARING if it may lack some data for another reason: damage, older data, a crash with keyspaces that are
+ * not `sync`, or an empty store of which nothing is known yet.
+ *
+ * Safety: a replacement is not READY before it has all that every other owner had, however long that takes. An owner
+ * that is down may have the only remaining copy of a write.
+ * Liveness: only a replacement waits for a node that is down, and READY never ends because of another node. */
+#ifndef GRAMME_CORE_REPAIR_READINESS_H
+#define GRAMME_CORE_REPAIR_READINESS_H
+
+#include "base/identity.h"
+#include "shared/readiness_state.h"
+
+struct shard;
+
+/* COMPARING and AWAITING_HINTS end after this long without progress, as when a peer's disk is full. */
+enum { READINESS_STALL_MS = 60000 };
+
+struct readiness {
+    enum readiness_state state;
+    bool has_refilled;
+    uint64_t least_pending; /* the least work that was left at any time in this state */
+    struct instant progress_at;
+};
+
+/* Called at the start, at each heartbeat, and when a link comes up. */
+void readiness_update(struct shard *shard);
+
+#endif

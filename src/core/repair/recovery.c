@@ -1,0 +1,253 @@
+#include "repair/recovery.h"
+
+#include "links/lane.h"
+#include "members/data_loss.h"
+#include "members/witness.h"
+#include "replica/replica.h"
+#include "shared/shard_state.h"
+
+/* ---- this shard's replicas ---- */
+
+static bool is_owned(const struct shard *shard, struct partition partition) {
+    return replica_role(shard, partition) == ROLE_HOLDER && ring_is_owner(shard->ring, partition, shard->self);
+}
+
+static void set_state(struct shard *shard, struct partition partition, enum replica_state state) {
+    struct recovery *recovery = shard->recovery;
+    uint8_t *current = &recovery->states[partition.value];
+    if (*current != state) {
+        recovery->incomplete_count -= *current != REPLICA_COMPLETE ? 1 : 0;
+        recovery->incomplete_count += state != REPLICA_COMPLETE ? 1 : 0;
+        *current = (uint8_t)state;
+        recovery->has_untold_changes = true;
+    }
+}
+
+static void set_origin(struct shard *shard, enum store_origin origin, enum replica_state of_unverified) {
+    shard->recovery->origin = origin;
+    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
+        if (shard->recovery->states[index] == REPLICA_UNVERIFIED) {
+            set_state(shard, (struct partition){(uint16_t)index}, of_unverified);
+        }
+    }
+}
+
+static void verify_origin(struct shard *shard) {
+    enum store_origin origin = shard->recovery->origin;
+    bool had_earlier_store = shard->options.had_earlier_store || witness_knows_earlier_store(shard);
+    if (had_earlier_store && (origin == ORIGIN_UNVERIFIED || origin == ORIGIN_FIRST)) {
+        set_origin(shard, ORIGIN_REPLACEMENT, REPLICA_LOST);
+    } else if (origin == ORIGIN_UNVERIFIED && lanes_reach_all(shard)) {
+        set_origin(shard, ORIGIN_FIRST, REPLICA_COMPLETE);
+    }
+}
+
+void recovery_init(struct shard *shard) {
+    struct recovery *recovery = shard->recovery;
+    uint32_t partitions = ring_partition_count(shard->ring);
+    recovery->started = shard_now(shard);
+    recovery->ring_version = ring_version(shard->ring);
+    recovery->states = ARENA_ARRAY(&shard->permanent, uint8_t, partitions);
+    memset(recovery->states, 0, partitions);
+    recovery->peers = ARENA_ARRAY(&shard->permanent, struct peer_replicas, partitions);
+    memset(recovery->peers, 0, sizeof(*recovery->peers) * partitions);
+    /* The operator who accepts older data knows what it lacks, so that is not reported as a loss. */
+    if (!shard->options.is_refilling || shard->options.refill_cause == REFILL_OLDER_DATA) {
+        return;
+    }
+    bool is_new = shard->options.refill_cause == REFILL_NEW_STORE;
+    for (uint32_t index = 0; index < partitions; index++) {
+        struct partition partition = {(uint16_t)index};
+        if (is_owned(shard, partition)) {
+            set_state(shard, partition, is_new ? REPLICA_UNVERIFIED : REPLICA_LOST);
+        }
+    }
+    if (is_new) {
+        recovery->origin = ORIGIN_UNVERIFIED;
+        verify_origin(shard);
+    }
+}
+
+void recovery_partition_lost(struct shard *shard, struct partition partition) {
+    const struct recovery *recovery = shard->recovery;
+    /* A shard that adopts a ring distrusts the partitions that it did not see being moved to it. That is a loss only if
+     * its store is a replacement: an earlier run may have filled them. */
+    bool is_adopting = ring_version(shard->ring) != recovery->ring_version;
+    if (!is_owned(shard, partition)) {
+        return;
+    }
+    if (!is_adopting || recovery->origin == ORIGIN_REPLACEMENT) {
+        set_state(shard, partition, REPLICA_LOST);
+    } else if (recovery->origin == ORIGIN_UNVERIFIED) {
+        set_state(shard, partition, REPLICA_UNVERIFIED);
+    }
+}
+
+void recovery_adopt(struct shard *shard) {
+    struct recovery *recovery = shard->recovery;
+    recovery->ring_version = ring_version(shard->ring);
+    for (uint32_t index = 0; recovery->incomplete_count > 0 && index < ring_partition_count(shard->ring); index++) {
+        struct partition partition = {(uint16_t)index};
+        if (!is_owned(shard, partition)) {
+            set_state(shard, partition, REPLICA_COMPLETE);
+        }
+    }
+    /* New owners have not heard of these replicas yet. */
+    recovery->has_untold_changes = recovery->has_untold_changes || recovery->incomplete_count > 0;
+}
+
+/* ---- the peers' replicas ---- */
+
+static enum replica_state peer_state(const struct shard *shard, struct partition partition, struct member_index peer) {
+    const struct peer_replicas *replicas = &shard->recovery->peers[partition.value];
+    for (size_t i = 0; i < LIMIT_REPLICAS; i++) {
+        if (replicas->states[i] != REPLICA_COMPLETE && member_index_equal(replicas->members[i], peer)) {
+            return (enum replica_state)replicas->states[i];
+        }
+    }
+    return REPLICA_COMPLETE;
+}
+
+/* Takes a free entry, or else that of a member that is no longer an owner. */
+static void note_peer_state(struct shard *shard, struct member_index peer, struct replica_state_entry entry) {
+    struct peer_replicas *replicas = &shard->recovery->peers[entry.partition.value];
+    size_t chosen = LIMIT_REPLICAS;
+    for (size_t i = 0; i < LIMIT_REPLICAS; i++) {
+        if (replicas->states[i] == REPLICA_COMPLETE) {
+            chosen = i;
+            break;
+        }
+        chosen = ring_is_holder(shard->ring, entry.partition, replicas->members[i]) ? chosen : i;
+    }
+    if (chosen < LIMIT_REPLICAS) {
+        replicas->members[chosen] = peer;
+        replicas->states[chosen] = (uint8_t)entry.state;
+    }
+}
+
+static bool is_for_lane(const struct shard *shard, const struct lane *lane, struct partition partition) {
+    return peer_shard_of(shard, lane->peer->member, partition) == lane->peer_shard;
+}
+
+static void forget_peer_states(struct shard *shard, const struct lane *lane) {
+    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
+        struct peer_replicas *replicas = &shard->recovery->peers[index];
+        for (size_t i = 0; i < LIMIT_REPLICAS; i++) {
+            if (replicas->states[i] != REPLICA_COMPLETE &&
+                member_index_equal(replicas->members[i], lane->peer->member) &&
+                is_for_lane(shard, lane, (struct partition){(uint16_t)index})) {
+                replicas->states[i] = REPLICA_COMPLETE;
+            }
+        }
+    }
+}
+
+static void tell_states(struct shard *shard, struct link *link) {
+    if (link->version < PROTOCOL_WITH_REPLICA_STATES) {
+        return;
+    }
+    link_wake(shard, link);
+    size_t begun = frame_begin(&link->output, MESSAGE_REPLICA_STATES);
+    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
+        struct replica_state_entry entry = {{(uint16_t)index}, (enum replica_state)shard->recovery->states[index]};
+        if (entry.state != REPLICA_COMPLETE && is_for_lane(shard, link->lane, entry.partition) &&
+            ring_is_holder(shard->ring, entry.partition, link->lane->peer->member)) {
+            message_add_replica_state(&link->output, entry);
+        }
+    }
+    frame_end(&link->output, begun);
+}
+
+/* Silent links are told too, because a peer keeps what it heard until its link is replaced. */
+static void tell_changes(struct shard *shard) {
+    if (!shard->recovery->has_untold_changes) {
+        return;
+    }
+    shard->recovery->has_untold_changes = false;
+    for (struct list_node *node = list_first(&shard->lanes); node != NULL; node = list_next(&shard->lanes, node)) {
+        struct lane *lane = CONTAINER_OF(node, struct lane, all);
+        if (!lane->is_bulk && lane->link != NULL && lane->link->state == LINK_UP) {
+            tell_states(shard, lane->link);
+        }
+    }
+}
+
+void recovery_link_up(struct shard *shard, struct link *link) {
+    forget_peer_states(shard, link->lane);
+    verify_origin(shard);
+    if (shard->recovery->has_untold_changes) {
+        tell_changes(shard);
+    } else if (shard->recovery->incomplete_count > 0) {
+        tell_states(shard, link);
+    }
+}
+
+void recovery_found_equal(struct shard *shard, struct partition partition, struct member_index peer) {
+    if (shard->recovery->states[partition.value] != REPLICA_COMPLETE && ring_is_owner(shard->ring, partition, peer) &&
+        peer_state(shard, partition, peer) == REPLICA_COMPLETE) {
+        set_state(shard, partition, REPLICA_COMPLETE);
+    }
+}
+
+/* ---- losses ---- */
+
+bool recovery_awaits_unknown_members(const struct shard *shard) {
+    const struct recovery *recovery = shard->recovery;
+    return recovery->origin == ORIGIN_REPLACEMENT && ring_member_count(shard->ring) == 1 &&
+           shard_now(shard).ns < instant_after_ms(recovery->started, RECOVERY_CONNECT_MS).ns;
+}
+
+static bool all_other_owners_are_lost(const struct shard *shard, struct partition partition) {
+    const struct member_index *owners = ring_preference(shard->ring, partition);
+    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
+        struct member_index owner = owners[place];
+        if (!member_index_equal(owner, shard->self) && ring_is_awaited(shard->ring, owner) &&
+            (!peer_is_reachable(shard, owner, partition) || peer_state(shard, partition, owner) != REPLICA_LOST)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void report_lost_partitions(struct shard *shard) {
+    uint32_t lost = 0;
+    if (shard->recovery->incomplete_count == 0 || recovery_awaits_unknown_members(shard)) {
+        return;
+    }
+    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
+        struct partition partition = {(uint16_t)index};
+        if (shard->recovery->states[index] == REPLICA_LOST && all_other_owners_are_lost(shard, partition)) {
+            set_state(shard, partition, REPLICA_COMPLETE);
+            lost++;
+        }
+    }
+    if (lost > 0) {
+        data_loss_found(shard, lost);
+    }
+}
+
+void recovery_beat(struct shard *shard) {
+    verify_origin(shard);
+    report_lost_partitions(shard);
+    tell_changes(shard);
+}
+
+static void take_peer_states(struct shard *shard, const struct lane *lane, struct view body) {
+    struct reader list = reader_of(body);
+    struct replica_state_entry entry;
+    forget_peer_states(shard, lane);
+    while (message_next_replica_state(&list, &entry)) {
+        if (entry.partition.value < ring_partition_count(shard->ring)) {
+            note_peer_state(shard, lane->peer->member, entry);
+        }
+    }
+    report_lost_partitions(shard);
+}
+
+void recovery_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
+    if (kind == MESSAGE_REPLICA_STATES && source->lane != NULL) {
+        take_peer_states(shard, source->lane, body);
+    } else if (kind == MESSAGE_PARTITIONS_LOST && source->lane == NULL) {
+        data_loss_receive(shard, body);
+    }
+}
