@@ -72,6 +72,13 @@ static void copy_ask(struct copy *copy) {
     buffer_release(&request);
 }
 
+/* The reason is at the end of the error. The path before it may contain any words. */
+static bool blames_read_only_disk(struct view error) {
+    const char *reason = strerrordesc_np(EROFS);
+    size_t size = strlen(reason);
+    return error.size >= size && memcmp(error.data + error.size - size, reason, size) == 0;
+}
+
 static void copy_await(struct copy *copy, uint32_t timeout_s) {
     const struct resp_reply *reply;
     if (!copy->is_asked || !client_receive(&copy->client, (int)timeout_s * 1000, &reply)) {
@@ -87,7 +94,7 @@ static void copy_await(struct copy *copy, uint32_t timeout_s) {
             *at = (char)(*at >= ' ' && *at < 0x7f && *at != '"' && *at != '\\' ? *at : '?');
         }
         size = (int)strlen(copy->why);
-        bool is_shut_out = strstr(copy->why, strerror(EROFS)) != NULL;
+        bool is_shut_out = blames_read_only_disk(reply->text);
         (void)snprintf(copy->why + size, sizeof(copy->why) - (size_t)size, "%s",
                        is_shut_out ? READ_ONLY_ADVICE : trouble_advice(reply->text));
     }

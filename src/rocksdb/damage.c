@@ -1,11 +1,10 @@
 #include "rocksdb/damage.h"
 
-#include "base/hash.h"
 #include "rocksdb/journal_files.h"
 #include "rocksdb/log_tail.h"
+#include "rocksdb/small_file.h"
 
 #include <dirent.h>
-#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -15,20 +14,34 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { PATH_SIZE = 2048, LINE_SIZE = 160, LOGS_MOST = 1024, COPY_BYTES = 1024 * 1024 };
+enum { PATH_SIZE = 2048, LINE_SIZE = 320, LOGS_MOST = 1024 };
 
-#define NOTES    "damaged"
-#define LOG_NOTE "log "
+#define NOTES     "damaged"
+#define LOG_NOTE  "log "
+#define LOSS_NOTE "lost "
 
 /* ---- the notes ---- */
+
+bool damage_is_corruption(const char *error) {
+    return view_starts_with(view_of_string(error), VIEW("Corruption"));
+}
+
+/* The folder's path may contain the same words as the message. */
+static const char *find_last(const char *text, const char *words) {
+    const char *last = NULL;
+    for (const char *at = strstr(text, words); at != NULL; at = strstr(at + 1, words)) {
+        last = at;
+    }
+    return last;
+}
 
 /* "...: stored = 1, computed = 2, type = 4  in /data/db/000123.sst offset 40960 size 4001" */
 bool damage_parse(const char *error, struct damaged_block *ret_block) {
     struct damaged_block block = {.file = ""};
-    if (strncmp(error, "Corruption", strlen("Corruption")) != 0) {
+    if (!damage_is_corruption(error)) {
         return false;
     }
-    const char *end = strstr(error, ".sst offset ");
+    const char *end = find_last(error, ".sst offset ");
     const char *name = end;
     while (name != NULL && name > error && name[-1] >= '0' && name[-1] <= '9') {
         name--;
@@ -45,8 +58,8 @@ static bool note_line(const char *path, const char *line) {
     char name[PATH_SIZE];
     (void)snprintf(name, sizeof(name), "%s/" NOTES, path);
     int file = open(name, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-    size_t size = strlen(line);
-    bool is_noted = file >= 0 && write(file, line, size) == (ssize_t)size && fsync(file) == 0;
+    /* The first newline ends what a full disk may have left of the line before. */
+    bool is_noted = file >= 0 && dprintf(file, "\n%s", line) > 0 && fsync(file) == 0;
     if (file >= 0) {
         close(file);
     }
@@ -71,6 +84,12 @@ bool damage_note_log(const char *path, const char *name) {
     return note_line(path, line);
 }
 
+bool damage_note_loss(const char *path, const char *description) {
+    char line[LINE_SIZE];
+    (void)snprintf(line, sizeof(line), LOSS_NOTE "%.300s\n", description);
+    return note_line(path, line);
+}
+
 bool damage_is_noted(const char *path) {
     char name[PATH_SIZE];
     (void)snprintf(name, sizeof(name), "%s/" NOTES, path);
@@ -78,23 +97,11 @@ bool damage_is_noted(const char *path) {
 }
 
 void damage_forget(const char *path) {
-    char name[PATH_SIZE];
-    (void)snprintf(name, sizeof(name), "%s/" NOTES, path);
-    (void)unlink(name);
-    (void)journal_sync_folder(path);
+    (void)small_file_remove(path, NOTES);
 }
 
 void damage_read_notes(const char *path, struct buffer *notes) {
-    char name[PATH_SIZE];
-    (void)snprintf(name, sizeof(name), "%s/" NOTES, path);
-    FILE *file = fopen(name, "re");
-    char line[LINE_SIZE];
-    while (file != NULL && fgets(line, sizeof(line), file) != NULL) {
-        buffer_append(notes, line, strlen(line));
-    }
-    if (file != NULL) {
-        (void)fclose(file);
-    }
+    (void)small_file_read(path, NOTES, notes);
 }
 
 /* A line that isn't whole, or of another build, is as good as none: what it told of is found again. */
@@ -137,15 +144,22 @@ bool damage_next(struct view notes, size_t *position, struct damage *ret_damage)
     return false;
 }
 
-bool damage_tells_of_logs(struct view notes) {
-    bool begins_line = true;
-    for (size_t at = 0; at < notes.size; at++) {
-        if (begins_line && view_starts_with(view_slice(notes, at, notes.size - at), VIEW(LOG_NOTE))) {
-            return true;
+void damage_report_losses(struct view notes, struct buffer *report) {
+    const struct view prefix = VIEW(LOSS_NOTE);
+    bool has_loss = false;
+    for (size_t at = 0; at < notes.size;) {
+        struct view rest = view_slice(notes, at, notes.size - at);
+        struct view line = view_slice(rest, 0, view_find(rest, '\n'));
+        has_loss = has_loss || view_starts_with(line, prefix) || view_starts_with(line, VIEW(LOG_NOTE));
+        if (view_starts_with(line, prefix) && line.size > prefix.size) {
+            buffer_append_view(report, view_slice(line, prefix.size, line.size - prefix.size));
+            buffer_append_byte(report, '\n');
         }
-        begins_line = notes.data[at] == '\n';
+        at += line.size + 1;
     }
-    return false;
+    if (has_loss && buffer_size(report) == 0) {
+        buffer_append_view(report, VIEW("a file was damaged: an earlier start removed what could not be read\n"));
+    }
 }
 
 /* ---- logs ---- */
@@ -178,7 +192,7 @@ static void report_line(struct buffer *report, const char *line) {
 static bool replace_log(const char *path, const char *name, struct view log, struct buffer *report) {
     char kept[PATH_SIZE + 16];
     char made[PATH_SIZE + 16];
-    char line[LINE_SIZE * 2];
+    char line[LINE_SIZE];
     const char *base = strrchr(name, '/') + 1;
     struct log_salvage salvage;
     (void)snprintf(kept, sizeof(kept), "%s.damaged", name);
@@ -274,124 +288,4 @@ bool damage_mend_logs(const char *path, struct buffer *report, bool *ret_is_torn
     }
     free(files);
     return is_done;
-}
-
-/* ---- tables ---- */
-
-enum { TRAILER_BYTES = 5, BLOCK_BYTES_MOST = 64 * 1024 * 1024 };
-
-/* Behind each block: how it is compressed (0: it isn't), and 32 bits of XXH3 over the block, into which that byte is
- * mixed (RocksDB's table/format.cc). */
-static uint32_t checksum_of(struct view block, uint8_t compression) {
-    return (uint32_t)hash64(block, 0) ^ compression * UINT32_C(0x6b9083d9);
-}
-
-/* One whose last number is 0 has no entries, whatever is before it. */
-static void make_empty_block(uint8_t *to, size_t bytes) {
-    memset(to, 0, bytes + 1);
-    uint32_t checksum = htole32(checksum_of(view_of(to, bytes), 0));
-    memcpy(to + bytes + 1, &checksum, sizeof(checksum));
-}
-
-/* Tables are read, not mapped: where a disk can't be read that is an error then, and no signal. */
-static bool read_at(int file, void *to, size_t size, uint64_t offset) {
-    uint8_t *at = to;
-    while (size > 0) {
-        ssize_t got = pread(file, at, size, (off_t)offset);
-        if (got <= 0) {
-            return false;
-        }
-        at += got;
-        offset += (uint64_t)got;
-        size -= (size_t)got;
-    }
-    return true;
-}
-
-static bool write_all(int file, const uint8_t *bytes, size_t size) {
-    while (size > 0) {
-        ssize_t written = write(file, bytes, size);
-        if (written <= 0) {
-            return false;
-        }
-        bytes += written;
-        size -= (size_t)written;
-    }
-    return true;
-}
-
-static bool copy_range(int from, int to, uint64_t offset, uint64_t end) {
-    uint8_t *chunk = malloc(COPY_BYTES);
-    bool is_copied = chunk != NULL;
-    while (is_copied && offset < end) {
-        size_t size = end - offset < COPY_BYTES ? (size_t)(end - offset) : COPY_BYTES;
-        is_copied = read_at(from, chunk, size, offset) && write_all(to, chunk, size);
-        offset += size;
-    }
-    free(chunk);
-    return is_copied;
-}
-
-static bool is_in_file(int file, const struct damaged_block *block, uint64_t *ret_size) {
-    struct stat status;
-    if (fstat(file, &status) != 0) {
-        return false;
-    }
-    *ret_size = (uint64_t)status.st_size;
-    return block->bytes >= 2 * sizeof(uint32_t) && block->bytes <= BLOCK_BYTES_MOST && block->offset < *ret_size &&
-           block->bytes + TRAILER_BYTES <= *ret_size - block->offset;
-}
-
-static int open_table(const char *path, const struct damaged_block *block, char ret_name[PATH_SIZE]) {
-    (void)snprintf(ret_name, PATH_SIZE, "%s/%s", path, block->file);
-    return open(ret_name, O_RDONLY | O_CLOEXEC);
-}
-
-bool damage_is_there(const char *path, const struct damaged_block *block) {
-    char name[PATH_SIZE];
-    uint64_t size = 0;
-    int file = open_table(path, block, name);
-    bool is_right = file >= 0 && is_in_file(file, block, &size);
-    uint8_t *bytes = is_right ? malloc(block->bytes + TRAILER_BYTES) : NULL;
-    is_right = bytes != NULL && read_at(file, bytes, block->bytes + TRAILER_BYTES, block->offset);
-    if (is_right) {
-        uint32_t checksum;
-        memcpy(&checksum, bytes + block->bytes + 1, sizeof(checksum));
-        is_right = le32toh(checksum) == checksum_of(view_of(bytes, block->bytes), bytes[block->bytes]);
-    }
-    free(bytes);
-    if (file >= 0) {
-        close(file);
-    }
-    return !is_right;
-}
-
-static bool write_table(int from, int to, uint64_t size, const struct damaged_block *block) {
-    size_t bytes = block->bytes + TRAILER_BYTES;
-    uint8_t *empty = malloc(bytes);
-    ENSURE(empty != NULL);
-    make_empty_block(empty, block->bytes);
-    bool is_written = copy_range(from, to, 0, block->offset) && write_all(to, empty, bytes) &&
-                      copy_range(from, to, block->offset + bytes, size) && fsync(to) == 0;
-    free(empty);
-    return is_written;
-}
-
-bool damage_empty_block(const char *path, const struct damaged_block *block) {
-    char name[PATH_SIZE];
-    char made[PATH_SIZE + 16];
-    uint64_t size = 0;
-    int from = open_table(path, block, name);
-    (void)snprintf(made, sizeof(made), "%s.mended", name);
-    bool is_made = from >= 0 && is_in_file(from, block, &size);
-    int to = is_made ? open(made, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644) : -1;
-    is_made =
-        to >= 0 && write_table(from, to, size, block) && rename(made, name) == 0 && journal_sync_folder(path) == 0;
-    if (from >= 0) {
-        close(from);
-    }
-    if (to >= 0) {
-        close(to);
-    }
-    return is_made;
 }

@@ -1,17 +1,14 @@
-/* What is damaged in the folder of a database, and how it opens all the same.
+/* Notes of what is damaged in the folder of a database, and the repair of the write-ahead logs that 0.1.0 wrote.
  *
- *      found while it serves            at the next start, before anybody is served
- *      a block of a table: noted -----> its range of keys is deleted, an empty block takes its place
- *                                       a log: batches that are damaged are taken out
- *                                  ---> the store's doubt, durable; only then the note goes
+ *      found while the node serves        at the next start, before any client is served
+ *      a table or large value: noted ---> repaired (rocksdb/repair.h); each loss is noted
+ *                                         a log: damaged batches are taken out, and the loss is noted
+ *                                    ---> the store's doubt becomes durable; only then the notes are deleted
  *
- * Nothing is served from under what was lost: an older value of a key, or one whose deletion lay in the lost block,
- * would pass for the newest. So all that any file has in the range goes with the block. The doubt ("doubt" in
- * store/metadata.h) makes the whole store uninformed, and the other owners fill it. Where there are none, that much is
- * lost, and said.
+ * The doubt ("doubt" in store/metadata.h) marks the whole store as catching up, and the other replicas refill it.
  *
- * The note is a file in the folder, "damaged", of one line for each thing. Its presence is what counts: it is there
- * before anything is changed, and until the doubt is durable. */
+ * The notes are the file "damaged" in the folder, with one line for each finding or loss. A loss is noted before
+ * anything is changed, so it is still reported if the process dies in between. */
 #ifndef GRAMME_ROCKSDB_DAMAGE_H
 #define GRAMME_ROCKSDB_DAMAGE_H
 
@@ -36,6 +33,8 @@ struct damage {
     size_t key_bytes;
 };
 
+/* Whether RocksDB's error says that the contents of a file are wrong, rather than that a system call failed. */
+bool damage_is_corruption(const char *error);
 /* What RocksDB's sentence tells of it; false when the sentence is of something else. */
 bool damage_parse(const char *error, struct damaged_block *ret_block);
 
@@ -43,22 +42,20 @@ bool damage_parse(const char *error, struct damaged_block *ret_block);
 bool damage_note(const char *path, const struct damage *damage);
 /* The same of a log. */
 bool damage_note_log(const char *path, const char *name);
+/* Notes that records are lost. The description is one line for the operator; it may be empty if a later note has the
+ * details. Returns false, with errno, if the note cannot be written. */
+bool damage_note_loss(const char *path, const char *description);
 bool damage_is_noted(const char *path);
 /* The line at `position`, which begins with 0, and moves on; false at the end. Lines of logs are passed over. */
 bool damage_next(struct view notes, size_t *position, struct damage *ret_damage);
 void damage_read_notes(const char *path, struct buffer *notes);
-/* Batches were taken out of a log: if not by this start, then by one that ended before the doubt was there, and the log
- * is whole since. */
-bool damage_tells_of_logs(struct view notes);
+/* Appends a line for each loss in the notes, including those of an earlier start that was interrupted. `report` already
+ * has the lines about logs that this start has repaired. */
+void damage_report_losses(struct view notes, struct buffer *report);
 void damage_forget(const char *path);
 
 /* Logs that are damaged lose what is damaged, and a torn end; what they were stays beside them, as "NAME.damaged". Adds
  * a line for each to the report. False, with a sentence, when that can't be done. */
 bool damage_mend_logs(const char *path, struct buffer *report, bool *ret_is_torn, char *ret_text, size_t text_bytes);
-
-/* The block's bytes are not what was written, or can't be read. */
-bool damage_is_there(const char *path, const struct damaged_block *block);
-/* Puts an empty block in the place of the damaged one, in a new file: the old one may lie in a backup too. */
-bool damage_empty_block(const char *path, const struct damaged_block *block);
 
 #endif

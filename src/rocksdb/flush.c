@@ -1,6 +1,7 @@
 #include "rocksdb/flush.h"
 
 #include "base/heap.h"
+#include "rocksdb/metadata_copy.h"
 #include "rocksdb/room.h"
 
 #include <errno.h>
@@ -12,7 +13,12 @@
 /* jemalloc's, where it is linked. */
 extern int mallctl(const char *name, void *old, size_t *old_size, void *new, size_t new_size) __attribute__((weak));
 
-enum { BATCH_BYTES_MOST = 4 * 1024 * 1024, YOUNG_TABLES_MOST = 24 };
+enum {
+    BATCH_BYTES_MOST = 4 * 1024 * 1024,
+    YOUNG_TABLES_MOST = 24,
+    PROBE_MS = 1000,
+    RESUME_WAIT_MS = 6000, /* after ENOSPC, RocksDB looks for space itself every five seconds */
+};
 
 /* The entries of one family. */
 struct sorted_list {
@@ -62,12 +68,7 @@ static char *flush_large(struct rocksdb_leaf *leaf, enum leaf_family family, con
     }
     error = error == NULL && bytes > 0 ? write_batch(leaf, batch) : error;
     rocksdb_writebatch_destroy(batch);
-    if (error == NULL && has_any) {
-        rocksdb_flushoptions_t *options = rocksdb_flushoptions_create();
-        rocksdb_flush_cf(leaf->database, options, leaf->families[family], &error);
-        rocksdb_flushoptions_destroy(options);
-    }
-    return error;
+    return error == NULL && has_any ? rocksdb_leaf_flush_memtable(leaf, leaf->families[family]) : error;
 }
 
 /* ---- the rest ---- */
@@ -144,6 +145,7 @@ static char *flush_volume(struct rocksdb_leaf *leaf, struct journal_volume *volu
         error = flush_family(leaf, (enum leaf_family)family, &volume->generation, &pace);
     }
     pthread_mutex_unlock(&leaf->flush_mutex);
+    error = error == NULL ? metadata_copy_refresh(leaf) : error;
     if (error == NULL) {
         journal_part(&leaf->journal, volume);
     }
@@ -155,10 +157,17 @@ static char *flush_volume(struct rocksdb_leaf *leaf, struct journal_volume *volu
     return error;
 }
 
+static bool has_background_error(struct rocksdb_leaf *leaf) {
+    char *error = rocksdb_leaf_background_error(leaf);
+    bool has_error = error != NULL;
+    rocksdb_free(error);
+    return has_error;
+}
+
 /* Tables that wait to be merged make reading dear: there are no more of them than this for long. */
 static void wait_for_compaction(struct rocksdb_leaf *leaf) {
     while (rocksdb_leaf_young_tables(leaf) > YOUNG_TABLES_MOST && !atomic_load(&leaf->gives_up) &&
-           !atomic_load(&leaf->failed)) {
+           !atomic_load(&leaf->failed) && !has_background_error(leaf)) {
         atomic_store(&leaf->is_behind, true);
         room_pause();
     }
@@ -179,20 +188,39 @@ static void tidy_memory(void) {
     (void)mallctl(purge, NULL, NULL, NULL, 0);
 }
 
-/* False: no more can be flushed. */
-static bool flush_one(struct rocksdb_leaf *leaf, struct journal_volume *volume) {
-    wait_for_compaction(leaf);
-    char *error = atomic_load(&leaf->failed) ? NULL : flush_volume(leaf, volume);
-    while (error != NULL && room_is_lacking(error) && !atomic_load(&leaf->gives_up)) {
+/* Retries for as long as there is no space, and finds out when RocksDB has halted for good (rocksdb/room.h). */
+static char *flush_when_there_is_room(struct rocksdb_leaf *leaf, struct journal_volume *volume) {
+    struct instant next_probe = instant_now();
+    bool had_room = false;
+    char *error = flush_volume(leaf, volume);
+    while (error != NULL && room_is_lacking(leaf->path, error) && !atomic_load(&leaf->gives_up)) {
         atomic_store(&leaf->lacks_room, true);
+        if (instant_now().ns >= next_probe.ns) {
+            bool has_room = has_background_error(leaf) &&
+                            room_is_available(leaf->path, atomic_load(&leaf->journal.memory_bytes) + BATCH_BYTES_MOST);
+            if (has_room && had_room) {
+                atomic_store(&leaf->is_halted, true);
+                journal_give_up(&leaf->journal); /* a backup that waits for this flush would hold up the restart */
+                return error;
+            }
+            had_room = has_room;
+            next_probe = instant_after_ms(instant_now(), has_room ? RESUME_WAIT_MS : PROBE_MS);
+        }
         rocksdb_free(error);
         room_pause();
         error = flush_volume(leaf, volume);
     }
     atomic_store(&leaf->lacks_room, false);
+    return error;
+}
+
+/* False: no more can be flushed. */
+static bool flush_one(struct rocksdb_leaf *leaf, struct journal_volume *volume) {
+    wait_for_compaction(leaf);
+    char *error = atomic_load(&leaf->failed) ? NULL : flush_when_there_is_room(leaf, volume);
     bool is_flushed = error == NULL;
     tidy_memory();
-    if (error != NULL && room_is_lacking(error)) {
+    if (error != NULL && room_is_lacking(leaf->path, error)) {
         rocksdb_free(error); /* the journal keeps it for the next start */
     } else if (error != NULL) {
         rocksdb_leaf_fail(leaf, error);

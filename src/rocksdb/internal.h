@@ -14,6 +14,12 @@
 
 enum { READERS_MOST = 64, SYNCS_REMEMBERED = 4, LARGE_VALUE_BYTES = 64 * 1024 };
 
+/* RocksDB's column families: those of the leaf, the default one that RocksDB insists on, and one that exists while the
+ * journal may hold records (JOURNAL_MARK in rocksdb_leaf.c). The last two are empty. */
+enum { DEFAULT_FAMILY = LEAF_FAMILY_COUNT, MARK_FAMILY, FAMILIES };
+
+extern const char *const rocksdb_family_names[FAMILIES];
+
 struct rocksdb_leaf {
     struct rocksdb_leaf_options options;
     enum rocksdb_leaf_recovery recovery;
@@ -21,17 +27,15 @@ struct rocksdb_leaf {
     rocksdb_options_t *database_options;
     rocksdb_options_t *family_options[LEAF_FAMILY_COUNT];
     rocksdb_cache_t *block_cache;
-    rocksdb_column_family_handle_t *default_family; /* RocksDB insists on it; empty */
-    rocksdb_column_family_handle_t *mark;           /* there while the journal may hold records (journal_mark) */
-    rocksdb_column_family_handle_t *families[LEAF_FAMILY_COUNT];
+    rocksdb_column_family_handle_t *families[FAMILIES];
     rocksdb_readoptions_t *read_memory; /* memtables and block cache alone */
     rocksdb_readoptions_t *read_disk;
     rocksdb_writeoptions_t *write_synced;
     rocksdb_writeoptions_t *write_unlogged; /* what the journal has */
+    rocksdb_writeoptions_t *write_probe;    /* never waits */
     rocksdb_options_t *table_options;       /* of tables that flushes write */
     char path[ROCKSDB_LEAF_PATH_BYTES];
-    struct buffer report;         /* what opening it had to mend: lines */
-    struct buffer damaged_blocks; /* struct damaged_block, of tables that are to be mended */
+    struct buffer report; /* what opening it had to mend: lines */
 
     struct journal journal;
     struct work_queue writes;
@@ -59,6 +63,7 @@ struct rocksdb_leaf {
     atomic_bool is_behind;  /* more young tables wait to be merged than reading can bear */
     atomic_bool gives_up;
     atomic_bool is_damaged; /* noted: the next opening mends it */
+    atomic_bool is_halted;  /* RocksDB ran out of space, and writes again only after it is reopened */
     pthread_mutex_t failure_mutex;
     char failure[ROCKSDB_LEAF_TEXT_BYTES];
 
@@ -148,16 +153,27 @@ void rocksdb_leaf_fail_by(struct rocksdb_leaf *leaf, const char *what, int error
 void rocksdb_leaf_note_damage(struct rocksdb_leaf *leaf, const char *error, enum leaf_family family, struct view key);
 void rocksdb_leaf_note_compaction(struct rocksdb_leaf *leaf, const char *error);
 
-enum leaf_family rocksdb_leaf_family(const char *name);
+enum open_mode {
+    OPEN_NORMALLY,
+    OPEN_FOR_REPAIR, /* tolerates tables that cannot be opened, and runs no compactions */
+};
 
-/* Deletes the keys that blocks which were noted as damaged may have held. False: it can't be mended. */
-bool rocksdb_leaf_close_holes(struct rocksdb_leaf *leaf, const char *path, struct view notes);
+/* The next five calls return NULL, or an error to be freed. */
+char *rocksdb_leaf_open_database(struct rocksdb_leaf *leaf, enum open_mode mode);
+/* Waits until RocksDB's own memtable of the family is in a table. */
+char *rocksdb_leaf_flush_memtable(struct rocksdb_leaf *leaf, rocksdb_column_family_handle_t *family);
+/* Makes a RocksDB checkpoint in the new folder `path`. It does not include the journal. */
+char *rocksdb_leaf_link_files(struct rocksdb_leaf *leaf, const char *path);
+/* Returns the error of a compaction or flush that has made RocksDB refuse writes. */
+char *rocksdb_leaf_background_error(struct rocksdb_leaf *leaf);
+/* Describes an errno in the form of RocksDB's errors; 0 is no error. */
+char *rocksdb_leaf_error(const char *what, int number);
+void rocksdb_leaf_close_database(struct rocksdb_leaf *leaf);
+
 /* Of a number that RocksDB tells of each family. */
 uint64_t rocksdb_leaf_sum(const struct rocksdb_leaf *leaf, const char *property);
 /* Tables of objects that were flushed and not merged yet. */
 uint64_t rocksdb_leaf_young_tables(const struct rocksdb_leaf *leaf);
-/* The store may lack data: durably. */
-bool rocksdb_leaf_raise_doubt(struct rocksdb_leaf *leaf);
 
 /* DONE with the value pinned, ABSENT, FAILED, or PENDING: not in memory. */
 enum leaf_status rocksdb_leaf_get(struct rocksdb_leaf *leaf, const rocksdb_readoptions_t *options,

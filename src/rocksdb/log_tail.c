@@ -1,7 +1,5 @@
 #include "rocksdb/log_tail.h"
 
-#include "base/buffer.h"
-
 #include <endian.h>
 
 enum { BLOCK_BYTES = 32 * 1024, HEADER_BYTES = 7, TYPE_WHOLE = 1, TYPE_FIRST = 2, TYPE_MIDDLE = 3, TYPE_LAST = 4 };
@@ -129,6 +127,48 @@ enum log_state log_examine(struct view log, size_t *ret_wrong) {
     return starts ? LOG_DAMAGED : LOG_TORN_TAIL;
 }
 
+/* ---- writing ---- */
+
+static void encode_fragment(const struct crc32c *crc, uint8_t type, struct view bytes, struct buffer *to) {
+    uint8_t *head = buffer_reserve(to, HEADER_BYTES + bytes.size);
+    head[4] = (uint8_t)bytes.size;
+    head[5] = (uint8_t)(bytes.size >> 8);
+    head[6] = type;
+    if (bytes.size > 0) {
+        memcpy(head + HEADER_BYTES, bytes.data, bytes.size);
+    }
+    uint32_t checksum = htole32(masked(crc32c_of(crc, view_of(head + 6, 1 + bytes.size))));
+    memcpy(head, &checksum, sizeof(checksum));
+    buffer_commit(to, HEADER_BYTES + bytes.size);
+}
+
+/* `offset` is the position in the log of the first byte of `to`. */
+static void encode_record(const struct crc32c *crc, size_t offset, struct view record, struct buffer *to) {
+    static const uint8_t zeros[HEADER_BYTES] = {0};
+    bool is_first = true;
+    bool is_last = false;
+    while (!is_last) {
+        size_t room = BLOCK_BYTES - (offset + buffer_size(to)) % BLOCK_BYTES;
+        if (room < HEADER_BYTES) {
+            buffer_append(to, zeros, room);
+            room = BLOCK_BYTES;
+        }
+        room -= HEADER_BYTES;
+        is_last = record.size <= room;
+        size_t size = is_last ? record.size : room;
+        uint8_t type = is_first ? (is_last ? TYPE_WHOLE : TYPE_FIRST) : (is_last ? TYPE_LAST : TYPE_MIDDLE);
+        encode_fragment(crc, type, view_slice(record, 0, size), to);
+        record = view_slice(record, size, record.size - size);
+        is_first = false;
+    }
+}
+
+void log_append(struct buffer *log, struct view record) {
+    struct crc32c crc;
+    crc32c_init(&crc);
+    encode_record(&crc, 0, record, log);
+}
+
 /* ---- taking out what is damaged ---- */
 
 enum { BATCH_BYTES_LEAST = 12 /* sequence and count: RocksDB refuses a log with less */ };
@@ -144,49 +184,16 @@ struct salvage {
     struct log_salvage figures;
 };
 
-static void put(struct salvage *salvage, const void *bytes, size_t size) {
-    salvage->failed = salvage->failed || fwrite(bytes, 1, size, salvage->to) != size;
-    salvage->written += size;
-}
-
-static void put_fragment(struct salvage *salvage, uint8_t type, struct view bytes) {
-    uint8_t head[HEADER_BYTES];
-    struct buffer summed;
-    buffer_init(&summed);
-    buffer_append_byte(&summed, type);
-    buffer_append_view(&summed, bytes);
-    uint32_t crc = htole32(masked(crc32c_of(salvage->crc, buffer_view(&summed))));
-    buffer_release(&summed);
-    memcpy(head, &crc, sizeof(crc));
-    head[4] = (uint8_t)bytes.size;
-    head[5] = (uint8_t)(bytes.size >> 8);
-    head[6] = type;
-    put(salvage, head, sizeof(head));
-    if (bytes.size > 0) {
-        put(salvage, bytes.data, bytes.size);
-    }
-}
-
 static void put_batch(struct salvage *salvage, struct view batch) {
-    static const uint8_t zeros[HEADER_BYTES] = {0};
-    bool is_first = true;
-    bool is_last = false;
+    struct buffer bytes;
+    buffer_init(&bytes);
+    encode_record(salvage->crc, salvage->written, batch, &bytes);
+    size_t size = buffer_size(&bytes);
+    salvage->failed = salvage->failed || fwrite(buffer_view(&bytes).data, 1, size, salvage->to) != size;
+    salvage->written += size;
     salvage->is_in_gap = false;
     salvage->figures.kept++;
-    while (!is_last) {
-        size_t room = BLOCK_BYTES - salvage->written % BLOCK_BYTES;
-        if (room < HEADER_BYTES) {
-            put(salvage, zeros, room);
-            room = BLOCK_BYTES;
-        }
-        room -= HEADER_BYTES;
-        is_last = batch.size <= room;
-        size_t size = is_last ? batch.size : room;
-        uint8_t type = is_first ? (is_last ? TYPE_WHOLE : TYPE_FIRST) : (is_last ? TYPE_LAST : TYPE_MIDDLE);
-        put_fragment(salvage, type, view_slice(batch, 0, size));
-        batch = view_slice(batch, size, batch.size - size);
-        is_first = false;
-    }
+    buffer_release(&bytes);
 }
 
 static void note_gap(struct salvage *salvage, size_t bytes) {

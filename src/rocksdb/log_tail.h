@@ -8,7 +8,7 @@
 #ifndef GRAMME_ROCKSDB_LOG_TAIL_H
 #define GRAMME_ROCKSDB_LOG_TAIL_H
 
-#include "base/view.h"
+#include "base/buffer.h"
 
 #include <stdio.h>
 
@@ -29,5 +29,8 @@ struct log_salvage {
 
 /* Writes the batches that are whole to another log, in their order. False when it can't be written. */
 bool log_salvage(struct view log, FILE *to, struct log_salvage *ret_salvage);
+
+/* Appends a record to a whole log in memory. RocksDB's MANIFEST has this format too. */
+void log_append(struct buffer *log, struct view record);
 
 #endif

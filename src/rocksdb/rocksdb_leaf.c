@@ -2,10 +2,14 @@
 
 #include "base/heap.h"
 #include "rocksdb/boot.h"
+#include "rocksdb/cursor.h"
 #include "rocksdb/damage.h"
 #include "rocksdb/flush.h"
 #include "rocksdb/internal.h"
+#include "rocksdb/metadata_copy.h"
+#include "rocksdb/repair.h"
 #include "rocksdb/room.h"
+#include "store/metadata.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,6 +19,7 @@ enum {
     BLOOM_BITS_PER_KEY = 10,
     LEVELS = 7,
     VOLUMES_WAITING_MOST = 4,
+    OPEN_ATTEMPTS_MAX = 8,
     /* Young tables that wait for each other, so that they are merged with the rest half as often as by RocksDB's own
      * choice. Reading passes by those that lack a key, by their filters. */
     YOUNG_TABLES_MERGED = 8,
@@ -24,9 +29,7 @@ enum {
  * of Gramme that knows no journal refuses to open a database with it, and names it. */
 #define JOURNAL_MARK "a newer Gramme did not end here: start and stop that one first"
 
-enum { DEFAULT_FAMILY = LEAF_FAMILY_COUNT, MARK_FAMILY, FAMILIES };
-
-static const char *const family_names[FAMILIES] = {"objects", "hints", "metadata", "default", JOURNAL_MARK};
+const char *const rocksdb_family_names[FAMILIES] = {"objects", "hints", "metadata", "default", JOURNAL_MARK};
 
 struct rocksdb_leaf_options rocksdb_leaf_defaults(void) {
     return (struct rocksdb_leaf_options){
@@ -88,7 +91,6 @@ static bool configure_database(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_
     rocksdb_options_t *options = leaf->database_options;
     rocksdb_options_set_create_if_missing(options, 1);
     rocksdb_options_set_create_missing_column_families(options, 1);
-    rocksdb_options_set_paranoid_checks(options, 1);
     rocksdb_options_set_wal_recovery_mode(options, leaf->options.is_read_only
                                                        ? rocksdb_skip_any_corrupted_records_recovery
                                                        : rocksdb_tolerate_corrupted_tail_records_recovery);
@@ -150,95 +152,108 @@ static void configure_family(struct rocksdb_leaf *leaf, enum leaf_family family)
     leaf->family_options[family] = options;
 }
 
-/* NULL when it opened; otherwise RocksDB's own text, to be freed. */
-static char *try_to_open(struct rocksdb_leaf *leaf, const char *path) {
+char *rocksdb_leaf_open_database(struct rocksdb_leaf *leaf, enum open_mode mode) {
     const rocksdb_options_t *options[FAMILIES];
     for (size_t i = 0; i < FAMILIES; i++) {
-        options[i] = leaf->family_options[i < LEAF_FAMILY_COUNT ? i : LEAF_METADATA];
+        rocksdb_options_t *family = leaf->family_options[i < LEAF_FAMILY_COUNT ? i : LEAF_METADATA];
+        rocksdb_options_set_disable_auto_compactions(family, mode == OPEN_FOR_REPAIR);
+        options[i] = family;
     }
-    rocksdb_column_family_handle_t *handles[FAMILIES] = {NULL};
+    rocksdb_options_set_paranoid_checks(leaf->database_options, mode == OPEN_NORMALLY);
     char *error = NULL;
+    memset((void *)leaf->families, 0, sizeof(leaf->families));
     if (leaf->options.is_read_only) {
-        leaf->database = rocksdb_open_for_read_only_column_families(leaf->database_options, path, MARK_FAMILY,
-                                                                    family_names, options, handles, 0, &error);
+        leaf->database = rocksdb_open_for_read_only_column_families(
+            leaf->database_options, leaf->path, MARK_FAMILY, rocksdb_family_names, options, leaf->families, 0, &error);
     } else {
-        leaf->database = rocksdb_open_column_families(leaf->database_options, path, FAMILIES, family_names, options,
-                                                      handles, &error);
+        leaf->database = rocksdb_open_column_families(leaf->database_options, leaf->path, FAMILIES,
+                                                      rocksdb_family_names, options, leaf->families, &error);
     }
-    if (error != NULL) {
-        leaf->database = NULL;
-        return error;
-    }
-    memcpy((void *)leaf->families, (const void *)handles, sizeof(leaf->families));
-    leaf->default_family = handles[DEFAULT_FAMILY];
-    leaf->mark = handles[MARK_FAMILY];
-    return NULL;
+    return error;
 }
 
-static void close_database(struct rocksdb_leaf *leaf) {
+void rocksdb_leaf_close_database(struct rocksdb_leaf *leaf) {
     if (leaf->database == NULL) {
         return;
     }
-    for (size_t i = 0; i < LEAF_FAMILY_COUNT; i++) {
-        rocksdb_column_family_handle_destroy(leaf->families[i]);
-    }
-    rocksdb_column_family_handle_destroy(leaf->default_family);
-    if (leaf->mark != NULL) {
-        rocksdb_column_family_handle_destroy(leaf->mark);
+    for (size_t i = 0; i < FAMILIES; i++) {
+        if (leaf->families[i] != NULL) {
+            rocksdb_column_family_handle_destroy(leaf->families[i]);
+        }
     }
     rocksdb_close(leaf->database);
     leaf->database = NULL;
 }
 
-static bool open_once(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
-    char *error = try_to_open(leaf, leaf->path);
-    if (error != NULL) {
+/* Takes the error, which may be NULL. Damage is noted, so that the next attempt to open the leaf repairs it. */
+static bool succeeded(struct rocksdb_leaf *leaf, char *error, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
+    if (error == NULL) {
+        return true;
+    }
+    rocksdb_leaf_note_compaction(leaf, error);
+    tell(ret_text, error);
+    rocksdb_free(error);
+    return false;
+}
+
+/* The repair comes before the journal is flushed, because RocksDB reads existing tables when it takes in a new one. */
+static bool open_tables(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
+    char *error = rocksdb_leaf_open_database(leaf, OPEN_NORMALLY);
+    bool needs_repair = error == NULL ? damage_is_noted(leaf->path) : damage_is_corruption(error);
+    if (needs_repair && !leaf->options.is_read_only) {
+        enum repair_scope scope = error == NULL ? REPAIR_NOTED : REPAIR_UNOPENABLE;
+        rocksdb_free(error);
+        rocksdb_leaf_close_database(leaf);
+        error = repair_tables(leaf, scope);
+        if (error != NULL) {
+            (void)snprintf(ret_text, ROCKSDB_LEAF_TEXT_BYTES, "%s: %s",
+                           room_is_lacking(leaf->path, error)
+                               ? "free some disk space and start the node again, so that it can repair its tables"
+                               : "the tables cannot be read or repaired",
+                           error);
+            rocksdb_free(error);
+            return false;
+        }
+        error = rocksdb_leaf_open_database(leaf, OPEN_NORMALLY);
+    }
+    bool is_open = error == NULL;
+    if (!is_open) {
         tell(ret_text, error);
         rocksdb_free(error);
     }
-    return error == NULL;
+    return is_open;
 }
 
-static bool empty_blocks(struct rocksdb_leaf *leaf) {
-    struct damaged_block block;
-    struct view blocks = buffer_view(&leaf->damaged_blocks);
-    bool is_done = true;
-    for (size_t at = 0; is_done && at < blocks.size; at += sizeof(block)) {
-        memcpy(&block, blocks.data + at, sizeof(block));
-        is_done = damage_empty_block(leaf->path, &block);
-    }
-    return is_done;
+static char *raise_doubt(struct rocksdb_leaf *leaf) {
+    struct metadata_doubt doubt;
+    char *error = NULL;
+    metadata_doubt_raise(&doubt, 0);
+    rocksdb_put_cf(leaf->database, leaf->write_synced, leaf->families[LEAF_METADATA], (const char *)doubt.key,
+                   sizeof(doubt.key), (const char *)doubt.value, sizeof(doubt.value), &error);
+    return error;
 }
 
-/* What was noted of tables by the process before, and of logs just now. */
-static bool mend(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
+/* The journal is flushed before the doubt is written: it may hold an older deletion of that record, which would win. */
+static bool report_losses(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
     struct buffer notes;
     buffer_init(&notes);
     damage_read_notes(leaf->path, &notes);
-    bool is_mended = rocksdb_leaf_close_holes(leaf, leaf->path, buffer_view(&notes));
-    if (buffer_size(&leaf->report) == 0 && damage_tells_of_logs(buffer_view(&notes))) {
-        buffer_append_view(&leaf->report,
-                           VIEW("a log was damaged: an earlier start took out what could not be read\n"));
-    }
-    is_mended = is_mended && (buffer_size(&leaf->report) == 0 || rocksdb_leaf_raise_doubt(leaf));
+    damage_report_losses(buffer_view(&notes), &leaf->report);
     buffer_release(&notes);
-    if (is_mended && buffer_size(&leaf->damaged_blocks) > 0) {
-        close_database(leaf);
-        is_mended = empty_blocks(leaf);
-        if (!open_once(leaf, ret_text)) {
-            return false;
-        }
+    if (buffer_size(&leaf->report) == 0) {
+        leaf->recovery = leaf->recovery == ROCKSDB_LEAF_WHOLE ? ROCKSDB_LEAF_REPAIRED : leaf->recovery;
+        return true;
     }
-    if (!is_mended) {
-        tell(ret_text, "files are damaged, and what they hold cannot be separated from the rest");
+    leaf->recovery = ROCKSDB_LEAF_MENDED;
+    if (!flush_waiting(leaf)) {
+        (void)snprintf(ret_text, ROCKSDB_LEAF_TEXT_BYTES, "the journal cannot be written to tables: %.400s",
+                       atomic_load(&leaf->failed) ? leaf->failure : "the disk is full");
         return false;
     }
-    damage_forget(leaf->path);
-    leaf->recovery = buffer_size(&leaf->report) > 0 ? ROCKSDB_LEAF_MENDED : leaf->recovery;
-    return true;
+    return succeeded(leaf, raise_doubt(leaf), ret_text);
 }
 
-/* Its records go into the tables by and by; before anything is mended, since that deletes what is older. */
+/* Its records go into the tables by and by. */
 static bool open_journal(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
     struct journal_recovery recovery;
     struct journal_options options = {
@@ -260,7 +275,7 @@ static bool open_journal(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_T
     leaf->recovery = recovery.is_torn ? ROCKSDB_LEAF_TORN_TAIL : leaf->recovery;
     if (is_open && report.size > 0 && !leaf->options.is_read_only) {
         buffer_append_view(&leaf->report, report);
-        is_open = damage_note_log(leaf->path, "journal") && flush_waiting(leaf);
+        is_open = damage_note_log(leaf->path, "journal");
     }
     buffer_release(&recovery.report);
     return is_open;
@@ -268,15 +283,24 @@ static bool open_journal(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_T
 
 static bool open_database(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
     if (leaf->options.is_read_only) {
-        return open_once(leaf, ret_text) && open_journal(leaf, ret_text);
+        return open_tables(leaf, ret_text) && open_journal(leaf, ret_text);
     }
     bool is_torn = false;
     if (!damage_mend_logs(leaf->path, &leaf->report, &is_torn, ret_text, ROCKSDB_LEAF_TEXT_BYTES)) {
         return false;
     }
     leaf->recovery = is_torn ? ROCKSDB_LEAF_TORN_TAIL : ROCKSDB_LEAF_WHOLE;
-    return open_once(leaf, ret_text) && open_journal(leaf, ret_text) &&
-           (!damage_is_noted(leaf->path) || (flush_waiting(leaf) && mend(leaf, ret_text)));
+    if (!open_tables(leaf, ret_text) || !open_journal(leaf, ret_text)) {
+        return false;
+    }
+    bool has_notes = damage_is_noted(leaf->path);
+    if ((has_notes && !report_losses(leaf, ret_text)) || !succeeded(leaf, metadata_copy_refresh(leaf), ret_text)) {
+        return false;
+    }
+    if (has_notes) {
+        damage_forget(leaf->path);
+    }
+    return true;
 }
 
 /* Of tables that flushes write: young, so not compressed. */
@@ -298,6 +322,9 @@ static void configure_access(struct rocksdb_leaf *leaf) {
     leaf->read_disk = rocksdb_readoptions_create();
     leaf->write_unlogged = rocksdb_writeoptions_create();
     rocksdb_writeoptions_disable_WAL(leaf->write_unlogged, 1);
+    leaf->write_probe = rocksdb_writeoptions_create();
+    rocksdb_writeoptions_disable_WAL(leaf->write_probe, 1);
+    rocksdb_writeoptions_set_no_slowdown(leaf->write_probe, 1);
     leaf->write_synced = rocksdb_writeoptions_create();
     rocksdb_writeoptions_set_sync(leaf->write_synced, 1);
     leaf->table_options = configure_tables();
@@ -310,17 +337,17 @@ static void start_thread(pthread_t *thread, void *(*body)(void *leaf), struct ro
 }
 
 static void free_leaf(struct rocksdb_leaf *leaf) {
-    close_database(leaf);
+    rocksdb_leaf_close_database(leaf);
     if (leaf->journal.path[0] != '\0') {
         journal_close(&leaf->journal);
     }
     rocksdb_readoptions_destroy(leaf->read_memory);
     rocksdb_readoptions_destroy(leaf->read_disk);
     rocksdb_writeoptions_destroy(leaf->write_unlogged);
+    rocksdb_writeoptions_destroy(leaf->write_probe);
     rocksdb_writeoptions_destroy(leaf->write_synced);
     rocksdb_options_destroy(leaf->table_options);
     buffer_release(&leaf->report);
-    buffer_release(&leaf->damaged_blocks);
     for (size_t i = 0; i < LEAF_FAMILY_COUNT; i++) {
         if (leaf->family_options[i] != NULL) {
             rocksdb_options_destroy(leaf->family_options[i]);
@@ -358,9 +385,8 @@ static void start_threads(struct rocksdb_leaf *leaf) {
     }
 }
 
-struct rocksdb_leaf *rocksdb_leaf_open(const char *path, const struct rocksdb_leaf_options *options,
-                                       char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
-    ENSURE(options->reader_threads >= 1 && options->reader_threads <= READERS_MOST);
+static struct rocksdb_leaf *new_leaf(const char *path, const struct rocksdb_leaf_options *options,
+                                     char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
     struct rocksdb_leaf *leaf = heap_take_zeroed(sizeof(*leaf));
     leaf->options = *options;
     leaf->block_cache = rocksdb_cache_create_lru(options->block_cache_bytes);
@@ -376,12 +402,27 @@ struct rocksdb_leaf *rocksdb_leaf_open(const char *path, const struct rocksdb_le
     for (size_t i = 0; i < LEAF_FAMILY_COUNT; i++) {
         configure_family(leaf, (enum leaf_family)i);
     }
-    if (!open_database(leaf, ret_text)) {
-        free_leaf(leaf);
-        return NULL;
-    }
-    start_threads(leaf);
     return leaf;
+}
+
+/* Opening reads and writes tables, so it can find damage that only the next attempt repairs. */
+struct rocksdb_leaf *rocksdb_leaf_open(const char *path, const struct rocksdb_leaf_options *options,
+                                       char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
+    ENSURE(options->reader_threads >= 1 && options->reader_threads <= READERS_MOST);
+    bool may_retry = true;
+    for (int attempt = 0; may_retry && attempt < OPEN_ATTEMPTS_MAX; attempt++) {
+        struct rocksdb_leaf *leaf = new_leaf(path, options, ret_text);
+        if (leaf == NULL) {
+            return NULL;
+        }
+        if (open_database(leaf, ret_text)) {
+            start_threads(leaf);
+            return leaf;
+        }
+        may_retry = rocksdb_leaf_is_damaged(leaf) || rocksdb_leaf_is_halted(leaf);
+        free_leaf(leaf);
+    }
+    return NULL;
 }
 
 /* All that the journal has goes into tables, unless there is no room: then the next start finds it there. */
@@ -393,7 +434,7 @@ static void empty_journal(struct rocksdb_leaf *leaf) {
     journal_begin_close(&leaf->journal);
     pthread_join(leaf->flusher, NULL);
     if (journal_newest(&leaf->journal) == NULL && !atomic_load(&leaf->failed)) {
-        rocksdb_drop_column_family(leaf->database, leaf->mark, &error);
+        rocksdb_drop_column_family(leaf->database, leaf->families[MARK_FAMILY], &error);
         rocksdb_free(error);
     }
 }
@@ -425,12 +466,14 @@ bool rocksdb_leaf_is_damaged(const struct rocksdb_leaf *leaf) {
     return atomic_load(&leaf->is_damaged);
 }
 
-enum leaf_family rocksdb_leaf_family(const char *name) {
-    size_t family = 0;
-    while (family < LEAF_METADATA && strcmp(family_names[family], name) != 0) {
-        family++;
-    }
-    return (enum leaf_family)family;
+bool rocksdb_leaf_is_halted(const struct rocksdb_leaf *leaf) {
+    return atomic_load(&leaf->is_halted);
+}
+
+bool rocksdb_leaf_pass_damage(struct rocksdb_leaf *leaf, enum leaf_family family, struct view reached,
+                              struct buffer *ret_next) {
+    cursor_find_resume(leaf->database, leaf->families[family], reached, AFTER_ALL_KEYS, ret_next);
+    return !view_equal(buffer_view(ret_next), AFTER_ALL_KEYS);
 }
 
 /* Once a run: all that is found until the database is opened again is found by that, too. */
@@ -468,13 +511,17 @@ void rocksdb_leaf_fail(struct rocksdb_leaf *leaf, char *text) {
     journal_give_up(&leaf->journal);
 }
 
-void rocksdb_leaf_fail_by(struct rocksdb_leaf *leaf, const char *what, int error) {
+char *rocksdb_leaf_error(const char *what, int number) {
     char *text = NULL;
-    if (asprintf(&text, "%s: %s", what, strerrordesc_np(error)) < 0) {
-        text = NULL;
+    if (number != 0) {
+        int size = asprintf(&text, "%s: %s", what, strerrordesc_np(number));
+        ENSURE(size > 0);
     }
-    ENSURE(text != NULL);
-    rocksdb_leaf_fail(leaf, text);
+    return text;
+}
+
+void rocksdb_leaf_fail_by(struct rocksdb_leaf *leaf, const char *what, int error) {
+    rocksdb_leaf_fail(leaf, rocksdb_leaf_error(what, error));
 }
 
 uint64_t rocksdb_leaf_sync_delay_ns(const struct rocksdb_leaf *leaf) {
@@ -491,18 +538,33 @@ void rocksdb_leaf_failure(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_
     pthread_mutex_unlock(&leaf->failure_mutex);
 }
 
-bool rocksdb_leaf_checkpoint(struct rocksdb_leaf *leaf, const char *path, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
+char *rocksdb_leaf_flush_memtable(struct rocksdb_leaf *leaf, rocksdb_column_family_handle_t *family) {
     char *error = NULL;
-    if (!journal_drain(&leaf->journal)) {
-        tell(ret_text, "what is in memory cannot be written to tables: the disk is full, or has failed");
-        return false;
-    }
-    pthread_mutex_lock(&leaf->flush_mutex);
+    rocksdb_flushoptions_t *options = rocksdb_flushoptions_create();
+    rocksdb_flush_cf(leaf->database, options, family, &error);
+    rocksdb_flushoptions_destroy(options);
+    return error;
+}
+
+char *rocksdb_leaf_link_files(struct rocksdb_leaf *leaf, const char *path) {
+    char *error = NULL;
     rocksdb_checkpoint_t *checkpoint = rocksdb_checkpoint_object_create(leaf->database, &error);
     if (error == NULL) {
         rocksdb_checkpoint_create(checkpoint, path, 0, &error);
         rocksdb_checkpoint_object_destroy(checkpoint);
     }
+    return error;
+}
+
+bool rocksdb_leaf_checkpoint(struct rocksdb_leaf *leaf, const char *path, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
+    if (!journal_drain(&leaf->journal)) {
+        tell(ret_text, atomic_load(&leaf->failed)
+                           ? "the journal cannot be written to tables: the store has failed"
+                           : "the journal cannot be written to tables: the disk is full, or the node is stopping");
+        return false;
+    }
+    pthread_mutex_lock(&leaf->flush_mutex);
+    char *error = rocksdb_leaf_link_files(leaf, path);
     pthread_mutex_unlock(&leaf->flush_mutex);
     if (error != NULL) {
         tell(ret_text, error);
@@ -556,17 +618,28 @@ void rocksdb_leaf_statistics(struct rocksdb_leaf *leaf, struct rocksdb_leaf_stat
     };
 }
 
-/* RocksDB counts errors, and tells what they were to whoever writes. */
+/* RocksDB reports the error only to a write. An empty one is enough. */
+char *rocksdb_leaf_background_error(struct rocksdb_leaf *leaf) {
+    char *error = NULL;
+    rocksdb_writebatch_t *batch = rocksdb_writebatch_create();
+    rocksdb_write(leaf->database, leaf->write_probe, batch, &error);
+    rocksdb_writebatch_destroy(batch);
+    if (error != NULL && view_starts_with(view_of_string(error), VIEW("Result incomplete"))) {
+        rocksdb_free(error); /* writes only wait for a compaction */
+        return NULL;
+    }
+    return error;
+}
+
 void rocksdb_leaf_look_for_errors(struct rocksdb_leaf *leaf) {
     uint64_t errors = 0;
-    rocksdb_property_int_cf(leaf->database, leaf->default_family, "rocksdb.background-errors", &errors);
+    rocksdb_property_int_cf(leaf->database, leaf->families[DEFAULT_FAMILY], "rocksdb.background-errors", &errors);
     if (errors == leaf->errors_seen || atomic_load(&leaf->failed)) {
         return;
     }
     leaf->errors_seen = errors;
-    char *error = NULL;
-    rocksdb_put_cf(leaf->database, leaf->write_unlogged, leaf->mark, "", 0, "", 0, &error);
-    if (error != NULL && !room_is_lacking(error)) {
+    char *error = rocksdb_leaf_background_error(leaf);
+    if (error != NULL && !room_is_lacking(leaf->path, error)) {
         rocksdb_leaf_fail(leaf, error);
     } else {
         rocksdb_free(error);

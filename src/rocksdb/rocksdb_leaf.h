@@ -40,6 +40,7 @@ struct rocksdb_leaf_options rocksdb_leaf_defaults(void);
 enum rocksdb_leaf_recovery {
     ROCKSDB_LEAF_WHOLE,     /* the logs were read to their ends */
     ROCKSDB_LEAF_TORN_TAIL, /* the last batch wasn't whole, and so never acknowledged as synced: dropped */
+    ROCKSDB_LEAF_REPAIRED,  /* damage was found, and no record is lost */
     ROCKSDB_LEAF_MENDED,    /* acknowledged writes are gone, and the store knows that it lacks something */
 };
 
@@ -57,6 +58,8 @@ enum rocksdb_leaf_recovery rocksdb_leaf_recovery(const struct rocksdb_leaf *leaf
 struct view rocksdb_leaf_report(const struct rocksdb_leaf *leaf);
 /* Damage to its files was found since: once it is closed and opened again, it is mended (rocksdb/damage.h). */
 bool rocksdb_leaf_is_damaged(const struct rocksdb_leaf *leaf);
+/* The disk has space again, but RocksDB refuses writes until it is closed and reopened (rocksdb/room.h). */
+bool rocksdb_leaf_is_halted(const struct rocksdb_leaf *leaf);
 
 /* `wake` is called from other threads when take() has something again after it had nothing; NULL: nobody sleeps.
  * Returns at once and must not call the leaf. */
@@ -91,6 +94,9 @@ uint64_t rocksdb_leaf_sync_delay_ns(const struct rocksdb_leaf *leaf);
 /* Reading came to `reached` and failed behind it: where it can go on; false: nowhere. Blocking, for tools. */
 bool rocksdb_leaf_pass_damage(struct rocksdb_leaf *leaf, enum leaf_family family, struct view reached,
                               struct buffer *ret_next);
+
+/* RocksDB silently ignores a MANIFEST's last record if it is cut short. In a checkpoint that can only be damage. */
+bool rocksdb_leaf_manifest_is_whole(const struct rocksdb_leaf *leaf);
 
 /* Looks how much room the disk has. Every so often, from any thread that may wait for a disk. */
 void rocksdb_leaf_look_for_room(struct rocksdb_leaf *leaf);

@@ -64,7 +64,7 @@ bool rocksdb_leaf_sync(struct rocksdb_leaf *leaf) {
         int proof_error = error != 0 ? 0 : journal_prove(&leaf->journal);
         sync_ends(leaf);
         atomic_fetch_add_explicit(&leaf->syncs, 1, memory_order_relaxed);
-        is_proved = proof_error != ENOSPC && proof_error != EDQUOT;
+        is_proved = !room_is_exhausted(proof_error);
         error = error == 0 && is_proved ? proof_error : error;
         if (error != 0) {
             rocksdb_leaf_fail_by(leaf, "cannot sync the journal", error);
@@ -162,12 +162,12 @@ static int write_frame(struct rocksdb_leaf *leaf, const struct group *group) {
 /* Where there is no room nothing was written, and it is tried again until there is some. */
 static int write_when_there_is_room(struct rocksdb_leaf *leaf, const struct group *group) {
     int error = write_frame(leaf, group);
-    while ((error == ENOSPC || error == EDQUOT) && !atomic_load(&leaf->gives_up)) {
+    while (room_is_exhausted(error) && !atomic_load(&leaf->gives_up)) {
         atomic_store(&leaf->lacks_room, true);
         room_pause();
         error = write_frame(leaf, group);
     }
-    atomic_store(&leaf->lacks_room, error == ENOSPC);
+    atomic_store(&leaf->lacks_room, room_is_exhausted(error));
     return error;
 }
 

@@ -1,7 +1,12 @@
 #include "rocksdb/room.h"
 
+#include "rocksdb/journal_files.h"
+
+#include <errno.h>
+#include <fcntl.h>
 #include <sys/statvfs.h>
 #include <time.h>
+#include <unistd.h>
 
 enum { TRY_AGAIN_MS = 100 };
 
@@ -13,8 +18,39 @@ void room_pause(void) {
     (void)nanosleep(&pause, NULL);
 }
 
-bool room_is_lacking(const char *error) {
-    return strstr(error, "No space left on device") != NULL && strstr(error, "sync") == NULL;
+bool room_is_exhausted(int number) {
+    return number == ENOSPC || number == EDQUOT;
+}
+
+static bool ends_with_reason(struct view error, int number) {
+    struct view reason = view_of_string(strerrordesc_np(number));
+    return error.size >= reason.size && view_equal(view_slice(error, error.size - reason.size, reason.size), reason);
+}
+
+/* RocksDB's C interface has only text: "IO error: While OPERATION: PATH: REASON". The path may contain any words, so
+ * the operation is looked for before it, and the reason at the very end. */
+bool room_is_lacking(const char *folder, const char *error) {
+    struct view text = view_of_string(error);
+    const char *path = strstr(error, folder);
+    size_t operation_bytes = path == NULL ? text.size : (size_t)(path - error);
+    return (ends_with_reason(text, ENOSPC) || ends_with_reason(text, EDQUOT)) &&
+           memmem(error, operation_bytes, "sync", strlen("sync")) == NULL;
+}
+
+/* Some file systems allocate nothing until data is written, so the probe does both. */
+bool room_is_available(const char *folder, uint64_t bytes) {
+    static const uint8_t block[8192] = {1};
+    char path[JOURNAL_FILE_PATH_BYTES];
+    journal_file_path(path, folder, "space-probe", "");
+    int file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (file < 0) {
+        return false;
+    }
+    (void)unlink(path);
+    bool is_available = write(file, block, sizeof(block)) == sizeof(block) &&
+                        !room_is_exhausted(posix_fallocate(file, 0, (off_t)bytes));
+    close(file);
+    return is_available;
 }
 
 /* What is in memory goes into tables, and the logs that have it too are deleted. Nobody waits for it. */

@@ -8,14 +8,21 @@
  *
  * Others fill disks too, and compactions need some: a write may find no space all the same. Then nothing of it was
  * acknowledged, and it is tried again until there is some. What fails is a write; when a *sync* finds no space nobody
- * knows what became of the pages, and the store has failed. */
+ * knows what became of the pages, and the store has failed.
+ *
+ * An exhausted quota counts as a full disk. But when one of RocksDB's own threads meets it, RocksDB refuses all writes
+ * until it is reopened. The node then restarts itself once there is space again (rocksdb_leaf_is_halted()). */
 #ifndef GRAMME_ROCKSDB_ROOM_H
 #define GRAMME_ROCKSDB_ROOM_H
 
 #include "rocksdb/internal.h"
 
-/* RocksDB's sentence says that a write, and no sync, found no space. */
-bool room_is_lacking(const char *error);
+/* Whether the errno says that the disk or the quota is full. */
+bool room_is_exhausted(int number);
+/* Whether an error about a file in `folder` says the same of a write, and not of a sync. */
+bool room_is_lacking(const char *folder, const char *error);
+/* Whether a file of that size can be written now. Unlike statvfs(), this takes quotas into account. */
+bool room_is_available(const char *folder, uint64_t bytes);
 /* A moment, before what has to wait is tried again. */
 void room_pause(void);
 

@@ -98,6 +98,10 @@ static bool open_rocksdb(struct node_leaf *leaf, const char *data) {
         log_event(CONFIG_LOG_INFO, "log-torn", "data=\"%s\" why=\"the last batch was not whole: never acknowledged\"",
                   data);
         break;
+    case ROCKSDB_LEAF_REPAIRED:
+        log_event(CONFIG_LOG_WARNING, "data-repaired", "data=\"%s\" why=\"a file was damaged; no record is lost\"",
+                  data);
+        break;
     case ROCKSDB_LEAF_MENDED:
         log_losses(leaf->rocksdb, path);
         break;
@@ -250,11 +254,22 @@ void node_leaf_look(struct node_leaf *leaf, uint64_t resident_bytes) {
 
 /* Not again and again: what is found right after a start that had something to mend waits a while. */
 const char *node_leaf_wants_start(const struct node_leaf *leaf) {
-    bool was_mended = leaf->rocksdb != NULL && rocksdb_leaf_recovery(leaf->rocksdb) == ROCKSDB_LEAF_MENDED;
-    bool is_early = was_mended && now_ms() - leaf->opened_ms < START_AGAIN_MS;
-    return leaf->rocksdb != NULL && rocksdb_leaf_is_damaged(leaf->rocksdb) && !is_early
+    if (leaf->rocksdb == NULL) {
+        return NULL;
+    }
+    if (rocksdb_leaf_is_halted(leaf->rocksdb)) {
+        return "the disk has space again, but RocksDB must be reopened before it writes";
+    }
+    enum rocksdb_leaf_recovery recovery = rocksdb_leaf_recovery(leaf->rocksdb);
+    bool was_repaired = recovery == ROCKSDB_LEAF_MENDED || recovery == ROCKSDB_LEAF_REPAIRED;
+    bool is_early = was_repaired && now_ms() - leaf->opened_ms < START_AGAIN_MS;
+    return node_leaf_is_damaged(leaf) && !is_early
                ? "a file of the store is damaged: what it has lost is separated from the rest"
                : NULL;
+}
+
+bool node_leaf_is_damaged(const struct node_leaf *leaf) {
+    return leaf->rocksdb != NULL && rocksdb_leaf_is_damaged(leaf->rocksdb);
 }
 
 void node_leaf_give_up(struct node_leaf *leaf) {

@@ -26,6 +26,8 @@ enum node_leaf_state node_leaf_state(const struct node_leaf *leaf);
 void node_leaf_look(struct node_leaf *leaf, uint64_t resident_bytes);
 /* NULL, or why the node should start again: that will mend it. */
 const char *node_leaf_wants_start(const struct node_leaf *leaf);
+/* Damage to a file was found since the leaf was opened. Reopening the leaf repairs it. */
+bool node_leaf_is_damaged(const struct node_leaf *leaf);
 /* It is to be closed: what waits for room on the disk fails. */
 void node_leaf_give_up(struct node_leaf *leaf);
 

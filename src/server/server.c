@@ -171,14 +171,28 @@ static bool folder_is_missing(const struct config *config) {
     return true;
 }
 
+/* Replaying the journal or reading the metadata can meet a damaged table, which reopening the leaf repairs. The node's
+ * leaf is NULL afterwards if it cannot be opened. */
+static enum leaf_status open_store(struct stage *stage, const struct store_opening *opening) {
+    enum { ATTEMPTS_MAX = 8 };
+    struct node *node = &stage->node;
+    for (int attempt = 1;; attempt++) {
+        node->leaf = node_leaf_open(stage->config, node->shard_count, wake_shard, node);
+        if (node->leaf == NULL) {
+            return LEAF_FAILED;
+        }
+        enum leaf_status status = store_open_metadata(node_leaf_port(node->leaf, 0), opening, &stage->birth);
+        if (status == LEAF_DONE || !node_leaf_is_damaged(node->leaf) || attempt == ATTEMPTS_MAX) {
+            return status;
+        }
+        (void)node_leaf_close(node->leaf);
+    }
+}
+
 static int open_leaf(struct stage *stage) {
     struct node *node = &stage->node;
     const struct config *config = stage->config;
     if (folder_is_missing(config)) {
-        return EXIT_CODE_FAILURE;
-    }
-    node->leaf = node_leaf_open(config, node->shard_count, wake_shard, node);
-    if (node->leaf == NULL) {
         return EXIT_CODE_FAILURE;
     }
     struct store_opening opening = {
@@ -189,7 +203,10 @@ static int open_leaf(struct stage *stage) {
         .accepts_older_data = config->accepts_older_data,
         .configured_keyspaces = &config->keyspaces,
     };
-    enum leaf_status status = store_open_metadata(node_leaf_port(node->leaf, 0), &opening, &stage->birth);
+    enum leaf_status status = open_store(stage, &opening);
+    if (node->leaf == NULL) {
+        return EXIT_CODE_FAILURE;
+    }
     int code = 0;
     if (status == LEAF_DONE && !node_leaf_is_whole(node->leaf)) {
         buffer_release(&stage->birth.trees);

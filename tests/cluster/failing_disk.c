@@ -3,6 +3,7 @@
  *
  *      eio          fsync and fdatasync fail
  *      enospc       what is written to files finds no space
+ *      tables N     what is written to RocksDB's tables fails with errno N; the journal works
  *      full         it says that it has no room
  *      slow         fsync and fdatasync take 50 ms longer
  *      crawl        ... and half a second
@@ -25,25 +26,46 @@ enum { SLOW_NS = 50 * 1000 * 1000, CRAWL_NS = 500 * 1000 * 1000 };
 
 #define REAL(name) ((__typeof__(&name))dlsym(RTLD_NEXT, #name))
 
-static bool disk_is(const char *how) {
+enum { STATE_BYTES = 16 };
+
+static void read_state(char state[STATE_BYTES]) {
     const char *path = getenv("FAILING_DISK");
-    char word[16] = {0};
     int file = path == NULL ? -1 : open(path, O_RDONLY | O_CLOEXEC);
-    if (file < 0) {
-        return false;
+    memset(state, 0, STATE_BYTES);
+    if (file >= 0) {
+        (void)!read(file, state, STATE_BYTES - 1);
+        close(file);
     }
-    ssize_t got = read(file, word, sizeof(word) - 1);
-    close(file);
-    return got > 0 && strncmp(word, how, strlen(how)) == 0;
 }
 
-/* Sockets, pipes and event descriptors have no path, and the log on the standard streams is to be read. */
-static bool is_full(int file) {
+static bool disk_is(const char *how) {
+    char state[STATE_BYTES];
+    read_state(state);
+    return strncmp(state, how, strlen(how)) == 0;
+}
+
+static bool is_table(const char *path) {
+    const char *name = strrchr(path, '/');
+    return strstr(name, ".sst") || strstr(name, ".blob") || strstr(name, "flushed.") || strstr(name, "space-probe");
+}
+
+/* The errno of a write, or 0. Sockets, pipes and event descriptors have no path, and the log on the standard streams is
+ * to be read. */
+static int write_error(int file) {
     char link[32];
-    char path[8] = {0};
+    char path[512] = {0};
+    char state[STATE_BYTES];
+    int number = 0;
     (void)snprintf(link, sizeof(link), "/proc/self/fd/%d", file);
     bool has_path = file > STDERR_FILENO && readlink(link, path, sizeof(path) - 1) > 0 && path[0] == '/';
-    return has_path && strncmp(path, "/dev/", 5) != 0 && disk_is("enospc");
+    if (!has_path || strncmp(path, "/dev/", 5) == 0) {
+        return 0;
+    }
+    read_state(state);
+    if (sscanf(state, "tables %d", &number) == 1) {
+        return is_table(path) ? number : 0;
+    }
+    return strncmp(state, "enospc", 6) == 0 ? ENOSPC : 0;
 }
 
 static int sync_by(int (*sync)(int), int file) {
@@ -69,8 +91,9 @@ int fdatasync(int file) {
 }
 
 #define UNLESS_FULL(file, call)                                                                                        \
-    if (is_full(file)) {                                                                                               \
-        errno = ENOSPC;                                                                                                \
+    int error = write_error(file);                                                                                     \
+    if (error != 0) {                                                                                                  \
+        errno = error;                                                                                                 \
         return -1;                                                                                                     \
     }                                                                                                                  \
     return call

@@ -101,6 +101,63 @@ def test_a_single_node_says_what_it_has_lost_and_keeps_the_rest():
         print(f"     {len(missing)} of 20,000 keys are lost; it said about {about}")
 
 
+def read_all(node, count):
+    """Returns the values, or None while the node restarts or answers with errors."""
+    try:
+        found = replies(node, [encode("GET", f"key{number}") for number in range(count)])
+    except (OSError, AssertionError):  # replies() asserts that every request is answered
+        return None
+    return None if any(isinstance(value, Exception) for value in found) else found
+
+
+def test_a_node_restarts_after_a_client_read_a_damaged_block():
+    """A read makes the node write to the lost keys, so its journal overlaps the damaged block at the next start."""
+    with Cluster(1, settings=ALONE) as cluster:
+        node = cluster.nodes[0]
+        write(node, 1000)
+        table = damage_a_table(node)
+        node.start()
+        eventually(lambda: read_all(node, 1000) is not None and lost(node), 60, "the node has repaired its table")
+        eventually(lambda: read_all(node, 1000), 60, "the node serves")
+        assert 0 < read_all(node, 1000).count(None) < 100
+        assert table not in map(os.path.basename, files(node, ".sst")), "no compaction can meet the damage again"
+        assert node.log_text().count("event=starting-again") == 1
+
+
+def test_a_node_starts_with_a_table_that_cannot_be_opened():
+    with Cluster(3, settings=SETTINGS) as cluster:
+        node = cluster.nodes[2]
+        write(cluster.nodes[0], 2000)
+        eventually(lambda: is_whole(node), 60, "it has what the others have")
+        node.stop()
+        for table in files(node, ".sst"):  # those of the metadata too
+            flip(table, os.path.getsize(table) - 1)
+        node.start()
+        eventually(lambda: lost(node), 30, "the node reports the loss")
+        assert "cannot be opened" in lost(node)[0], lost(node)
+        eventually(lambda: is_whole(node), 60, "the others have refilled it")
+        for other in cluster.nodes[:2]:
+            other.kill()
+        found = replies(node, [encode("GRAMME.GET", f"key{number}", "R", "1") for number in range(2000)])
+        assert [reply[1:] for reply in found] == [[f"value {number} ".encode() * 10] for number in range(2000)]
+
+
+def test_damage_that_only_the_journal_replay_meets():
+    """Nothing notes the damage before the start, which writes the journal of a killed node to tables."""
+    with Cluster(1, settings=ALONE) as cluster:
+        node = cluster.nodes[0]
+        write(node, 1000)
+        node.stop()
+        node.start()
+        cluster.wait_ready()
+        write(node, 1000, lambda number: f"later {number}")
+        node.kill()
+        flip(files(node, ".sst")[-1], 100)
+        node.start()
+        eventually(lambda: lost(node) and read_all(node, 1000), 60, "the node has repaired its table, and serves")
+        assert read_all(node, 1000) == [b"later %d" % number for number in range(1000)]
+
+
 def test_a_wrong_length_in_the_journal_takes_one_record():
     with Cluster(1, settings=ALONE) as cluster:
         node = cluster.nodes[0]

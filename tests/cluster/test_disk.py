@@ -2,6 +2,7 @@
 """One node's disk fails, fills up or dawdles under load: the others lose nothing and serve on. After a failure a restart
 brings the node back with all that was acknowledged; after a full disk it comes back by itself."""
 
+import errno
 import os
 import subprocess
 import sys
@@ -101,6 +102,40 @@ def test_a_full_disk_stops_one_node_until_there_is_room():
         settle(cluster)
         check(cluster, history)
         print(f"     through all three {counts}")
+
+
+def test_words_in_the_path_do_not_decide_whether_the_disk_is_full():
+    """A backup makes the node write tables. RocksDB writes those of large values on a thread of its own, and does not
+    resume after an exhausted quota."""
+    with Cluster(1, settings={"replicas": 1}, start=False) as cluster:
+        node = cluster.nodes[0]
+        node.rewrite_config((f"data {node.folder}", f"data {node.folder}-async"))
+        disk = FailingDisk(cluster, node)
+        cluster.start()
+
+        def logged(event):
+            return node.log_text().count(f"event={event}")
+
+        def takes_values():
+            try:
+                with node.connect() as connection:
+                    return connection.command("SET", "later", "v") == "OK"
+            except (OSError, ReplyError):
+                return False
+
+        for turn, (number, size) in enumerate([(errno.ENOSPC, 10), (errno.EDQUOT, 10), (errno.EDQUOT, 100000)]):
+            with node.connect() as connection:
+                assert connection.command("SET", f"key{turn}", "v" * size) == "OK"
+                disk.does(f"tables {number}")
+                connection.send(encode("GRAMME.BACKUP", os.path.join(cluster.folder, f"backup{turn}")))
+                eventually(lambda: node.info()["gramme_store"] != "ok", 30, "the node notices")
+                disk.does("work")
+                assert not logged("store-failed"), node.log_text()
+                connection.read_reply(errors_raise=False)
+            eventually(takes_values, 60, "the node takes values again")
+            assert logged("starting-again") == (size > 10), node.log_text()
+            with node.connect() as connection:
+                assert connection.command("GET", f"key{turn}") == b"v" * size
 
 
 def test_a_slow_disk_fails_nothing():

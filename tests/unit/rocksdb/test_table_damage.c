@@ -7,6 +7,7 @@
 #include "store/object_buffer.h"
 
 #include <dirent.h>
+#include <glob.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -65,17 +66,24 @@ static void newest_file(const struct folder *folder, const char *ending, char re
     assert_true(newest > 0);
 }
 
-static void flip(const char *path, double part) {
+static long size_of(const char *path) {
     struct stat status;
+    assert_int_equal(stat(path, &status), 0);
+    return status.st_size;
+}
+
+static void flip_at(const char *path, long at, int bit) {
     FILE *file = fopen(path, "r+b");
     assert_non_null(file);
-    assert_int_equal(fstat(fileno(file), &status), 0);
-    long at = (long)((double)status.st_size * part);
     assert_int_equal(fseek(file, at, SEEK_SET), 0);
     int byte = fgetc(file);
     assert_int_equal(fseek(file, at, SEEK_SET), 0);
-    assert_int_equal(fputc(byte ^ 1, file), byte ^ 1);
+    assert_int_equal(fputc(byte ^ bit, file), byte ^ bit);
     assert_int_equal(fclose(file), 0);
+}
+
+static void flip(const char *path, double part) {
+    flip_at(path, (long)((double)size_of(path) * part), 1);
 }
 
 static bool count_visit(void *self, struct view key, struct view value) {
@@ -207,6 +215,245 @@ static void a_compaction_that_fails_is_mended(void **state) {
     folder_remove(&folder);
 }
 
+static void write_one(struct rocksdb_leaf *leaf, enum leaf_family family, struct view key, struct view value) {
+    struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
+    struct leaf_batch batch;
+    leaf_batch_init(&batch);
+    leaf_batch_put(&batch, family, key, value);
+    assert_int_equal(port->operations->submit(port, &batch, DURABILITY_SYNC, 0), LEAF_PENDING);
+    assert_int_equal(leaf_await(port).status, LEAF_DONE);
+    leaf_batch_release(&batch);
+    rocksdb_leaf_close_port(port);
+}
+
+/* Writes the record of the later generation. */
+static void write_record(struct rocksdb_leaf *leaf, uint32_t number) {
+    uint8_t key[PLACE_BYTES + 4];
+    uint8_t value[VALUE_BYTES];
+    memset(value, 'n', sizeof(value));
+    memcpy(value, &number, sizeof(number));
+    write_one(leaf, LEAF_OBJECTS, key_of(number, key), view_of(value, sizeof(value)));
+}
+
+static enum leaf_status read_one(struct rocksdb_leaf *leaf, enum leaf_family family, struct view key) {
+    struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
+    struct view value;
+    enum leaf_status status = leaf_read(port, family, key, &value);
+    rocksdb_leaf_close_port(port);
+    return status;
+}
+
+static size_t count_kept_folders(const struct folder *folder) {
+    char pattern[400];
+    glob_t found;
+    snprintf(pattern, sizeof(pattern), "%s.damaged-*/CURRENT", folder->database);
+    size_t count = glob(pattern, 0, NULL, &found) == 0 ? found.gl_pathc : 0;
+    globfree(&found);
+    return count;
+}
+
+/* Opens the leaf, reads it, and reopens it if that found damage. Checks that a loss is reported, and that the repair
+ * survives a compaction. Returns how many records are left. */
+static uint32_t repair_and_count(const struct folder *folder) {
+    uint32_t count;
+    struct rocksdb_leaf *leaf = leaf_open(folder);
+    if (count_all(leaf, &count) != LEAF_DONE) {
+        rocksdb_leaf_close(leaf);
+        leaf = leaf_open(folder);
+        assert_int_equal(count_all(leaf, &count), LEAF_DONE);
+    }
+    if (count < RECORDS) {
+        assert_int_equal(rocksdb_leaf_recovery(leaf), ROCKSDB_LEAF_MENDED);
+        assert_true(is_in_doubt(leaf));
+    }
+    assert_int_equal(compact(leaf), LEAF_DONE);
+    assert_true(rocksdb_leaf_close(leaf));
+    return count;
+}
+
+/* From the end of a table: footer, metaindex, properties, index, filter, and the last data block. */
+static void any_part_of_a_table_may_be_damaged(void **state) {
+    (void)state;
+    static const long distances[] = {1, 12, 48, 52, 53, 90, 500, 2000, 6000, 10000};
+    for (size_t i = 0; i < sizeof(distances) / sizeof(distances[0]); i++) {
+        struct folder folder;
+        char path[600] = "";
+        folder_make(&folder);
+        write_all(&folder, 'o', VALUE_BYTES);
+        write_all(&folder, 'n', VALUE_BYTES);
+        newest_file(&folder, ".sst", path);
+        flip_at(path, size_of(path) - distances[i], 1);
+        uint32_t count = repair_and_count(&folder);
+        assert_int_equal(count_kept_folders(&folder), count < RECORDS - 100 ? 1 : 0);
+        folder_remove(&folder);
+    }
+}
+
+static void a_table_that_cannot_be_opened_takes_only_its_key_range(void **state) {
+    (void)state;
+    struct folder folder;
+    char path[600] = "";
+    folder_make(&folder);
+    write_all(&folder, 'n', VALUE_BYTES);
+    struct rocksdb_leaf *leaf = leaf_open(&folder);
+    write_record(leaf, 7);
+    assert_true(rocksdb_leaf_close(leaf));
+    newest_file(&folder, ".sst", path);
+    assert_int_equal(truncate(path, 100), 0);
+    assert_int_equal(repair_and_count(&folder), RECORDS - 1);
+    folder_remove(&folder);
+}
+
+/* One block of a small table can span nearly all keys of the older ones. */
+static void a_block_does_not_take_the_keys_of_other_tables(void **state) {
+    (void)state;
+    struct folder folder;
+    char path[600] = "";
+    folder_make(&folder);
+    write_all(&folder, 'n', VALUE_BYTES);
+    struct rocksdb_leaf *leaf = leaf_open(&folder);
+    for (uint32_t number = 0; number < 64; number += 7) {
+        write_record(leaf, number);
+    }
+    assert_true(rocksdb_leaf_close(leaf));
+    newest_file(&folder, ".sst", path);
+    flip_at(path, 50, 1);
+    assert_in_range(repair_and_count(&folder), RECORDS - 100, RECORDS - 10);
+    folder_remove(&folder);
+}
+
+static void deletions_in_a_damaged_table_stay_in_effect(void **state) {
+    (void)state;
+    struct folder folder;
+    struct leaf_batch batch;
+    char path[600] = "";
+    uint8_t key[PLACE_BYTES + 4];
+    folder_make(&folder);
+    write_all(&folder, 'o', VALUE_BYTES);
+    struct rocksdb_leaf *leaf = leaf_open(&folder);
+    struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
+    leaf_batch_init(&batch);
+    for (uint32_t number = 0; number < RECORDS; number++) {
+        leaf_batch_delete(&batch, LEAF_OBJECTS, key_of(number, key));
+    }
+    assert_int_equal(port->operations->submit(port, &batch, DURABILITY_SYNC, 0), LEAF_PENDING);
+    assert_int_equal(leaf_await(port).status, LEAF_DONE);
+    leaf_batch_release(&batch);
+    rocksdb_leaf_close_port(port);
+    assert_true(rocksdb_leaf_close(leaf));
+    newest_file(&folder, ".sst", path);
+    flip(path, 0.4);
+    assert_int_equal(repair_and_count(&folder), 0);
+    folder_remove(&folder);
+}
+
+/* RocksDB reads the existing tables at the first key of a new one, so the journal cannot be flushed before the repair.
+ */
+static void a_write_to_a_damaged_block_survives_in_the_journal(void **state) {
+    (void)state;
+    struct folder folder;
+    char path[600] = "";
+    uint8_t key[PLACE_BYTES + 4];
+    uint32_t number = 0;
+    folder_make(&folder);
+    write_all(&folder, 'n', VALUE_BYTES);
+    newest_file(&folder, ".sst", path);
+    flip(path, 0.5);
+    struct rocksdb_leaf *leaf = leaf_open(&folder);
+    while (read_one(leaf, LEAF_OBJECTS, key_of(number, key)) == LEAF_DONE) {
+        number++;
+    }
+    write_record(leaf, number);
+    assert_false(rocksdb_leaf_close(leaf));
+    assert_in_range(repair_and_count(&folder), RECORDS - 100, RECORDS - 1);
+    leaf = leaf_open(&folder);
+    assert_int_equal(read_one(leaf, LEAF_OBJECTS, key_of(number, key)), LEAF_DONE);
+    assert_true(rocksdb_leaf_close(leaf));
+    folder_remove(&folder);
+}
+
+/* This is what a compaction reports of a large value: neither a file nor a key. */
+static void damage_without_a_location_is_searched_for(void **state) {
+    (void)state;
+    struct folder folder;
+    char path[600] = "";
+    uint32_t count;
+    folder_make(&folder);
+    write_all(&folder, 'n', LARGE_BYTES);
+    newest_file(&folder, ".blob", path);
+    flip(path, 0.4);
+    struct rocksdb_leaf *leaf = leaf_open(&folder);
+    rocksdb_leaf_note_compaction(leaf, "Corruption: Blob CRC mismatch");
+    assert_true(rocksdb_leaf_close(leaf));
+    leaf = leaf_open(&folder);
+    assert_int_equal(count_all(leaf, &count), LEAF_DONE);
+    assert_int_equal(count, RECORDS - 1);
+    assert_true(rocksdb_leaf_close(leaf));
+    folder_remove(&folder);
+}
+
+static void damage_the_metadata(struct folder *folder, double part) {
+    char path[600] = "";
+    folder_make(folder);
+    write_all(folder, 'n', VALUE_BYTES);
+    struct rocksdb_leaf *leaf = leaf_open(folder);
+    write_one(leaf, LEAF_METADATA, VIEW("identity"), VIEW("this node"));
+    assert_true(rocksdb_leaf_close(leaf));
+    newest_file(folder, ".sst", path);
+    flip(path, part);
+}
+
+static void damaged_metadata_comes_back_from_its_copy(void **state) {
+    (void)state;
+    static const double parts[] = {0.01, 0.999};
+    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+        struct folder folder;
+        damage_the_metadata(&folder, parts[i]);
+        struct rocksdb_leaf *leaf = leaf_open(&folder);
+        assert_int_equal(rocksdb_leaf_recovery(leaf), ROCKSDB_LEAF_REPAIRED);
+        assert_int_equal(read_one(leaf, LEAF_METADATA, VIEW("identity")), LEAF_DONE);
+        assert_true(rocksdb_leaf_close(leaf));
+        assert_int_equal(repair_and_count(&folder), RECORDS);
+        folder_remove(&folder);
+    }
+}
+
+static void without_any_metadata_the_folder_is_set_aside(void **state) {
+    (void)state;
+    struct folder folder;
+    char path[600];
+    damage_the_metadata(&folder, 0.01);
+    snprintf(path, sizeof(path), "%s/metadata.copy", folder.database);
+    flip(path, 0.6);
+    assert_int_equal(repair_and_count(&folder), 0);
+    assert_int_equal(count_kept_folders(&folder), 1);
+    folder_remove(&folder);
+}
+
+/* The format version is the first of the last twelve bytes of a table. */
+static void tables_of_a_newer_rocksdb_are_left_alone(void **state) {
+    (void)state;
+    struct folder folder;
+    char paths[2][600];
+    char text[ROCKSDB_LEAF_TEXT_BYTES];
+    const struct rocksdb_leaf_options options = rocksdb_leaf_defaults();
+    folder_make(&folder);
+    for (size_t i = 0; i < 2; i++) {
+        write_all(&folder, 'n', VALUE_BYTES);
+        newest_file(&folder, ".sst", paths[i]);
+    }
+    for (size_t i = 0; i < 2; i++) {
+        flip_at(paths[i], size_of(paths[i]) - 12, 0x40);
+    }
+    assert_null(rocksdb_leaf_open(folder.database, &options, text));
+    assert_non_null(strstr(text, "newer RocksDB"));
+    for (size_t i = 0; i < 2; i++) {
+        flip_at(paths[i], size_of(paths[i]) - 12, 0x40);
+    }
+    assert_int_equal(repair_and_count(&folder), RECORDS);
+    folder_remove(&folder);
+}
+
 /* A process that ends between taking a table in and removing the name that this was written under leaves both. */
 static void a_name_that_a_crash_left_is_not_written_to(void **state) {
     (void)state;
@@ -235,6 +482,15 @@ int main(void) {
         cmocka_unit_test(several_blocks_are_found_at_once),
         cmocka_unit_test(a_large_value_goes_alone),
         cmocka_unit_test(a_compaction_that_fails_is_mended),
+        cmocka_unit_test(any_part_of_a_table_may_be_damaged),
+        cmocka_unit_test(a_table_that_cannot_be_opened_takes_only_its_key_range),
+        cmocka_unit_test(a_block_does_not_take_the_keys_of_other_tables),
+        cmocka_unit_test(deletions_in_a_damaged_table_stay_in_effect),
+        cmocka_unit_test(a_write_to_a_damaged_block_survives_in_the_journal),
+        cmocka_unit_test(damage_without_a_location_is_searched_for),
+        cmocka_unit_test(damaged_metadata_comes_back_from_its_copy),
+        cmocka_unit_test(without_any_metadata_the_folder_is_set_aside),
+        cmocka_unit_test(tables_of_a_newer_rocksdb_are_left_alone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,88 @@
+#include "rocksdb/metadata_copy.h"
+
+#include "base/codec.h"
+#include "rocksdb/cursor.h"
+#include "rocksdb/small_file.h"
+
+#include <errno.h>
+
+#define FILE_NAME "metadata.copy"
+#define HEADER    "gramme-metadata 1\n"
+
+static char *collect_range(struct rocksdb_leaf *leaf, struct view from, struct view to, struct leaf_batch *batch) {
+    struct cursor cursor;
+    cursor_init(&cursor, leaf->database, leaf->families[LEAF_METADATA], from, to);
+    for (; cursor.has_record; cursor_next(&cursor)) {
+        leaf_batch_put(batch, LEAF_METADATA, cursor.key, cursor.value);
+    }
+    char *error = cursor_take_error(&cursor);
+    cursor_release(&cursor);
+    return error;
+}
+
+char *metadata_copy_collect(struct rocksdb_leaf *leaf, struct buffer *entries) {
+    struct leaf_batch batch;
+    leaf_batch_init(&batch);
+    /* The keys of Merkle trees begin with "tree" (store/metadata.h). */
+    char *error = collect_range(leaf, VIEW(""), VIEW("tree"), &batch);
+    error = error == NULL ? collect_range(leaf, VIEW("tref"), AFTER_ALL_KEYS, &batch) : error;
+    if (error == NULL) {
+        buffer_append_view(entries, buffer_view(&batch.entries));
+    }
+    leaf_batch_release(&batch);
+    return error;
+}
+
+static bool is_saved(const char *folder, struct view contents) {
+    struct buffer saved;
+    buffer_init(&saved);
+    bool is_equal = small_file_read(folder, FILE_NAME, &saved) == 0 && view_equal(buffer_view(&saved), contents);
+    buffer_release(&saved);
+    return is_equal;
+}
+
+static int save(const char *folder, struct view contents) {
+    if (is_saved(folder, contents) || small_file_replace(folder, FILE_NAME, contents) == 0) {
+        return 0;
+    }
+    return small_file_remove(folder, FILE_NAME);
+}
+
+char *metadata_copy_refresh(struct rocksdb_leaf *leaf) {
+    struct buffer contents;
+    buffer_init(&contents);
+    buffer_append_view(&contents, VIEW(HEADER));
+    char *error = metadata_copy_collect(leaf, &contents);
+    if (error == NULL) {
+        write_u64(&contents, hash64(buffer_view(&contents), 0));
+        error = rocksdb_leaf_error("cannot remove the outdated " FILE_NAME, save(leaf->path, buffer_view(&contents)));
+    }
+    buffer_release(&contents);
+    return error;
+}
+
+static bool decode(struct view contents, struct view *ret_entries) {
+    const struct view header = VIEW(HEADER);
+    if (contents.size < header.size + sizeof(uint64_t) || !view_starts_with(contents, header)) {
+        return false;
+    }
+    struct reader reader = reader_of(contents);
+    struct view summed = read_bytes(&reader, contents.size - sizeof(uint64_t));
+    *ret_entries = view_slice(summed, header.size, summed.size - header.size);
+    return read_u64(&reader) == hash64(summed, 0);
+}
+
+int metadata_copy_load(const char *folder, struct buffer *entries) {
+    struct buffer contents;
+    struct view found = {0};
+    buffer_init(&contents);
+    int error = small_file_read(folder, FILE_NAME, &contents);
+    if (error == 0 && !decode(buffer_view(&contents), &found)) {
+        error = ENOENT;
+    }
+    if (error == 0) {
+        buffer_append_view(entries, found);
+    }
+    buffer_release(&contents);
+    return error;
+}
