@@ -4,6 +4,7 @@
 #include "replica/hint_record.h"
 #include "rocksdb/rocksdb_leaf.h"
 #include "server/backup.h"
+#include "store/metadata.h"
 #include "store/object_buffer.h"
 #include "store/seal.h"
 
@@ -17,7 +18,6 @@ enum { PATH_SIZE = 2048, MANIFEST_BYTES_MOST = 16 * 1024, RUN_RECORDS = 512, RUN
 struct stream {
     struct rocksdb_leaf *leaf;
     struct leaf_port *port;
-    const char *folder;
     enum leaf_family family;
     struct leaf_run run;
     size_t position;
@@ -29,7 +29,7 @@ struct stream {
 };
 
 struct backup {
-    const char *folder;
+    struct backup_folder folder;
     struct rocksdb_leaf *leaf;
     struct leaf_port *port;
     struct stream streams[2];
@@ -42,7 +42,8 @@ struct backup_reader {
     struct arena arena; /* of the key at hand */
     struct buffer key;
     struct backup_reading figures;
-    struct buffer complaints;
+    struct restore_report *report;
+    struct floors flushes; /* the latest that any backup knows */
 };
 
 /* ---- manifests ---- */
@@ -68,32 +69,34 @@ static bool read_manifest(const char *folder, char text[MANIFEST_BYTES_MOST], ch
     return true;
 }
 
-static bool manifest_cluster(const char *text, struct cluster_id *ret_cluster) {
-    const char *line = strstr(text, "\ncluster-id ");
-    struct node_id id;
-    char word[NODE_ID_TEXT_SIZE] = "";
-    if (line == NULL) {
-        return false;
-    }
-    snprintf(word, sizeof(word), "%s", line + strlen("\ncluster-id "));
-    if (!node_id_from_text(word, &id)) {
-        return false;
-    }
-    memcpy(ret_cluster->bytes, id.bytes, sizeof(id.bytes));
-    return true;
+/* Returns what follows the label, or "" if no line begins with it. The label begins with a newline. */
+static const char *manifest_value(const char *text, const char *label) {
+    const char *line = strstr(text, label);
+    return line == NULL ? "" : line + strlen(label);
 }
 
-static bool check_manifest(struct backup_reader *reader, const char *folder, bool is_first,
+static bool manifest_id(const char *text, const char *label, struct node_id *ret_id) {
+    char word[NODE_ID_TEXT_SIZE];
+    snprintf(word, sizeof(word), "%.*s", NODE_ID_TEXT_SIZE - 1, manifest_value(text, label));
+    return node_id_from_text(word, ret_id);
+}
+
+static bool check_manifest(struct backup_reader *reader, struct backup_folder *backup, bool is_first,
                            char ret_error[BACKUP_ERROR_SIZE]) {
+    const char *folder = backup->path;
     char text[MANIFEST_BYTES_MOST];
     struct cluster_id cluster;
+    struct node_id id;
     if (!read_manifest(folder, text, ret_error)) {
         return false;
     }
-    if (!manifest_cluster(text, &cluster)) {
+    if (!manifest_id(text, "\ncluster-id ", &id)) {
         snprintf(ret_error, BACKUP_ERROR_SIZE, "%.500s: its manifest names no cluster", folder);
         return false;
     }
+    memcpy(cluster.bytes, id.bytes, sizeof(id.bytes));
+    (void)manifest_id(text, "\nnode-id ", &backup->node); /* without it, the folder counts for no member */
+    backup->members = strtoul(manifest_value(text, "\nmembers "), NULL, 10);
     if (!is_first && memcmp(&cluster, &reader->cluster, sizeof(cluster)) != 0) {
         snprintf(ret_error, BACKUP_ERROR_SIZE, "%.500s is of another cluster than the backups before it", folder);
         return false;
@@ -105,7 +108,7 @@ static bool check_manifest(struct backup_reader *reader, const char *folder, boo
 /* ---- streams ---- */
 
 static void stream_open(struct stream *stream, const struct backup *backup, enum leaf_family family) {
-    *stream = (struct stream){.leaf = backup->leaf, .port = backup->port, .folder = backup->folder, .family = family};
+    *stream = (struct stream){.leaf = backup->leaf, .port = backup->port, .family = family};
     leaf_run_init(&stream->run, family, RUN_RECORDS, RUN_BYTES);
     buffer_init(&stream->from);
 }
@@ -151,13 +154,18 @@ static void stream_advance(struct stream *stream) {
 
 /* ---- opening ---- */
 
-static bool backup_open(struct backup *backup, const char *folder, char ret_error[BACKUP_ERROR_SIZE]) {
+static void report_folder(struct backup_reader *reader, const struct backup *backup, const char *problem) {
+    (void)restore_report_add(reader->report, FINDING_MISSING, "damaged-folder", "%.500s is damaged: %s",
+                             backup->folder.path, problem);
+}
+
+static bool backup_open(struct backup_reader *reader, struct backup *backup, char ret_error[BACKUP_ERROR_SIZE]) {
+    const char *folder = backup->folder.path;
     char path[PATH_SIZE];
     char text[ROCKSDB_LEAF_TEXT_BYTES];
     struct rocksdb_leaf_options options = rocksdb_leaf_defaults();
     options.is_read_only = true;
     options.block_cache_bytes /= 8;
-    backup->folder = folder;
     snprintf(path, sizeof(path), "%s/db", folder);
     backup->leaf = rocksdb_leaf_open(path, &options, text);
     if (backup->leaf == NULL) {
@@ -165,6 +173,14 @@ static bool backup_open(struct backup *backup, const char *folder, char ret_erro
         return false;
     }
     backup->port = rocksdb_leaf_open_port(backup->leaf, NULL, NULL);
+    backup->folder.is_readable = true;
+    if (!rocksdb_leaf_manifest_is_whole(backup->leaf)) {
+        report_folder(reader, backup, "its MANIFEST is cut short, so its newest tables may not be read");
+    }
+    if (!store_read_metadata(backup->port, &backup->folder.metadata)) {
+        report_folder(reader, backup, "its members, users and keyspaces cannot be read");
+    }
+    (void)floors_raise(&reader->flushes, &backup->folder.metadata.flush_floor);
     stream_open(&backup->streams[0], backup, LEAF_OBJECTS);
     stream_open(&backup->streams[1], backup, LEAF_HINTS);
     stream_advance(&backup->streams[0]);
@@ -174,6 +190,7 @@ static bool backup_open(struct backup *backup, const char *folder, char ret_erro
 
 static void backup_close(struct backup *backup) {
     if (backup->leaf != NULL) {
+        store_birth_release(&backup->folder.metadata);
         stream_close(&backup->streams[0]);
         stream_close(&backup->streams[1]);
         rocksdb_leaf_close_port(backup->port);
@@ -181,28 +198,25 @@ static void backup_close(struct backup *backup) {
     }
 }
 
-static void complain(struct backup_reader *reader, const char *line) {
-    buffer_append(&reader->complaints, line, strlen(line));
-    buffer_append_byte(&reader->complaints, '\n');
-}
-
-struct backup_reader *backup_reader_open(const char *const *folders, size_t count, char ret_error[BACKUP_ERROR_SIZE]) {
+struct backup_reader *backup_reader_open(const char *const *folders, size_t count, struct restore_report *report,
+                                         char ret_error[BACKUP_ERROR_SIZE]) {
     struct backup_reader *reader = calloc(1, sizeof(*reader));
     ENSURE(reader != NULL);
     reader->backups = calloc(count, sizeof(*reader->backups));
     ENSURE(reader->backups != NULL);
     arena_init(&reader->arena);
     buffer_init(&reader->key);
-    buffer_init(&reader->complaints);
+    reader->report = report;
     size_t readable = 0;
     bool is_good = true;
     for (size_t i = 0; is_good && i < count; i++) {
-        is_good = check_manifest(reader, folders[i], i == 0, ret_error);
+        reader->backups[i].folder.path = folders[i];
+        is_good = check_manifest(reader, &reader->backups[i].folder, i == 0, ret_error);
         reader->count = i + 1;
-        if (is_good && backup_open(&reader->backups[i], folders[i], ret_error)) {
+        if (is_good && backup_open(reader, &reader->backups[i], ret_error)) {
             readable++;
         } else if (is_good) {
-            complain(reader, ret_error);
+            (void)restore_report_add(report, FINDING_MISSING, "unreadable-folder", "%s", ret_error);
         }
     }
     if (!is_good || readable == 0) {
@@ -218,7 +232,6 @@ void backup_reader_close(struct backup_reader *reader) {
     }
     arena_release(&reader->arena);
     buffer_release(&reader->key);
-    buffer_release(&reader->complaints);
     free(reader->backups);
     free(reader);
 }
@@ -257,59 +270,86 @@ static bool open_record(const struct stream *stream, uint64_t hash, struct arena
 }
 
 /* Takes the record of a stream that is at the key, and moves on. */
-static void take_record(struct backup_reader *reader, struct stream *stream, uint64_t hash, struct object *merged) {
+static void take_record(struct backup_reader *reader, struct stream *stream, uint64_t hash, struct backup_key *key) {
     struct object object;
     reader->figures.records++;
     if (open_record(stream, hash, &reader->arena, &object)) {
-        *merged = object_merge(merged, &object, CONFLICT_SIBLINGS, &reader->arena);
+        key->object = object_merge(&key->object, &object, CONFLICT_SIBLINGS, &reader->arena);
+        key->intact_copies++;
     } else {
         reader->figures.damaged++;
+        key->damaged_copies++;
     }
     stream_advance(stream);
 }
 
-static void complain_of_holes(struct backup_reader *reader) {
+static void report_holes(struct backup_reader *reader) {
     for (size_t i = 0; i < reader->count; i++) {
         const struct backup *backup = &reader->backups[i];
         unsigned long long holes = backup->streams[0].holes + backup->streams[1].holes;
-        char line[BACKUP_ERROR_SIZE];
+        char problem[BACKUP_ERROR_SIZE];
         if (holes > 0) {
-            snprintf(line, sizeof(line),
-                     "%.500s is damaged: %llu places cannot be read, and what others have counts there", backup->folder,
+            snprintf(problem, sizeof(problem), "%llu key ranges cannot be read, and only the other backups count there",
                      holes);
-            complain(reader, line);
+            report_folder(reader, backup, problem);
         }
     }
 }
 
-bool backup_reader_next(struct backup_reader *reader, struct view *ret_key, struct object *ret_object) {
+/* FLUSHALL and FLUSHDB only record a timestamp. A backup made soon afterwards still holds the older records. */
+static void drop_flushed_values(struct backup_reader *reader, struct backup_key *key) {
+    struct hybrid_time flush = floors_of_key(&reader->flushes, key->name);
+    bool has_flushed_value = false;
+    for (uint32_t i = 0; i < key->object.value_count; i++) {
+        has_flushed_value = has_flushed_value || key->object.values[i].time.value <= flush.value;
+    }
+    if (flush.value != 0 && key->object.context.greatest.value <= flush.value) {
+        key->object = object_empty();
+    } else if (flush.value != 0 && has_flushed_value) {
+        key->object = object_above(&key->object, flush, &reader->arena);
+    }
+}
+
+bool backup_reader_next(struct backup_reader *reader, struct backup_key *ret_key) {
     struct view least = {0};
-    struct partition partition;
     uint64_t hash;
-    do {
-        arena_reset(&reader->arena);
-        *ret_object = object_empty();
-        if (!find_least(reader, &least)) {
-            complain_of_holes(reader);
-            return false;
+    arena_reset(&reader->arena);
+    if (!find_least(reader, &least)) {
+        report_holes(reader);
+        return false;
+    }
+    *ret_key = (struct backup_key){.object = object_empty()};
+    buffer_clear(&reader->key);
+    buffer_append_view(&reader->key, least);
+    bool is_place = object_place_read(buffer_view(&reader->key), &ret_key->partition, &hash, &ret_key->name);
+    ENSURE(is_place); /* a run has no others */
+    for (size_t i = 0; i < reader->count * 2; i++) {
+        struct stream *stream = stream_of(reader, i);
+        if (stream->has_entry && view_equal(stream->entry.key, buffer_view(&reader->key))) {
+            take_record(reader, stream, hash, ret_key);
         }
-        buffer_clear(&reader->key);
-        buffer_append_view(&reader->key, least);
-        bool is_place = object_place_read(buffer_view(&reader->key), &partition, &hash, ret_key);
-        ENSURE(is_place); /* a run has no others */
-        for (size_t i = 0; i < reader->count * 2; i++) {
-            struct stream *stream = stream_of(reader, i);
-            bool is_there = stream->has_entry && view_equal(stream->entry.key, buffer_view(&reader->key));
-            if (is_there) {
-                take_record(reader, stream, hash, ret_object);
-            }
-        }
-    } while (object_is_absent(ret_object)); /* damaged everywhere */
+    }
+    drop_flushed_values(reader, ret_key);
     return true;
 }
 
-struct view backup_reader_complaints(const struct backup_reader *reader) {
-    return buffer_view(&reader->complaints);
+size_t backup_reader_count(const struct backup_reader *reader) {
+    return reader->count;
+}
+
+const struct backup_folder *backup_reader_folder(const struct backup_reader *reader, size_t index) {
+    return &reader->backups[index].folder;
+}
+
+const struct keyspace_table *backup_reader_keyspaces(const struct backup_reader *reader) {
+    const struct keyspace_table *newest = NULL;
+    for (size_t i = 0; i < reader->count; i++) {
+        const struct keyspace_table *table = &reader->backups[i].folder.metadata.keyspaces;
+        if (table->count > 0 && (newest == NULL || table->version > newest->version)) {
+            newest = table;
+        }
+    }
+    return newest;
 }
 
 struct cluster_id backup_reader_cluster(const struct backup_reader *reader) {

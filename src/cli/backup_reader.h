@@ -4,23 +4,43 @@
 #define GRAMME_CLI_BACKUP_READER_H
 
 #include "base/identity.h"
+#include "cli/restore_report.h"
+#include "store/store.h"
 #include "version/object.h"
 
 enum { BACKUP_ERROR_SIZE = 1024 };
 
 struct backup_reader;
 
-/* What is damaged is passed over, a whole backup too if there are others: see backup_reader_complaints(). NULL, with a
- * sentence, when one of them is no backup, none can be read, or they are of different clusters. */
-struct backup_reader *backup_reader_open(const char *const *folders, size_t count, char ret_error[BACKUP_ERROR_SIZE]);
+/* Damage is skipped and added to the report, which must outlive the reader. So is a whole backup, if there are others.
+ * Returns NULL, with an error, if a folder is not a backup, none can be read, or they are from different clusters. */
+struct backup_reader *backup_reader_open(const char *const *folders, size_t count, struct restore_report *report,
+                                         char ret_error[BACKUP_ERROR_SIZE]);
 void backup_reader_close(struct backup_reader *reader);
 
 struct cluster_id backup_reader_cluster(const struct backup_reader *reader);
 
-/* The next key with its object, in the order of the store; valid until the next call. False at the end. */
-bool backup_reader_next(struct backup_reader *reader, struct view *ret_key, struct object *ret_object);
-/* A line for each backup that could not be read, or not all of it: what it alone had is missing. */
-struct view backup_reader_complaints(const struct backup_reader *reader);
+struct backup_folder {
+    const char *path;
+    struct node_id node;
+    size_t members; /* of the cluster, according to the manifest */
+    bool is_readable;
+    struct store_birth metadata; /* empty if it cannot be read */
+};
+size_t backup_reader_count(const struct backup_reader *reader);
+const struct backup_folder *backup_reader_folder(const struct backup_reader *reader, size_t index);
+/* The newest table of keyspaces in any backup, or NULL. */
+const struct keyspace_table *backup_reader_keyspaces(const struct backup_reader *reader);
+
+struct backup_key {
+    struct view name;
+    struct partition partition;
+    struct object object; /* the intact copies, merged; absent if there are none, or all were flushed */
+    uint32_t intact_copies;
+    uint32_t damaged_copies;
+};
+/* The next key in the order of the store; valid until the next call. False at the end. */
+bool backup_reader_next(struct backup_reader *reader, struct backup_key *ret_key);
 
 struct backup_reading {
     uint64_t records; /* hints among them */

@@ -18,8 +18,9 @@ enum {
     PAUSE_MOST_MS = 1000,
 };
 
-void restore_init(struct restore *restore, const struct address *address) {
+void restore_init(struct restore *restore, const struct address *address, struct restore_report *report) {
     memset(restore, 0, sizeof(*restore));
+    restore->report = report;
     client_init(&restore->client);
     buffer_init(&restore->batch);
     buffer_init(&restore->left);
@@ -106,15 +107,18 @@ static bool may_be_sent_again(struct view error) {
     return starts_with(error, "BUSY") || starts_with(error, "NOREPLICAS") || starts_with(error, "INDOUBT");
 }
 
-static void keep_failure(struct restore *restore, struct view text) {
+void restore_fail_key(struct restore *restore, struct view key, struct view why) {
     restore->failed++;
-    if (restore->why[0] == '\0') {
-        int size = text.size < RESTORE_WHY_SIZE ? (int)text.size : RESTORE_WHY_SIZE - 1;
-        snprintf(restore->why, sizeof(restore->why), "%.*s", size, (const char *)text.data);
+    if (restore->refused == NULL) {
+        int size = why.size < RESTORE_WHY_SIZE ? (int)why.size : RESTORE_WHY_SIZE - 1;
+        snprintf(restore->why, sizeof(restore->why), "%.*s", size, (const char *)why.data);
         for (char *at = restore->why; *at != '\0'; at++) {
             *at = (char)(*at >= ' ' && *at < 0x7f && *at != '"' && *at != '\\' ? *at : '?');
         }
+        restore->refused = restore_report_add(restore->report, FINDING_MISSING, "refused-keys",
+                                              "these keys were refused, the first with '%s'", restore->why);
     }
+    finding_add_item(restore->refused, finding_key(key));
 }
 
 static bool send_batch(struct restore *restore) {
@@ -153,7 +157,7 @@ static bool receive_batch(struct restore *restore, bool is_sent) {
         }
         is_any = true;
         if (is_error) {
-            keep_failure(restore, reply->text);
+            restore_fail_key(restore, key, reply->text);
         } else {
             restore->done++;
             restore->bytes += key.size + object.size;

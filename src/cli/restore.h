@@ -4,6 +4,7 @@
 #define GRAMME_CLI_RESTORE_H
 
 #include "cli/address.h"
+#include "cli/restore_report.h"
 #include "server/client.h"
 
 enum { RESTORE_WHY_SIZE = 256 };
@@ -23,14 +24,18 @@ struct restore {
     uint64_t failed;
     uint64_t bytes;
     char why[RESTORE_WHY_SIZE]; /* of the first failure */
+    struct restore_report *report;
+    json_t *refused; /* the finding that names the failed keys; NULL until there is one */
 };
 
-void restore_init(struct restore *restore, const struct address *address);
+void restore_init(struct restore *restore, const struct address *address, struct restore_report *report);
 void restore_release(struct restore *restore);
 /* Learns the members, and the cluster's id as text; false, with client.error. */
 bool restore_begin(struct restore *restore, char ret_cluster[64]);
 /* False when no node takes it any more: client.error says why of the last. */
 bool restore_add(struct restore *restore, struct view key, struct view object);
+/* Records that the key is not restored, and why. */
+void restore_fail_key(struct restore *restore, struct view key, struct view why);
 bool restore_flush(struct restore *restore);
 /* Asks any node, the next one should this one be gone. */
 bool restore_ask(struct restore *restore, const struct view *words, size_t count, const struct resp_reply **ret_reply);

@@ -1,8 +1,10 @@
 /* `gramme restore`: what backups of one cluster hold, taken into another. */
+#include "cli/backup_coverage.h"
 #include "cli/backup_reader.h"
 #include "cli/command.h"
 #include "cli/login.h"
 #include "cli/restore.h"
+#include "cli/restore_settings.h"
 #include "server/clock.h"
 
 #include "base/rng.h"
@@ -31,6 +33,8 @@ struct sampled {
 struct job {
     const struct command *command;
     struct backup_reader *reader;
+    struct backup_coverage *coverage;
+    struct restore_report report;
     struct restore restore;
     struct rng rng;
     struct sampled sample[SAMPLE];
@@ -45,6 +49,7 @@ struct job {
     int64_t began_ms;
     int64_t told_ms;
     bool shows_progress;
+    bool accepts_missing;
 };
 
 static struct wall_time now_wall(void) {
@@ -74,9 +79,8 @@ static bool send_counters(struct job *job, struct view key, const struct object 
         const struct reset *reset = context_reset_of(&object->context, value->dot.actor);
         if (!value_is_counter(value)) {
             if (object_counter_of(object, value->dot.actor) != NULL) {
-                job->restore.failed++;
-                (void)snprintf(job->restore.why, sizeof(job->restore.why),
-                               "values and counters of one writer are too large for one argument");
+                restore_fail_key(&job->restore, key,
+                                 VIEW("values and counters of one writer are too large for one argument"));
                 return true;
             }
             continue;
@@ -177,9 +181,14 @@ static bool send_part(struct job *job, struct view key, const struct object *obj
 }
 
 static bool send_all_keys(struct job *job) {
-    struct view key;
-    struct object object;
-    while (backup_reader_next(job->reader, &key, &object)) {
+    struct backup_key next;
+    while (backup_reader_next(job->reader, &next)) {
+        const struct view key = next.name;
+        const struct object object = next.object;
+        backup_coverage_check_key(job->coverage, &next);
+        if (object_is_absent(&object)) {
+            continue;
+        }
         arena_reset(&job->arena);
         struct wall_time now = now_wall();
         if (object.is_split || page_is(key)) {
@@ -236,28 +245,47 @@ static bool ask_for(struct job *job, const struct sampled *sampled, const struct
 
 static void verify(struct job *job) {
     job->verified_of = job->sampled < SAMPLE ? job->sampled : SAMPLE;
+    json_t *finding = NULL;
     for (uint64_t i = 0; i < job->verified_of; i++) {
         const struct resp_reply *reply;
-        bool is_asked = ask_for(job, &job->sample[i], &reply);
-        job->verified += is_asked && holds(reply, &job->sample[i]) ? 1 : 0;
+        if (ask_for(job, &job->sample[i], &reply) && holds(reply, &job->sample[i])) {
+            job->verified++;
+            continue;
+        }
+        if (finding == NULL) {
+            finding = restore_report_add(&job->report, FINDING_MISSING, "unverified-keys",
+                                         "these keys of the sample did not read back as they were in the backups; "
+                                         "a client may have written them meanwhile");
+        }
+        finding_add_item(finding, finding_key(buffer_view(&job->sample[i].key)));
     }
 }
 
 /* ---- the whole ---- */
 
-static int tell(const struct job *job, bool is_complete, bool json) {
+/* `is_sent`: the cluster answered for every key. */
+static int tell(const struct job *job, bool is_sent, bool json) {
     struct backup_reading read = backup_reader_figures(job->reader);
     double took_s = (double)(clock_now_ms() - job->began_ms) / 1000;
-    bool is_good = is_complete && job->restore.failed == 0 && job->verified == job->verified_of;
+    bool is_stored = is_sent && job->restore.failed == 0 && job->verified == job->verified_of;
+    bool is_good = is_stored && restore_report_is_complete(&job->report);
+    int code = is_good || (is_stored && job->accepts_missing) ? EXIT_CODE_OK : EXIT_CODE_FAILURE;
+    restore_report_print(&job->report, job->command);
+    if (is_stored && code != EXIT_CODE_OK) {
+        command_complain(job->command, "the restore is incomplete: supply what is missing and run it again, or accept "
+                                       "the result with --accept-missing");
+    }
     if (json) {
         printf("{\"complete\":%s,\"records\":%" PRIu64 ",\"damaged\":%" PRIu64 ",\"keys\":%" PRIu64
                ",\"restored\":%" PRIu64 ",\"values\":%" PRIu64 ",\"left_out\":%" PRIu64 ",\"failed\":%" PRIu64
                ",\"sent_again\":%" PRIu64 ",\"verified\":%" PRIu64 ",\"verified_of\":%" PRIu64
-               ",\"seconds\":%.1f,\"why\":\"%s\"}\n",
+               ",\"seconds\":%.1f,\"why\":\"%s\"",
                is_good ? "true" : "false", read.records, read.damaged, job->keys, job->live, job->values,
                job->keys - job->live, job->restore.failed, job->restore.again, job->verified, job->verified_of, took_s,
                job->restore.why);
-        return is_good ? EXIT_CODE_OK : EXIT_CODE_FAILURE;
+        restore_report_print_json(&job->report);
+        printf("}\n");
+        return code;
     }
     printf("%" PRIu64 " records read, %" PRIu64 " damaged; %" PRIu64 " keys: %" PRIu64 " with %" PRIu64
            " values restored, %" PRIu64 " deleted or expired left out\n",
@@ -265,27 +293,7 @@ static int tell(const struct job *job, bool is_complete, bool json) {
     printf("%" PRIu64 " sent again, %" PRIu64 " failed, in %.1f s; %" PRIu64 " of a sample of %" PRIu64
            " read back as they were\n",
            job->restore.again, job->restore.failed, took_s, job->verified, job->verified_of);
-    if (job->restore.failed > 0) {
-        command_complain(job->command, "%" PRIu64 " were refused, the first with: %s", job->restore.failed,
-                         job->restore.why);
-    }
-    if (job->verified < job->verified_of) {
-        command_complain(job->command, "some are not as they were: did somebody write them meanwhile?");
-    }
-    return is_good ? EXIT_CODE_OK : EXIT_CODE_FAILURE;
-}
-
-/* True when there was something to complain of. */
-static bool complain_of_backups(const struct job *job) {
-    struct view lines = backup_reader_complaints(job->reader);
-    for (size_t at = 0; at < lines.size;) {
-        const uint8_t *end = memchr(lines.data + at, '\n', lines.size - at);
-        ENSURE(end != NULL);
-        size_t size = (size_t)(end - lines.data) - at;
-        command_complain(job->command, "%.*s", (int)size, (const char *)lines.data + at);
-        at += size + 1;
-    }
-    return lines.size > 0;
+    return code;
 }
 
 static int run_job(struct job *job, bool json) {
@@ -304,35 +312,40 @@ static int run_job(struct job *job, bool json) {
                                        "A restore wants a new cluster, with a cluster-id of its own");
         return EXIT_CODE_FAILURE;
     }
-    bool is_complete = send_all_keys(job);
-    if (!is_complete) {
-        command_complain(job->command,
-                         "the cluster takes nothing any more: %s. Run it again: nothing is restored twice",
-                         job->restore.client.error);
+    job->coverage = backup_coverage_new(job->reader, &job->report);
+    restore_settings_compare(&job->restore, job->reader, &job->report);
+    bool is_sent = send_all_keys(job);
+    backup_coverage_free(job->coverage);
+    if (!is_sent) {
+        (void)restore_report_add(&job->report, FINDING_MISSING, "interrupted",
+                                 "the cluster takes nothing any more: %s. Run it again: nothing is restored twice",
+                                 job->restore.client.error);
     }
-    is_complete = !complain_of_backups(job) && is_complete;
     verify(job);
-    return tell(job, is_complete, json);
+    return tell(job, is_sent, json);
 }
 
 static int restore_folders(const struct command *command, const char *const *folders, size_t count,
-                           const struct address *address, bool json) {
+                           const struct address *address, bool json, bool accepts_missing) {
     char error[ERROR_SIZE];
     struct job *job = calloc(1, sizeof(*job));
     if (job == NULL) {
         abort();
     }
     job->command = command;
-    job->reader = backup_reader_open(folders, count, error);
+    job->accepts_missing = accepts_missing;
+    restore_report_init(&job->report);
+    job->reader = backup_reader_open(folders, count, &job->report, error);
     if (job->reader == NULL) {
         command_complain(command, "%s", error);
+        restore_report_release(&job->report);
         free(job);
         return EXIT_CODE_FAILURE;
     }
     job->began_ms = clock_now_ms();
     job->told_ms = job->began_ms;
     job->shows_progress = isatty(STDERR_FILENO) != 0 || !json;
-    restore_init(&job->restore, address);
+    restore_init(&job->restore, address, &job->report);
     rng_init(&job->rng, (uint64_t)job->began_ms);
     arena_init(&job->arena);
     buffer_init(&job->encoded);
@@ -344,6 +357,7 @@ static int restore_folders(const struct command *command, const char *const *fol
     arena_release(&job->arena);
     restore_release(&job->restore);
     backup_reader_close(job->reader);
+    restore_report_release(&job->report);
     free(job);
     return code;
 }
@@ -354,6 +368,7 @@ static int run_restore(const struct command *command, int argc, char **argv) {
     size_t count;
     login_take_flag(&argc, argv);
     bool json = options_take_flag(&argc, argv, "--json");
+    bool accepts_missing = options_take_flag(&argc, argv, "--accept-missing");
     enum options_status parsed = options_parse(command, options, argc, argv, folders, FOLDERS_MOST, &count);
     if (parsed != OPTIONS_OK) {
         return parsed == OPTIONS_HELP ? EXIT_CODE_OK : EXIT_CODE_USAGE;
@@ -369,12 +384,12 @@ static int run_restore(const struct command *command, int argc, char **argv) {
     if (code != EXIT_CODE_OK) {
         return code;
     }
-    return restore_folders(command, folders, count, &address, json);
+    return restore_folders(command, folders, count, &address, json, accepts_missing);
 }
 
 const struct command command_restore = {
     .name = "restore",
-    .arguments = "FOLDER... --into HOST:PORT [--json]",
+    .arguments = "FOLDER... --into HOST:PORT [--accept-missing] [--json]",
     .summary = "take what backups hold into a new cluster",
     .help =
         "Reads the backups of one cluster's nodes, merges what they hold of each key, and sends its newest state,\n"
@@ -383,12 +398,15 @@ const struct command command_restore = {
         "\n"
         "The cluster must have a cluster-id of its own and should be new: what it has of a key is kept beside what is\n"
         "restored. Contexts that the old cluster gave are not valid in it. A restore that was cut short, or failed in\n"
-        "part, is run again: what is there already stays as it is. Where a backup is damaged the others count; what "
-        "it\n"
-        "alone had is missing, and it says so.\n"
+        "part, is run again: what is there already stays as it is.\n"
+        "\n"
+        "The restore names whatever it does not bring back, and then exits with 1: nodes without a folder if they may\n"
+        "hold acknowledged writes, partitions and keys with too few intact copies, damaged folders, and users and\n"
+        "keyspaces that the new cluster lacks. It restores everything else all the same.\n"
         "\n"
         "  --into HOST:PORT   any node of it\n"
-        "  --json             what was done, as JSON\n" LOGIN_HELP "\n"
+        "  --accept-missing   exit with 0 despite those; keys that the cluster refuses are still an error\n"
+        "  --json             what was done and what is missing, as JSON\n" LOGIN_HELP "\n"
         "Exit codes: 0 restored and a sample read back, 1 not all of it, 2 usage, 4 the cluster cannot be reached.\n",
     .run = run_restore,
 };

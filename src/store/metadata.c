@@ -118,7 +118,7 @@ static void survey_keyspaces(struct survey *survey, struct view key, struct view
         survey->is_damaged = true;
         return;
     }
-    if (table.version > survey->birth.keyspaces.version) {
+    if (table.version > survey->birth.keyspaces.version || survey->birth.keyspaces.count == 0) {
         survey->birth.keyspaces = table;
     }
     unsynced_keys_add(&survey->last_run_keys, &table);
@@ -484,6 +484,22 @@ enum leaf_status store_open_metadata(struct leaf_port *port, const struct store_
         store_birth_release(&survey.birth);
     }
     return status;
+}
+
+bool store_read_metadata(struct leaf_port *port, struct store_birth *ret_birth) {
+    struct survey survey = {.has_identity = false};
+    unsynced_keys_init_none(&survey.last_run_keys);
+    bool is_read = look_at_metadata(port, &survey) && survey.has_identity;
+    leaf_batch_release(&survey.changes);
+    buffer_release(&survey.birth.trees);
+    if (!is_read) {
+        store_birth_release(&survey.birth);
+        return false;
+    }
+    survey.birth.is_foreign = false;
+    survey.birth.doubts_unsynced = survey.doubtful_shards > 0;
+    *ret_birth = survey.birth;
+    return true;
 }
 
 void store_birth_release(struct store_birth *birth) {

@@ -96,4 +96,12 @@ static inline struct view metadata_number_key(const struct metadata_number *numb
     return view_of(number->key, sizeof(number->key));
 }
 
+struct leaf_port;
+struct store_birth;
+
+/* Reads the metadata of a copy of a store, such as a backup, and changes nothing. The doubts are those that the store
+ * had when it was copied, and `keyspaces.count` is 0 if it recorded none. Returns false if the metadata is damaged or
+ * absent. The caller releases the birth. */
+bool store_read_metadata(struct leaf_port *port, struct store_birth *ret_birth);
+
 #endif

@@ -1,12 +1,14 @@
 #!/usr/bin/python3
 """Backups of running nodes, and what they hold taken into clusters of other sizes."""
 
+import glob
 import json
 import os
 import shutil
 import signal
 import subprocess
 import sys
+import tarfile
 import tempfile
 import time
 
@@ -322,6 +324,82 @@ def test_a_node_that_was_down_is_no_hole():
             Data.check_values(new.nodes[2], values)
 
 
+def findings(cluster, paths, *flags):
+    """Restores; returns the exit code, and what is missing by kind."""
+    done = gramme("restore", *paths, "--into", address(cluster), "--json", *flags)
+    told = json.loads(done.stdout)
+    assert told["complete"] == (not told["missing"]), done
+    assert all(finding["message"] in done.stderr for finding in told["missing"]), done
+    return done.returncode, {finding["kind"]: finding.get("items") for finding in told["missing"]}
+
+
+def test_a_restore_names_the_nodes_and_partitions_that_it_lacks():
+    with Folder() as folder, Cluster(1, settings={"replicas": 1}) as new:
+        with Cluster(5, settings=SETTINGS) as old:
+            wait_healthy(old.nodes[0])
+            Data.say(old.nodes[0], [encode("SET", f"key{i}", "v") for i in range(200)])
+            paths = back_up(old, folder)
+            with old.nodes[0].connect(30) as connection:
+                assert connection.command("GRAMME.KEYSPACE", "SET", "fast:", "write-quorum", 1) == "OK"
+            with_one_writer = back_up(old, folder, "later")
+        code, missing = findings(new, [paths[0], paths[0]])
+        assert code == 1 and set(missing) == {"nodes", "partitions-without-copy", "partitions-short-of-copies"}, missing
+        assert sorted(name.split()[0] for name in missing["nodes"]) == sorted(map(os.path.basename, paths[1:]))
+        assert len(missing["partitions-without-copy"]) + len(missing["partitions-short-of-copies"]) == 1024
+        assert findings(new, paths[:1], "--accept-missing") == (0, missing)
+        done = gramme("restore", paths[0], "--into", address(new))
+        assert done.returncode == 1 and os.path.basename(paths[4]) in done.stderr and "4 of 5" in done.stderr, done
+        code, missing = findings(new, paths[:3])
+        assert code == 1 and len(missing["nodes"]) == 2 and "partitions-without-copy" not in missing, missing
+        assert findings(new, paths[:4]) == (0, {}), "every write is on two nodes"
+        code, missing = findings(new, with_one_writer[:4])
+        assert code == 1 and "partitions-short-of-copies" in missing, missing
+
+
+def test_a_restore_names_the_users_and_keyspaces_that_it_leaves_out():
+    changes = [encode("ACL", "SETUSER", "alice", "on", ">secret", "~cart:*", "+get"),
+               encode("GRAMME.KEYSPACE", "SET", "cart:", "conflict", "lww")]
+    with Folder() as folder, Cluster(1, settings={"replicas": 1}) as old, Cluster(1, settings={"replicas": 1}) as new:
+        for change in changes:
+            Data.say(old.nodes[0], [change])
+        paths = back_up(old, folder)
+        code, missing = findings(new, paths)
+        assert code == 1 and missing["users"] == ["alice"], missing
+        assert [item.split()[0] for item in missing["keyspaces"]] == ["'cart:'"], missing
+        for change in changes:
+            Data.say(new.nodes[0], [change])
+        assert findings(new, paths) == (0, {})
+
+
+def test_flushed_keys_that_a_backup_still_holds_are_not_restored():
+    with Folder() as folder, Cluster(1, settings={"replicas": 1}) as old, Cluster(1, settings={"replicas": 1}) as new:
+        Data.say(old.nodes[0], [encode("SET", f"key{i}", "v") for i in range(5000)])
+        with old.nodes[0].connect() as connection:
+            assert connection.command("FLUSHALL") == "OK" and connection.command("SET", "key0", "later") == "OK"
+            connection.command("GRAMME.BACKUP", folder + "/one")
+        assert restore(new, [folder + "/one"])["restored"] == 1
+        assert replies(new.nodes[0], [encode("MGET", "key0", "key1")]) == [[b"later", None]]
+
+
+def test_backups_of_older_releases_are_judged_by_their_members():
+    """A stopped node's folder is a backup but for its manifest. The archive of 0.1.0 holds only those."""
+    with Folder() as folder:
+        for release in ("0.1.0", "0.2.0"):
+            with tarfile.open(os.path.join(ROOT, "tests", "cluster", "old_data", release + ".tar.xz")) as archive:
+                archive.extractall(os.path.join(folder, release))
+        with open(folder + "/0.1.0/about.json", encoding="ascii") as file:
+            about = json.load(file)
+        oldest = [f"{folder}/0.1.0/node-{index}" for index in range(4)]
+        for path, node in zip(oldest, about["nodes"]):
+            with open(path + "/gramme.backup", "w", encoding="ascii") as file:
+                file.write(f"gramme-backup 1\ncluster-id {about['cluster_id']}\nnode-id {node}\nmembers 4\n")
+        for paths in (oldest, sorted(entry.path for entry in os.scandir(folder + "/0.2.0/backups"))):
+            with Cluster(1, settings={"replicas": 1}) as new:
+                code, missing = findings(new, paths[:2])
+                assert code == 1 and len(missing["nodes"]) == 2 and missing["partitions-short-of-copies"], missing
+                assert findings(new, paths[:3]) == (0, {})
+
+
 def test_what_a_backup_refuses():
     with Folder() as folder, Cluster(1, settings={"replicas": 1}) as cluster:
         node = cluster.nodes[0]
@@ -439,6 +517,9 @@ def test_a_damaged_record_is_made_up_for_by_the_other_backups():
             told = restore(new, paths)
             assert told["damaged"] == 2 and told["restored"] == 50, told
             Data.check_values(new.nodes[0], {f"key{i}": b"value %d" % i for i in range(50)})
+            subprocess.run([tool, paths[1] + "/db", "flip", "key7", "flip", "key8"], check=True, capture_output=True)
+            subprocess.run([tool, paths[2] + "/db", "flip", "key7"], check=True, capture_output=True)
+            assert findings(new, paths) == (1, {"keys-without-copy": ["key7"], "keys-short-of-copies": ["key8"]})
 
 
 def tables(path):
@@ -472,6 +553,9 @@ def test_damaged_backups_are_made_up_for_by_an_intact_one():
             assert done.returncode == 1 and len(values) - 200 < told["restored"] < len(values), done
             done = gramme("restore", paths[1], "--into", address(new), "--json")
             assert done.returncode == 1 and "cannot be read" in done.stderr and not done.stdout, done
+            (manifest,) = glob.glob(paths[2] + "/db/MANIFEST-*")
+            os.truncate(manifest, os.path.getsize(manifest) - 1)
+            assert "damaged-folder" in findings(new, paths[2:])[1]
 
 
 def test_large_values_and_many_siblings_come_along():

@@ -1,0 +1,22 @@
+/* Decides whether a set of backups holds every write that the cluster had acknowledged.
+ *
+ * A write is acknowledged by W nodes, which can be any members because of hinted handoff. So the backups are complete
+ * if fewer than W members have none, where W is the smallest write quorum of any keyspace. A replica that was catching
+ * up, or had been declared dead, may have lost a write that it acknowledged. It counts as absent in each partition that
+ * also lacks a backup. */
+#ifndef GRAMME_CLI_BACKUP_COVERAGE_H
+#define GRAMME_CLI_BACKUP_COVERAGE_H
+
+#include "cli/backup_reader.h"
+#include "cli/restore_report.h"
+
+struct backup_coverage;
+
+/* Adds the members and partitions that the backups lack to the report, which must outlive the coverage. */
+struct backup_coverage *backup_coverage_new(const struct backup_reader *reader, struct restore_report *report);
+void backup_coverage_free(struct backup_coverage *coverage);
+
+/* Adds the key to the report if damaged copies may have held its newest value. */
+void backup_coverage_check_key(struct backup_coverage *coverage, const struct backup_key *key);
+
+#endif
