@@ -110,6 +110,28 @@ static void what_has_expired_stays_away(void **state) {
     rig_free(rig);
 }
 
+/* A session whose TTL is renewed with every request outlives the TTL that held when a field was written. */
+static void a_renewed_ttl_keeps_all_elements(void **state) {
+    (void)state;
+    const char *endings[] = {"EXPIRE k 2", "PERSIST k"};
+    for (size_t i = 0; i < 2; i++) {
+        struct rig *rig = rig_with_an_hour();
+        EXPECT(rig, "HSET k d 4", ":1");
+        for (int turn = 0; turn < 6; turn++) {
+            wait_ms(rig, 500);
+            EXPECT(rig, "EXPIRE k 1", ":1");
+            EXPECT(rig, "HGET k d", "4");
+        }
+        EXPECT(rig, endings[i], ":1");
+        wait_ms(rig, 1500);
+        EXPECT(rig, "HMGET k a c d", "[1, 3, 4]");
+        EXPECT(rig, "HLEN k", ":4");
+        wait_ms(rig, 1000);
+        EXPECT(rig, "HEXISTS k d", (i == 0 ? ":0" : ":1"));
+        rig_free(rig);
+    }
+}
+
 static void what_has_expired_is_deleted_in_every_page(void **state) {
     (void)state;
     struct rig *rig = rig_with_an_hour();
@@ -901,6 +923,7 @@ int main(void) {
         cmocka_unit_test(two_who_pop_at_once_get_one_each),
         cmocka_unit_test(who_pops_more_than_there_is_gets_all),
         cmocka_unit_test(what_has_expired_stays_away),
+        cmocka_unit_test(a_renewed_ttl_keeps_all_elements),
         cmocka_unit_test(what_has_expired_is_deleted_in_every_page),
         cmocka_unit_test(what_has_expired_here_alone_is_not_deleted),
         cmocka_unit_test(after_its_hour_it_is_split_as_before),

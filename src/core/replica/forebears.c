@@ -166,6 +166,19 @@ static void *put_aside(uint8_t **room, const void *data, size_t size) {
     return at;
 }
 
+/* EXPIRE updates only elements that are alive, so each one that has the current expiry has lived without a break. */
+static uint64_t alive_since_ms(const struct object *object, struct expiry hour) {
+    uint64_t since_ms = UINT64_MAX;
+    for (uint32_t index = 0; index < object->value_count; index++) {
+        const struct value *value = &object->values[index];
+        uint64_t written_ms = hybrid_time_wall(value->time).ms;
+        if (value_is_element(value) && value->expiry.stamp.value == hour.stamp.value && written_ms < since_ms) {
+            since_ms = written_ms;
+        }
+    }
+    return since_ms;
+}
+
 /* One piece of memory for the arrays; the record's bytes are another. */
 static void keep(struct shard *shard, struct view key, struct blob record, const struct object *object) {
     struct forebears *forebears = shard->forebears;
@@ -184,6 +197,7 @@ static void keep(struct shard *shard, struct view key, struct blob record, const
     *forebear = (struct forebear){.self = self, .record = record, .object = *object, .key_bytes = (uint32_t)key.size};
     const struct value *shown = object_shown(object, shard_wall(shard), &shard->scratch);
     forebear->hour = object_hour(object);
+    forebear->alive_since_ms = alive_since_ms(object, forebear->hour);
     forebear->floor = floor_of_key(&shard->floor, key);
     forebear->kind = shown == NULL ? VALUE_TOMBSTONE : value_kind(shown);
     forebear->lasts_until_ms = object_life(object).expires_at_ms;
@@ -388,6 +402,26 @@ static bool is_known_to(const struct forebear *forebear, struct page_place place
     return is_known;
 }
 
+/* EXPIRE is written to the root alone, so an element in a page keeps the expiry that held when it was written. Once
+ * that has passed, value_expiry() would take the element for expired. But if the collection was alive at that moment,
+ * its expiry had been renewed in time, and the element takes the current one. Returns whether any element did. */
+static bool renew_expiries(struct shard *shard, const struct forebear *root, struct object *page) {
+    struct value *values = NULL;
+    for (uint32_t index = 0; index < page->value_count; index++) {
+        struct expiry own = page->values[index].expiry;
+        bool was_renewed = value_is_element(&page->values[index]) && own.stamp.value < root->hour.stamp.value &&
+                           own.at.ms > root->alive_since_ms && own.at.ms <= hybrid_time_wall(root->hour.stamp).ms;
+        if (was_renewed && values == NULL) {
+            values = ARENA_ARRAY(&shard->scratch, struct value, page->value_count);
+            page->values = memcpy(values, page->values, sizeof(*values) * page->value_count);
+        }
+        if (was_renewed) {
+            values[index].expiry = root->hour;
+        }
+    }
+    return values != NULL;
+}
+
 bool forebears_join(struct shard *shard, struct view page, struct object *object, const struct object **ret_above,
                     bool *ret_is_complete) {
     const struct ancestry ancestry = ancestry_of(shard, page);
@@ -414,6 +448,10 @@ bool forebears_join(struct shard *shard, struct view page, struct object *object
             object->hour = forebear->hour;
             is_complete = false;
         }
+    }
+    const struct forebear *root = ancestry.count > 0 ? find(shard, ancestry.names[0]) : NULL;
+    if (root != NULL && root->hour.stamp.value != 0 && renew_expiries(shard, root, object)) {
+        changes = true;
     }
     if (was_absent && object->value_count == 0) {
         struct object *above = ARENA_ARRAY(&shard->scratch, struct object, 1);

@@ -46,6 +46,7 @@ struct forebear {
     const struct value *others; /* a string, say, that the collection became: every page's */
     uint32_t other_count;
     struct expiry hour;
+    uint64_t alive_since_ms;  /* from then until `hour` was set, the collection has not expired */
     struct hybrid_time floor; /* of the last flush when it was taken in */
     enum value_type kind;     /* what the whole record shows; TOMBSTONE: nothing */
     uint64_t lasts_until_ms;  /* 0: for ever */
