@@ -418,9 +418,11 @@ static void enter_database(struct call *call) {
     call->arguments = arguments;
 }
 
-/* Commands on keys are limited where they run. Others, such as COMMAND INFO, make their replies here. */
+/* Commands on keys are limited where they run. Others, such as COMMAND INFO, make their replies here. PUBLISH may write
+ * messages for its own session, which are no part of its reply. */
 static void run_handler(struct call *call) {
-    if (call->command->keys.first != 0 || call->command->group == GROUP_TRANSACTIONS) {
+    if (call->command->keys.first != 0 || call->command->group == GROUP_TRANSACTIONS ||
+        call->command->group == GROUP_PUBSUB) {
         call->command->run(call);
         return;
     }

@@ -116,10 +116,11 @@ void flight_end(struct flights *flights, struct flight *flight);
 struct batch {
     struct buffer commands; /* count, then sized arguments, of each */
     uint32_t count;
-    uint32_t left;   /* running: commands still to begin */
-    bool has_writes; /* among its commands */
-    bool is_running; /* EXEC came */
-    bool is_aborted; /* a command could not be queued */
+    uint32_t left;     /* running: commands still to begin */
+    bool has_writes;   /* among its commands */
+    bool is_running;   /* EXEC came */
+    bool is_submitted; /* EXEC came, and waits for a result that decides whether the commands run one by one */
+    bool is_aborted;   /* a command could not be queued */
 };
 
 /* ---- sessions ---- */

@@ -174,9 +174,11 @@ static void put_in_line(struct front *front, struct session *session, const stru
     }
 }
 
-/* Within a batch, and behind a command whose operations are not all submitted, nothing can be put. */
+/* Within a batch, and behind a command whose operations are not all submitted, nothing can be put. An EXEC that is in
+ * flight and has kept its batch may yet begin it. */
 static bool is_in_the_middle(const struct session *session) {
-    return session->scatter != NULL || (session->batch != NULL && session->batch->is_running);
+    return session->scatter != NULL ||
+           (session->batch != NULL && (session->batch->is_running || session->batch->is_submitted));
 }
 
 static struct told read_told(struct reader *reader, uint64_t *ret_sent_bytes) {

@@ -3,7 +3,8 @@
 /* A script's wrapping adds a few words, so a long error of its own need not be searched to the end. */
 enum { SEARCHED_BYTES_MAX = 1024 };
 
-/* Parts of the messages, short enough to match what earlier releases send as well. */
+/* Parts of the messages, short enough to match what earlier releases send, and specific enough not to match a
+ * script's own errors. */
 static const char *const phrases[] = {
     "the reply would be longer than",
     "the reply is longer than a value may be",
@@ -14,13 +15,13 @@ static const char *const phrases[] = {
     "more than 4096 keys",
     "the script ran for too long",
     "The arguments of the command are too large",
-    "the key is longer than",
-    "the value is longer than",
-    "string exceeds maximum allowed size",
-    "together are longer than",
+    "the key is longer than 655",
+    "the value is longer than 16777216 bytes",
+    "string exceeds maximum allowed size (proto-max-bulk-len)",
+    "the values together are longer than 64 MiB",
     "together are larger than",
     "the values are too long for LCS",
-    "the collection would be larger than",
+    "the collection would be larger than 1 MiB",
     "the collection is larger than",
     "a collection of this size can't be used",
     "the key's history is too long",

@@ -56,6 +56,9 @@ enum operation_flag {
     /* With WAITS: the client will move the item to another list (requests/held_replies.h). From
      * PROTOCOL_WITH_MOVE_WAITS on. */
     OPERATION_FOR_MOVE = 1 << 23,
+    /* With ON_KEYS: an EXEC that its session can also run command by command (front/batches.h). It runs in the
+     * session's own shard, so it is never sent anywhere, and no lost message leaves a read in doubt. */
+    OPERATION_MAY_FALL_BACK = 1 << 24,
 };
 
 /* EXPIRE, and a PUT that deletes because the time is past (`expires_at_ms` is 0 then): what is shown must have no

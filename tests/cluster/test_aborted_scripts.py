@@ -52,7 +52,8 @@ def test_an_ended_script_aborts_its_transaction(cluster):
 
 
 def test_other_errors_keep_earlier_writes(cluster):
-    endings = ("error('mine')", "return redis.error_reply('ERR mine')", "redis.call('LPUSH', KEYS[1], 'wrong type')")
+    endings = ("error('mine')", "return redis.error_reply('ERR the value is longer than 10')",
+               "redis.call('LPUSH', KEYS[1], 'wrong type')")
     with cluster.nodes[2].connect() as client:
         for keys in KEY_SETS:
             for ending in endings:

@@ -14,6 +14,7 @@ static struct budget with_defaults(struct budget budget) {
     return (struct budget){
         .reply_bytes = budget.reply_bytes != 0 ? budget.reply_bytes : PLENTY,
         .transaction_bytes = budget.transaction_bytes != 0 ? budget.transaction_bytes : PLENTY,
+        .removal_bytes = budget.removal_bytes != 0 ? budget.removal_bytes : PLENTY,
         .locked_bytes = budget.locked_bytes != 0 ? budget.locked_bytes : PLENTY,
         .step_bytes = budget.step_bytes != 0 ? budget.step_bytes : PLENTY,
     };
@@ -68,6 +69,28 @@ static void a_pop_that_might_be_too_long_is_done_if_it_fits(void **state) {
     prepare(rig, "RPUSH j a b c x*900");
     client(rig, "LPOP j 3");
     expect_reply(rig, "client: [a, b, c]");
+    client(rig, "LLEN j");
+    says(rig, "client: :1");
+    rig_free(rig);
+}
+
+static void items_that_fit_singly_can_be_moved(void **state) {
+    (void)state;
+    struct rig *rig = single_node((struct budget){.reply_bytes = 1000}, 100);
+    prepare(rig, "RPUSH j a*300 b*300 c*300 d*300 e*300");
+    client(rig, "LMOVE j i LEFT RIGHT");
+    expect_reply(rig, "client: a*300");
+    rig_free(rig);
+}
+
+static void a_trim_has_a_limit_of_its_own(void **state) {
+    (void)state;
+    struct rig *rig = single_node((struct budget){.reply_bytes = 400, .removal_bytes = 1000}, 100);
+    prepare(rig, "RPUSH j a*300 b*300 c*300 d*300 e*300");
+    client(rig, "LTRIM j 0 0");
+    says(rig, "client: -ERR the command needs more memory...");
+    prepare(rig, "LTRIM j 0 2");
+    prepare(rig, "LTRIM j 0 0");
     client(rig, "LLEN j");
     says(rig, "client: :1");
     rig_free(rig);
@@ -147,6 +170,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_long_reply_is_refused_and_nothing_is_written),
         cmocka_unit_test(a_pop_that_might_be_too_long_is_done_if_it_fits),
+        cmocka_unit_test(items_that_fit_singly_can_be_moved),
+        cmocka_unit_test(a_trim_has_a_limit_of_its_own),
         cmocka_unit_test(replies_that_the_front_makes_have_the_same_limit),
         cmocka_unit_test(a_transaction_past_its_budget_writes_nothing),
         cmocka_unit_test(a_shard_locks_only_so_many_bytes),

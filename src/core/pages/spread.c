@@ -530,6 +530,10 @@ static bool may_decide(struct shard *shard, const struct spread_job *job) {
     return has_found || job->state == SPREAD_ROOT;
 }
 
+static bool looks_for_reply(const struct spread_job *job) {
+    return job->operation.kind == OPERATION_READ || spread_pops(job);
+}
+
 /* The elements that a command reads are all in memory before its reply is made, so they have a limit too. */
 static bool reads_too_much(const struct shard *shard, struct spread_job *job, const struct spread_part *part,
                            struct view answer) {
@@ -538,17 +542,17 @@ static bool reads_too_much(const struct shard *shard, struct spread_job *job, co
         return false;
     }
     const struct budget *budget = &shard->load.budget;
-    bool is_reply = job->operation.kind == OPERATION_READ || spread_pops(job);
     job->bytes += answer.size;
-    return job->bytes > (is_reply ? budget->reply_bytes : budget->transaction_bytes) ||
+    return job->bytes > (looks_for_reply(job) ? budget->reply_bytes : budget->removal_bytes) ||
            (view_starts_with(answer, VIEW("-")) && limit_error_in(answer));
 }
 
 static void take_answer(struct shard *shard, struct spread_job *job, uint32_t index, const struct result *result) {
-    const struct result too_much = {.outcome = OUTCOME_REFUSED, .detail = VIEW(LIMIT_ERROR_REPLY)};
+    struct result too_much = {.outcome = OUTCOME_REFUSED};
     struct spread_part *part = &spread_parts(job)[index];
     if (reads_too_much(shard, job, part, result->object)) {
         job->is_in_vain = true;
+        too_much.detail = looks_for_reply(job) ? VIEW(LIMIT_ERROR_REPLY) : VIEW(LIMIT_ERROR_ELEMENTS);
         result = &too_much;
     }
     bool is_done = result->outcome == OUTCOME_DONE || result->outcome == OUTCOME_UNCHANGED;

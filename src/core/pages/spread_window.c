@@ -143,7 +143,9 @@ static bool read_wanted(const struct type_call *call, const struct large_command
 
 /* Each element costs a part of the job, however short it is. False: the job was refused. */
 static bool has_room_for(struct shard *shard, struct spread_job *job, uint64_t count) {
-    bool has_room = count <= shard->load.budget.transaction_bytes / sizeof(struct spread_part);
+    const struct budget *budget = &shard->load.budget;
+    size_t bytes = job->operation.kind == OPERATION_READ ? budget->transaction_bytes : budget->removal_bytes;
+    bool has_room = count <= bytes / sizeof(struct spread_part);
     if (!has_room) {
         spread_finish_outcome(shard, job, OUTCOME_REFUSED, LIMIT_ERROR_ELEMENTS);
     }

@@ -729,7 +729,9 @@ void router_route(struct shard *shard, const struct operation *operation, const 
         origin_answer_outcome(shard, origin, OUTCOME_BUSY, "");
         return;
     }
-    if (to_shard != shard->options.shard_index) {
+    if ((operation->flags & OPERATION_MAY_FALL_BACK) != 0) {
+        coordinator_begin(shard, operation, origin, partition);
+    } else if (to_shard != shard->options.shard_index) {
         route_by_mail(shard, operation, origin, partition, to_shard, hopped);
     } else if (is_of_all) {
         route_of_all(shard, operation, origin, hopped);

@@ -10,6 +10,7 @@
 #include "wire/script_message.h"
 
 struct front;
+struct page_placed;
 struct scripts;
 struct session;
 struct shard;
@@ -29,7 +30,11 @@ struct scripting_key {
     struct buffer *changes;    /* what made the copy what it is goes there (wire/group_message.h); NULL: nobody asks */
     struct copy_in_use before; /* of the run: the copy is that again if there is no reply */
     size_t changed_bytes;      /* of the copy's values, once the run has changed it */
-    bool is_cleared;           /* of a large collection all pages are empty (scripting_pages.h) */
+    /* Of a large collection, once a command of the run has needed them (scripting_pages.h): */
+    struct page_placed *pages; /* those at hand, sorted by place; `index` is among the run's keys */
+    size_t page_count;
+    bool has_changed_page;
+    bool is_cleared; /* of a large collection all pages are empty (scripting_pages.h) */
 };
 
 /* What is the same again when it has to run again: the time that its commands go by, where its random numbers begin,

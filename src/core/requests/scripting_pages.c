@@ -10,7 +10,7 @@
 #include "wire/resp_reader.h"
 
 enum {
-    ENDS_AT_FIRST = 16, /* elements at one end that are asked for at once, and then four times as many */
+    ENDS_AT_FIRST = 2, /* elements at one end that are asked for at once, and then four times as many */
     WHOLE_BYTES_MOST = 16 * 1024 * 1024,
 };
 
@@ -25,10 +25,7 @@ struct on_pages {
     struct type_call call;
     const struct large_command *command;
     enum value_type kind;
-    struct rng rng;            /* one draw of the run's, whatever is lacking this time */
-    struct page_placed *pages; /* at hand, by place; `index` among the run's keys */
-    size_t page_count;
-    bool has_changed; /* this run: some page */
+    struct rng rng; /* one draw of the run's, whatever is lacking this time */
 };
 
 static struct arena *arena_of(const struct on_pages *run) {
@@ -55,36 +52,42 @@ static struct result number_told(const struct on_pages *run, int64_t number) {
 /* ---- pages at hand ---- */
 
 static struct scripting_key *page_at(const struct on_pages *run, size_t at) {
-    return &run->shard->scripting->keys[run->pages[at].index];
+    return &run->shard->scripting->keys[run->root->pages[at].index];
 }
 
 static void find_pages(struct on_pages *run) {
     const struct scripting *scripting = run->shard->scripting;
-    run->pages = ARENA_ARRAY(arena_of(run), struct page_placed, scripting->key_count);
+    struct scripting_key *root = run->root;
+    if (root->pages != NULL) {
+        return;
+    }
+    struct page_placed *pages = ARENA_ARRAY(arena_of(run), struct page_placed, scripting->key_count);
     for (size_t i = 0; i < scripting->key_count; i++) {
         const struct scripting_key *key = &scripting->keys[i];
         struct page_place place;
-        if (page_is(key->key) && view_equal(page_root(key->key, &place), run->root->key)) {
-            run->pages[run->page_count++] = (struct page_placed){.place = place, .index = (uint32_t)i};
-            run->has_changed = run->has_changed || key->copy.is_changed;
+        if (page_is(key->key) && view_equal(page_root(key->key, &place), root->key)) {
+            pages[root->page_count++] = (struct page_placed){.place = place, .index = (uint32_t)i};
         }
     }
-    page_placed_sort(run->pages, run->page_count, arena_of(run));
+    page_placed_sort(pages, root->page_count, arena_of(run));
+    /* The workspace is collected between commands, and the step's memory is not. */
+    root->pages = ARENA_ARRAY(&run->shard->scratch, struct page_placed, root->page_count);
+    memcpy(root->pages, pages, sizeof(*pages) * root->page_count);
 }
 
 /* The page of that place, or NULL. */
 static struct scripting_key *find_page(const struct on_pages *run, struct page_place place) {
     const struct page_placed wanted = {.place = place};
     size_t low = 0;
-    size_t high = run->page_count;
+    size_t high = run->root->page_count;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        bool is_before = page_placed_compare(&run->pages[middle], &wanted) < 0;
+        bool is_before = page_placed_compare(&run->root->pages[middle], &wanted) < 0;
         low = is_before ? middle + 1 : low;
         high = is_before ? high : middle;
     }
-    bool is_it = low < run->page_count && run->pages[low].place.hash == place.hash &&
-                 run->pages[low].place.digits == place.digits;
+    bool is_it = low < run->root->page_count && run->root->pages[low].place.hash == place.hash &&
+                 run->root->pages[low].place.digits == place.digits;
     return is_it ? page_at(run, low) : NULL;
 }
 
@@ -107,7 +110,7 @@ static struct large_element *elements_in(const struct on_pages *run, const struc
 /* How many more elements there are than before the run. */
 static int64_t count_added(const struct on_pages *run) {
     int64_t added = 0;
-    for (size_t i = 0; i < run->page_count; i++) {
+    for (size_t i = 0; i < run->root->page_count; i++) {
         const struct scripting_key *page = page_at(run, i);
         size_t before = 0;
         size_t after = 0;
@@ -131,7 +134,7 @@ static struct result run_on_page(struct on_pages *run, struct view element, cons
         return scripting_run_on_nothing(run->shard, &sent, seed);
     }
     struct result result = scripting_run_on_key(run->shard, page, &sent, seed);
-    run->has_changed = run->has_changed || page->copy.is_changed;
+    run->root->has_changed_page = run->root->has_changed_page || page->copy.is_changed;
     return result;
 }
 
@@ -284,7 +287,7 @@ static bool read_all(const struct on_pages *run, struct large_element **ret_elem
     *ret_bytes = answer.size;
     const struct large_element *elements = elements_in(run, &object, &asked);
     size_t room = asked;
-    for (size_t i = 0; i < run->page_count; i++) {
+    for (size_t i = 0; i < run->root->page_count; i++) {
         room += page_at(run, i)->copy.object.value_count;
     }
     struct large_element *all = ARENA_ARRAY(arena_of(run), struct large_element, room);
@@ -295,7 +298,7 @@ static bool read_all(const struct on_pages *run, struct large_element **ret_elem
             all[count++] = elements[i];
         }
     }
-    for (size_t i = 0; i < run->page_count; i++) {
+    for (size_t i = 0; i < run->root->page_count; i++) {
         const struct object *held = &page_at(run, i)->copy.object;
         size_t more = 0;
         const struct large_element *own = held->is_split ? NULL : elements_in(run, held, &more);
@@ -453,7 +456,7 @@ static void gather_end(const struct on_pages *run, struct large_element *asked, 
             (void)ranked_add(ranked, score_of(run, &element), element.name);
         }
     }
-    for (size_t i = 0; i < run->page_count; i++) {
+    for (size_t i = 0; i < run->root->page_count; i++) {
         const struct copy_in_use *copy = &page_at(run, i)->copy;
         size_t more = 0;
         const struct large_element *own =
@@ -598,7 +601,7 @@ static struct result tell_rank(struct on_pages *run) {
     if (ask_command(run, arguments, 4, &answer)) {
         (void)large_read_number(answer, &before);
     }
-    for (size_t i = 0; i < run->page_count; i++) {
+    for (size_t i = 0; i < run->root->page_count; i++) {
         const struct scripting_key *page = page_at(run, i);
         if (page->copy.is_changed) {
             before += count_in_front(run, &page->copy.object, &element);
@@ -643,7 +646,7 @@ static bool clear(struct on_pages *run) {
             scripting_lack(run->shard, page_name(run->root->key, places[i].place, arena_of(run)));
         }
     }
-    for (size_t i = 0; lacked == 0 && i < run->page_count; i++) {
+    for (size_t i = 0; lacked == 0 && i < run->root->page_count; i++) {
         struct scripting_key *page = page_at(run, i);
         const struct operation removal = {
             .kind = OPERATION_PUT, .flags = OPERATION_PLAIN | OPERATION_TOMBSTONE, .key = page->key};
@@ -668,13 +671,13 @@ static bool is_empty(const struct on_pages *run) {
     size_t count = 0;
     size_t bytes;
     int64_t counted;
-    for (size_t i = 0; i < run->page_count && count == 0; i++) {
+    for (size_t i = 0; i < run->root->page_count && count == 0; i++) {
         const struct object *held = &page_at(run, i)->copy.object;
         if (!held->is_split) {
             (void)elements_in(run, held, &count);
         }
     }
-    return run->page_count > 0 && count == 0 && ask_count(run, &counted) && counted <= 0 &&
+    return run->root->page_count > 0 && count == 0 && ask_count(run, &counted) && counted <= 0 &&
            read_all(run, &elements, &count, &bytes) && count == 0;
 }
 
@@ -698,7 +701,7 @@ static struct result run_by_order(struct on_pages *run) {
     struct large_element *elements;
     struct view answer;
     size_t count;
-    if (run->has_changed || (!reads && run->command->form != LARGE_WINDOW)) {
+    if (run->root->has_changed_page || (!reads && run->command->form != LARGE_WINDOW)) {
         return run_on_all(run);
     }
     if (reads) {

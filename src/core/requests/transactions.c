@@ -57,8 +57,9 @@ struct transaction {
     struct operation operation; /* its views lie in `bytes` */
     struct blob bytes;
     struct list keys;
-    struct list questions; /* struct transaction_key */
-    uint64_t number;       /* among this shard's transactions */
+    struct list_node *unasked; /* all keys before this one were asked for since the last restart; NULL: all were */
+    struct list questions;     /* struct transaction_key */
+    uint64_t number;           /* among this shard's transactions */
     uint32_t key_count;
     uint32_t key_count_max;
     size_t read_bytes; /* of the locked keys and of the cluster's answers */
@@ -70,7 +71,8 @@ struct transaction {
     uint64_t flush_words; /* that had come when it began, or began anew */
     struct alarm alarm;   /* when it is resting: then it begins anew */
     bool is_resting;
-    bool waits_alone; /* for `busy`, with nothing in its hands */
+    bool had_conflict; /* with another transaction */
+    bool waits_alone;  /* for `busy`, with nothing in its hands */
     uint32_t long_runs;
     struct scripting_chance chance; /* of the next run */
     struct transaction_key *busy;   /* another transaction has it */
@@ -143,6 +145,7 @@ static void add_to(struct shard *shard, struct transaction *transaction, struct 
     list_push_back(keys, &key->link);
     if (!is_question) {
         link_in_partition(shard, key);
+        transaction->unasked = transaction->unasked == NULL ? &key->link : transaction->unasked;
         transaction->key_count++;
     }
 }
@@ -257,9 +260,9 @@ static void forget_collection_reads(struct shard *shard, struct transaction *tra
 static void ask_next_keys(struct shard *shard, struct transaction *transaction) {
     uint32_t asked = 0;
     transaction->is_asking = true;
-    for (struct list_node *node = list_first(&transaction->keys); node != NULL && asked < LOCK_WINDOW;
-         node = list_next(&transaction->keys, node)) {
-        struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
+    while (transaction->unasked != NULL && asked < LOCK_WINDOW) {
+        struct transaction_key *key = CONTAINER_OF(transaction->unasked, struct transaction_key, link);
+        transaction->unasked = list_next(&transaction->keys, &key->link);
         if (key->state == KEY_FREE) {
             ask(shard, key, transaction->key_count == 1);
             asked++;
@@ -620,6 +623,8 @@ static void begin_anew(struct shard *shard, struct transaction *transaction) {
     release_all(shard, transaction);
     forget_collection_reads(shard, transaction);
     blob_give(&shard->blobs, &transaction->published);
+    transaction->unasked = list_first(&transaction->keys);
+    transaction->had_conflict = transaction->had_conflict || busy != NULL;
     transaction->busy = NULL;
     transaction->must_restart = false;
     transaction->is_over = false;
@@ -681,12 +686,12 @@ static bool go_on_settling(struct shard *shard, struct transaction *transaction)
 /* All that were asked to hold a key have answered. False: the transaction has ended. */
 static bool go_on_holding(struct shard *shard, struct transaction *transaction) {
     bool is_late = left_ms(shard, transaction) == 0;
-    bool lacks = has_any(&transaction->keys, KEY_FREE);
+    bool lacks = transaction->unasked != NULL;
     if (transaction->read_bytes > shard->load.budget.transaction_bytes) {
         end_with(shard, transaction, OUTCOME_REFUSED, LIMIT_ERROR_TRANSACTION_MEMORY);
         return false;
     }
-    if (is_late && transaction->key_count > TRANSACTION_KEYS_MOST) {
+    if (is_late && transaction->key_count > LOCK_WINDOW && !transaction->had_conflict) {
         end_with(shard, transaction, OUTCOME_REFUSED, LIMIT_ERROR_TRANSACTION_TIME);
         return false;
     }
@@ -699,7 +704,7 @@ static bool go_on_holding(struct shard *shard, struct transaction *transaction) 
                  "BUSY others held the keys for as long as the request had time; nothing was written");
         return false;
     }
-    bool must_restart = transaction->must_restart || (!lacks && is_split(transaction));
+    bool must_restart = transaction->must_restart || (!lacks && transaction->busy == NULL && is_split(transaction));
     if (transaction->busy != NULL || must_restart) {
         begin_anew_or_rest(shard, transaction);
     } else if (lacks) {
@@ -743,8 +748,9 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
         transaction->waits_alone = false;
     } else if (result->outcome == OUTCOME_UNCHANGED) {
         transaction->busy = key;
-    } else if (result->outcome == OUTCOME_INDOUBT) {
-        transaction->must_restart = true; /* who was asked is gone, and nothing is written: another may be asked */
+    } else if (result->outcome == OUTCOME_INDOUBT || result->outcome == OUTCOME_DONE) {
+        /* The coordinator is gone, or its answer cannot be read. Nothing is written yet, so another may be asked. */
+        transaction->must_restart = true;
     } else {
         take_failure(shard, transaction, result);
     }

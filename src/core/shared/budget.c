@@ -8,6 +8,8 @@ enum {
     TRANSACTION_DIVISOR = 8,
     TRANSACTION_BYTES_MIN = 2 * (LIMIT_VALUE_BYTES + 1024 * 1024),
     TRANSACTION_BYTES_MAX = 512 * 1024 * 1024,
+    REMOVAL_DIVISOR = 4,
+    REMOVAL_BYTES_MAX = 1024 * 1024 * 1024,
     STEP_BYTES = 8 * 1024 * 1024,
     UNWRITTEN_DIVISOR = 64,
     UNWRITTEN_BYTES_MIN = 1024 * 1024,
@@ -25,6 +27,7 @@ struct budget budget_for(uint64_t memory_limit, uint32_t shard_count) {
     return (struct budget){
         .reply_bytes = clamp(limit / REPLY_DIVISOR, REPLY_BYTES_MIN, LIMIT_OUTPUT_BYTES),
         .transaction_bytes = transaction_bytes,
+        .removal_bytes = clamp(limit / REMOVAL_DIVISOR, TRANSACTION_BYTES_MIN, REMOVAL_BYTES_MAX),
         .locked_bytes = transaction_bytes + transaction_bytes / 2 + LIMIT_RESTORED_BYTES,
         .step_bytes = STEP_BYTES,
         .unwritten_bytes = clamp(limit / UNWRITTEN_DIVISOR / shard_count, UNWRITTEN_BYTES_MIN, UNWRITTEN_BYTES_MAX),

@@ -11,6 +11,9 @@ struct budget {
     /* Applies separately to the keys that a transaction reads, to the keys as it changed them, and to the writes and
      * messages that it sends. */
     size_t transaction_bytes;
+    /* Of the elements that one command removes from a large collection. This is generous, because a trim that is
+     * refused leaves the collection to grow. */
+    size_t removal_bytes;
     /* Of the keys that one shard keeps locked for all transactions. It is more than transaction_bytes, so a transaction
      * that is too large learns that instead of being told that the shard is busy. */
     size_t locked_bytes;

@@ -22,6 +22,7 @@ static const struct {
     {"acl_access_denied_cmd", NULL, "Commands that a user had no right to"},
     {"acl_access_denied_key", NULL, "Commands on keys that a user had no right to"},
     {"acl_access_denied_channel", NULL, "Commands on channels that a user had no right to"},
+    {"gramme_transactions_unisolated", NULL, "Transactions that read several keys but ran command by command"},
     {"expired_keys", NULL, "Keys whose last value had expired, each counted at one node"},
     {"evicted_keys", "", ""}, /* never any */
     {"keyspace_hits", NULL, "Reads of keys that were there"},
