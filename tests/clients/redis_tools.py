@@ -209,9 +209,10 @@ class BigKeys(Tool):
     def look(self, *arguments):
         """How many keys it sampled, and how many nodes named the biggest."""
         outputs = self.of_each_node("--bigkeys", *arguments)
-        named = f"Biggest string found '\"{self.prefix}big\"' has {self.SIZE} bytes"
+        # Only older versions of redis-cli put single quotes around the key.
+        named = re.compile(f"Biggest string found '?\"{re.escape(self.prefix)}big\"'? has {self.SIZE} bytes")
         sampled = sum(int(re.search(r"Sampled (\d+) keys in the keyspace!", output)[1]) for output in outputs)
-        return sampled, sum(named in output for output in outputs), outputs
+        return sampled, sum(bool(named.search(output)) for output in outputs), outputs
 
     def prepare(self):
         self.cli(self.ports[0], "-c", "-x", "SET", self.prefix + "big", data=b"x" * self.SIZE)

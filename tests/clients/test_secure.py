@@ -44,8 +44,10 @@ def test_redis_py():
             assert client.set("k", "x" * 1000000)
             assert client.get("k") == b"x" * 1000000
             client.close()
+        # Since version 5 redis-py starts with CLIENT SETINFO and ignores its error, unless it has no name to send.
+        anonymous = {"lib_name": None, "lib_version": None} if redis.VERSION >= (5,) else {}
         try:
-            raise AssertionError(redis.Redis(port=port).get("k"))
+            raise AssertionError(redis.Redis(port=port, **anonymous).get("k"))
         except redis.ResponseError as error:
             assert "this port speaks TLS" in str(error) and "ssl=True" in str(error)
 
