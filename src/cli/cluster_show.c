@@ -4,6 +4,7 @@
 #include "cli/troubles.h"
 #include "cli/login.h"
 #include "ring/picture.h"
+#include "wire/release.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,6 +44,48 @@ static int add_verdicts(struct cluster_state *state) {
     }
     buffer_release(&text);
     return EXIT_CODE_OK;
+}
+
+/* ---- versions ---- */
+
+/* Returns the release that the member reports for itself, or an unknown one if it does not answer. */
+static struct release ask_release(const json_t *member) {
+    struct release release = {""};
+    struct address address;
+    struct client client;
+    struct buffer text;
+    client_init(&client);
+    buffer_init(&text);
+    if (address_parse(cluster_text(member, "client"), &address) && login_connect(&client, &address, PROBE_TIMEOUT_MS) &&
+        information_ask(&client, "members", PROBE_TIMEOUT_MS, &text)) {
+        char *at = (char *)(text.data + text.begin);
+        const char *line;
+        while ((line = information_next_member(&at)) != NULL) {
+            if (strcmp(information_field(line, "id").text, cluster_text(member, "id")) != 0) {
+                continue;
+            }
+            (void)snprintf(release.text, sizeof(release.text), "%.*s", RELEASE_BYTES,
+                           information_field(line, "version").text);
+            if (release.text[0] == '\0') {
+                release = release_of_protocol((uint16_t)strtoul(information_field(line, "protocol").text, NULL, 10));
+            }
+        }
+    }
+    buffer_release(&text);
+    client_release(&client);
+    return release;
+}
+
+/* A node older than 0.3.0 does not report the versions of the members, so each reachable member is asked directly. */
+static void add_missing_versions(struct cluster_state *state) {
+    size_t index;
+    json_t *member;
+    json_array_foreach((json_t *)cluster_list(state, "members"), index, member) {
+        if (json_object_get(member, "version") == NULL) {
+            struct release release = cluster_is(member, "reachable") ? ask_release(member) : (struct release){""};
+            json_object_set_new(member, "version", json_string(release_name(&release)));
+        }
+    }
 }
 
 /* ---- troubles ---- */
@@ -115,18 +158,18 @@ static void print_head(const struct cluster_state *state) {
 static void print_members(const struct cluster_state *state) {
     size_t index;
     json_t *member;
-    printf("%-10s%-23s%-12s%6s  %-8s%-9s%-6s%6s%9s%9s%9s%9s\n", "member", "address", "zone", "weight", "state",
-           "verdict", "reach", "first", "replicas", "drained", "to fill", "to bring");
+    printf("%-10s%-23s%-12s%6s  %-8s%-9s%-6s%6s%9s%9s%9s%9s  %s\n", "member", "address", "zone", "weight", "state",
+           "verdict", "reach", "first", "replicas", "drained", "to fill", "to bring", "version");
     json_array_foreach((json_t *)cluster_list(state, "members"), index, member) {
-        printf("%-10.*s%-23s%-12s%6llu  %-8s%-9s%-6s%6llu%9llu%9llu%9llu%9llu\n", SHORT_ID, cluster_text(member, "id"),
-               cluster_text(member, "client"), cluster_text(member, "zone"),
+        printf("%-10.*s%-23s%-12s%6llu  %-8s%-9s%-6s%6llu%9llu%9llu%9llu%9llu  %s\n", SHORT_ID,
+               cluster_text(member, "id"), cluster_text(member, "client"), cluster_text(member, "zone"),
                (unsigned long long)cluster_number(member, "weight"), cluster_text(member, "state"),
                cluster_text(member, "verdict"), cluster_is(member, "reachable") ? "yes" : "no",
                (unsigned long long)cluster_number(member, "first-owned"),
                (unsigned long long)cluster_number(member, "replicas"),
                (unsigned long long)cluster_number(member, "drained"),
                (unsigned long long)cluster_number(member, "to-fill"),
-               (unsigned long long)cluster_number(member, "former"));
+               (unsigned long long)cluster_number(member, "former"), cluster_text(member, "version"));
     }
 }
 
@@ -201,6 +244,7 @@ int cluster_status(const struct cluster_call *call) {
     int code = cluster_state_read(&state, false);
     code = code == EXIT_CODE_OK ? add_verdicts(&state) : code;
     if (code == EXIT_CODE_OK) {
+        add_missing_versions(&state);
         add_problems(&state);
     }
     if (code == EXIT_CODE_OK && call->json) {

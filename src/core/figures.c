@@ -60,8 +60,9 @@ static void describe_cluster(const struct shard *shard, struct buffer *text) {
     }
 }
 
-/* member0:id=...,address=...,state=alive,incarnation=...,since_ms=...,heard_ms=...,protocol=...,requests=... ; heard_ms
- * is -1 for never; the protocol of its links; requests that it has under way, 0 from one that does not tell. */
+/* member0:id=...,address=...,state=alive,incarnation=...,since_ms=...,heard_ms=...,protocol=...,requests=...,version=...
+ * heard_ms is -1 for never; protocol is that of the member's links; requests are those that it has under way, or 0 if
+ * it does not report them; version is its release. */
 static void describe_members(struct shard *shard, struct buffer *text) {
     static const char *const states[] = {"alive", "suspect", "dead"};
     uint64_t now = shard_now(shard).ns;
@@ -97,6 +98,9 @@ static void describe_members(struct shard *shard, struct buffer *text) {
         text_append_number(text, is_self ? shard_protocol(shard) : shard->peers[index].version);
         buffer_append_view(text, VIEW(",requests="));
         text_append_number(text, is_self ? shard_requests_under_way(shard) : shard->peers[index].requests);
+        struct release release = peer_release(shard, member);
+        buffer_append_view(text, VIEW(",version="));
+        buffer_append_view(text, view_of_string(release_name(&release)));
         buffer_append_view(text, VIEW("\r\n"));
     }
 }

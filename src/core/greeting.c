@@ -54,6 +54,7 @@ static void link_send_hello(struct shard *shard, struct link *link, const struct
         .remembered = peer != NULL ? shard->witness->of[peer->member.value] : (struct witnessed){0},
         .to = peer != NULL ? peer->id : (struct node_id){{0}},
         .users = shard->users->version,
+        .release = release_of_this_build(),
     };
     link->has_greeted = true;
     link_wake(shard, link);
@@ -304,6 +305,7 @@ static bool link_greet(struct shard *shard, struct link *link, const struct mess
     link->run = hello->run;
     link->version = common_version(shard, hello);
     peer->version = link->version;
+    peer->release = hello->release;
     flush_hear(shard, hello->flushed);
     if (is_new_run) {
         due_runs_changed(shard);

@@ -36,6 +36,9 @@ void message_encode_hello(struct buffer *buffer, const struct message_hello *mes
     write_bytes(buffer, view_of(message->to.bytes, sizeof(message->to.bytes)));
     floors_encode_rest(buffer, &message->flushed);
     write_u64(buffer, message->users);
+    if (message->version >= PROTOCOL_WITH_RELEASE) {
+        release_encode(buffer, &message->release);
+    }
     frame_end(buffer, frame);
 }
 
@@ -69,6 +72,8 @@ bool message_decode_hello(struct view body, struct message_hello *ret_message) {
     }
     message.flushed = floors_decode_rest(&reader, flushed);
     message.users = reader_left(&reader) >= sizeof(message.users) ? read_u64(&reader) : 0;
+    bool has_release = message.version >= PROTOCOL_WITH_RELEASE && reader_left(&reader) >= RELEASE_BYTES;
+    message.release = has_release ? release_decode(&reader) : release_of_protocol(message.version);
     /* A later protocol may append: only what this version knows is required. */
     if (reader.failed || message.magic != HELLO_MAGIC || purpose > LINK_KNOCK || message.shard_count == 0 ||
         message.shard_count > LIMIT_SHARDS || message.shard_index >= message.shard_count ||

@@ -11,6 +11,7 @@
 #include "version/lineage.h"
 #include "wire/frame.h"
 #include "wire/operation.h"
+#include "wire/release.h"
 
 /* Nodes of neighbouring versions run side by side while a cluster is upgraded. Each says in its HELLO the least and the
  * latest protocol that it speaks, and the link between two speaks the latest that both do. HELLO itself, and the
@@ -52,6 +53,7 @@ enum {
     PROTOCOL_WITH_RUNS = 8,
     PROTOCOL_WITH_SUMS = 8,
     PROTOCOL_WITH_FLOORS = 9,
+    PROTOCOL_WITH_RELEASE = 10,        /* HELLO names the release of its sender */
     PROTOCOL_WITH_REPLICA_STATES = 10, /* wire/recovery_message.h */
     PROTOCOL_WITH_COUNTER_FOLDS = 10,  /* PROOF_FOLDS (wire/fence_message.h) */
     PROTOCOL_WITH_SCRIPT_REPORTS = 10, /* a script's reply can carry its log lines, commands and ACL denials */
@@ -108,6 +110,7 @@ struct message_hello {
     struct witnessed remembered; /* of the receiver's store (members/witness.h); store 0: nothing */
     struct node_id to;           /* the node that is meant; zero: whoever it is */
     uint64_t users;              /* the version of the sender's table of users; a greater one's follows */
+    struct release release;      /* that the sender runs; inferred from `version` if the sender does not send it */
 };
 
 /* Beyond any that counting reaches: a number from a damaged or hostile word must not exhaust those that follow. */

@@ -17,6 +17,7 @@ def test_members_and_one_that_dies():
         assert set(page.texts("#members .name")) == names
         assert page.texts("#members .state").count("in reach") == 2
         assert page.text("#copies") == "100 %"
+        assert page.texts("#members .version") == [f"version {cluster.nodes[0].info()['gramme_version']}"] * 3
 
         victim = cluster.nodes[2]
         page.run("window.polls = 0; const ask = window.fetch;"

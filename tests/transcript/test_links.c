@@ -1,6 +1,10 @@
 /* Links and lanes: greeting, silence, redialing, replacing (links/lane.h). A has the least id and dials everybody. */
 #include "core_harness.h"
 
+#include "core/figures.h"
+
+#include <stdio.h>
+
 static struct rig *alone(void) {
     struct rig *rig = rig_new((struct rig_options){.stays_alone = true});
     rig->shows_links = true;
@@ -195,6 +199,38 @@ static size_t ping_bytes(uint16_t own, uint16_t version) {
     size_t bytes = rig->last_ping_bytes;
     rig_free(rig);
     return bytes;
+}
+
+/* B greets with that protocol version and release. INFO must then show `shown` as its version. */
+static void check_release(uint16_t protocol, struct release release, const char *shown) {
+    struct rig *rig = alone();
+    struct fake_link *link = link_connects(rig, 'B');
+    assert_string_equal(rig->last_hello.release.text, GRAMME_VERSION);
+    struct message_hello hello = rig_hello(rig, 'B', 0, false);
+    hello.version = protocol;
+    hello.release = release;
+    link_sends_hello(rig, link, &hello);
+    assert_int_equal(shard_reachable_members(rig->shard), 2);
+
+    struct buffer text;
+    buffer_init(&text);
+    shard_information(rig->shard, VIEW("members"), &text);
+    buffer_append_view(&text, view_of("", 1));
+    char expected[64];
+    (void)snprintf(expected, sizeof(expected), ",version=%s\r\nmember2:", shown);
+    assert_non_null(strstr((const char *)buffer_view(&text).data, expected));
+    buffer_release(&text);
+    rig_free(rig);
+}
+
+static void a_peer_names_its_release_or_is_recognized_by_its_protocol(void **state) {
+    (void)state;
+    check_release(PROTOCOL_VERSION, (struct release){"0.3.7"}, "0.3.7");
+    check_release(PROTOCOL_VERSION_NEXT, (struct release){"10.20.30-beta.40"}, "10.20.30-beta.40");
+    check_release(9, (struct release){""}, "0.2.0");
+    check_release(2, (struct release){""}, "0.1.0");
+    check_release(7, (struct release){""}, "unknown");
+    check_release(PROTOCOL_VERSION, (struct release){"1\",\r\n\x1b[0m"}, "unknown");
 }
 
 static void a_link_speaks_the_latest_that_both_ends_know(void **state) {
@@ -609,6 +645,7 @@ int main(void) {
         cmocka_unit_test(a_node_is_the_one_that_its_certificate_names),
         cmocka_unit_test(a_second_process_of_a_node_id_is_refused_while_the_first_is_heard),
         cmocka_unit_test(a_protocol_range_that_overlaps_is_welcome),
+        cmocka_unit_test(a_peer_names_its_release_or_is_recognized_by_its_protocol),
         cmocka_unit_test(a_link_speaks_the_latest_that_both_ends_know),
         cmocka_unit_test(nothing_is_counted_while_a_member_speaks_less),
         cmocka_unit_test(a_message_that_is_not_of_the_links_protocol_ends_it),

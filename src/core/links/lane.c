@@ -68,6 +68,10 @@ bool peer_is_heard(const struct shard *shard, const struct peer *peer) {
     return false;
 }
 
+struct release peer_release(const struct shard *shard, struct member_index member) {
+    return member_index_equal(member, shard->self) ? release_of_this_build() : shard->peers[member.value].release;
+}
+
 bool peer_first_is_reachable(const struct shard *shard, struct member_index member) {
     return lane_is_reachable(shard->peers[member.value].lanes[0][0]);
 }

@@ -56,11 +56,12 @@ struct lane;
 struct peer {
     struct member_index member;
     struct node_id id;
-    uint16_t shard_count; /* 0: not heard yet, taken for ours */
-    uint16_t version;     /* of the protocol, that its links speak: a run of a process has one; 0: not heard yet */
-    uint32_t requests;    /* that it had under way, as it said last; from version 3 on */
-    uint64_t run;         /* of the peer's process, from its last HELLO */
-    uint64_t leaving_run; /* of the process that said it leaves (links/leaving.h); 0: none did */
+    uint16_t shard_count;   /* 0: not heard yet, taken for ours */
+    uint16_t version;       /* of the protocol, that its links speak: a run of a process has one; 0: not heard yet */
+    uint32_t requests;      /* that it had under way, as it said last; from version 3 on */
+    uint64_t run;           /* of the peer's process, from its last HELLO */
+    uint64_t leaving_run;   /* of the process that said it leaves (links/leaving.h); 0: none did */
+    struct release release; /* from its last HELLO */
     bool has_wall_offset;
     int64_t wall_offset_ms; /* its civil clock minus ours, transit not taken off */
     bool has_time_offset;
@@ -147,6 +148,8 @@ bool peer_is_silent(const struct shard *shard, struct member_index member, struc
 /* Any shard of the peer hears us, and takes new requests. Of this node itself: it does not leave. */
 bool peer_is_alive(const struct shard *shard, struct member_index member);
 struct peer *peer_of(struct shard *shard, struct member_index member);
+/* The release that the member ran when it last connected to this shard. The member may be this node. */
+struct release peer_release(const struct shard *shard, struct member_index member);
 /* The first shards hear each other; they are linked, be it silent. */
 bool peer_first_is_reachable(const struct shard *shard, struct member_index member);
 bool peer_first_is_up(const struct shard *shard, struct member_index member);

@@ -119,6 +119,9 @@ static void add_member(const struct shard *shard, struct buffer *text, struct me
     add_text(text, ",");
     add_bool(text, "reachable", peer_is_alive(shard, index));
     add_text(text, ",");
+    struct release release = peer_release(shard, index);
+    add_string(text, "version", release_name(&release));
+    add_text(text, ",");
     add_number(text, "first-owned", ring_first_owned_count(shard->ring, index));
     add_text(text, ",");
     add_number(text, "replicas", ring_replica_owned_count(shard->ring, index));

@@ -6,7 +6,8 @@
  * What /state.json tells (server/monitor/state.h). While the node reads its data there is `node` alone.
  * @typedef {{id: string, address: string, version: string, uptime_ms: number, phase: string, silent_shards: number}} Node
  * @typedef {{id: string, client: string, zone: string, weight: number, state: string, reachable: boolean,
- *            replicas: number, former: number, troubles: string[], 'to-fill': number, 'first-owned': number}} Member
+ *            replicas: number, former: number, troubles: string[], 'to-fill': number, 'first-owned': number,
+ *            version: string}} Member
  * @typedef {{phase: string, settled: boolean, partitions: number, replicas: number, self: string, members: Member[],
  *            'waits-for'?: string}} Cluster
  * @typedef {{id: string, verdict: string, since_ms: number, heard_ms?: number, protocol: number}} Verdict

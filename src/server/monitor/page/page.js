@@ -190,7 +190,7 @@ function memberNotes(state, member) {
 function makeMember(item) {
     const button = document.createElement('button');
     button.type = 'button';
-    button.append(...['state', 'name', 'place', 'notes'].map((name) => {
+    button.append(...['state', 'name', 'place', 'version', 'notes'].map((name) => {
         const part = document.createElement('span');
         part.className = name;
         return part;
@@ -217,7 +217,7 @@ function showMembers(state) {
         button.dataset.tone = tone === 'well' && isTroubled ? 'degraded' : tone;
         button.setAttribute('aria-pressed', String(known.chosen === member.id));
         const texts = [word, member.client, `zone ${member.zone} · ${number(member.replicas)} copies`,
-            memberNotes(state, member).join(' · ')];
+            `version ${member.version}`, memberNotes(state, member).join(' · ')];
         texts.forEach((text, index) => setText(button.children[index], text));
     });
 }
