@@ -362,6 +362,25 @@ static const struct result *refusal_of_read(struct front *front, const struct pe
     return backlogs_are_full(front, pending->gathered_bytes) ? &full : NULL;
 }
 
+/* A command that runs on copies reads all of its keys in one step, and the arena is not freed in between. Limiting the
+ * arena's growth bounds both the memory and the time of that step. */
+static void limit_reads_on_copies(struct answer *answer) {
+    enum { ARENA_GROWTH_BYTES_MAX = 256 * 1024 * 1024 };
+    struct pending *pending = answer->pending;
+    bool reads_more = pending->answered + 1 < pending->parts && pending->kind->operation == OPERATION_READ;
+    if (!reads_more || pending->session == NULL || !pending->session->is_on_copies || pending->is_cut_short) {
+        return;
+    }
+    if (pending->answered == 0) {
+        pending->arena_start = arena_bytes(answer->arena);
+    } else if (arena_bytes(answer->arena) > pending->arena_start + ARENA_GROWTH_BYTES_MAX) {
+        pending->is_cut_short = true;
+        answer_count_failure(answer, OUTCOME_REFUSED,
+                             VIEW("ERR the values together are larger than the 256 MiB that one command may read "
+                                  "atomically; use fewer keys at a time"));
+    }
+}
+
 void pending_answer(struct front *front, struct flight *flight, struct answer *answer) {
     const struct result *refusal = refusal_of_read(front, flight->pending, answer->result);
     answer->result = refusal != NULL ? refusal : answer->result;
@@ -371,6 +390,7 @@ void pending_answer(struct front *front, struct flight *flight, struct answer *a
         busy_key_end(&front->busy_keys, flight->key, flight->use);
     }
     flight_end(&front->flights, flight);
+    limit_reads_on_copies(answer);
     pending_take(front, answer);
     if (!list_empty(&front->busy_keys.ready)) {
         submit_ready(front);
@@ -451,7 +471,7 @@ bool scatter_has_room(const struct pending *pending) {
 
 /* What it gathered is too long for a reply: the error needs no more operations than the one that ends it. */
 static void scatter_cut_short(const struct front *front, struct pending *pending) {
-    if (pending->gathered_bytes > front->options.reply_bytes) {
+    if (pending->gathered_bytes > front->options.reply_bytes || pending->is_cut_short) {
         pending->parts = pending->submitted + 1;
     }
 }

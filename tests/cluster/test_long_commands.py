@@ -85,5 +85,19 @@ def test_other_clients_are_served_between_the_keys_of_a_command():
         assert connection.read_reply() == 15_000
 
 
+def test_one_command_of_a_transaction_cannot_read_without_end():
+    with capped_node() as (_, connection):
+        connection.command("SADD", "set", *range(3000))
+        script = """redis.call('set', KEYS[2], 1)
+                    local keys = {} for i = 1, 7000 do keys[i] = KEYS[1] end
+                    return redis.call('exists', unpack(keys))"""
+        assert "use fewer keys" in error_of(connection, "EVAL", script, 2, "set", "written")
+        assert connection.command("EXISTS", "written") == 0
+        connection.command("PFADD", "log", *range(1000))
+        assert "use fewer keys" in error_of(connection, "PFMERGE", "merged", *["log"] * MANY)
+        assert connection.command("EXISTS", "merged") == 0
+        assert connection.command("PFMERGE", "merged", *["log"] * 4000) == "OK"
+
+
 if __name__ == "__main__":
     sys.exit(run_tests(globals()))
