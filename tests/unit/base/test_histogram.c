@@ -107,7 +107,7 @@ static void test_percentiles_match_sorted_values(void **state) {
         }
         qsort(values, VALUES, sizeof values[0], compare_values);
         for (size_t i = 0; i < sizeof percents / sizeof percents[0]; i++) {
-            double exact_rank = VALUES * percents[i] / 100.0;
+            double exact_rank = (double)VALUES * percents[i] / 100.0;
             size_t rank = (size_t)exact_rank;
             if ((double)rank < exact_rank) {
                 rank++;
