@@ -16,6 +16,8 @@
 #include "members/witness.h"
 #include "pages/order.h"
 #include "repair/fence.h"
+#include "repair/readiness.h"
+#include "repair/recovery.h"
 #include "replica/due.h"
 #include "replica/label.h"
 #include "replica/replica.h"
@@ -158,6 +160,8 @@ static void link_come_up(struct shard *shard, struct link *link) {
         link_wake(shard, link);
         witness_tell(shard, &link->output);
         users_link_up(shard, link);
+        recovery_link_up(shard, link);
+        readiness_update(shard);
     }
     if (shard->is_leaving) {
         leaving_tell(shard, link);

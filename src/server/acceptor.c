@@ -4,6 +4,7 @@
 #include "core/counters.h"
 #include "server/certificates.h"
 #include "server/connection.h"
+#include "server/information.h"
 #include "server/lookup.h"
 #include "server/operator_socket.h"
 #include "tls/tls.h"
@@ -449,6 +450,7 @@ void acceptor_welcome(struct acceptor *acceptor) {
         return;
     }
     acceptor->is_welcoming = true;
+    information_publish(acceptor->loop); /* so that the readiness probe does not answer from older figures */
     while ((node = list_take_first(&acceptor->early)) != NULL) {
         accept_client(acceptor, CONTAINER_OF(node, struct arrival, node));
     }

@@ -50,12 +50,12 @@ void data_loss_beat(struct shard *shard) {
     struct data_loss *loss = shard->data_loss;
     struct loss_report *report = &loss->report;
     bool has_all_records = true;
-    for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
+    for (size_t index = 0; index < ring_member_count(shard->ring); index++) {
         const struct member_facts *facts = &shard->records->of[index];
         report->found_ms = later(report->found_ms, facts->condition.loss.found_ms);
         report->acknowledged_ms = later(report->acknowledged_ms, facts->condition.loss.acknowledged_ms);
         if (index != shard->self.value && facts->generation == 0 &&
-            peer_is_alive(shard, (struct member_index){index})) {
+            peer_is_alive(shard, (struct member_index){(uint16_t)index})) {
             has_all_records = false;
         }
     }

@@ -5,6 +5,7 @@
 #include "links/lane.h"
 #include "members/advance.h"
 #include "members/council.h"
+#include "members/data_loss.h"
 #include "members/roster.h"
 #include "members/stage.h"
 #include "members/troubles.h"
@@ -342,6 +343,9 @@ void members_asked(struct shard *shard, const struct operation *operation, const
         answer_problem(shard, origin, stage_remove(shard, id));
     } else if (question == MEMBERS_COMMIT) {
         commit(shard, &reader, origin);
+    } else if (question == MEMBERS_ACKNOWLEDGE_LOSS) {
+        data_loss_acknowledge(shard);
+        answer_problem(shard, origin, NULL);
     } else if (question == MEMBERS_SEEK) {
         seek(shard, &reader, origin);
     } else {

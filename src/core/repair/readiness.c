@@ -59,9 +59,9 @@ static uint64_t pending_hints(const struct shard *shard) {
     if (!shard_is_first(shard) || !lanes_reach_all(shard)) {
         return 0;
     }
-    for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
+    for (size_t index = 0; index < ring_member_count(shard->ring); index++) {
         const struct member_facts *facts = &shard->records->of[index];
-        if (index != shard->self.value && ring_is_awaited(shard->ring, (struct member_index){index})) {
+        if (index != shard->self.value && ring_is_awaited(shard->ring, (struct member_index){(uint16_t)index})) {
             pending += facts->generation == 0 ? UINT32_MAX : facts->condition.hints; /* no record yet: assume many */
         }
     }

@@ -10,6 +10,7 @@
 #include "server/monitor/pages.h"
 #include "server/monitor/state.h"
 #include "server/monitor/visitor.h"
+#include "server/probe.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -177,9 +178,16 @@ static bool answer_health(struct monitor *monitor, struct visitor *visitor) {
     if (!is_ready && !view_equal(visitor->request.path, VIEW("/health/live"))) {
         return false;
     }
-    bool is_well = !is_ready || serves(monitor->node);
-    say(monitor, visitor, is_well ? 200 : 503,
-        is_well ? "ok\n" : "The node does not take clients: it starts, or stops.\n");
+    enum readiness_state state = probe_state(monitor->node);
+    if (is_ready && !serves(monitor->node)) {
+        say(monitor, visitor, 503, "The node does not take clients: it starts, or stops.\n");
+    } else if (is_ready && state != READINESS_READY) {
+        char text[256];
+        (void)snprintf(text, sizeof(text), "The node %s.\n", probe_explanation(state));
+        say(monitor, visitor, 503, text);
+    } else {
+        say(monitor, visitor, 200, "ok\n");
+    }
     return true;
 }
 
