@@ -293,6 +293,7 @@ struct whole {
     struct router router;
     struct coordinator coordinator;
     struct waits waits;
+    struct held_replies held_replies;
     struct reservations reservations;
     struct takes takes;
     struct scripting scripting;
@@ -346,6 +347,7 @@ static struct shard *take_whole(struct arena *permanent) {
     shard->router = &whole->router;
     shard->coordinator = &whole->coordinator;
     shard->waits = &whole->waits;
+    shard->held_replies = &whole->held_replies;
     shard->reservations = &whole->reservations;
     shard->takes = &whole->takes;
     shard->scripting = &whole->scripting;
@@ -384,6 +386,7 @@ static void requests_init(struct shard *shard) {
     router_init(shard);
     coordinator_init(shard);
     waits_init(shard);
+    held_replies_init(shard->held_replies);
     reservations_init(shard);
     takes_init(shard);
     holds_init(shard);
@@ -469,6 +472,7 @@ void shard_free(struct shard *shard) {
     router_release(shard);
     coordinator_release(shard);
     waits_release(shard);
+    held_replies_release(shard->held_replies);
     reservations_release(shard);
     takes_release(shard);
     scripting_release(shard);
@@ -515,7 +519,7 @@ uint32_t shard_requests_under_way(const struct shard *shard) {
 
 bool shard_has_left(const struct shard *shard) {
     return shard->is_leaving && shard->load.requests == 0 && shard->replica->parked.size == 0 &&
-           shard->progress->answers_owed == 0 && shard->waits->held.groups.size == 0 && leaving_is_heard(shard);
+           shard->progress->answers_owed == 0 && shard->held_replies->groups.size == 0 && leaving_is_heard(shard);
 }
 
 void shard_keep_trees(const struct shard *shard, struct buffer *list) {

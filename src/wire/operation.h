@@ -53,8 +53,8 @@ enum operation_flag {
         1 << 21, /* INSPECT: the clock of the key's shard there is to pass the time in `addend`; the answer's object is
                     its own time. UNCHANGED: it has, but would not after a restart yet. From PROTOCOL_WITH_FLOORS on */
     OPERATION_SETS_FLOOR = 1 << 22, /* PLAIN PUT of a large collection's root: all elements of before it are deleted */
-    /* With WAITS: the client will move the item to another list (requests/held_replies.h). From
-     * PROTOCOL_WITH_MOVE_WAITS on. */
+    /* With WAITS: the client will move the item to another list. PUT: a step of a woken client, which the reply to a
+     * push is waiting for. See requests/held_replies.h. From PROTOCOL_WITH_MOVE_WAITS on. */
     OPERATION_FOR_MOVE = 1 << 23,
     /* With ON_KEYS: an EXEC that its session can also run command by command (front/batches.h). It runs in the
      * session's own shard, so it is never sent anywhere, and no lost message leaves a read in doubt. */

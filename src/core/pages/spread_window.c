@@ -120,7 +120,7 @@ static void tell_ready(struct shard *shard, struct spread_job *job, bool has_any
     bool may_wait = job->operation.offset > 0;
     struct view passed_on =
         waits && has_any && !may_wait ? arena_copy(&shard->scratch, job->operation.key) : (struct view){0};
-    if (waits) {
+    if (waits && !may_wait) {
         held_replies_mover_done(shard, job->operation.key, job->operation.addend, &job->origin);
     }
     if (waits && !has_any && may_wait) {

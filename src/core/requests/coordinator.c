@@ -633,7 +633,8 @@ void request_finish(struct shard *shard, struct request *request, const struct r
     if (told.outcome == OUTCOME_DONE && request->taken.size > 0) {
         reservations_remove(shard, request->operation.key, blob_view(&request->taken));
     }
-    if (!held_replies_take(shard, &request->operation, request->begun, &request->origin, &told)) {
+    bool wakes_mover = waits_has_mover(shard, request->operation.key);
+    if (!held_replies_take(shard, &request->operation, request->begun, wakes_mover, &request->origin, &told)) {
         router_answer(shard, &request->origin, &told);
     }
     request_finish_riders(shard, request, result);

@@ -515,13 +515,14 @@ static void relay_join_crowd(struct shard *shard, struct relay *leader, struct r
 /* Forwards, writes of one key one after the other. SETs would otherwise overtake each other: a session has several
  * under way, and they may go to different owners, and be tried again. Of all others only the first is in doubt when its
  * owner dies; but where many want the same key they go at once, and the owner does scripts that wait for it as one.
- * What is to hold the key stands in line there, where all can see who waits for whom. */
+ * What is to hold the key stands in line there, where all can see who waits for whom.
+ * A step of a move skips the line, because the push at its head may be waiting for that move (held_replies.h). */
 static void route_away(struct shard *shard, const struct operation *operation, const struct origin *origin,
                        struct partition partition) {
     struct relay *relay = relay_new(shard, operation, origin, partition);
     relay->deadline = instant_after_ms(relay->deadline, progress_pace_ms(relay->encoded.size));
     shard->router->forwarded++;
-    if (!operation_is_write(operation) || (operation->flags & OPERATION_HOLD) != 0) {
+    if (!operation_is_write(operation) || (operation->flags & (OPERATION_HOLD | OPERATION_FOR_MOVE)) != 0) {
         relay_try(shard, relay);
         return;
     }

@@ -29,14 +29,12 @@ void waits_init(struct shard *shard) {
     list_init(&shard->waits->woken);
     pool_init(&shard->waits->crowd_pool, sizeof(struct crowd), 32);
     pool_init(&shard->waits->wait_pool, sizeof(struct wait), 64);
-    held_replies_init(&shard->waits->held);
 }
 
 void waits_release(struct shard *shard) {
     map_release(&shard->waits->crowds);
     pool_release(&shard->waits->crowd_pool);
     pool_release(&shard->waits->wait_pool);
-    held_replies_release(&shard->waits->held);
 }
 
 static struct crowd *find_crowd(const struct shard *shard, struct view key) {
@@ -66,13 +64,13 @@ static void forget_if_empty(struct shard *shard, struct crowd *crowd) {
     }
 }
 
-/* Answers whoever waits: 1, there may be something, or 0. */
+/* Answers whoever waits: 1, there may be something, or 0. 2 is 1 with a request to report back (held_replies.h). */
 static void end(struct shard *shard, struct wait *wait, bool is_woken) {
     struct origin origin = wait->origin;
     struct crowd *crowd = wait->crowd;
     struct result result = {.outcome = OUTCOME_DONE, .object = is_woken ? VIEW(":1\r\n") : VIEW(":0\r\n")};
-    if (wait->is_for_move && is_woken) {
-        held_replies_mover_woken(shard, blob_view(&crowd->key), wait->waiter, &origin);
+    if (is_woken && held_replies_mover_woken(shard, blob_view(&crowd->key), wait->waiter, &origin)) {
+        result.object = VIEW(":2\r\n");
     }
     crowd->mover_count -= wait->is_for_move ? 1 : 0;
     list_remove(&wait->link);
@@ -96,6 +94,7 @@ static struct wait *find_earlier(const struct crowd *crowd, const struct wait *t
 
 void waits_begin(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     struct view key = operation->key;
+    held_replies_mover_done(shard, key, operation->addend, origin);
     struct crowd *crowd = find_crowd(shard, key);
     struct wait *wait = pool_take(&shard->waits->wait_pool);
     if (crowd == NULL) {
@@ -159,5 +158,9 @@ void waits_wake(struct shard *shard, struct view key, uint32_t count) {
 }
 
 void waits_on_alarm(struct shard *shard, struct alarm *alarm) {
-    end(shard, CONTAINER_OF(alarm, struct wait, alarm), false);
+    struct wait *wait = CONTAINER_OF(alarm, struct wait, alarm);
+    if (wait->is_for_move) {
+        held_replies_mover_retries(shard, blob_view(&wait->crowd->key), wait->waiter, &wait->origin);
+    }
+    end(shard, wait, false);
 }

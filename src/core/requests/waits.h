@@ -21,7 +21,6 @@ struct waits {
     struct list woken; /* crowds; empty between steps */
     struct pool crowd_pool;
     struct pool wait_pool;
-    struct held_replies held;
 };
 
 void waits_init(struct shard *shard);

@@ -138,6 +138,7 @@ struct shard {
     struct router *router;
     struct coordinator *coordinator;
     struct waits *waits;
+    struct held_replies *held_replies;
     struct reservations *reservations;
     struct takes *takes;
     struct scripting *scripting;

@@ -82,6 +82,7 @@ static void gather_told(struct answer *answer) {
         return;
     }
     blocking->left--;
+    blocking->must_report = blocking->must_report || view_equal(answer->result->object, VIEW(":2\r\n"));
     blocking->has_failed = blocking->has_failed || answer->result->outcome != OUTCOME_DONE;
     if (blocking->is_asking) {
         blocking->was_woken = blocking->was_woken || is_there || blocking->left == 0;
@@ -145,11 +146,11 @@ static bool is_reported_move(const struct front *front, const struct blocking *b
     return blocking->is_move && front->port.all_speak(front->port.self, PROTOCOL_WITH_MOVE_WAITS);
 }
 
-static const struct pending_kind move_over_kind = {.finish = finish_told, .outlives_session = true};
+static const struct pending_kind report_kind = {.finish = finish_told, .outlives_session = true};
 
-void blocking_end_move(struct answer *answer, struct view key) {
+void blocking_report_done(struct answer *answer, struct view key) {
     const struct blocking *blocking = blocking_of(answer->pending);
-    if (blocking->turn == 0 || !is_reported_move(answer->front, blocking)) {
+    if (!blocking->must_report) {
         return;
     }
     const struct operation report = {
@@ -159,7 +160,7 @@ void blocking_end_move(struct answer *answer, struct view key) {
         .value = question(answer, blocking),
         .addend = (int64_t)answer->pending->session_id,
     };
-    pending_submit(answer->front, pending_begin_apart(answer->front, &move_over_kind), 0, &report);
+    pending_submit(answer->front, pending_begin_apart(answer->front, &report_kind), 0, &report);
 }
 
 bool blocking_begin(struct answer *answer, const struct view *keys, uint32_t count) {
@@ -197,6 +198,7 @@ bool blocking_begin_with(struct answer *answer, const struct view *keys, const s
     uint32_t time_ms = turn_ms(front, blocking);
     uint32_t for_move = is_reported_move(front, blocking) ? OPERATION_FOR_MOVE : 0;
     blocking->turn++;
+    blocking->must_report = blocking->must_report || for_move != 0;
     blocking->left = count;
     blocking->is_asking = true;
     blocking->was_woken = false;

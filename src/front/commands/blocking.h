@@ -18,6 +18,7 @@ enum { BLOCKING_TURN_MS = 2000 };
 /* Kept with the pending command. */
 struct blocking {
     bool may_wait;
+    bool must_report;    /* a key's coordinator may hold the reply to a push until this command is done */
     bool is_move;        /* BLMOVE or BRPOPLPUSH */
     bool is_over;        /* its time, or somebody ended it (CLIENT UNBLOCK), ... */
     bool is_refused;     /* ... with an error */
@@ -53,8 +54,13 @@ bool blocking_begin_with(struct answer *answer, const struct view *keys, const s
  * empty: as in Redis, the type matters only when the command arrives. */
 bool blocking_skips_reply(struct answer *answer);
 
-/* From a move's last next(): tells the key's coordinator, which may be holding the reply to the push that woke it. */
-void blocking_end_move(struct answer *answer, struct view key);
+/* Flags to add to each operation of the command. */
+static inline uint32_t blocking_step_flags(const struct blocking *blocking) {
+    return blocking->must_report ? OPERATION_FOR_MOVE : 0;
+}
+
+/* From the last next(), for each key: tells the key's coordinator that the command is done, if it asked to be told. */
+void blocking_report_done(struct answer *answer, struct view key);
 
 /* From finish(), when nothing came: true, with the error written, if somebody ended it so. */
 bool blocking_was_refused(struct answer *answer);

@@ -233,10 +233,11 @@ static bool next_move(struct answer *answer, struct operation *ret_operation) {
         }
     }
     if (move->state == MOVE_OVER || move->blocking.is_over) {
-        blocking_end_move(answer, arena_copy(answer->arena, names_of(answer).from));
+        blocking_report_done(answer, arena_copy(answer->arena, names_of(answer).from));
         return false;
     }
     *ret_operation = move->is_of_set ? step_of_set(answer, move->state) : step_of_list(answer, move);
+    ret_operation->flags |= blocking_step_flags(&move->blocking);
     return true;
 }
 

@@ -161,12 +161,14 @@ static bool next_pop(struct answer *answer, struct operation *ret_operation) {
     }
     if (pops->state == POP_TAKE || pops->state == POP_LEAVE) {
         *ret_operation = step_with_item(answer, pops);
+        ret_operation->flags |= blocking_step_flags(&pops->blocking);
         return true;
     }
     while (pops->state == POP_ASK && !pops->blocking.is_over && pending->tally.failed == 0) {
         if (pops->next < pops->count) {
             struct pop_key key = key_at(answer, pops->next++);
             *ret_operation = operation_on(answer, key.key, key.command);
+            ret_operation->flags |= blocking_step_flags(&pops->blocking);
             return true;
         }
         struct view *names = ARENA_ARRAY(answer->arena, struct view, pops->count);
@@ -177,6 +179,9 @@ static bool next_pop(struct answer *answer, struct operation *ret_operation) {
         if (blocking_begin(answer, names, pops->count)) {
             return false;
         }
+    }
+    for (uint32_t i = 0; pops->blocking.must_report && i < pops->count; i++) {
+        blocking_report_done(answer, arena_copy(answer->arena, key_at(answer, i).key));
     }
     return false;
 }
