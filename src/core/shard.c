@@ -208,6 +208,7 @@ static void shard_open_front(struct shard *shard) {
         .placement = cluster_view_placement,
         .publish = publish_spread,
         .show = publish_show,
+        .script_log = shard->options.driver.script_log,
     };
     shard->front = front_new(options, port);
     front_take_users(shard->front, shard->users->version, users_table(shard));

@@ -2,6 +2,7 @@
 
 #include "front/commands/commands.h"
 #include "front/lookup.h"
+#include "front/reports.h"
 #include "front/scripted.h"
 #include "front/users.h"
 #include "front/watched.h"
@@ -152,6 +153,7 @@ static void encode(struct call *exec, const struct look *look, struct batch_plan
         .protocol = (uint8_t)session->protocol,
         .database = session->database,
         .kind = SCRIPT_BATCH,
+        .reporting = report_wanted(exec->front),
     };
     message.watched = watched_keys(session, exec->turn->arena, &message.watched_count);
     buffer_init(&plan->encoded);

@@ -146,13 +146,25 @@ static bool has_word(const struct view *arguments, size_t from, size_t count, st
     return is_there;
 }
 
+/* As in Redis, a malformed call counts as a write. */
+static bool bitfield_only_reads(const struct view *arguments, size_t count) {
+    size_t place = 2;
+    while (place < count) {
+        bool is_get = view_equal_ignoring_case(arguments[place], VIEW("get"));
+        if (!is_get && !view_equal_ignoring_case(arguments[place], VIEW("overflow"))) {
+            return false;
+        }
+        place += is_get ? 3 : 2;
+    }
+    return place == count;
+}
+
 /* SET reads for GET alone, and BITFIELD writes unless GET is all that it does. */
 static uint32_t flags_by_options(const struct command *command, const struct view *arguments, size_t count) {
     if (view_equal(view_of_string(command->name), VIEW("set"))) {
         return has_word(arguments, 3, count, VIEW("get")) ? command->keys.flags : KEY_OW | KEY_UPDATE;
     }
-    bool writes = has_word(arguments, 2, count, VIEW("set")) || has_word(arguments, 2, count, VIEW("incrby"));
-    return writes ? command->keys.flags : KEY_RO | KEY_ACCESS;
+    return bitfield_only_reads(arguments, count) ? KEY_RO | KEY_ACCESS : command->keys.flags;
 }
 
 uint32_t command_key_flags(const struct command *command, const struct view *arguments, size_t count, size_t key) {

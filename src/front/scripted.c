@@ -2,6 +2,7 @@
  * without one. */
 #include "front/scripted.h"
 
+#include "front/commands/commands.h"
 #include "front/users.h"
 
 static bool is_one_of(const struct command *command, const char *const *names, size_t count) {
@@ -21,14 +22,43 @@ bool command_runs_on_copies(const struct command *command) {
     return (command->flags & never) == 0 && !is_own && (command->keys.first != 0 || is_known);
 }
 
-/* A script may also choose a database, and ask which keys there are: that was so before it began. */
+/* A script may also choose a database, and run commands that only describe the keys, the node or the cluster. It may
+ * not run FLUSHALL or SLOWLOG RESET: they would take effect even in a run that is then discarded. */
 static bool script_may_call(const struct command *command) {
-    static const char *const more[] = {"select", "keys", "scan", "dbsize"};
-    return command_runs_on_copies(command) || is_one_of(command, more, sizeof(more) / sizeof(more[0]));
+    static void (*const handlers[])(struct call *) = {
+        run_select,
+        run_keys,
+        run_scan,
+        run_dbsize,
+        run_randomkey,
+        run_info,
+        run_cluster,
+        run_nothing,
+        run_help,
+        run_slowlog_get,
+        run_slowlog_len,
+        run_pubsub_channels,
+        run_pubsub_numpat,
+        run_pubsub_numsub,
+        run_pubsub_shardchannels,
+        run_pubsub_shardnumsub,
+        run_command,
+        run_command_count,
+        run_command_docs,
+        run_command_info,
+        run_command_list,
+        run_command_getkeys,
+        run_command_getkeysandflags,
+    };
+    bool is_listed = false;
+    for (size_t i = 0; i < sizeof(handlers) / sizeof(handlers[0]) && !is_listed; i++) {
+        is_listed = command->run == handlers[i];
+    }
+    return is_listed && (command->flags & COMMAND_NOSCRIPT) == 0;
 }
 
 static const char *problem_of_command(const struct command *command, const struct front_call *called) {
-    if (!(called->is_of_script ? script_may_call(command) : command_runs_on_copies(command))) {
+    if (!command_runs_on_copies(command) && !(called->is_of_script && script_may_call(command))) {
         return "ERR This Redis command is not allowed from script";
     }
     bool writes = command_counts_as_write(command);
@@ -43,6 +73,16 @@ const struct command *command_named(const struct front *front, const struct view
         command = subcommand != NULL ? subcommand : command;
     }
     return command;
+}
+
+void front_describe_node_as(struct front *front, const struct front *of_clients) {
+    ENSURE(front->port.self == of_clients->port.self);
+    front->port.information = of_clients->port.information;
+    front->port.cluster_command = of_clients->port.cluster_command;
+    front->options.shard_index = of_clients->options.shard_index;
+    front->options.shard_count = of_clients->options.shard_count;
+    front->options.moved_port_offset =
+        of_clients->options.answers_for_cluster ? of_clients->options.moved_port_offset : 0;
 }
 
 bool front_has_command(const struct front *front, const struct view *arguments, size_t count) {

@@ -1,6 +1,7 @@
 #include "server/loop.h"
 
 #include "base/ensure.h"
+#include "server/script_log.h"
 #include "server/acceptor.h"
 #include "server/backup.h"
 #include "server/certificates.h"
@@ -698,6 +699,7 @@ void loop_init(struct loop *loop, struct node *node, uint32_t index, struct leaf
         .backup = driver_backup,
         .ask_password = driver_ask_password,
         .draw = driver_draw,
+        .script_log = script_log,
         .trace = driver_trace,
     };
     loop->shard = shard_new(&complete, moment_of_node(node));

@@ -122,6 +122,14 @@ bool scripting_ask(struct shard *shard, struct view question, struct result *ret
     return false;
 }
 
+static void ask_thread(struct shard *shard, const struct operation *operation, struct result *ret_result) {
+    struct buffer question;
+    buffer_init(&question);
+    scripting_question_encode(&question, operation);
+    (void)scripting_ask(shard, buffer_view(&question), ret_result);
+    buffer_release(&question);
+}
+
 /* Every operation is done on the copy, at once. */
 static void submit(void *self, const struct operation *operation, uint64_t token) {
     struct shard *shard = self;
@@ -129,6 +137,8 @@ static void submit(void *self, const struct operation *operation, uint64_t token
     struct result result;
     if (operation->kind == OPERATION_LIST) {
         (void)scripting_ask(shard, operation->value, &result);
+    } else if (operation->kind == OPERATION_THREAD) {
+        ask_thread(shard, operation, &result);
     } else {
         struct scripting_key *key = key_at_hand(scripting, operation->key);
         uint64_t seed = rng_next(&scripting->rng);
@@ -199,6 +209,7 @@ static void open_front(struct shard *shard) {
         .publish = publish,
     };
     scripting->front = front_new(options, port);
+    front_describe_node_as(scripting->front, shard->front);
     scripting->session =
         front_open(scripting->front, NULL, &(struct client_ends){.address = "", .local_address = "", .descriptor = -1},
                    shard_now(shard));
@@ -321,6 +332,11 @@ static enum script_permission check(void *self, const struct view *arguments, si
                : SCRIPT_MAY_NOT;
 }
 
+static void write_log(void *self, int level, struct view text) {
+    const struct running *running = self;
+    front_report_log(running->shard->scripting->front, level, text);
+}
+
 static bool is_overdue(void *self) {
     const struct running *running = self;
     return has_worked_for(running->shard, SCRIPTING_SCRIPT_MS_MAX);
@@ -341,6 +357,7 @@ static bool run_script(struct running *running, struct buffer *reply) {
     struct script_world world = {
         .self = running,
         .call = call,
+        .log = write_log,
         .check = check,
         .is_overdue = shard->options.driver.worked == NULL ? NULL : is_overdue,
     };
@@ -441,6 +458,7 @@ enum scripting_end scripting_run(struct shard *shard, const struct script_messag
     struct running running = {shard, message, message->database};
     size_t before = buffer_size(reply);
     begin_run(shard, keys, key_count, chance);
+    front_report_begin(scripting->front, message->reporting);
     bool is_whole = message->kind != SCRIPT_IN_LUA ? run_batch(&running, reply) : run_script(&running, reply);
     if (is_whole && buffer_size(reply) - before > shard->load.budget.reply_bytes) {
         is_whole = refuse(scripting, VIEW(LIMIT_ERROR_REPLY));
@@ -453,6 +471,7 @@ enum scripting_end scripting_run(struct shard *shard, const struct script_messag
     }
     front_take_counts(shard->front, scripting->front, is_whole && !lacks && message->kind != SCRIPT_COMMAND);
     if (is_whole && !lacks) {
+        front_report_finish(scripting->front, reply, before, shard->load.budget.reply_bytes);
         return SCRIPTING_DONE;
     }
     for (size_t i = 0; i < key_count; i++) {

@@ -70,6 +70,8 @@ struct shard_driver {
     enum password_outcome (*ask_password)(void *self, struct view question, uint64_t token, struct buffer *ret_answer);
     /* Random bytes that nobody can guess. NULL: the shard's own will do. */
     void (*draw)(void *self, uint8_t *ret_bytes, size_t size);
+    /* redis.log(): see front_port. NULL: there is no log. */
+    void (*script_log)(int level, struct view text);
     /* What happened, for checkers and people (shared/trace.h). NULL: nobody listens. */
     void (*trace)(void *self, const struct trace_record *record);
     /* Records of single keys (stamped, stored, repaired, second round) are wanted too, not only those of peers. */

@@ -364,7 +364,8 @@ static void write_keys(struct call *call, bool has_flags) {
          key = command_next_key(command, arguments, count, key)) {
         keys++;
     }
-    if (keys == 0 && !command_runs_script(command)) {
+    size_t keys_min = command_runs_script(command) ? 0 : command->later_keys.counted_by != 0 ? 2 : 1;
+    if (keys < keys_min) {
         call_error(call, VIEW("ERR Invalid arguments specified for command"));
         return;
     }

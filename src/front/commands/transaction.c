@@ -2,6 +2,7 @@
  * cluster and on many keys at a time, run in order and are answered together, and nothing isolates them. */
 #include "front/batches.h"
 #include "front/commands/commands.h"
+#include "front/denials.h"
 #include "front/monitors.h"
 #include "front/reports.h"
 #include "front/watched.h"
@@ -104,7 +105,10 @@ static void submit(struct call *call, const struct pending_kind *kind, struct ba
 static void run_batch(struct call *call) {
     struct session *session = call->session;
     struct batch_plan plan;
-    if (!batch_plan(call, &plan)) {
+    call->is_tentative = true;
+    bool is_planned = batch_plan(call, &plan);
+    call->is_tentative = false;
+    if (!is_planned) {
         return;
     }
     if ((plan.is_in_one_piece || session->watched_count > 0) && call_must_wait_alone(call)) {
@@ -112,6 +116,7 @@ static void run_batch(struct call *call) {
         return;
     }
     if (plan.is_in_one_piece) {
+        denials_add_of_batch(call);
         monitors_show_batch(call);
         if (!plan.may_fall_back) {
             session_end_batch(call->front, session);
