@@ -4,6 +4,7 @@
 #include "types/commands.h"
 #include "types/random.h"
 #include "types/scan.h"
+#include "version/counter_fold.h"
 
 static struct collection *open_hash(struct type_call *call) {
     return type_open(call, VALUE_FIELD);
@@ -84,6 +85,11 @@ void type_gramme_hset(struct type_call *call) {
     }
     if (count_beside(call, call->arguments[2]) >= LIMIT_SIBLINGS) {
         type_error(call, VIEW("ERR too many siblings: read the field and write with its context"));
+        return;
+    }
+    if (counter_fold_outdates(call->object, call->follows)) {
+        type_error(call, VIEW("ERR the field's counters were folded after this context was read, so nothing was "
+                              "written: read the field again and write with its new context"));
         return;
     }
     collection_set_following(hash, call->arguments[2], call->arguments[3], call->follows);

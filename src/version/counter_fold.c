@@ -42,8 +42,9 @@ static uint64_t checksum_of(const struct object *object, const struct ended_coun
 /* ---- finding folds ---- */
 
 struct tally {
-    const struct value *live; /* any counter of a running process */
+    const struct value *ended; /* any counter of an ended process */
     uint32_t ended_count;
+    bool has_live;
 };
 
 static uint32_t count_ended(const struct object *object, const uint64_t *live_runs) {
@@ -70,18 +71,19 @@ uint32_t counter_folds_find(const struct object *object, const uint64_t *live_ru
         }
         struct tally *tally = &tallies[name_index_add(&names, element_name(value))];
         if (actor_has_ended(live_runs, value->dot.actor)) {
+            tally->ended = value;
             tally->ended_count++;
         } else {
-            tally->live = value;
+            tally->has_live = true;
         }
     }
     uint32_t count = 0;
     for (uint32_t i = 0; i < names.count && count < max; i++) {
-        if (tallies[i].live == NULL || tallies[i].ended_count < COUNTER_FOLD_MIN) {
+        if (tallies[i].ended_count < (tallies[i].has_live ? COUNTER_FOLD_MIN : COUNTER_FOLD_IDLE_MIN)) {
             continue;
         }
         /* The tally goes by name alone, and a key can hold a field and a member of one name after a type conflict. */
-        struct ended_counters ended = ended_counters_of(object, live_runs, tallies[i].live, arena);
+        struct ended_counters ended = ended_counters_of(object, live_runs, tallies[i].ended, arena);
         if (ended.count >= COUNTER_FOLD_MIN) {
             ret_folds[count++] = (struct counter_fold){ended.values[0].dot.actor, checksum_of(object, &ended)};
         }
@@ -198,4 +200,54 @@ bool counter_fold_apply(const struct object *object, const uint64_t *live_runs, 
     }
     *ret_folded = folded_object(object, &ended, arena);
     return true;
+}
+
+/* ---- copies and contexts from before a fold ---- */
+
+/* Only a fold gives a counter a later time under the same dot. */
+static bool has_survived_fold(const struct object *held, const struct value *counter) {
+    const struct value *same = object_find(held, counter->dot);
+    return same != NULL && same->time.value > counter->time.value;
+}
+
+struct object counter_fold_filter_backup(const struct object *held, const struct object *backup, struct arena *arena) {
+    struct name_index folded = name_index_new(backup->value_count, backup->context.greatest.value, arena);
+    for (uint32_t i = 0; i < backup->value_count; i++) {
+        if (is_element_counter(&backup->values[i]) && has_survived_fold(held, &backup->values[i])) {
+            (void)name_index_add(&folded, element_name(&backup->values[i]));
+        }
+    }
+    if (folded.count == 0) {
+        return *backup;
+    }
+    struct value *kept = ARENA_ARRAY(arena, struct value, backup->value_count);
+    struct value *dropped = ARENA_ARRAY(arena, struct value, backup->value_count);
+    struct object filtered = *backup;
+    uint32_t dropped_count = 0;
+    filtered.values = kept;
+    filtered.value_count = 0;
+    for (uint32_t i = 0; i < backup->value_count; i++) {
+        const struct value *value = &backup->values[i];
+        /* A counter that is still held must stay in the backup, or the merge would take it for removed. */
+        if (is_element_counter(value) && name_index_find(&folded, element_name(value)) < folded.count &&
+            object_counter_of(held, value->dot.actor) == NULL) {
+            dropped[dropped_count++] = *value;
+        } else {
+            kept[filtered.value_count++] = *value;
+        }
+    }
+    filtered.context = counter_reset(&backup->context, dropped, dropped_count, arena);
+    return filtered;
+}
+
+bool counter_fold_outdates(const struct object *object, const struct context *context) {
+    for (uint32_t i = 0; i < context->reset_count; i++) {
+        const struct reset *seen = &context->resets[i];
+        const struct value *held = object_find(object, seen->dot);
+        if (held != NULL && is_element_counter(held) &&
+            (counter_sum(held) != seen->sum || held->time.value > context->greatest.value)) {
+            return true;
+        }
+    }
+    return false;
 }

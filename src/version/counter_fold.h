@@ -24,7 +24,11 @@
 
 #include "version/object.h"
 
-enum { COUNTER_FOLD_MIN = 8 }; /* counters of ended processes on one element */
+/* Both count the counters of ended processes on one element. */
+enum {
+    COUNTER_FOLD_MIN = 8,
+    COUNTER_FOLD_IDLE_MIN = 64, /* if no running process has incremented the element */
+};
 
 /* `live_runs` has one bit for the run tag of each running process. A process that has ended can share its tag with a
  * running one; its actors then count as live until that one ends too. */
@@ -38,14 +42,20 @@ struct counter_fold {
     uint64_t checksum; /* of all the element's counters whose processes have ended */
 };
 
-/* Finds up to `max` elements that are worth folding, and returns how many it found. Only an element that a running
- * process has incremented qualifies: the others are not growing, and restoring their backup again must stay harmless.
- */
+/* Finds up to `max` elements that are worth folding, and returns how many it found. An element that no running process
+ * has incremented is not growing, so it qualifies only if it has very many counters. */
 uint32_t counter_folds_find(const struct object *object, const uint64_t *live_runs, struct arena *arena,
                             struct counter_fold *ret_folds, uint32_t max);
 /* Returns false if the object does not hold exactly the counters that the fold names, or if they expire at different
  * times. */
 bool counter_fold_apply(const struct object *object, const uint64_t *live_runs, struct counter_fold fold,
                         struct arena *arena, struct object *ret_folded);
+
+/* Returns the backup without the counters that a fold in `held` already contains. A merge alone would bring them back
+ * once their actors have been pruned from the version vector. */
+struct object counter_fold_filter_backup(const struct object *held, const struct object *backup, struct arena *arena);
+/* Whether a fold has changed a counter that a client's context names. The surviving counter can then contain increments
+ * that the client has not seen, and nothing records which. */
+bool counter_fold_outdates(const struct object *object, const struct context *context);
 
 #endif

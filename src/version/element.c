@@ -205,7 +205,8 @@ static uint64_t counter_actor(const struct rewriting *rewriting, enum element_pa
     const struct object *object = rewriting->object;
     uint64_t key_actor = rewriting->stamp->dot.actor;
     uint64_t actor = part_actor(object, key_actor, counter_type_of(rewriting->write), part, name);
-    if (object->context.vector_count < ELEMENT_OWN_ACTORS_MAX || last_event_of(&object->context, actor) != 0) {
+    bool reuses = rewriting->stamp->may_reuse_actors && object->context.vector_count >= ELEMENT_OWN_ACTORS_MAX;
+    if (!reuses || last_event_of(&object->context, actor) != 0) {
         return actor;
     }
     actor = first_pooled_actor(key_actor, part);
@@ -215,21 +216,14 @@ static uint64_t counter_actor(const struct rewriting *rewriting, enum element_pa
     return actor;
 }
 
-uint32_t elements_own_counters(const struct object *object, uint64_t actor, const struct element_write *write,
-                               struct arena *arena, const struct value ***ret_counters) {
-    const struct value **counters = ARENA_ARRAY(arena, const struct value *, (size_t)ELEMENT_PART_COUNT * write->count);
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < write->count; i++) {
-        for (int part = 0; write->changes[i].verb == ELEMENT_ADD && part < ELEMENT_PART_COUNT; part++) {
-            uint64_t own =
-                part_actor(object, actor, counter_type_of(write), (enum element_part)part, write->changes[i].name);
-            const struct value *counter = object_counter_of(object, own);
-            counters[count] = counter;
-            count += counter != NULL ? 1 : 0;
-        }
+bool counter_belongs_to(const struct value *counter, uint64_t key_actor) {
+    uint64_t actor = counter->dot.actor;
+    if (!value_is_element(counter)) {
+        return actor == key_actor;
     }
-    *ret_counters = counters;
-    return count;
+    enum element_part part = element_counter_part(counter);
+    return actor - first_pooled_actor(key_actor, part) < ACTOR_POOL_SIZE ||
+           actor == adding_actor(key_actor, counter->type, part, element_name(counter));
 }
 
 static void add_part(struct rewriting *rewriting, struct element_change *change, enum element_part part,

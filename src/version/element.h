@@ -74,7 +74,8 @@ struct element_change {
 };
 
 /* Until the key's version vector has this many entries, each incremented element gets actors of its own. After that,
- * the actors of removed counters are reused. */
+ * the actors of removed counters are reused if the stamp allows it. Release 0.2.0 would store an invalid record when
+ * given the context of a reused actor. */
 enum { ELEMENT_OWN_ACTORS_MAX = 16384 };
 
 struct element_write {
@@ -88,9 +89,8 @@ struct element_write {
     uint64_t expires_at_ms; /* with replaces_all: the new hour; 0: none */
 };
 
-/* What the write would add to, of the counters of whoever has that actor under this key. */
-uint32_t elements_own_counters(const struct object *object, uint64_t actor, const struct element_write *write,
-                               struct arena *arena, const struct value ***ret_counters);
+/* Whether a write by `key_actor` can continue this counter of a string or an element. */
+bool counter_belongs_to(const struct value *counter, uint64_t key_actor);
 /* The object after the changes, at least one. Dot and time as for object_put(). `ret_alone`: the write alone, if it is
  * apart. */
 struct object elements_write(const struct object *object, const struct stamp *stamp, struct element_write *write,

@@ -128,12 +128,24 @@ bool flush_may_part(const struct flush *flush, struct hybrid_time first, struct 
     return is_parted || first.value <= flush->earlier.value;
 }
 
-static void tell_time(struct shard *shard, uint64_t id) {
+/* An empty or malformed payload stands for all databases. */
+static uint16_t databases_in(struct view payload) {
+    struct reader reader = reader_of(payload);
+    return payload.size == sizeof(uint16_t) ? read_u16(&reader) : DATABASES_ALL;
+}
+
+static void raise_told(struct flush *flush, uint16_t databases, struct hybrid_time time) {
+    struct floors floors = floors_at(databases, time);
+    (void)floors_raise(&flush->told, &floors);
+}
+
+static void tell_time(struct shard *shard, uint64_t id, uint16_t databases) {
     struct flush *flush = shard->flush;
     flush->asked = flush_is_asked(shard) ? flush->asked + 1 : 1;
     flush->asked_until = instant_after_ms(shard_now(shard), FLUSH_ASKED_MS);
-    flush->told = shard_time(shard);
-    everyone_answer(shard, QUESTION_FLUSH_ASK, id, flush->told);
+    struct hybrid_time time = shard_time(shard);
+    raise_told(flush, databases, time);
+    everyone_answer(shard, QUESTION_FLUSH_ASK, id, time);
 }
 
 static void keep_held(struct flush *flush, struct hybrid_time time) {
@@ -147,7 +159,7 @@ static void keep_held(struct flush *flush, struct hybrid_time time) {
 
 /* A time that lies too far ahead of this clock is not held: it would drag along all that is stamped here. Nor one that
  * came so late that additions have gone on from below it. */
-static void hold(struct shard *shard, uint64_t id, struct hybrid_time time) {
+static void hold(struct shard *shard, uint64_t id, struct hybrid_time time, uint16_t databases) {
     struct flush *flush = shard->flush;
     bool is_far = hybrid_time_wall(time).ms > shard_wall(shard).ms + CLOCK_SKEW_LIMIT_MS;
     if (is_far || time.value < flush->carried.value) {
@@ -157,7 +169,7 @@ static void hold(struct shard *shard, uint64_t id, struct hybrid_time time) {
     flush->undone = is_undone(shard) ? flush->undone + 1 : 1;
     flush->undone_until = instant_after_ms(shard_now(shard), FLUSH_ASKED_MS);
     keep_held(flush, time);
-    flush->told = time.value > flush->told.value ? time : flush->told;
+    raise_told(flush, databases, time);
     clock_observe(&shard->clock, shard_wall(shard), time);
     shard->up.stamp_again(shard);
     everyone_owe(shard->flush->held, id, time);
@@ -185,14 +197,13 @@ void flush_asked(struct shard *shard, enum question question, uint64_t id, struc
                  struct view payload) {
     shard->flush->words++;
     if (question == QUESTION_FLUSH_ASK) {
-        tell_time(shard, id);
+        tell_time(shard, id, databases_in(payload));
     } else if (question == QUESTION_FLUSH_HOLD) {
-        hold(shard, id, time);
+        hold(shard, id, time, databases_in(payload));
     } else if (question == QUESTION_FLUSH_DO) {
         do_flush(shard, id, time, DATABASES_ALL);
     } else if (payload.size == sizeof(uint16_t)) {
-        struct reader reader = reader_of(payload);
-        do_flush(shard, id, time, read_u16(&reader));
+        do_flush(shard, id, time, databases_in(payload));
     }
 }
 
@@ -208,6 +219,12 @@ static uint16_t databases_of(const struct shard *shard, const struct operation *
     return databases == 1 && !has_others ? DATABASES_ALL : 0;
 }
 
+static void ask(struct shard *shard, enum question question, struct hybrid_time time) {
+    uint16_t databases = htole16(shard->flush->begun);
+    bool is_all = shard->flush->begun == DATABASES_ALL;
+    everyone_ask(shard, question, time, is_all ? (struct view){0} : view_of(&databases, sizeof(databases)));
+}
+
 void flush_begin(struct shard *shard, const struct operation *operation, const struct origin *origin, bool has_others) {
     uint16_t databases = databases_of(shard, operation, has_others);
     if (databases == 0) {
@@ -216,23 +233,16 @@ void flush_begin(struct shard *shard, const struct operation *operation, const s
                               "nothing was done");
     } else if (everyone_begin(shard, operation, origin)) {
         shard->flush->begun = databases;
-        everyone_ask(shard, QUESTION_FLUSH_ASK, (struct hybrid_time){0}, (struct view){0});
+        ask(shard, QUESTION_FLUSH_ASK, (struct hybrid_time){0});
     }
-}
-
-static void ask_do(struct shard *shard, struct hybrid_time time) {
-    uint16_t databases = htole16(shard->flush->begun);
-    enum question question = question_of(shard->flush->begun);
-    everyone_ask(shard, question, time,
-                 question == QUESTION_FLUSH_DO ? (struct view){0} : view_of(&databases, sizeof(databases)));
 }
 
 void flush_all_answered(struct shard *shard, enum question question, struct hybrid_time time) {
     if (question == QUESTION_FLUSH_DO || question == QUESTION_FLUSH_SOME) {
         everyone_finish(shard, OUTCOME_DONE, "");
     } else if (question == QUESTION_FLUSH_HOLD || MUTANT(FLUSH_UNHELD)) {
-        ask_do(shard, time);
+        ask(shard, question_of(shard->flush->begun), time);
     } else {
-        everyone_ask(shard, QUESTION_FLUSH_HOLD, time, (struct view){0});
+        ask(shard, QUESTION_FLUSH_HOLD, time);
     }
 }

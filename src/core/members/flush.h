@@ -19,11 +19,12 @@
  * has forgotten that it held it.
  *
  * Flushes of one database and of another may run at once and be heard of in any order: floors rise each by itself, and
- * no word of one says anything of another. What holds clocks and additions back, ASK and HOLD, is common to all: that
- * costs an actor here and there, and loses nothing. A member that knows one floor alone would take DO for a flush of
- * everything, and lose what was acknowledged in the other databases; so DO of some databases is a question of its own,
- * which it cannot read, and is not asked while such a member is known. FLUSHDB in database 0 is then what it was before
- * there were others, a flush of everything, unless there are keys in others.
+ * no word of one says anything of another. ASK and HOLD delay additions in every database, but they name the databases
+ * being flushed, so that counters in the others keep their actors. Releases before 0.3.0 name none, which counts as
+ * all, and ignore the names. A member that knows one floor alone would take DO for a flush of everything, and lose what
+ * was acknowledged in the other databases; so DO of some databases is a question of its own, which it cannot read, and
+ * is not asked while such a member is known. FLUSHDB in database 0 is then what it was before there were others, a
+ * flush of everything, unless there are keys in others.
  *
  * A counter's sum (version/counter.h) contains what its actor added before, so one above the floor must contain nothing
  * from below. From ASK to HOLD, when no shard knows the floor yet, additions wait; from then on they begin with new
@@ -63,7 +64,7 @@ struct flush_debt {
 };
 
 struct flush {
-    struct hybrid_time told;     /* to the last who asked, or held: what a flush takes may lie as high as this */
+    struct floors told;          /* for each database, the highest time that a flush of it may remove */
     struct hybrid_time carried;  /* of the latest addition whose sum contains earlier ones, or of this shard's start */
     struct hybrid_time latest;   /* of the floors held here the greatest, ... */
     struct hybrid_time earlier;  /* ... and the next */
@@ -105,8 +106,8 @@ void flush_sum_carried(struct shard *shard, struct hybrid_time time);
 /* Of what was stamped from `first` to `last` a flush that is under way may take a part, and leave the rest. */
 bool flush_may_part(const struct flush *flush, struct hybrid_time first, struct hybrid_time last);
 /* The value may be below the floor of a flush that is under way, or was: what goes on from it must not be above. */
-static inline bool flush_may_take(const struct flush *flush, const struct value *value) {
-    return value->time.value <= flush->told.value;
+static inline bool flush_may_take(const struct flush *flush, struct view key, const struct value *value) {
+    return value->time.value <= floors_of_key(&flush->told, key).value;
 }
 
 #endif

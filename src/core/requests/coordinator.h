@@ -429,7 +429,7 @@ void request_hold(struct shard *shard, struct request *request, const struct cop
 void request_store_script(struct shard *shard, struct request *request, struct copy *copy);
 /* The same of a group's keys: of what was made on a copy, from that stamp on. */
 struct copy_in_use;
-void request_begin_sums_again(const struct shard *shard, struct copy *copy);
+void request_begin_sums_again(const struct shard *shard, struct view key, struct copy *copy);
 const char *request_problem_of_made(struct shard *shard, const struct copy *copy, const struct object *object);
 void request_made(struct shard *shard, struct request *request, struct copy *copy, const struct copy_in_use *made,
                   struct dot first);

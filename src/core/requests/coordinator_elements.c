@@ -182,18 +182,6 @@ static bool adds(const struct element_write *write) {
     return adds;
 }
 
-/* The actors that add to elements are made of the key's: if a flush may take one of their sums, it is given up. */
-static void begin_sums_again(const struct shard *shard, struct copy *copy, const struct element_write *write,
-                             struct arena *arena) {
-    const struct value **counters;
-    uint32_t count = elements_own_counters(&copy->object, copy->record.local.actor, write, arena, &counters);
-    for (uint32_t i = 0; i < count; i++) {
-        if (flush_may_take(shard->flush, counters[i])) {
-            copy->record.local = (struct local_actor){0};
-        }
-    }
-}
-
 /* For whoever writes the element with a context next. */
 static void keep_context(struct shard *shard, struct request *request, const struct element_change *change,
                          struct hybrid_time time) {
@@ -232,7 +220,9 @@ static void store(struct shard *shard, struct request *request, struct copy *cop
         return;
     }
     request->held.before = copy->record.local;
-    begin_sums_again(shard, copy, write, &shard->scratch);
+    if (is_adding) {
+        request_begin_sums_again(shard, request->operation.key, copy);
+    }
     stamp.dot = request_next_dot(shard, request, copy, follows, &copy->record.local);
     struct object alone;
     struct object object = elements_write(&copy->object, &stamp, write, shard_wall(shard), &shard->scratch, &alone);

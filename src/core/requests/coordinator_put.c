@@ -15,6 +15,7 @@
 #include "requests/coordinator.h"
 #include "shared/shard_state.h"
 #include "version/counter.h"
+#include "version/counter_fold.h"
 #include "version/shown.h"
 
 /* Asks replicas to name what they keep: SET, DEL and EXPIRE replace all there is, so they must hear of it. */
@@ -171,7 +172,8 @@ static void storing_check(struct shard *shard, struct request *request) {
 /* A sum that a flush may take must not go on in one that it leaves: an actor that counts on begins with nothing. */
 static bool may_go_on(const struct shard *shard, const struct request *request, const struct copy *copy) {
     const struct value *counter = object_counter_of(&copy->object, copy->record.local.actor);
-    return !request_has(request, OPERATION_ADD) || counter == NULL || !flush_may_take(shard->flush, counter);
+    return !request_has(request, OPERATION_ADD) || counter == NULL ||
+           !flush_may_take(shard->flush, request->operation.key, counter);
 }
 
 /* Of the actor drawn for this stay in this run, or of a new one. An actor of which somebody claims to have seen a dot
@@ -623,6 +625,7 @@ bool request_make_stamp(struct shard *shard, struct request *request, const stru
     above = floor > above && !MUTANT(FLUSH_UNHELD) ? floor : above;
     above = copy->above != NULL && copy->above->floor.value > above ? copy->above->floor.value : above; /* likewise */
     ret_stamp->mark = request_holds_hint(shard, request) ? shard->label->now : LABEL_FIRST;
+    ret_stamp->may_reuse_actors = lanes_all_surely_speak(shard, PROTOCOL_WITH_COUNTER_FOLDS);
     if (!label_is_learnt(shard)) {
         list_push_back(&shard->coordinator->unstamped, &request->waiting);
         return false;
@@ -795,6 +798,7 @@ static void store_restored(struct shard *shard, struct request *request, struct 
         return;
     }
     incoming.mark = stamp.mark;
+    incoming = counter_fold_filter_backup(&copy->object, &incoming, &shard->scratch);
     struct object object = object_merge(&copy->object, &incoming, conflict_of(shard, request), &shard->scratch);
     if (!context_fits(&object.context)) {
         refuse_put(shard, request, "ERR the key's history is too long");

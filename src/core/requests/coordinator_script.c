@@ -7,18 +7,20 @@
 #include "requests/reservations.h"
 #include "requests/scripting.h"
 #include "shared/shard_state.h"
-#include "version/counter.h"
+#include "version/element.h"
 #include "wire/message.h"
 
 enum { RIDERS_MOST = 256, RIDERS_MS_MOST = 10 };
 
-/* If a flush may take a sum of this run's, no actor of it goes on. */
-void request_begin_sums_again(const struct shard *shard, struct copy *copy) {
+/* A sum that a flush may remove must not continue above the flush, so the key gets a new actor. Counters of the key's
+ * earlier actors never continue, and are no reason to replace the present one. */
+void request_begin_sums_again(const struct shard *shard, struct view key, struct copy *copy) {
     for (uint32_t i = 0; i < copy->object.value_count; i++) {
         const struct value *value = &copy->object.values[i];
-        bool is_own = value_is_counter(value) && actor_run_tag(value->dot.actor) == shard->run_tag;
-        if (is_own && flush_may_take(shard->flush, value)) {
+        if (value_is_counter(value) && flush_may_take(shard->flush, key, value) &&
+            counter_belongs_to(value, copy->record.local.actor)) {
             copy->record.local = (struct local_actor){0};
+            return;
         }
     }
 }
@@ -150,7 +152,7 @@ static void run_and_store(struct shard *shard, struct request *request, struct c
     if (!request_make_stamp(shard, request, copy, copy->object.context.greatest, &key.copy.stamp)) {
         return;
     }
-    request_begin_sums_again(shard, copy);
+    request_begin_sums_again(shard, request->operation.key, copy);
     key.copy.stamp.dot = request_next_dot(shard, request, copy, &nothing, &copy->record.local);
     struct dot first = key.copy.stamp.dot;
     key.reserved_count = reservations_of(shard, key.key, &key.reserved);

@@ -171,7 +171,7 @@ void request_store_together(struct shard *shard, struct request *request, struct
     if (!request_make_stamp(shard, request, copy, copy->object.context.greatest, &run.copy.stamp)) {
         return;
     }
-    request_begin_sums_again(shard, copy);
+    request_begin_sums_again(shard, request->operation.key, copy);
     run.copy.stamp.dot = request_next_dot(shard, request, copy, &nothing, &copy->record.local);
     run.means.reserved_count = reservations_of(shard, request->operation.key, &run.means.reserved);
     if (shard_traces_keys(shard)) {

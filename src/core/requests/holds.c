@@ -59,7 +59,7 @@ static bool take_stamp(struct shard *shard, struct request *request, struct copy
         return false;
     }
     held->before = copy->record.local;
-    request_begin_sums_again(shard, copy);
+    request_begin_sums_again(shard, request->operation.key, copy);
     held->stamp.dot = request_next_dot(shard, request, copy, &nothing, &held->local);
     held->since = shard_now(shard);
     held->oldest = oldest_of(&copy->object, held->stamp.time);

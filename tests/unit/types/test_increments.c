@@ -158,6 +158,19 @@ static void test_a_context_of_a_reused_actor_works_at_a_stale_replica(void **sta
     expect_after_healing("HGETALL k", "[\"second\", \"101\"]");
 }
 
+/* Release 0.2.0 would keep the first field's counter beside a later reset of its actor, which is an invalid record. */
+static void test_no_actor_is_reused_while_a_member_runs_an_older_release(void **state) {
+    (void)state;
+    left.has_old_members = true;
+    lengthen_version_vector();
+    RIG_EXPECT(&left, "HINCRBY k first 40", "40");
+    struct dot first = left.object.values[0].dot;
+    RIG_EXPECT(&left, "HDEL k first", "1");
+    RIG_EXPECT(&left, "HINCRBY k second 5", "5");
+    struct siblings read = siblings_of_field(&left.object, VIEW("second"), left.now, &left.arena);
+    assert_false(context_contains(&read.context, first));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_hincrby_counts_on_both_sides_after_many_restarts, setup, teardown),
@@ -170,6 +183,7 @@ int main(void) {
                                         teardown),
         cmocka_unit_test_setup_teardown(test_a_late_removal_does_not_touch_the_next_field, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_context_of_a_reused_actor_works_at_a_stale_replica, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_no_actor_is_reused_while_a_member_runs_an_older_release, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

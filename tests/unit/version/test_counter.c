@@ -33,7 +33,7 @@ static int teardown(void **state) {
 }
 
 static struct stamp stamp_of(struct fixture *fixture, uint64_t actor, uint64_t n) {
-    return (struct stamp){{actor, n}, {++fixture->time}, 0};
+    return (struct stamp){.dot = {actor, n}, .time = {++fixture->time}};
 }
 
 static struct object add_as(struct fixture *fixture, const struct object *object, uint64_t actor, uint64_t n,

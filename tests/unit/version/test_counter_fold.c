@@ -96,7 +96,9 @@ static void begin(uint64_t seed) {
 
 static struct stamp next_stamp(const struct replica *replica) {
     cluster.now.ms++;
-    return (struct stamp){.dot = {replica->last.actor, replica->last.n + 1}, .time = hybrid_time_of_wall(cluster.now)};
+    return (struct stamp){.dot = {replica->last.actor, replica->last.n + 1},
+                          .time = hybrid_time_of_wall(cluster.now),
+                          .may_reuse_actors = true};
 }
 
 static void write_change(struct replica *replica, struct element_change change) {
@@ -336,6 +338,48 @@ static void test_an_element_that_no_running_process_increments_is_left_alone(voi
     assert_true(find_fold(replica));
 }
 
+static void test_an_idle_element_with_very_many_counters_is_folded(void **state) {
+    struct replica *replica = *state;
+    increment_across_restarts(replica, COUNTER_FOLD_IDLE_MIN);
+    assert_true(find_fold(replica) && apply_fold(replica));
+    assert_int_equal(replica->copy.object.value_count, 1);
+    check_sums(&replica->copy);
+}
+
+static void test_a_counter_belongs_to_the_actor_that_wrote_it(void **state) {
+    struct replica *replica = *state;
+    struct dot *vector = ARENA_ARRAY(&cluster.arena, struct dot, ELEMENT_OWN_ACTORS_MAX - 2);
+    for (uint64_t i = 0; i < ELEMENT_OWN_ACTORS_MAX - 2; i++) {
+        vector[i] = (struct dot){i + 1, 1};
+    }
+    replica->copy.object.context = (struct context){.vector = vector, .vector_count = ELEMENT_OWN_ACTORS_MAX - 2};
+    increment(replica, 0, (struct fixed){1, 1});
+    increment(replica, 1, (struct fixed){1, 1}); /* takes pooled actors */
+    assert_int_equal(replica->copy.object.value_count, 4);
+    for (uint32_t i = 0; i < replica->copy.object.value_count; i++) {
+        assert_true(counter_belongs_to(&replica->copy.object.values[i], replica->last.actor));
+        assert_false(counter_belongs_to(&replica->copy.object.values[i], replica->last.actor + 1));
+    }
+}
+
+static void test_a_backup_adds_nothing_to_its_folded_counters(void **state) {
+    struct replica *replica = *state;
+    increment(&cluster.replicas[1], 0, (struct fixed){100, 0}); /* is in the backup, but is not folded */
+    converge();
+    for (uint32_t i = 0; i < COUNTER_FOLD_MIN; i++) {
+        increment(replica, 0, (struct fixed){1, FIXED_PARTS / 3});
+        restart(replica);
+    }
+    increment(replica, 1, (struct fixed){5, 0});
+    const struct object backup = replica->copy.object;
+    increment(replica, 0, (struct fixed){1, 0});
+    assert_true(find_fold(replica) && apply_fold(replica));
+    prune();
+    struct copy restored = {.object = counter_fold_filter_backup(&replica->copy.object, &backup, &cluster.arena)};
+    merge(&replica->copy, &restored);
+    check_sums(&replica->copy);
+}
+
 static void test_a_fold_is_refused_if_a_later_increment_turns_up(void **state) {
     struct replica *replica = *state;
     struct replica *other = &cluster.replicas[1];
@@ -384,6 +428,9 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_size_stays_bounded_across_many_restarts, setup, teardown),
         cmocka_unit_test_setup_teardown(test_an_element_that_no_running_process_increments_is_left_alone, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(test_an_idle_element_with_very_many_counters_is_folded, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_counter_belongs_to_the_actor_that_wrote_it, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_backup_adds_nothing_to_its_folded_counters, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_fold_is_refused_if_a_later_increment_turns_up, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_fold_keeps_the_ttl, setup, teardown),
         cmocka_unit_test_setup_teardown(test_expired_counters_are_not_folded_with_live_ones, setup, teardown),

@@ -26,7 +26,7 @@ static struct value string_value(const char *text) {
 }
 
 static struct stamp stamp_of(uint64_t actor, uint64_t n, uint64_t time, uint64_t mark) {
-    return (struct stamp){{actor, n}, {time}, mark};
+    return (struct stamp){.dot = {actor, n}, .time = {time}, .mark = mark};
 }
 
 static void assert_algebra(struct history *history) {

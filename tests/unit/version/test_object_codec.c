@@ -243,7 +243,8 @@ static void test_a_usual_object_is_compact(void **state) {
     arena_init(&arena);
     struct object nothing = object_empty();
     struct context past = context_empty();
-    struct stamp stamp = {{UINT64_C(0xfedcba9876543210), 1}, {UINT64_C(1700000000000) << 16}, 12};
+    struct stamp stamp = {
+        .dot = {UINT64_C(0xfedcba9876543210), 1}, .time = {UINT64_C(1700000000000) << 16}, .mark = 12};
     struct value value = {.format = VALUE_FORMAT, .hash = hash128(VIEW("value")), .bytes = VIEW("value")};
     struct object object = object_put(&nothing, &past, &stamp, &value, CONFLICT_SIBLINGS, &arena);
     struct buffer buffer;
@@ -268,7 +269,7 @@ static void test_a_split_object_says_so_beside_its_count_of_values(void **state)
     struct element_change changes[] = {{.name = VIEW("f"), .bytes = VIEW("v")},
                                        {.name = VIEW("g"), .bytes = VIEW("w")}};
     struct element_write write = {.kind = VALUE_FIELD, .changes = changes, .count = 2};
-    const struct stamp stamp = {{7, 1}, {10}, 3};
+    const struct stamp stamp = {.dot = {7, 1}, .time = {10}, .mark = 3};
     struct object nothing = object_empty();
     struct object alone;
     struct arena arena;
@@ -306,8 +307,8 @@ static void test_a_floor_is_kept_and_lies_at_or_below_the_greatest_time(void **s
     struct buffer encoded;
     arena_init(&arena);
     buffer_init(&encoded);
-    struct object object =
-        elements_write(&nothing, &(struct stamp){{7, 1}, {10}, 3}, &write, (struct wall_time){1}, &arena, &alone);
+    struct object object = elements_write(&nothing, &(struct stamp){.dot = {7, 1}, .time = {10}, .mark = 3}, &write,
+                                          (struct wall_time){1}, &arena, &alone);
     object.floor.value = 9;
     object_encode(&encoded, &object);
     assert_true(object_decode(buffer_view(&encoded), &arena, &read) && object_equal(&read, &object));

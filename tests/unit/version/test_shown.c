@@ -36,7 +36,7 @@ static int teardown(void **state) {
 /* Later than those before it, beside them. */
 static void write(struct fixture *fixture, enum value_type type, struct view bytes, uint64_t expires_at_ms) {
     uint64_t time = ++fixture->writes;
-    struct stamp stamp = {{100 - time, 1}, {time}, 0};
+    struct stamp stamp = {.dot = {100 - time, 1}, .time = {time}};
     struct value value = {.type = type, .format = VALUE_FORMAT, .bytes = bytes, .hash = hash128(bytes)};
     if (expires_at_ms != 0) {
         value.expiry = (struct expiry){{expires_at_ms}, {time}};

@@ -50,7 +50,10 @@ static void assert_held_comes_back(struct fixture *fixture, const struct held_me
     assert_true(held_message_decode(buffer_view(&fixture->bytes), &fixture->arena, &read));
     assert_int_equal(read.hold, message->hold);
     assert_true(node_id_equal(read.holder, message->holder));
-    assert_memory_equal(&read.stamp, &message->stamp, sizeof(read.stamp));
+    assert_true(dot_equal(read.stamp.dot, message->stamp.dot));
+    assert_int_equal(read.stamp.time.value, message->stamp.time.value);
+    assert_int_equal(read.stamp.mark, message->stamp.mark);
+    assert_int_equal(read.stamp.may_reuse_actors, message->stamp.may_reuse_actors);
     assert_true(view_equal(read.object, message->object));
     assert_int_equal(read.reserved_count, message->reserved_count);
     for (size_t i = 0; i < read.reserved_count; i++) {
