@@ -1,5 +1,6 @@
 #include "requests/scripting.h"
 
+#include "front/batches.h"
 #include "front/front.h"
 #include "links/lane.h"
 #include "requests/publish.h"
@@ -197,6 +198,7 @@ static void open_front(struct shard *shard) {
         .deadline_ms = shard->options.deadline_ms,
         .shard_count = 1,
         .max_pipelined = 1,
+        .reply_bytes = shard->load.budget.reply_bytes,
         .slow_us = -1,
         .secrets = shard->options.secrets,
         .answers_for_cluster = true,
@@ -391,6 +393,8 @@ static bool run_entry(struct running *running, const struct batch_entry *entry, 
 /* The replies, as EXEC has them, or the one of a command. */
 static bool run_batch(struct running *running, struct buffer *reply) {
     struct shard *shard = running->shard;
+    /* The client's session runs such a batch command by command if it is refused here, so it is refused early. */
+    bool may_fall_back = running->message->watched_count == 0 && running->message->key_count > BATCH_KEYS_MOST;
     size_t start = buffer_size(reply);
     struct reader counted = reader_of(running->message->text);
     struct reader reader = counted;
@@ -407,13 +411,19 @@ static bool run_batch(struct running *running, struct buffer *reply) {
         resp_write_array(reply, count);
     }
     for (size_t done = 1; batch_read(&reader, &shard->scratch, &entry); done++) {
+        size_t before = buffer_size(reply);
         if (!run_entry(running, &entry, reply)) {
             return false;
+        }
+        struct view last = view_slice(buffer_view(reply), before, buffer_size(reply) - before);
+        if (may_fall_back && view_starts_with(last, VIEW("-")) && limit_error_in(last)) {
+            return refuse(shard->scripting, view_slice(last, 1, view_find(last, '\r') - 1));
         }
         if (buffer_size(reply) - start > shard->load.budget.reply_bytes) {
             return refuse(shard->scripting, VIEW(LIMIT_ERROR_REPLY));
         }
-        if (done % COMMANDS_A_CLOCK_READING == 0 && has_worked_for(shard, SCRIPTING_BATCH_MS_MAX)) {
+        if (done % COMMANDS_A_CLOCK_READING == 0 &&
+            has_worked_for(shard, may_fall_back ? SCRIPTING_SCRIPT_MS_MAX : SCRIPTING_BATCH_MS_MAX)) {
             return refuse(shard->scripting, VIEW(LIMIT_ERROR_TRANSACTION_TIME));
         }
     }

@@ -22,11 +22,7 @@ size_t load_reply_bytes(const struct shard *shard, const struct operation *opera
 }
 
 bool load_step_is_full(const struct shard *shard) {
-    return arena_bytes(&shard->scratch) > shard->load.budget.step_bytes || shard->load.step_is_late;
-}
-
-void load_script_ran(struct shard *shard) {
-    shard->load.step_is_late = shard_clock(shard).ns > instant_after_ms(shard_now(shard), LOAD_STEP_MS).ns;
+    return arena_bytes(&shard->scratch) > shard->load.budget.step_bytes;
 }
 
 static uint32_t working_requests(const struct shard *shard) {

@@ -32,7 +32,6 @@ struct shard;
 
 enum {
     LOAD_BYTES_MOST = 128 * 1024 * 1024, /* of operations under way; one alone may have more */
-    LOAD_STEP_MS = 10,                   /* after scripts have run for so long, the step is full */
     LOAD_SHARE_WHOLE = 16,
     LOAD_REST_MOST_MS = 500, /* a step that took very long waited for a disk or a peer */
     LOAD_WINDOW_MS = 1000,
@@ -52,7 +51,6 @@ struct load {
     uint64_t bytes;        /* of these */
     uint32_t locks;        /* of these, keys that are locked for transactions; they wait, and crowd nobody out */
     uint64_t locked_bytes; /* of those */
-    bool step_is_late;     /* scripts have used up this step's time */
     bool memory_is_short;  /* of the node, as its driver says */
     bool disk_is_full;     /* likewise */
     uint64_t turned_away;  /* operations */
@@ -74,8 +72,6 @@ bool load_admits(struct shard *shard, const struct operation *operation);
 size_t load_reply_bytes(const struct shard *shard, const struct operation *operation);
 /* No further request may start in this step. */
 bool load_step_is_full(const struct shard *shard);
-/* A script has run. Unlike commands, scripts take time without taking scratch memory. */
-void load_script_ran(struct shard *shard);
 /* Half of what may be is under way. */
 bool load_is_crowded(const struct shard *shard);
 /* A put from elsewhere would bring values here. */

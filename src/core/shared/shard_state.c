@@ -15,7 +15,6 @@ void shard_step_begin(struct shard *shard, struct moment moment) {
     ENSURE(moment.now.ns >= shard->moment.now.ns);
     shard->moment = moment;
     arena_reset(&shard->scratch);
-    shard->load.step_is_late = false;
     if (shard->options.storage.end_step != NULL) {
         shard->options.storage.end_step(shard->options.storage.self);
     }

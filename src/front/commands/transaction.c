@@ -43,6 +43,12 @@ static void begin_batch(struct front *front, struct session *session, struct buf
     }
 }
 
+/* Messages were kept back while the batch might still have begun. The session delivers them when it resumes. */
+static void end_submitted_batch(struct front *front, struct session *session) {
+    session_end_batch(front, session);
+    session->has_more = session->has_more || buffer_size(&session->told) > 0;
+}
+
 /* What was watched was looked at: as it was, or the reply says that it was not. */
 static void finish_check(struct answer *answer) {
     struct session *session = answer->pending->session;
@@ -54,7 +60,7 @@ static void finish_check(struct answer *answer) {
     if (answer->result->outcome == OUTCOME_DONE) {
         answer_relay(answer, answer->result->object);
     }
-    session_end_batch(answer->front, session);
+    end_submitted_batch(answer->front, session);
 }
 
 static const struct pending_kind check_kind = {.finish = finish_check, .is_alone = true};
@@ -73,12 +79,17 @@ static const struct pending_kind exec_kind = {
 /* The session has kept its commands for this. */
 static void finish_or_fall_back(struct answer *answer) {
     struct session *session = answer->pending->session;
-    if (answer->result->outcome == OUTCOME_REFUSED && limit_error_in(answer->result->detail)) {
+    enum outcome outcome = answer->result->outcome;
+    bool hit_limit = outcome == OUTCOME_REFUSED && limit_error_in(answer->result->detail);
+    /* Locks need a quorum for reading. The writes may not, and must stay available without one. */
+    bool writes_lack_quorum =
+        session->batch->has_writes && (outcome == OUTCOME_NOQUORUM || outcome == OUTCOME_NOREPLICAS);
+    if (hit_limit || writes_lack_quorum) {
         answer->front->statistics.unisolated_reads++;
         begin_batch(answer->front, session, answer->reply);
         return;
     }
-    session_end_batch(answer->front, session);
+    end_submitted_batch(answer->front, session);
     finish_exec(answer);
 }
 
@@ -86,15 +97,19 @@ static const struct pending_kind fallible_exec_kind = {
     .gather = report_deliver, .finish = finish_or_fall_back, .is_alone = true, .outlives_session = true};
 
 static void submit(struct call *call, const struct pending_kind *kind, struct batch_plan *plan) {
+    struct session *session = call->session;
+    if (session->batch != NULL) {
+        session->batch->is_submitted = true;
+    }
     call_submit(call, kind, 0,
                 &(struct operation){
                     .kind = OPERATION_PUT,
-                    .flags = OPERATION_SCRIPT | (plan->has_several_keys ? OPERATION_ON_KEYS : 0),
+                    .flags = OPERATION_SCRIPT | (plan->has_several_keys ? OPERATION_ON_KEYS : 0) |
+                             (plan->may_fall_back ? OPERATION_MAY_FALL_BACK : 0),
                     .key = plan->first_key,
                     .value = buffer_view(&plan->encoded),
                 });
     buffer_release(&plan->encoded);
-    struct session *session = call->session;
     if (session->in_flight == 0 && session->batch != NULL && !session->batch->is_running) {
         session_end_batch(call->front, session); /* it was refused before it began */
     }
