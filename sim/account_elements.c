@@ -424,7 +424,7 @@ bool account_adopt_solo(struct key_record *key, const struct object *object) {
     bool has_conflict = key->siblings != 0 || (is_string && object_has_elements(object));
     key->string = key->last_set;
     adopt_fields(key, object);
-    key->lingers = key->lingers || (key->last_set == 0 && object_has_elements(object));
+    key->lingers = key->lingers || (key->last_set == 0 && key->was_split); /* a write in doubt may have emptied it */
     key->has_expiry = key->has_expiry && key->last_set != 0;
     return !has_conflict;
 }

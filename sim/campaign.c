@@ -1,6 +1,7 @@
 #include "sim/campaign.h"
 
 #include "base/ensure.h"
+#include "sim/scenarios.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -45,6 +46,15 @@ static void print_workload(const struct run_options *options) {
     printf("%s%s%s%s%s", options->hashes == HASHES_ALONE ? " --hashes" : "", pages[options->pages],
            options->queues == QUEUES_ALONE ? " --queues" : transactions[options->transactions], guests[options->guests],
            options->reads_one ? " --read-one" : "");
+    printf("%s%s%s", options->has_one_replica ? " --one-replica" : "", options->has_outage ? " --outage" : "",
+           options->is_basic ? " --basic" : "");
+    const char *before = " --scenarios ";
+    for (int scenario = 0; scenario < SCENARIO_KINDS; scenario++) {
+        if ((options->scenarios >> scenario & 1) != 0) {
+            printf("%s%s", before, scenario_name((enum scenario)scenario));
+            before = ",";
+        }
+    }
 }
 
 static void print_replay(const struct run_options *options) {
@@ -76,6 +86,7 @@ static void print_replay(const struct run_options *options) {
 void campaign_print_result(const struct run_options *options, const struct run_result *result) {
     printf("nodes %u, shards %u, faults:%s\n", result->nodes, result->shards,
            result->faults[0] == 0 ? " none" : result->faults);
+    printf("workload: %s\n", result->plan);
     printf("simulated %.1f s, %llu events, %llu frames delivered\n", (double)result->simulated_ns / 1e9,
            (unsigned long long)result->events, (unsigned long long)result->deliveries);
     printf("%llu operations: %llu ok, %llu failed, %llu in doubt; %llu stamps, %llu second rounds, %llu hints\n",
@@ -196,6 +207,7 @@ struct tally {
     double simulated_s;
     uint64_t operations;
     struct excuse_counts excuses;
+    uint64_t shown_by[EXCUSE_KINDS]; /* a seed that had each known failure */
     uint64_t seeds_with[FAULT_CLASSES];
     uint64_t strikes[FAULT_CLASSES];
 };
@@ -204,6 +216,10 @@ static void tally_job(struct tally *tally, const struct crew *crew, uint32_t pla
     const struct run_result *result = &crew->results[place];
     tally->simulated_s += (double)result->simulated_ns / 1e9;
     tally->operations += result->operations;
+    for (int known = KNOWN_FAILURES_FIRST; known < EXCUSE_KINDS; known++) {
+        tally->shown_by[known] =
+            tally->excuses.granted[known] == 0 ? crew->jobs[place].options.seed : tally->shown_by[known];
+    }
     excuse_counts_add(&tally->excuses, &result->excuses);
     for (int fault = 0; fault < FAULT_CLASSES; fault++) {
         tally->seeds_with[fault] += result->has_fault[fault] ? 1 : 0;
@@ -261,6 +277,11 @@ static void tell_tally(const struct campaign_options *options, const struct prog
     printf("%.0f simulated seconds, %llu operations in %.1f s: %.0f simulated seconds per second\n", tally->simulated_s,
            (unsigned long long)tally->operations, took_s, tally->simulated_s / took_s);
     tell_faults(tally);
+    for (int known = KNOWN_FAILURES_FIRST; known < EXCUSE_KINDS; known++) {
+        if (tally->excuses.granted[known] > 0) {
+            printf("seed %llu shows %s\n", (unsigned long long)tally->shown_by[known], excuse_name((enum excuse)known));
+        }
+    }
     excuse_counts_print(&tally->excuses, tally->operations);
     printf("%llu passed, %llu failed\n", (unsigned long long)tally->passed, (unsigned long long)tally->failed);
 }
@@ -335,12 +356,29 @@ static void aim_at_losses(struct run_options *run) {
     run->time_ns /= SHORTER;
 }
 
+/* These bugs need no fault, but each needs a workload of its own. */
+static void aim_at_workloads(struct run_options *run) {
+    enum { SHORTER = 3 };
+    if (run->mutant == MUTANT_CRASH_DISTRUSTS_SYNC) {
+        run->is_basic = false;
+        run->has_outage = true;
+    } else if (run->mutant == MUTANT_WALK_IGNORES_EXPIRY || run->mutant == MUTANT_PASSED_EXPIRY_APPLIES) {
+        run->scenarios = SCENARIO_BIT(EXPIRY);
+        run->pages = PAGES_ALWAYS;
+    } else {
+        return;
+    }
+    run->is_quiet_network = true;
+    run->time_ns /= SHORTER;
+}
+
 /* Every other life is busier: some bugs need a write at the right moment more than they need another fault. */
 static struct run_options life_of_mutant(const struct campaign_options *options, enum mutant mutant, uint64_t seed) {
     enum { BUSIER = 3 };
     struct run_options run = options->run;
     run.seed = seed;
     run.mutant = mutant;
+    run.is_basic = true;
     /* Faults excuse what two transactions do at once. */
     run.is_quiet_network =
         mutant == MUTANT_KEY_UNHELD || mutant == MUTANT_HOLD_ENDS_EARLY || mutant == MUTANT_LIST_ANYWHERE;
@@ -351,6 +389,7 @@ static struct run_options life_of_mutant(const struct campaign_options *options,
     run.pages = is_of_floors(mutant) ? PAGES_WITH_FLOORS : is_of_pages(mutant) ? PAGES_ALWAYS : PAGES_NONE;
     run.hashes = is_of_pages(mutant) ? HASHES_ALONE : run.hashes;
     aim_at_losses(&run);
+    aim_at_workloads(&run);
     run.operations_per_s *= seed % 2 == 0 || run.faults != 0 ? BUSIER : 1;
     return run;
 }
@@ -359,17 +398,24 @@ static struct run_options life_of_mutant(const struct campaign_options *options,
  * such a seed: then the search goes on from there, and only takes longer. */
 static uint64_t seeds_to_skip(enum mutant mutant) {
     static const uint16_t found_by[MUTANT_COUNT] = {
-        [MUTANT_SKIP_SECOND_ROUND] = 160,    [MUTANT_CLOCK_BELOW_BOUND] = 11,  [MUTANT_FALLBACK_IS_OWNER] = 48,
-        [MUTANT_HINT_WITHOUT_DIGEST] = 6,    [MUTANT_FIELD_KEEPS_OLDEST] = 71, [MUTANT_SCORE_WITHOUT_BASE] = 12,
-        [MUTANT_FIELD_WITHOUT_HOUR] = 82,    [MUTANT_KEY_UNHELD] = 13,         [MUTANT_HOLD_ENDS_EARLY] = 8,
-        [MUTANT_HOLD_OUTLIVES_ITSELF] = 35,  [MUTANT_TREES_KEPT_FROZEN] = 37,  [MUTANT_EXCHANGE_ONE_WAY] = 193,
-        [MUTANT_UNINFORMED_ANSWERS] = 223,   [MUTANT_ROLLED_BACK_SERVES] = 13, [MUTANT_INFORMED_BY_ONE] = 472,
-        [MUTANT_LOSS_STAYS_INFORMED] = 181,  [MUTANT_FENCE_BEFORE_PROOF] = 16, [MUTANT_FENCE_IGNORES_HINTS] = 15,
-        [MUTANT_PRUNE_ALONE] = 25,           [MUTANT_FLUSH_UNHELD] = 18,       [MUTANT_FLUSH_TAKES_OLD] = 18,
-        [MUTANT_PROTOCOL_UNHEEDED] = 8,      [MUTANT_JOINT_WRITES_ONE] = 609,  [MUTANT_COMMIT_UNFILLED] = 10,
-        [MUTANT_FAREWELL_SAYS_NOTHING] = 20, [MUTANT_HINT_FOR_NOBODY] = 15,    [MUTANT_REAP_IN_A_MOVE] = 19,
-        [MUTANT_USERS_UNKEPT] = 9,           [MUTANT_USERS_UNHEARD] = 19,      [MUTANT_USERS_UNTOLD] = 33,
-        [MUTANT_USERS_VOTERS_STAY] = 45,     [MUTANT_ROOT_UNKEPT] = 96,        [MUTANT_FLOOR_UNASKED] = 105,
+        [MUTANT_SKIP_SECOND_ROUND] = 160,    [MUTANT_CLOCK_BELOW_BOUND] = 11,
+        [MUTANT_FALLBACK_IS_OWNER] = 48,     [MUTANT_HINT_WITHOUT_DIGEST] = 6,
+        [MUTANT_FIELD_KEEPS_OLDEST] = 71,    [MUTANT_SCORE_WITHOUT_BASE] = 12,
+        [MUTANT_FIELD_WITHOUT_HOUR] = 82,    [MUTANT_KEY_UNHELD] = 13,
+        [MUTANT_HOLD_ENDS_EARLY] = 8,        [MUTANT_HOLD_OUTLIVES_ITSELF] = 35,
+        [MUTANT_TREES_KEPT_FROZEN] = 37,     [MUTANT_EXCHANGE_ONE_WAY] = 193,
+        [MUTANT_UNINFORMED_ANSWERS] = 223,   [MUTANT_ROLLED_BACK_SERVES] = 13,
+        [MUTANT_INFORMED_BY_ONE] = 472,      [MUTANT_LOSS_STAYS_INFORMED] = 181,
+        [MUTANT_FENCE_BEFORE_PROOF] = 16,    [MUTANT_FENCE_IGNORES_HINTS] = 15,
+        [MUTANT_PRUNE_ALONE] = 25,           [MUTANT_FLUSH_UNHELD] = 18,
+        [MUTANT_FLUSH_TAKES_OLD] = 18,       [MUTANT_PROTOCOL_UNHEEDED] = 8,
+        [MUTANT_JOINT_WRITES_ONE] = 609,     [MUTANT_COMMIT_UNFILLED] = 10,
+        [MUTANT_FAREWELL_SAYS_NOTHING] = 20, [MUTANT_HINT_FOR_NOBODY] = 15,
+        [MUTANT_REAP_IN_A_MOVE] = 19,        [MUTANT_USERS_UNKEPT] = 9,
+        [MUTANT_USERS_UNHEARD] = 19,         [MUTANT_USERS_UNTOLD] = 33,
+        [MUTANT_USERS_VOTERS_STAY] = 45,     [MUTANT_ROOT_UNKEPT] = 96,
+        [MUTANT_FLOOR_UNASKED] = 105,        [MUTANT_CRASH_DISTRUSTS_SYNC] = 5,
+        [MUTANT_PASSED_EXPIRY_APPLIES] = 12,
     };
     return found_by[mutant] == 0 ? 0 : found_by[mutant] - 1u;
 }

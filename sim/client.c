@@ -40,6 +40,21 @@ static uint64_t client_think(struct client *client) {
     return rng_below(&client->rng, 2 * client->workload->think_ns) + NS_PER_US;
 }
 
+/* Called when a command is sent, and when the operation ends. */
+static void note_clocks(struct client *client) {
+    struct workload *workload = client->workload;
+    struct op_record *operation = &workload->history->operations[client->operation];
+    struct op_clocks *clocks = &operation->clocks;
+    struct clock_range now = cluster_clocks(workload->cluster);
+    workload->fastest_clock_ms =
+        now.fastest_ms > workload->fastest_clock_ms ? now.fastest_ms : workload->fastest_clock_ms;
+    clocks->slowest_ms =
+        clocks->slowest_ms == 0 || now.slowest_ms < clocks->slowest_ms ? now.slowest_ms : clocks->slowest_ms;
+    clocks->latest_stamp_ms = workload->history->keys[operation->key].log.latest_stamp_ms;
+    clocks->fastest_ms =
+        clocks->latest_stamp_ms > workload->fastest_clock_ms ? clocks->latest_stamp_ms : workload->fastest_clock_ms;
+}
+
 /* How an operation ends whose answer never came. */
 static void client_end_without_answer(struct client *client) {
     struct history *history = client->workload->history;
@@ -50,6 +65,7 @@ static void client_end_without_answer(struct client *client) {
     client->is_busy = false;
     client->is_listing = false;
     world_cancel(client->workload->world, &client->timeout);
+    note_clocks(client);
     history_end(history, client->operation, OP_IN_DOUBT, client->workload->world->now);
     transaction_ended(client, operation, OP_IN_DOUBT);
 }
@@ -65,13 +81,7 @@ static void client_ended(struct sim_session *session) {
 
 static void client_received(struct sim_session *session, struct view bytes);
 
-static bool client_connect(struct client *client) {
-    struct cluster *cluster = client->workload->cluster;
-    if (client->session.node != NULL) {
-        return true;
-    }
-    uint32_t node = (uint32_t)rng_below(&client->rng, cluster->node_count);
-    uint32_t shard = (uint32_t)rng_below(&client->rng, SIM_SHARDS_MOST);
+static bool client_open(struct client *client, uint32_t node, uint32_t shard) {
     client->session.received = client_received;
     client->session.ended = client_ended;
     client->session.client = client;
@@ -80,12 +90,20 @@ static bool client_connect(struct client *client) {
     client->database = 0;
     client->is_selecting = false;
     client->ahead = 0;
-    return node_session_open(&cluster->nodes[node], shard, &client->session);
+    return node_session_open(&client->workload->cluster->nodes[node], shard, &client->session);
+}
+
+static bool client_connect(struct client *client) {
+    if (client->session.node != NULL) {
+        return true;
+    }
+    uint32_t node = (uint32_t)rng_below(&client->rng, client->workload->cluster->node_count);
+    return client_open(client, node, (uint32_t)rng_below(&client->rng, SIM_SHARDS_MOST));
 }
 
 /* Who wants several keys is given more time (front/pending.c). */
 static uint64_t patience_ns(const struct client *client) {
-    return (client->transacts ? 5 : 1) * (uint64_t)CLIENT_TIMEOUT_MS * NS_PER_MS;
+    return (client->role == CLIENT_USUAL ? 1 : 5) * (uint64_t)CLIENT_TIMEOUT_MS * NS_PER_MS;
 }
 
 /* A command on a large collection reads its pages level by level, and each level has the time of one request. */
@@ -163,6 +181,7 @@ void client_ask_all(struct client *client, struct view commands, uint32_t count)
     client->is_busy = true;
     world_schedule(client->workload->world, &client->timeout, patience_ns(client));
     client->workload->history->operations[client->operation].node = client->session.node->index;
+    note_clocks(client);
     node_session_send(&client->session, buffer_view(&request));
     buffer_release(&request);
 }
@@ -201,7 +220,22 @@ static void ask_with_context(struct client *client, uint32_t key, enum operation
     client_ask(client, arguments, count);
 }
 
+/* Makes the keys of a keyspace more durable, or as they were. What the checkers expect of them stays the same. */
+static void ask_durability(struct client *client) {
+    static const char *const changes[][2] = {
+        {"none:", "sync"}, {"none:", "none"}, {"interval:", "sync"}, {"interval:", "interval"}, {"solo", "sync"}};
+    const char *const *change = changes[rng_below(&client->rng, sizeof(changes) / sizeof(changes[0]))];
+    client_ask(client,
+               (struct view[]){VIEW("GRAMME.KEYSPACE"), VIEW("SET"), view_of_string(change[0]), VIEW("durability"),
+                               view_of_string(change[1])},
+               5);
+}
+
 static void ask_keyspace(struct client *client) {
+    if (client->workload->has_all_commands && rng_chance(&client->rng, 500000)) {
+        ask_durability(client);
+        return;
+    }
     static const char *const prefixes[] = {"unused:", "unused:a", "unused:b", "other:"};
     struct view prefix = view_of_string(prefixes[rng_below(&client->rng, 4)]);
     struct view quorum = rng_chance(&client->rng, 500000) ? VIEW("1") : VIEW("3");
@@ -244,6 +278,7 @@ static void ask(struct client *client, uint32_t key, enum operation_name name) {
     if (operation_writes_value(name) && !history->keys[key].is_counter && name < OP_FIELD_SET) {
         value = client_value_text(client, history->operations[client->operation].value_id);
     }
+    collection_log_replacement(client);
     switch (name) {
     case OP_SET:
         client_ask(client, (struct view[]){VIEW("SET"), key_name, value}, 3);
@@ -354,11 +389,13 @@ static uint32_t draw_key(struct client *client) {
 static void begin_flush(struct client *client, uint32_t key, enum operation_name name) {
     struct history *history = client->workload->history;
     uint8_t database = database_of_key(view_of_string(history->keys[key].name));
+    const struct change flush = {.operation = (uint32_t)history->count, .kind = CHANGE_CLEAR, .effect = EFFECT_CERTAIN};
     /* What clients alone on their keys may then expect depends on which came first. */
     for (uint32_t index = 0; index < history->key_count; index++) {
         struct key_record *other = &history->keys[index];
         if (name == OP_FLUSH || database_of_key(view_of_string(other->name)) == database) {
             excuse_open(other, EXCUSE_FLUSH, client->workload->world->now);
+            element_log_change(&other->log, flush);
         }
     }
     ask(client, key, name);
@@ -379,8 +416,8 @@ static void client_begin(struct world *world, struct world_event *event) {
         client_schedule_next(client, client_think(client));
         return;
     }
-    if (client->transacts) {
-        transaction_begin(client);
+    if (client->role != CLIENT_USUAL) {
+        (client->role == CLIENT_TRANSACTING ? transaction_begin : scenario_begin)(client);
         return;
     }
     if (client->is_listing) {
@@ -640,6 +677,18 @@ static void take_answer(struct client *client, struct op_record *operation, cons
     }
 }
 
+static void take_success(struct client *client, struct op_record *operation, const struct resp_reply *reply) {
+    struct workload *workload = client->workload;
+    if (operation->name == OP_SCENARIO_WRITE || operation->name == OP_SCENARIO_READ) {
+        scenario_take_answer(client, operation, reply);
+    } else {
+        (client->role == CLIENT_TRANSACTING ? transaction_take_answer : take_answer)(client, operation, reply);
+    }
+    for (uint32_t at = 0; operation->value_id != 0 && at < operation->key_count; at++) {
+        workload->acknowledged(workload->self, &workload->history->keys[operation->keys[at]], operation->value_id);
+    }
+}
+
 /* Of an array the ids that its items carry. */
 static void trace_items(const struct client *client, const struct resp_reply *reply) {
     char text[256] = "";
@@ -680,6 +729,7 @@ static void client_answered(struct client *client, const struct resp_reply *repl
         return;
     }
     outcome = writes_nothing ? OP_FAILED : outcome;
+    note_clocks(client);
     history_end(history, client->operation, outcome, client->workload->world->now);
     transaction_ended(client, operation, outcome);
     if ((operation->name == OP_ADD || operation->name == OP_PAIR_ADD) && outcome == OP_FAILED) {
@@ -689,10 +739,7 @@ static void client_answered(struct client *client, const struct resp_reply *repl
         collection_take_error(client, operation, reply);
     }
     if (outcome == OP_OK) {
-        (client->transacts ? transaction_take_answer : take_answer)(client, operation, reply);
-        if (operation->value_id != 0) {
-            client->workload->acknowledged(client->workload->self, &history->keys[operation->key], operation->value_id);
-        }
+        take_success(client, operation, reply);
     }
     client_schedule_next(client, client_think(client));
 }
@@ -731,13 +778,13 @@ static void client_received(struct sim_session *session, struct view bytes) {
 /* ---- the workload ---- */
 
 void workload_init(struct workload *workload, struct world *world, struct cluster *cluster, struct history *history,
-                   uint32_t client_count, uint32_t transacting_count, uint64_t think_ns, struct rng *rng) {
+                   const uint32_t clients[CLIENT_ROLES], uint64_t think_ns, struct rng *rng) {
     struct rng own;
     memset(workload, 0, sizeof(*workload));
     workload->world = world;
     workload->cluster = cluster;
     workload->history = history;
-    workload->client_count = client_count + transacting_count;
+    workload->client_count = clients[CLIENT_USUAL] + clients[CLIENT_TRANSACTING] + clients[CLIENT_OF_SCENARIOS];
     workload->think_ns = think_ns;
     workload->clients = calloc(workload->client_count, sizeof(*workload->clients));
     ENSURE(workload->clients != NULL);
@@ -746,8 +793,10 @@ void workload_init(struct workload *workload, struct world *world, struct cluste
         struct client *client = &workload->clients[index];
         client->workload = workload;
         client->index = index;
-        client->transacts = index >= client_count;
-        client->rng = rng_split(client->transacts ? &own : rng);
+        client->role = index < clients[CLIENT_USUAL]                                 ? CLIENT_USUAL
+                       : index < clients[CLIENT_USUAL] + clients[CLIENT_TRANSACTING] ? CLIENT_TRANSACTING
+                                                                                     : CLIENT_OF_SCENARIOS;
+        client->rng = rng_split(client->role == CLIENT_USUAL ? rng : &own);
         client->next.happen = client_begin;
         client->timeout.happen = client_time_out;
         buffer_init(&client->input);
@@ -765,6 +814,7 @@ void workload_release(struct workload *workload) {
         for (uint32_t key = 0; key < workload->history->key_count; key++) {
             blob_give(&workload->world->blobs, &client->contexts[key].token);
         }
+        blob_give(&workload->world->blobs, &client->moved_item);
         free(client->contexts);
         free(client->listed);
     }
@@ -787,29 +837,38 @@ bool workload_is_idle(const struct workload *workload) {
     return true;
 }
 
-size_t workload_read_all(struct workload *workload, uint32_t node, uint32_t key, bool is_typed) {
-    struct client *client = &workload->clients[0];
-    struct cluster *cluster = workload->cluster;
-    char replicas[8];
+static void ask_at(struct client *client, uint32_t node, uint32_t key, enum operation_name name) {
+    struct workload *workload = client->workload;
     node_session_close(&client->session);
-    client->session.received = client_received;
-    client->session.ended = client_ended;
-    client->session.client = client;
-    resp_reader_init(&client->reader);
-    buffer_clear(&client->input);
-    client->database = 0;
-    client->is_selecting = false;
-    bool is_up = node_session_open(&cluster->nodes[node], 0, &client->session);
+    bool is_up = client_open(client, node, 0);
     ENSURE(is_up);
-    if (is_typed) {
-        ask(client, key, workload->history->keys[key].part == PART_QUEUE ? OP_QUEUE_READ : OP_COLLECTION_READ);
-        return client->operation;
+    if (name == OP_SCENARIO_READ) {
+        scenario_read(client, key);
+    } else if (name == OP_PUSH) {
+        queue_ask(client, key, name);
+    } else if (name != OP_READ) {
+        ask(client, key, name);
+    } else {
+        struct view replicas = client_number_text(client, ring_replica_count(workload->cluster->ring));
+        client->operation = history_begin(workload->history, OP_READ, client->index, key, workload->world->now);
+        client_ask(
+            client,
+            (struct view[]){VIEW("GRAMME.GET"), client_name_of(&workload->history->keys[key]), VIEW("R"), replicas}, 4);
     }
-    client->operation = history_begin(workload->history, OP_READ, client->index, key, workload->world->now);
-    int size = snprintf(replicas, sizeof(replicas), "%u", ring_replica_count(cluster->ring));
-    client_ask(client,
-               (struct view[]){VIEW("GRAMME.GET"), client_name_of(&workload->history->keys[key]), VIEW("R"),
-                               view_of(replicas, (size_t)size)},
-               4);
+}
+
+size_t workload_insist(struct workload *workload, uint32_t node, uint32_t key, enum operation_name name,
+                       uint32_t tries) {
+    struct client *client = &workload->clients[0];
+    struct world *world = workload->world;
+    bool is_done = false;
+    for (uint32_t tried = 0; tried < tries && !is_done && !world->failed; tried++) {
+        ask_at(client, node, key, name);
+        while (client->is_busy && !world->failed) {
+            world_run(world, instant_after_ms(world->now, 10));
+        }
+        is_done = workload->history->operations[client->operation].outcome == OP_OK;
+        world_run(world, instant_after_ms(world->now, is_done ? 0 : 500));
+    }
     return client->operation;
 }

@@ -5,9 +5,13 @@
 
 #include "sim/cluster.h"
 #include "sim/history.h"
+#include "sim/scenarios.h"
 #include "wire/resp_reader.h"
 
-enum { CLIENT_SHOWN_MOST = 64, CLIENT_TIMEOUT_MS = 3000 };
+enum { CLIENT_SHOWN_MOST = 64, CLIENT_TIMEOUT_MS = 3000, TRANSACTING_CLIENTS = 4, SCENARIO_CLIENTS = 4 };
+
+/* Each role has keys of its own. */
+enum client_role { CLIENT_USUAL, CLIENT_TRANSACTING, CLIENT_OF_SCENARIOS, CLIENT_ROLES };
 
 /* What a client knows of a key: the context it was last given, and the ids it was shown with it. */
 struct client_context {
@@ -28,11 +32,14 @@ struct client {
     struct world_event timeout; /* of the one under way */
     bool is_busy;
     size_t operation;
-    uint8_t database;                /* of the session */
-    bool is_selecting;               /* the next reply is to SELECT */
-    uint32_t ahead;                  /* replies before the one that counts, to commands of the same operation */
-    bool ahead_failed;               /* one of them was an error */
-    bool transacts;                  /* it does nothing else */
+    uint8_t database;  /* of the session */
+    bool is_selecting; /* the next reply is to SELECT */
+    uint32_t ahead;    /* replies before the one that counts, to commands of the same operation */
+    bool ahead_failed; /* one of them was an error */
+    enum client_role role;
+    struct scenario_client scenario;
+    struct blob moved_item; /* the last item that it moved, and has not removed yet */
+    uint32_t moved_to;
     bool is_watching;                /* between the two halves of COUNT_UP */
     bool must_move;                  /* its session watches a key for nothing */
     uint32_t lock;                   /* the key that it may have locked, and one more; 0: none */
@@ -49,8 +56,11 @@ struct workload {
     struct history *history;
     struct client *clients;
     uint32_t client_count;
-    uint32_t usual_key_count; /* the others are for the clients that transact */
-    uint64_t think_ns;        /* mean, of one client */
+    uint32_t usual_key_count;    /* the keys of the clients that transact come next, ... */
+    uint32_t first_scenario_key; /* ... and then those of the scenarios */
+    bool has_all_commands;       /* see struct run_plan */
+    uint64_t fastest_clock_ms;   /* the greatest that any node's clock has shown */
+    uint64_t think_ns;           /* mean, of one client */
     uint32_t large_per_million;
     uint32_t flush_per_million;
     uint32_t keyspace_per_million;
@@ -70,16 +80,17 @@ struct workload {
     char violation[512];
 };
 
-/* `transacting_count`: clients besides, which draw from a stream of their own. */
+/* Only the usual clients draw from `rng`, so that the others leave its later draws as they are. */
 void workload_init(struct workload *workload, struct world *world, struct cluster *cluster, struct history *history,
-                   uint32_t client_count, uint32_t transacting_count, uint64_t think_ns, struct rng *rng);
+                   const uint32_t clients[CLIENT_ROLES], uint64_t think_ns, struct rng *rng);
 void workload_release(struct workload *workload);
 /* Lets operations under way end, begins no more. */
 void workload_stop(struct workload *workload);
 bool workload_is_idle(const struct workload *workload);
 
-/* One operation of the final check by client 0 at the node: GRAMME.GET with R=N, or by the command of the key's type;
- * the answer goes to the history. */
-size_t workload_read_all(struct workload *workload, uint32_t node, uint32_t key, bool is_typed);
+/* After the workload has stopped, client 0 sends an operation to the node, and simulated time passes until it has
+ * succeeded or was tried `tries` times. OP_READ reads with R=N. Returns the index of the last try in the history. */
+size_t workload_insist(struct workload *workload, uint32_t node, uint32_t key, enum operation_name name,
+                       uint32_t tries);
 
 #endif

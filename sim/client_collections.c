@@ -17,7 +17,9 @@ enum operation_name collection_draw_operation(struct client *client, const struc
         OP_FIELD_SET,        OP_DELETE,    OP_EXPIRE,    OP_PERSIST};
     static const enum operation_name mixed[] = {OP_SET, OP_DELETE, OP_DELETE};
     static const enum operation_name reads[] = {OP_FIELD_GET, OP_COLLECTION_READ, OP_COLLECTION_COUNT};
-    if (client->workload->is_quiet && (key - client->workload->history->keys) % 2 == 0) {
+    /* Every second key is mixed, so taking keys in pairs leaves some of those quiet too. */
+    ptrdiff_t place = (key - client->workload->history->keys) / (client->workload->has_all_commands ? 2 : 1);
+    if (client->workload->is_quiet && place % 2 == 0) {
         return reads[rng_below(&client->rng, sizeof(reads) / sizeof(reads[0]))];
     }
     if (key->is_mixed && rng_chance(&client->rng, 250000)) {
@@ -65,6 +67,40 @@ static void offer(struct key_record *key, const struct op_record *operation, int
     }
 }
 
+void collection_log_replacement(struct client *client) {
+    struct history *history = client->workload->history;
+    const struct op_record *operation = &history->operations[client->operation];
+    struct key_record *key = &history->keys[operation->key];
+    struct change change = {.operation = (uint32_t)client->operation,
+                            .kind = operation->name == OP_SET ? CHANGE_RETYPE : CHANGE_CLEAR,
+                            .effect = operation->name == OP_SET ? EFFECT_CERTAIN : EFFECT_POSSIBLE};
+    if (key->collection != COLLECTION_NONE && (operation->name == OP_SET || operation->name == OP_DELETE)) {
+        element_log_change(&key->log, change);
+    }
+}
+
+static void log_changes(struct client *client) {
+    struct history *history = client->workload->history;
+    const struct op_record *operation = &history->operations[client->operation];
+    struct key_record *key = &history->keys[operation->key];
+    bool removes = operation->name == OP_FIELD_REMOVE;
+    struct change change = {.operation = (uint32_t)client->operation,
+                            .effect = removes ? EFFECT_POSSIBLE : EFFECT_CERTAIN,
+                            .value = key->collection == COLLECTION_SET ? 1 : operation->value_id};
+    change.kind = removes ? CHANGE_REMOVE : operation->name == OP_FIELD_ADD ? CHANGE_ADD : CHANGE_PUT;
+    for (change.element = 0; !operation_only_reads(operation->name) && change.element < FIELDS; change.element++) {
+        if (is_about(operation, change.element)) {
+            element_log_change(&key->log, change);
+        }
+    }
+}
+
+/* Begins the sighting of a read of one field or of all. */
+static void log_sighting(struct client *client, const struct op_record *read) {
+    element_log_sight(&client->workload->history->keys[read->key].log, (uint32_t)client->operation,
+                      read->name == OP_FIELD_GET ? (uint32_t)__builtin_ctz(read->fields) : ALL_ELEMENTS);
+}
+
 void collection_ask(struct client *client, uint32_t key, enum operation_name name) {
     struct history *history = client->workload->history;
     struct op_record *operation = &history->operations[client->operation];
@@ -81,6 +117,7 @@ void collection_ask(struct client *client, uint32_t key, enum operation_name nam
         arguments[count++] = VIEW("WITHSCORES");
     }
     offer(&history->keys[key], operation, operation->value_id);
+    log_changes(client);
     client_ask(client, arguments, count);
 }
 
@@ -315,8 +352,9 @@ static void check_field(struct client *client, struct op_record *operation, uint
     if (problem != NULL) {
         snprintf(what, sizeof(what), "field \"%s\" shows id %u: %s", (const char *)field_name(field).data,
                  shown->ids[field], problem);
-        client_violate_unless(workload, excuse_between(key, EXCUSES_OF_READS, since, operation->end), "G7", operation,
-                              what);
+        /* A write without a read quorum may not have replaced the value that is shown. */
+        uint32_t kinds = EXCUSES_OF_READS | (since.ns < operation->start.ns ? EXCUSE_BIT(UNREAD) : 0);
+        client_violate_unless(workload, excuse_between(key, kinds, since, operation->end), "G7", operation, what);
     }
 }
 
@@ -328,7 +366,11 @@ static void take_read(struct client *client, struct op_record *operation, const 
     } else if (reply->kind != RESP_REPLY_NULL && (reply->kind != RESP_REPLY_INTEGER || reply->integer != 0)) {
         take_field(client, operation, (uint32_t)__builtin_ctz(operation->fields), reply->text, &shown);
     }
+    log_sighting(client, operation);
     for (uint32_t field = 0; field < FIELDS; field++) {
+        if (shown.is_there[field]) {
+            (void)element_log_show(&client->workload->history->keys[operation->key].log, field, shown.ids[field]);
+        }
         if (is_about(operation, field)) {
             check_field(client, operation, field, &shown);
         }
@@ -354,6 +396,7 @@ bool collection_take_answer(struct client *client, struct op_record *operation, 
         check_number(client, operation, reply);
         operation->removes = reply->integer > 0 && reply->integer >= (int64_t)count_fields(operation);
         if (operation->removes) {
+            element_log_confirm(&key->log, (uint32_t)client->operation, EFFECT_CERTAIN);
             workload->claims(workload->self, operation);
         }
         note_write(key, operation);
@@ -388,6 +431,9 @@ void collection_take_error(struct client *client, struct op_record *operation, c
     /* GRAMME.GET reads a collection too, and says then who tells of it. */
     bool is_refused = view_starts_with(reply->text, VIEW("WRONGTYPE")) && operation->name != OP_READ;
     bool was_unread = key->unread.ns >= operation->start.ns; /* by what the coordinator itself knew */
+    if (is_refused && (operation->name == OP_FIELD_GET || operation->name == OP_COLLECTION_READ)) {
+        log_sighting(client, operation);
+    }
     if (is_refused && key->is_solo && key->string == 0) {
         enum excuse excuse =
             was_unread ? EXCUSE_UNREAD : excuse_during(client->workload->history, operation, EXCUSES_OF_SOLO_KEYS);

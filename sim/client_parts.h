@@ -34,11 +34,14 @@ void transaction_ended(struct client *client, struct op_record *operation, enum 
 
 /* client_queues.c: the next operation on queues, and its answer. False: it is none on a queue. */
 void queue_begin(struct client *client, uint32_t key);
+void queue_ask(struct client *client, uint32_t key, enum operation_name name);
 bool queue_take_answer(struct client *client, struct op_record *operation, const struct resp_reply *reply);
 
 /* client_collections.c */
 enum operation_name collection_draw_operation(struct client *client, const struct key_record *key);
 void collection_ask(struct client *client, uint32_t key, enum operation_name name);
+/* If the client's operation is a SET or DEL of a collection, adds it to the key's element log. */
+void collection_log_replacement(struct client *client);
 /* False: the operation is none on a hash. */
 bool collection_take_answer(struct client *client, struct op_record *operation, const struct resp_reply *reply);
 void collection_take_error(struct client *client, struct op_record *operation, const struct resp_reply *reply);

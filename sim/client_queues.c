@@ -14,9 +14,28 @@ static uint32_t draw_target(struct client *client, uint32_t source) {
     return source + 1 < first + QUEUE_KEYS ? source + 1 : first + 1 + (uint32_t)rng_below(&client->rng, QUEUE_KEYS - 1);
 }
 
-void queue_begin(struct client *client, uint32_t key) {
+/* A reliable worker moves an item to another list, and removes it from there when the work is done. */
+static void ask_discard(struct client *client) {
     struct history *history = client->workload->history;
-    const enum operation_name name = draw_operation(client);
+    struct view text = blob_view(&client->moved_item);
+    client->operation =
+        history_begin(history, OP_DISCARD, client->index, client->moved_to, client->workload->world->now);
+    history->operations[client->operation].number = value_id_of(text);
+    client_ask(client, (struct view[]){VIEW("LREM"), client_name_of(&history->keys[client->moved_to]), VIEW("1"), text},
+               4);
+    blob_give(&client->workload->world->blobs, &client->moved_item);
+}
+
+void queue_begin(struct client *client, uint32_t key) {
+    if (client->moved_item.size > 0 && rng_chance(&client->rng, 500000)) {
+        ask_discard(client);
+    } else {
+        queue_ask(client, key, draw_operation(client));
+    }
+}
+
+void queue_ask(struct client *client, uint32_t key, enum operation_name name) {
+    struct history *history = client->workload->history;
     const struct view sides[] = {VIEW("LEFT"), VIEW("RIGHT")};
     const size_t side = rng_below(&client->rng, 2);
     const struct view own = client_name_of(&history->keys[key]);
@@ -37,7 +56,12 @@ void queue_begin(struct client *client, uint32_t key) {
         struct view target = client_name_of(&history->keys[drawn]);
         operation->is_rotation = drawn == key;
         history_add_operation_key(history, client->operation, drawn);
-        client_ask(client, (struct view[]){VIEW("LMOVE"), own, target, sides[side], VIEW("RIGHT")}, 5);
+        bool blocks = client->workload->has_all_commands && rng_chance(&client->rng, 500000);
+        operation->text = blocks ? "BLMOVE" : "LMOVE";
+        client_ask(
+            client,
+            (struct view[]){view_of_string(operation->text), own, target, sides[side], VIEW("RIGHT"), VIEW("0.4")},
+            blocks ? 6 : 5);
     } else {
         client_ask(client, (struct view[]){VIEW("LRANGE"), own, VIEW("0"), VIEW("-1")}, 4);
     }
@@ -69,8 +93,15 @@ bool queue_take_answer(struct client *client, struct op_record *operation, const
         for (size_t at = 0; at < reply->count; at++) {
             take_item(client, operation, reply->items[at].text);
         }
-    } else {
+    } else if (operation->name != OP_DISCARD) {
         take_item(client, operation, reply->text);
+    } else if (reply->integer == 1) {
+        history_add_read(client->workload->history, client->operation, (uint32_t)operation->number);
+    }
+    if (operation->name == OP_MOVE && client->workload->has_all_commands) {
+        blob_give(&client->workload->world->blobs, &client->moved_item);
+        client->moved_item = blob_copy(&client->workload->world->blobs, reply->text);
+        client->moved_to = operation->keys[1];
     }
     return true;
 }

@@ -84,8 +84,7 @@ static void ask_pair(struct client *client, uint32_t key) {
     struct view number = adds ? client_number_text(client, operation->value_id) : (struct view){0};
     operation->added = pair->added;
     pair->begun += operation->value_id;
-    /* EXEC of reads alone, in several slots, is no more than a pipeline. */
-    if (rng_chance(&client->rng, 500000) && (adds || !pair->is_apart)) {
+    if (rng_chance(&client->rng, 500000) && (adds || !pair->is_apart || client->workload->has_all_commands)) {
         ask_by_exec(client, number, names);
     } else {
         ask_by_script(client, adds ? add_script : read_script, number, names);
@@ -150,7 +149,7 @@ static void ask_unlock(struct client *client) {
 void transaction_begin(struct client *client) {
     struct history *history = client->workload->history;
     uint32_t usual = client->workload->usual_key_count;
-    uint32_t key = usual + (uint32_t)rng_below(&client->rng, history->key_count - usual);
+    uint32_t key = usual + (uint32_t)rng_below(&client->rng, client->workload->first_scenario_key - usual);
     if (client->is_watching && !client->ahead_failed) {
         ask_for_one_more(client);
         return;
@@ -204,9 +203,6 @@ static void take_pair(struct client *client, struct op_record *operation, const 
     /* A flush comes before a transaction or behind it. */
     if (counts[0] != counts[1] && (int64_t)(counts[0] - counts[1]) != pair->difference) {
         suspect(operation, operation->start, "two counters that are only raised together differ");
-    }
-    if (operation->value_id != 0) {
-        workload->acknowledged(workload->self, &workload->history->keys[pair->twin], operation->value_id);
     }
 }
 

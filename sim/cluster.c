@@ -95,6 +95,18 @@ void cluster_note_ring(struct cluster *cluster, struct ring *ring) {
     }
 }
 
+struct clock_range cluster_clocks(const struct cluster *cluster) {
+    struct clock_range range = {UINT64_MAX, 0};
+    for (uint32_t index = 0; index < cluster->node_count; index++) {
+        if (node_takes_part(&cluster->nodes[index])) {
+            uint64_t clock_ms = node_wall_ms(&cluster->nodes[index]);
+            range.slowest_ms = clock_ms < range.slowest_ms ? clock_ms : range.slowest_ms;
+            range.fastest_ms = clock_ms > range.fastest_ms ? clock_ms : range.fastest_ms;
+        }
+    }
+    return range;
+}
+
 void cluster_release(struct cluster *cluster) {
     for (uint32_t index = 0; index < cluster->node_count; index++) {
         struct node *node = &cluster->nodes[index];

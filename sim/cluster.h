@@ -11,7 +11,7 @@
 #include "store/store.h"
 #include "wire/member_record.h"
 
-enum { SIM_SHARDS_MOST = 4 };
+enum { SIM_SHARDS_MOST = 4, SIM_PLACE_SEED = 7, SIM_SCRUB_PERIOD_MS = 15000 };
 
 struct node;
 
@@ -140,6 +140,13 @@ struct node *cluster_node_at(struct cluster *cluster, const char *peer_address);
 struct node *cluster_node_of_member(struct cluster *cluster, struct member_index member);
 void cluster_note_ring(struct cluster *cluster, struct ring *ring);
 
+/* The wall clocks of the nodes that take part. */
+struct clock_range {
+    uint64_t slowest_ms;
+    uint64_t fastest_ms;
+};
+struct clock_range cluster_clocks(const struct cluster *cluster);
+
 void node_start(struct node *node);
 /* Everything that was not durable is gone but for the oldest `keep` of the unsynced batches. */
 void node_crash(struct node *node, size_t keep);
@@ -155,6 +162,8 @@ void node_pause(struct node *node, bool is_paused);
 void node_set_memory(struct node *node, bool is_short);
 void node_set_clock(struct node *node, int64_t offset_ms, int64_t drift_ppm);
 struct wall_time node_wall(struct node *node);
+/* Reads the clock without the node noticing, so that a checker cannot change the run. */
+uint64_t node_wall_ms(const struct node *node);
 bool node_is_ready(const struct node *node);
 /* Its store has stopped after a failed write, for good. */
 bool node_has_failed(const struct node *node);

@@ -21,7 +21,7 @@ static void extend_landing_times(struct convergence *convergence) {
     for (uint32_t index = 0; index < convergence->history->key_count; index++) {
         struct key_record *key = &convergence->history->keys[index];
         if (key->may_land_until.ns >= now.ns) {
-            key->may_land_until = instant_after_ms(now, LANDING_MS);
+            history_note_landing(key, instant_after_ms(now, LANDING_MS));
         }
     }
 }

@@ -25,6 +25,12 @@ const char *excuse_name(enum excuse excuse) {
         [EXCUSE_PAGED_LINGERS] = "paged-lingers",
         [EXCUSE_PAGED_SLOW] = "paged-slow",
         [KNOWN_HALF_TRANSACTION] = "half-transaction",
+        [KNOWN_PAGED_EXPIRY] = "paged-expiry",
+        [KNOWN_PAGED_TYPE] = "paged-type",
+        [KNOWN_PAGED_UNAVAILABLE] = "paged-unavailable",
+        [KNOWN_PAGED_ISOLATION] = "paged-isolation",
+        [KNOWN_PAGED_TTL] = "paged-ttl",
+        [KNOWN_PAGED_DELETION] = "paged-deletion",
     };
     return names[excuse];
 }
@@ -90,11 +96,23 @@ enum excuse excuse_during(const struct history *history, const struct op_record 
     return excuse;
 }
 
+struct instant excuse_began(const struct key_record *key, uint32_t kinds, const struct op_record *operation) {
+    const struct excuse_window *window = find_window(key, kinds, operation->start, operation_end(operation));
+    return window == NULL ? WINDOW_STILL_OPEN : window->from;
+}
+
+struct instant excuse_ended(const struct key_record *key, uint32_t kinds, const struct op_record *operation) {
+    const struct excuse_window *window = find_window(key, kinds, operation->start, operation_end(operation));
+    return window == NULL ? (struct instant){0} : window->to;
+}
+
 struct instant excuse_lands_by(const struct key_record *key, const struct op_record *operation) {
-    if (operation->outcome != OP_IN_DOUBT) {
+    if (operation->outcome != OP_IN_DOUBT && !operation->is_repeated) {
         return operation_end(operation);
     }
-    const struct excuse_window *window = find_window(key, EXCUSE_BIT(IN_DOUBT), operation->end, operation->end);
+    const struct excuse_window *window =
+        find_window(key, operation_is_flush(operation->name) ? EXCUSE_BIT(FLUSH) : EXCUSE_BIT(IN_DOUBT), operation->end,
+                    operation->end);
     return window == NULL ? operation->end : window->to;
 }
 

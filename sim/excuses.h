@@ -40,7 +40,13 @@ enum excuse {
     EXCUSE_PAGED_SLOW,    /* a command on a paged collection takes longer than its deadline */
 
     /* Known failures. */
-    KNOWN_HALF_TRANSACTION, /* a transaction in doubt wrote only some of its slots */
+    KNOWN_HALF_TRANSACTION,  /* a transaction in doubt wrote only some of its slots */
+    KNOWN_PAGED_EXPIRY,      /* an element added to a paged collection is lost to an expiry that had passed unseen */
+    KNOWN_PAGED_TYPE,        /* an element added to a paged collection loses against an earlier, unseen SET */
+    KNOWN_PAGED_UNAVAILABLE, /* a paged collection refuses new elements without a read quorum */
+    KNOWN_PAGED_ISOLATION,   /* a transaction or LREM does not lock the elements that it reads of a paged collection */
+    KNOWN_PAGED_TTL,      /* the elements of a paged collection keep an expiry time that was changed, or outlive one */
+    KNOWN_PAGED_DELETION, /* deleting the root of a paged collection hides or loses an element that was not seen */
 
     EXCUSE_KINDS,
     KNOWN_FAILURES_FIRST = KNOWN_HALF_TRANSACTION,
@@ -84,6 +90,10 @@ void excuse_close(struct key_record *key, uint32_t kinds, struct instant now);
 enum excuse excuse_between(const struct key_record *key, uint32_t kinds, struct instant from, struct instant to);
 /* Like excuse_between(), for all keys of the operation and the time in which it ran or has been running. */
 enum excuse excuse_during(const struct history *history, const struct op_record *operation, uint32_t kinds);
+/* The start of the earliest window among `kinds` in which the operation ran; WINDOW_STILL_OPEN if there is none. */
+struct instant excuse_began(const struct key_record *key, uint32_t kinds, const struct op_record *operation);
+/* The end of the window that excuse_began() finds; instant 0 if there is none. */
+struct instant excuse_ended(const struct key_record *key, uint32_t kinds, const struct op_record *operation);
 /* The last moment at which the operation can have changed the key: its end or, if it is in doubt, its window's. */
 struct instant excuse_lands_by(const struct key_record *key, const struct op_record *operation);
 

@@ -80,28 +80,6 @@ static struct view object_on(struct node *node, struct view key) {
     return search.object_bytes;
 }
 
-struct durable_search {
-    const struct memory_leaf *leaf;
-    enum leaf_family family;
-    struct search search;
-};
-
-static bool search_durable(void *self, struct view key, struct view value) {
-    struct durable_search *durable = self;
-    struct record record;
-    struct view kept;
-    struct view name = view_slice(key, LEAF_KEY_PREFIX_BYTES, key.size - LEAF_KEY_PREFIX_BYTES);
-    (void)value;
-    if (!view_equal(name, durable->search.key)) {
-        return true;
-    }
-    if (memory_leaf_durable(durable->leaf, durable->family, key, &kept) &&
-        open_record(durable->family, key, kept, &record)) {
-        durable->search.object_bytes = record.object_bytes;
-    }
-    return false;
-}
-
 static void explain(char *violation, size_t violation_bytes, struct world *world, const char *promise, const char *key,
                     const char *what) {
     if (!world->failed) {
@@ -113,10 +91,14 @@ static void explain(char *violation, size_t violation_bytes, struct world *world
 /* What the member would hold of the key after a crash now. */
 static bool durable_object(struct cluster *cluster, const struct node *node, enum leaf_family family, struct view key,
                            struct object *ret_object) {
-    struct durable_search durable = {.leaf = node->leaf, .family = family, .search = {.key = key}};
-    memory_leaf_each(durable.leaf, family, search_durable, &durable);
-    return durable.search.object_bytes.size > 0 &&
-           object_decode(durable.search.object_bytes, &cluster->world->scratch, ret_object);
+    uint8_t *bytes = arena_take(&cluster->world->scratch, PLACE_BYTES + key.size);
+    const struct view place = view_of(bytes, PLACE_BYTES + key.size);
+    struct view sealed;
+    struct record record;
+    object_place_write(bytes, ring_partition_of_key(cluster->ring, key), hash64(key, SIM_PLACE_SEED));
+    memcpy(bytes + PLACE_BYTES, key.data, key.size);
+    return memory_leaf_durable(node->leaf, family, place, &sealed) && open_record(family, place, sealed, &record) &&
+           record.object_bytes.size > 0 && object_decode(record.object_bytes, &cluster->world->scratch, ret_object);
 }
 
 /* One that reads ask, by the newest ring that anybody has. */
@@ -142,6 +124,21 @@ struct durable_copies final_durable_copies(struct cluster *cluster, struct accou
     return copies;
 }
 
+struct durable_copies final_durable_copies_of_dot(struct cluster *cluster, struct view key, struct dot dot) {
+    struct durable_copies copies = {0};
+    for (uint32_t index = 0; index < cluster->node_count; index++) {
+        const struct node *node = &cluster->nodes[index];
+        struct object object;
+        bool is_own =
+            durable_object(cluster, node, LEAF_OBJECTS, key, &object) && context_contains(&object.context, dot);
+        bool is_hint =
+            durable_object(cluster, node, LEAF_HINTS, key, &object) && context_contains(&object.context, dot);
+        copies.all += is_own || is_hint ? 1 : 0;
+        copies.owners += is_own && is_owner(cluster, node, key) ? 1 : 0;
+    }
+    return copies;
+}
+
 bool final_has_half(struct cluster *cluster, struct account *account, const struct node *node, struct view first,
                     struct view second, uint32_t value_id) {
     struct object object;
@@ -152,13 +149,28 @@ bool final_has_half(struct cluster *cluster, struct account *account, const stru
     return has_first != has_second;
 }
 
+/* A page's copy includes what the records above it hold for it, and an owner may have that in those records only. */
+static bool covers_durably(struct cluster *cluster, const struct node *owner, struct view key, struct dot dot) {
+    struct page_place place = {0};
+    struct view root = page_root(key, &place);
+    for (uint32_t digits = place.digits + 1; digits-- > 0;) {
+        struct view name = page_name(root, page_place_at(place.hash, digits), &cluster->world->scratch);
+        struct object held;
+        if (durable_object(cluster, owner, LEAF_OBJECTS, name, &held) && context_contains(&held.context, dot)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool final_is_home(struct cluster *cluster, const struct node *owner, struct view key, const struct object *object) {
-    struct object held;
-    if (!durable_object(cluster, owner, LEAF_OBJECTS, key, &held)) {
+    struct object held = object_empty();
+    if (!durable_object(cluster, owner, LEAF_OBJECTS, key, &held) && !page_is(key)) {
         return false;
     }
     for (uint32_t index = 0; index < object->value_count; index++) {
-        if (!context_contains(&held.context, object->values[index].dot)) {
+        struct dot dot = object->values[index].dot;
+        if (!context_contains(&held.context, dot) && !covers_durably(cluster, owner, key, dot)) {
             return false;
         }
     }
@@ -289,7 +301,9 @@ static void check_key(struct cluster *cluster, const struct key_record *key, str
     if (what != NULL) {
         explain(violation, violation_bytes, world, "G17", key->name, what);
     }
-    account_check_final(account, name, &object);
+    if (key_has_causal_account(key)) {
+        account_check_final(account, name, &object);
+    }
 }
 
 /* ---- one that lies in pages ---- */

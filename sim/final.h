@@ -23,6 +23,9 @@ struct durable_copies {
 struct durable_copies final_durable_copies(struct cluster *cluster, struct account *account, struct view key,
                                            uint32_t value_id);
 
+/* Like final_durable_copies(), for one dot of one record, which may be a page. */
+struct durable_copies final_durable_copies_of_dot(struct cluster *cluster, struct view key, struct dot dot);
+
 /* The node would hold the value of one of the keys after a crash, and not that of the other. */
 bool final_has_half(struct cluster *cluster, struct account *account, const struct node *node, struct view first,
                     struct view second, uint32_t value_id);

@@ -29,6 +29,7 @@ void history_release(struct history *history) {
     }
     for (uint32_t key = 0; key < history->key_count; key++) {
         free(history->keys[key].windows.items);
+        element_log_release(&history->keys[key].log);
     }
     free(history->key_table);
     free(history->operations);
@@ -80,12 +81,24 @@ uint32_t history_first_queue(const struct history *history) {
 bool operation_writes_value(enum operation_name name) {
     return name == OP_SET || name == OP_PUT || name == OP_SET_IF_ABSENT || name == OP_FORGERY || name == OP_ADD ||
            name == OP_NUMBER || name == OP_FIELD_SET || name == OP_FIELD_ADD || name == OP_PAIR_ADD ||
-           name == OP_COUNT_UP || name == OP_LOCK || name == OP_PUSH;
+           name == OP_COUNT_UP || name == OP_LOCK || name == OP_PUSH || name == OP_SCENARIO_WRITE;
 }
 
 bool operation_only_reads(enum operation_name name) {
     return name == OP_GET || name == OP_READ || name == OP_COUNT || name == OP_FIELD_GET ||
-           name == OP_COLLECTION_READ || name == OP_COLLECTION_COUNT || name == OP_PAIR_READ || name == OP_QUEUE_READ;
+           name == OP_COLLECTION_READ || name == OP_COLLECTION_COUNT || name == OP_PAIR_READ || name == OP_QUEUE_READ ||
+           name == OP_SCENARIO_READ;
+}
+
+bool key_has_causal_account(const struct key_record *key) {
+    return !key->is_paged && key->part != PART_SCENARIO;
+}
+
+enum operation_name key_read_operation(const struct key_record *key) {
+    if (key->part == PART_QUEUE || key->part == PART_SCENARIO) {
+        return key->part == PART_QUEUE ? OP_QUEUE_READ : OP_SCENARIO_READ;
+    }
+    return key->collection != COLLECTION_NONE ? OP_COLLECTION_READ : key->is_counter ? OP_COUNT : OP_GET;
 }
 
 /* None as long as another, so that their places in an object and in an index differ. */
@@ -111,10 +124,13 @@ const char *operation_text(const struct history *history, const struct op_record
         "SET counter", "SCAN",    "HSET",      "HDEL",           "HINCRBY",
         "HGET",        "HGETALL", "HLEN",      "raising a pair", "reading a pair",
         "counting up", "locking", "unlocking", "pushing",        "popping",
-        "awaiting",    "LMOVE",   "LRANGE"};
+        "awaiting",    "LMOVE",   "LREM",      "LRANGE"};
     static const char *const of_sets[] = {"SADD", "SREM", NULL, "SISMEMBER", "SMEMBERS", "SCARD"};
     static const char *const of_sorted_sets[] = {"ZADD", "ZREM", "ZINCRBY", "ZSCORE", "ZRANGE", "ZCARD"};
     enum collection_kind kind = history->keys[operation->key].collection;
+    if (operation->text != NULL) {
+        return operation->text;
+    }
     if (operation->name < OP_FIELD_SET || operation->name > OP_COLLECTION_COUNT || kind <= COLLECTION_HASH) {
         return texts[operation->name];
     }
@@ -133,12 +149,12 @@ struct instant operation_end(const struct op_record *operation) {
     return operation->outcome == OP_PENDING ? (struct instant){UINT64_MAX} : operation->end;
 }
 
-static bool is_flush(enum operation_name name) {
+bool operation_is_flush(enum operation_name name) {
     return name == OP_FLUSH || name == OP_FLUSH_DATABASE;
 }
 
 static bool writes_its_keys(enum operation_name name) {
-    return !operation_only_reads(name) && !is_flush(name) && name != OP_KEYSPACE && name != OP_LIST;
+    return !operation_only_reads(name) && !operation_is_flush(name) && name != OP_KEYSPACE && name != OP_LIST;
 }
 
 void history_add_operation_key(struct history *history, size_t index, uint32_t key) {
@@ -148,9 +164,13 @@ void history_add_operation_key(struct history *history, size_t index, uint32_t k
     history->keys[key].writes_pending += writes_its_keys(operation->name) ? 1 : 0;
 }
 
+void history_note_landing(struct key_record *key, struct instant until) {
+    key->may_land_until = until.ns > key->may_land_until.ns ? until : key->may_land_until;
+}
+
 void history_note_doubt(struct key_record *key, struct instant since, struct instant now) {
     excuse_open(key, EXCUSE_IN_DOUBT, since);
-    key->may_land_until = instant_after_ms(now, LANDING_MS);
+    history_note_landing(key, instant_after_ms(now, LANDING_MS));
 }
 
 size_t history_begin(struct history *history, enum operation_name name, uint32_t client, uint32_t key,
@@ -165,7 +185,7 @@ size_t history_begin(struct history *history, enum operation_name name, uint32_t
             grow(history->writer_of, &history->value_capacity, history->value_count + 1, sizeof(*history->writer_of));
         history->writer_of[operation->value_id] = (uint32_t)history->count;
     }
-    history->flushes_pending += is_flush(name) ? 1 : 0;
+    history->flushes_pending += operation_is_flush(name) ? 1 : 0;
     history_add_operation_key(history, history->count, key);
     return history->count++;
 }
@@ -182,9 +202,10 @@ void history_end(struct history *history, size_t index, enum op_outcome outcome,
             history_note_doubt(key, operation->start, now);
         }
     }
-    history->flushes_pending -= is_flush(operation->name) ? 1 : 0;
-    for (uint32_t key = 0; is_flush(operation->name) && outcome == OP_IN_DOUBT && key < history->key_count; key++) {
-        history->keys[key].may_land_until = instant_after_ms(now, LANDING_MS);
+    history->flushes_pending -= operation_is_flush(operation->name) ? 1 : 0;
+    for (uint32_t key = 0; operation_is_flush(operation->name) && outcome == OP_IN_DOUBT && key < history->key_count;
+         key++) {
+        history_note_landing(&history->keys[key], instant_after_ms(now, LANDING_MS));
     }
 }
 

@@ -3,7 +3,9 @@
 #ifndef GRAMME_SIM_HISTORY_H
 #define GRAMME_SIM_HISTORY_H
 
+#include "sim/element_log.h"
 #include "sim/excuses.h"
+#include "version/object.h"
 
 enum operation_name {
     OP_SET,            /* plain SET */
@@ -35,10 +37,13 @@ enum operation_name {
     OP_LOCK,      /* SET NX */
     OP_UNLOCK,    /* a script that compares, and deletes */
     OP_PUSH,
-    OP_POP,        /* LPOP, RPOP */
-    OP_AWAIT_ITEM, /* BLPOP, BRPOP of two lists */
-    OP_MOVE,       /* LMOVE */
-    OP_QUEUE_READ, /* LRANGE of all */
+    OP_POP,            /* LPOP, RPOP */
+    OP_AWAIT_ITEM,     /* BLPOP, BRPOP of two lists */
+    OP_MOVE,           /* LMOVE, BLMOVE */
+    OP_DISCARD,        /* LREM of an item that the client has moved */
+    OP_QUEUE_READ,     /* LRANGE of all */
+    OP_SCENARIO_WRITE, /* sim/scenarios.h */
+    OP_SCENARIO_READ,
     OP_NAMES
 };
 
@@ -57,6 +62,13 @@ enum {
 
 /* Stands for a value that is there, but does not say which operation wrote it. */
 #define ID_UNKNOWN UINT32_MAX
+
+/* What decides whether an element had expired, and which of two concurrent writes has the later timestamp. */
+struct op_clocks {
+    uint64_t slowest_ms; /* the least wall clock of any node while the operation ran */
+    uint64_t fastest_ms; /* the greatest that any node's clock, or a timestamp of the key, had reached by its end */
+    uint64_t latest_stamp_ms; /* the greatest timestamp of the key at its end */
+};
 
 struct op_record {
     enum operation_name name;
@@ -77,11 +89,14 @@ struct op_record {
     uint64_t added;      /* COUNT: the sum of the additions to its key that had been acknowledged when it began */
     uint8_t fields;      /* of a collection, those that it is about: a bit for each */
     bool removes;        /* DEL, FIELD_REMOVE: it was told that all of that had been there */
-    uint64_t number;     /* COUNT_UP: what it wrote */
+    uint64_t number;     /* COUNT_UP: what it wrote; DISCARD: the id of the item */
     bool is_rotation;    /* MOVE: to the list from which it takes, which is done in one piece */
     bool is_at_right;    /* of a list */
     const char *suspect; /* how its reply breaks isolation, to be judged at the end (sim/isolation.h); or NULL */
     struct instant suspect_since; /* the start of the earliest operation that takes part in that */
+    struct op_clocks clocks;
+    const char *text; /* what it does, if its name does not say */
+    bool is_repeated; /* a second coordinator stamped it too, and the first may apply it late */
     bool is_excused;
     bool is_half_done; /* a write in doubt that was found on some of its keys only */
 };
@@ -95,7 +110,10 @@ enum key_part {
     PART_NUMBER, /* is counted up behind WATCH */
     PART_LOCK,
     PART_QUEUE, /* a list: items are pushed, popped, and moved on */
+    PART_SCENARIO,
 };
+
+enum scenario { SCENARIO_EXPIRY, SCENARIO_BUNDLE, SCENARIO_SMOVE, SCENARIO_RENAME, SCENARIO_STREAM, SCENARIO_KINDS };
 
 enum { QUEUE_KEYS = 3 };
 
@@ -120,13 +138,19 @@ struct key_record {
     bool lingers;          /* paged: its root may have outlived its last element; until a SET or DEL */
     struct instant mended; /* by a hint or a read, at some owner, the last time */
     uint32_t twin;         /* of a pair: the other counter. What was added stands at the first of them */
-    bool is_apart;         /* the two of a pair lie in different slots */
+    bool is_apart;         /* the keys of its pair or scenario lie in different slots */
     int64_t difference;    /* first of a pair: its lead over the second, which half-written transactions left */
     uint32_t holder;       /* of a lock: the client that knows that it has it, and one more; 0: nobody */
     struct instant locked; /* when the holder asked for the lock */
     enum collection_kind collection;
-    bool is_mixed; /* and sometimes it is a string: plain SETs are among the writes */
-    bool is_paged; /* a collection or a list that is split when it has more than a few elements (ring/page.h) */
+    bool is_mixed;  /* and sometimes it is a string: plain SETs are among the writes */
+    bool is_paged;  /* a collection or a list that is split when it has more than a few elements (ring/page.h) */
+    bool was_split; /* paged: some replica has split it */
+    struct hybrid_time floor; /* paged: its latest range tombstone */
+    enum scenario scenario;
+    uint32_t scenario_first; /* the first key of this copy of the scenario's keys */
+    enum value_type type;    /* of a scenario's key */
+    struct element_log log;  /* of collections, and of scenarios' keys */
     /* Of a collection; solo: as the last acknowledged write left them. Then `last_set` is an id of which something is
      * there. */
     uint32_t string;           /* id; 0: it is none */
@@ -168,6 +192,8 @@ size_t history_begin(struct history *history, enum operation_name name, uint32_t
                      struct instant now);
 /* The operation uses this key too. */
 void history_add_operation_key(struct history *history, size_t operation, uint32_t key);
+/* A write that is on no disk may still reach a replica until then. */
+void history_note_landing(struct key_record *key, struct instant until);
 /* A write may have been applied, or may still be, without its client knowing. */
 void history_note_doubt(struct key_record *key, struct instant since, struct instant now);
 void history_end(struct history *history, size_t operation, enum op_outcome outcome, struct instant now);
@@ -177,12 +203,18 @@ void history_add_read(struct history *history, size_t operation, uint32_t id);
 /* For an operation that has not ended, a time that never comes. */
 struct instant operation_end(const struct op_record *operation);
 bool operation_writes_value(enum operation_name name);
+bool operation_is_flush(enum operation_name name);
 /* Of one key, and changes nothing. */
 bool operation_only_reads(enum operation_name name);
 /* The command, where it is one. */
 const char *operation_text(const struct history *history, const struct op_record *operation);
 /* The operation uses the key. */
 bool operation_is_on(const struct history *history, const struct op_record *operation, const struct key_record *key);
+
+/* True if sim/account.h follows the key; sim/record_account.h follows the others. */
+bool key_has_causal_account(const struct key_record *key);
+/* The operation that reads all of the key by the command of its type. */
+enum operation_name key_read_operation(const struct key_record *key);
 
 struct view field_name(uint32_t field);
 /* FIELDS: there is none of that name. */

@@ -1,6 +1,7 @@
 /* gramme-sim: the whole cluster in one process and in virtual time. */
 #include "sim/campaign.h"
 #include "sim/run.h"
+#include "sim/scenarios.h"
 
 #include <getopt.h>
 #include <stdio.h>
@@ -28,7 +29,11 @@ static const char *const usage_text =
     "  --pages          collections are split when they have two or three elements; else they are in a third of the "
     "seeds\n"
     "  --floors         the same, and DEL and SET set a floor, as they do over very many pages\n"
-    "  --read-one       R is 1 and W is 3; else both are 2\n"
+    "  --read-one       R is 1 and W is 3; else that is so in an eighth of the seeds\n"
+    "  --one-replica    N is 1; else that is so in an eighth of the seeds\n"
+    "  --scenarios A,B  of expiry, bundle, smove, rename and stream, or all; else half of the seeds draw some\n"
+    "  --outage         at the end some nodes crash, and the others must serve; else in half of the seeds\n"
+    "  --basic          the seed draws no scenarios, outage, floors, R=1 or N=1, and fewer commands are used\n"
     "  --guests         users come and go; else they do in a quarter of the seeds\n"
     "  --transactions   some clients run transactions and scripts; else they do in half of the seeds\n"
     "  --queues         the same clients push, pop and move items of lists; else they do in a third of those\n"
@@ -100,6 +105,10 @@ enum option_code {
     OPTION_NO_TRANSACTIONS,
     OPTION_NO_GUESTS,
     OPTION_NO_PAGES,
+    OPTION_ONE_REPLICA,
+    OPTION_SCENARIOS,
+    OPTION_OUTAGE,
+    OPTION_BASIC,
     OPTION_STRICT,
     OPTION_TRACE,
     OPTION_MUTANT,
@@ -141,6 +150,10 @@ static const struct option long_options[] = {
     {"floors", no_argument, NULL, OPTION_FLOORS},
     {"read-one", no_argument, NULL, OPTION_READ_ONE},
     {"strict", no_argument, NULL, OPTION_STRICT},
+    {"one-replica", no_argument, NULL, OPTION_ONE_REPLICA},
+    {"scenarios", required_argument, NULL, OPTION_SCENARIOS},
+    {"outage", no_argument, NULL, OPTION_OUTAGE},
+    {"basic", no_argument, NULL, OPTION_BASIC},
     {NULL, 0, NULL, 0},
 };
 
@@ -215,6 +228,15 @@ static bool take_workload_option(struct run_options *run, int option) {
     case OPTION_READ_ONE:
         run->reads_one = true;
         return true;
+    case OPTION_ONE_REPLICA:
+        run->has_one_replica = true;
+        return true;
+    case OPTION_OUTAGE:
+        run->has_outage = true;
+        return true;
+    case OPTION_BASIC:
+        run->is_basic = true;
+        return true;
     default:
         return false;
     }
@@ -242,6 +264,8 @@ static const char *take_option(struct command *command, int option, const char *
         return NULL;
     case OPTION_FAULTS:
         return faults_parse(value, &run->faults) ? NULL : "--faults wants names such as wipe,partition";
+    case OPTION_SCENARIOS:
+        return scenarios_parse(value, &run->scenarios) ? NULL : "--scenarios wants all, or names such as expiry,bundle";
     case OPTION_STRICT:
         run->is_strict = true;
         return NULL;

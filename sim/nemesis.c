@@ -42,6 +42,10 @@ void nemesis_init(struct nemesis *nemesis, struct world *world, struct cluster *
         bool is_drawn = rng_chance(&nemesis->rng, 500000);
         nemesis->enabled[fault] = faults == 0 ? is_drawn : (faults >> fault & 1) != 0;
     }
+    if (cluster->options.replica_count == 1) { /* no other copy could make up for a loss */
+        nemesis->enabled[FAULT_WIPE] = nemesis->enabled[FAULT_CORRUPT] = false;
+        nemesis->enabled[FAULT_FORGET] = nemesis->enabled[FAULT_RESTORE] = false;
+    }
     nemesis->interval_ns = rng_between(&nemesis->rng, 300, 5000) * NS_PER_MS;
     struct network_faults *network = &cluster->network.faults;
     network->delay_least_ns = rng_between(&nemesis->rng, 20, 500) * NS_PER_US;

@@ -8,8 +8,6 @@
 #include "shared/shard_state.h"
 #include "wire/member_record.h"
 
-enum { SIM_PLACE_SEED = 7 };
-
 /* What the driver keeps of a link of a shard. */
 struct link_handle {
     struct list_node dirty;
@@ -29,17 +27,25 @@ struct disk_operation {
     bool is_get;
 };
 
-static struct instant node_now(struct node *node) {
-    /* Monotonic time runs as fast as the node's clock drifts. */
+/* Monotonic time runs as fast as the node's clock drifts. */
+static uint64_t monotonic_ns(const struct node *node) {
     uint64_t now_ns = node->cluster->world->now.ns;
     uint64_t drifted_ns = now_ns + (uint64_t)((int64_t)(now_ns / 1000000) * node->clock_drift_ppm);
-    node->now_last_ns = drifted_ns > node->now_last_ns ? drifted_ns : node->now_last_ns;
+    return drifted_ns > node->now_last_ns ? drifted_ns : node->now_last_ns;
+}
+
+static struct instant node_now(struct node *node) {
+    node->now_last_ns = monotonic_ns(node);
     return (struct instant){node->now_last_ns};
 }
 
+uint64_t node_wall_ms(const struct node *node) {
+    return (uint64_t)((int64_t)(WORLD_EPOCH_MS + monotonic_ns(node) / NS_PER_MS) + node->clock_offset_ms);
+}
+
 struct wall_time node_wall(struct node *node) {
-    int64_t wall_ms = (int64_t)(WORLD_EPOCH_MS + node_now(node).ns / NS_PER_MS) + node->clock_offset_ms;
-    return (struct wall_time){(uint64_t)wall_ms};
+    (void)node_now(node);
+    return (struct wall_time){node_wall_ms(node)};
 }
 
 static struct moment node_moment(struct node *node) {
@@ -427,11 +433,12 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .fence_floor = birth->fence_floor,
         .flush_floor = birth->flush_floor,
         .may_lack_unsynced = birth->doubts_unsynced,
+        .unsynced = &birth->unsynced,
         .is_refilling = birth->doubts_all,
         .kept_trees = buffer_view(&birth->trees),
         .place_seed = SIM_PLACE_SEED,
         .exchange_period_ms = cluster->options.exchange_period_ms,
-        .scrub_period_ms = 15000,
+        .scrub_period_ms = SIM_SCRUB_PERIOD_MS,
         .outline_bytes = cluster->options.outline_bytes,
         .collection_bytes = cluster->options.collection_bytes,
         .page_bytes = cluster->options.collection_bytes,
@@ -486,6 +493,7 @@ void node_start(struct node *node) {
         .cluster = node->cluster->secrets.cluster,
         .run = node->run,
         .shard_count = node->shard_count,
+        .configured_keyspaces = &node->cluster->keyspaces,
     };
     enum leaf_status status = store_open_metadata(node->shards[0].port, &opening, &birth);
     ENSURE(status == LEAF_DONE && !birth.is_foreign);

@@ -18,7 +18,7 @@ struct judgement {
 };
 
 static bool takes_for_good(enum operation_name name) {
-    return name == OP_POP || name == OP_AWAIT_ITEM;
+    return name == OP_POP || name == OP_AWAIT_ITEM || name == OP_DISCARD;
 }
 
 static void follow(struct judgement *judgement, size_t last_reads) {
@@ -70,7 +70,9 @@ static bool spend_doubt(struct judgement *judgement, uint32_t id,
     const struct op_record *last = judgement->fates[id].last;
     for (size_t index = 0; index < history->count; index++) {
         struct op_record *operation = &history->operations[index];
-        if (operation->outcome == OP_IN_DOUBT && !judgement->is_spent[index] && fits(history, operation) &&
+        bool names_another = operation->name == OP_DISCARD && operation->number != id;
+        if (operation->outcome == OP_IN_DOUBT && !names_another && !judgement->is_spent[index] &&
+            fits(history, operation) &&
             excuse_lands_by(&history->keys[operation->key], operation).ns >= push_of(history, id)->start.ns &&
             (last == NULL || operation->start.ns <= last->end.ns)) {
             judgement->is_spent[index] = true;
@@ -80,11 +82,27 @@ static bool spend_doubt(struct judgement *judgement, uint32_t id,
     return false;
 }
 
+/* LREM on a paged list, and another command that took the same item while it ran. */
+static bool is_racing_paged_lrem(const struct history *history, const struct op_record *lrem) {
+    for (size_t index = 0; lrem->name == OP_DISCARD && history->keys[lrem->key].was_split && index < history->count;
+         index++) {
+        const struct op_record *other = &history->operations[index];
+        if (other != lrem && other->start.ns <= lrem->end.ns && other->end.ns >= lrem->start.ns &&
+            takes(other, (uint32_t)lrem->number)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum excuse excuse_for_duplicate(const struct history *history, uint32_t id) {
     enum excuse excuse = EXCUSE_NONE;
     for (size_t index = 0; excuse == EXCUSE_NONE && index < history->count; index++) {
         const struct op_record *operation = &history->operations[index];
-        excuse = takes(operation, id) ? isolation_excuse(history, operation, operation->start) : EXCUSE_NONE;
+        if (takes(operation, id)) {
+            excuse = isolation_excuse(history, operation, operation->start);
+            excuse = excuse == EXCUSE_NONE && is_racing_paged_lrem(history, operation) ? KNOWN_PAGED_ISOLATION : excuse;
+        }
     }
     return excuse;
 }

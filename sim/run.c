@@ -8,11 +8,15 @@
 #include "sim/client.h"
 #include "sim/convergence.h"
 #include "sim/detection.h"
+#include "sim/element_check.h"
 #include "sim/final.h"
 #include "sim/guests.h"
 #include "sim/isolation.h"
 #include "sim/nemesis.h"
+#include "sim/outage.h"
+#include "sim/plan.h"
 #include "sim/queues.h"
+#include "sim/record_account.h"
 #include "sim/trace_line.h"
 #include "types/collection.h"
 #include "version/counter.h"
@@ -21,28 +25,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum {
-    WRITE_QUORUM = 2,
-    REPLICAS = 3,
-    CONVERGENCE_S = 30,
-    MOVE_S = 60,
-    COUNTER_KEYS = 8,
-    COLLECTION_KEYS = 10,
-    TRANSACTING = 4,
-    PAGED_BYTES = 100
-};
+enum { CONVERGENCE_S = 30, MOVE_S = 60, PAGED_BYTES = 100 };
 
 struct run {
+    struct run_plan plan;
     struct world world;
     struct cluster cluster;
     struct history history;
     struct account account;
+    struct record_account records;
     struct nemesis nemesis;
     struct workload workload;
     struct isolation isolation;
     struct convergence convergence;
     struct guests guests;
-    bool has_guests;
     struct rng rng;
     uint64_t second_rounds;
     uint64_t repairs;
@@ -63,11 +59,21 @@ __attribute__((format(printf, 2, 3))) static void report(struct run *run, const 
     run->world.failed = true;
 }
 
+/* How many nodes hold an acknowledged write at least. W may be 3, but the operator may lower N to 2. */
+static uint32_t copies_least(const struct run *run) {
+    return run->plan.replica_count == 1 ? 1 : 2;
+}
+
+static bool was_purged(struct run *run, const struct trace_record *record) {
+    return key_has_causal_account(history_find_key(&run->history, record->key))
+               ? account_was_reaped(&run->account, record->key, record->object)
+               : record_account_is_purged(&run->records, record->key, record->object);
+}
+
 /* The node should hold the object durably. Returns true if it does, or if it has an excuse. */
 static bool is_held_at(struct run *run, const struct node *node, const struct trace_record *record) {
     const uint64_t under_way_most_ns = 6 * NS_PER_S; /* it may have lost its disk while its answer was under way */
-    if (account_is_flushed(&run->account, record->key, record->object) ||
-        account_was_reaped(&run->account, record->key, record->object) ||
+    if (account_is_flushed(&run->account, record->key, record->object) || was_purged(run, record) ||
         final_is_home(&run->cluster, node, record->key, record->object)) {
         return true;
     }
@@ -115,17 +121,17 @@ static void check_committed(struct run *run) {
     for (uint32_t index = 0; index < run->history.key_count; index++) {
         const struct key_record *key = &run->history.keys[index];
         struct view name = view_of_string(key->name);
-        bool is_checked = !key->is_paged && key->is_solo && key->last_set != 0 && key->last_set != ID_UNKNOWN &&
-                          !account_value_is_below(&run->account, name, key->last_set);
+        bool is_checked = key_has_causal_account(key) && key->is_solo && key->last_set != 0 &&
+                          key->last_set != ID_UNKNOWN && !account_value_is_below(&run->account, name, key->last_set);
         if (!is_checked) {
             continue;
         }
         struct durable_copies copies = final_durable_copies(&run->cluster, &run->account, name, key->last_set);
-        uint32_t kinds = EXCUSES_OF_SOLO_KEYS | (copies.owners + 1 == WRITE_QUORUM ? EXCUSE_BIT(LOST_DATA) : 0);
+        uint32_t kinds = EXCUSES_OF_SOLO_KEYS | (copies.owners + 1 == copies_least(run) ? EXCUSE_BIT(LOST_DATA) : 0);
         enum excuse excuse = excuse_between(key, kinds, run->world.now, run->world.now);
-        if (copies.owners < WRITE_QUORUM && !excuse_grant(&run->history, excuse, NULL)) {
+        if (copies.owners < copies_least(run) && !excuse_grant(&run->history, excuse, NULL)) {
             report(run, "G10 key %s: id %u is on %u of the owners that reads are to ask from now on, not %u", key->name,
-                   key->last_set, copies.owners, (unsigned)WRITE_QUORUM);
+                   key->last_set, copies.owners, copies_least(run));
         }
     }
 }
@@ -175,9 +181,14 @@ static void check_stamped(struct run *run, const struct shard *shard, const stru
     }
 }
 
-static bool is_paged(const struct run *run, struct view key) {
-    const struct key_record *record = history_find_key(&run->history, key);
-    return record != NULL && record->is_paged;
+static bool is_followed(const struct run *run, struct view key) {
+    return key_has_causal_account(history_find_key(&run->history, key));
+}
+
+static void note_stamps(struct run *run, const struct trace_record *record) {
+    struct element_log *log = &history_find_key(&run->history, record->key)->log;
+    uint64_t stamp_ms = hybrid_time_wall(object_greatest_time(record->object)).ms;
+    log->latest_stamp_ms = stamp_ms > log->latest_stamp_ms ? stamp_ms : log->latest_stamp_ms;
 }
 
 static void watch(void *watcher, struct sim_shard *shard, const struct trace_record *record) {
@@ -209,11 +220,11 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
         check_stamped(run, shard->shard, record);
     } else if (record->kind == TRACE_LEFT) {
         note_left(run, node, (uint32_t)record->dot.n);
-    } else if (record->kind == TRACE_LET_GO && !is_paged(run, record->key)) {
+    } else if (record->kind == TRACE_LET_GO) {
         check_let_go(run, record);
     } else if (record->kind == TRACE_MEMBERSHIP) {
         note_version(run);
-    } else if (record->kind == TRACE_HINT_HOME && !is_paged(run, record->key)) {
+    } else if (record->kind == TRACE_HINT_HOME) {
         check_is_home(run, record);
     } else if (record->kind == TRACE_TREE_DIVERGED) {
         /* Right where the data did change. */
@@ -226,9 +237,12 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
         record->is_repair) {
         history_find_key(&run->history, record->key)->mended = run->world.now;
     }
-    if (record->key.size > 0 && is_paged(run, record->key)) {
-        run->account.let_go += record->kind == TRACE_REAPED || record->kind == TRACE_PRUNED ? 1 : 0;
-        return; /* its elements lie in many records: clients and the end tell what is wrong */
+    if (record->kind == TRACE_STORED || record->kind == TRACE_STAMPED) {
+        note_stamps(run, record);
+    }
+    if (record->key.size > 0 && !is_followed(run, record->key)) {
+        record_account_watch(&run->records, node->index, record);
+        return;
     }
     /* What a rolled-back store holds is nobody's business: all that counts is that nobody takes it. */
     bool is_on_trial = nemesis_tries(&run->nemesis, node);
@@ -304,12 +318,17 @@ static void node_wiped(void *self, struct node *node) {
 static void record_lost(void *self, struct node *node, struct view name, bool is_forgotten) {
     struct run *run = self;
     struct key_record *key = history_find_key(&run->history, name);
-    if (!key->is_paged) {
+    if (key_has_causal_account(key)) {
         account_lose_record(&run->account, node->index, name, is_forgotten);
     }
     /* That a record vanished is noticed by a scrub at the earliest: until then it is believed to be absent. Damage is
      * noticed, but where quorums are not strict, what an uninformed owner has counts for R, be it old. */
     note_lost(run, key, is_forgotten || !reads_are_strict(run));
+    /* The record may have been the only copy of a write in doubt. The node's memory may still have it, and a read or
+     * the next scrub may bring it back. */
+    if (is_forgotten && node->is_up && (key->writes_pending > 0 || (key->windows.open & EXCUSE_BIT(IN_DOUBT)) != 0)) {
+        history_note_landing(key, instant_after_ms(run->world.now, 2 * (uint64_t)SIM_SCRUB_PERIOD_MS));
+    }
 }
 
 static void recall(void *self, struct node *node, bool is_hint, struct view key, const struct object *object) {
@@ -317,7 +336,7 @@ static void recall(void *self, struct node *node, bool is_hint, struct view key,
     if (is_hint) {
         note_sloppy(run, key); /* a crash may bring back a hint that had been deleted */
     }
-    if (!is_paged(run, key)) {
+    if (is_followed(run, key)) {
         account_recall(&run->account, node->index, is_hint, key, object);
     }
 }
@@ -328,32 +347,40 @@ static void node_back(void *self, struct node *node) {
     final_each_object(node, &run->world.scratch, recall, run);
 }
 
+/* Returns false if there is nothing to demand: a flush may have taken the value, or it has no id. */
+static bool count_copies(struct run *run, const struct key_record *key, uint32_t value_id,
+                         struct durable_copies *ret_copies) {
+    struct view name = view_of_string(key->name);
+    if (!key_has_causal_account(key)) {
+        return record_account_copies(&run->records, &run->cluster, key, value_id, ret_copies);
+    }
+    *ret_copies = final_durable_copies(&run->cluster, &run->account, name, value_id);
+    return !account_value_is_below(&run->account, name, value_id);
+}
+
 /* G14: a write that was acknowledged is durable on W nodes, PW owners among them. */
 static void acknowledged(void *self, const struct key_record *key, uint32_t value_id) {
     struct run *run = self;
-    if (key->is_paged) {
-        return;
-    }
-    struct durable_copies copies =
-        final_durable_copies(&run->cluster, &run->account, view_of_string(key->name), value_id);
-    uint32_t primary = run->cluster.keyspaces.keyspaces[0].primary_write_quorum;
-    uint32_t owners_least = primary < WRITE_QUORUM ? primary : WRITE_QUORUM; /* N may have been lowered to that */
-    /* One that had stored it may have lost its disk before the last answer came. */
-    struct op_record *operation = &run->history.operations[run->history.writer_of[value_id]];
-    bool suffices = copies.all >= WRITE_QUORUM && copies.owners >= owners_least;
-    bool lacks_one = copies.all + 1 >= WRITE_QUORUM && copies.owners + 1 >= owners_least;
-    bool has_lost = run->nemesis.last_loss.ns >= operation->start.ns;
-    enum excuse excuse = lacks_one && has_lost ? EXCUSE_LOST_DATA : EXCUSE_NONE;
-    bool is_below = account_value_is_below(&run->account, view_of_string(key->name), value_id);
+    struct durable_copies copies;
     for (uint32_t index = 0; key->part == PART_PAIR && index < run->cluster.node_count; index++) {
         if (run->cluster.nodes[index].is_up) {
             check_groups(run, &run->cluster.nodes[index], 10 * NS_PER_MS);
         }
     }
-    if (key->is_durable && !suffices && !is_below && !excuse_grant(&run->history, excuse, operation)) {
+    if (!key->is_durable || !count_copies(run, key, value_id, &copies)) {
+        return;
+    }
+    uint32_t least = copies_least(run);
+    uint32_t primary = run->cluster.keyspaces.keyspaces[0].primary_write_quorum;
+    uint32_t owners_least = primary < least ? primary : least;
+    /* One that had stored it may have lost its disk before the last answer came. */
+    struct op_record *operation = &run->history.operations[run->history.writer_of[value_id]];
+    bool lacks_one = copies.all + 1 >= least && copies.owners + 1 >= owners_least;
+    enum excuse excuse = lacks_one && run->nemesis.last_loss.ns >= operation->start.ns ? EXCUSE_LOST_DATA : EXCUSE_NONE;
+    if ((copies.all < least || copies.owners < owners_least) && !excuse_grant(&run->history, excuse, operation)) {
         report(run,
                "G14 key %s: id %u was acknowledged and would survive on %u nodes, %u of them owners, not %u and %u",
-               key->name, value_id, copies.all, copies.owners, (unsigned)WRITE_QUORUM, owners_least);
+               key->name, value_id, copies.all, copies.owners, least, owners_least);
     }
 }
 
@@ -394,281 +421,97 @@ static const char *problem_of_field(void *self, const struct op_record *read, ui
 
 /* ---- knobs ---- */
 
-/* Some of the keys lie in another database, under names that others have in the first. */
-static void move_keys(struct run *run) {
-    for (uint32_t index = 0; index < run->history.key_count; index++) {
-        struct key_record *key = &run->history.keys[index];
-        char name[KEY_NAME_SIZE];
-        size_t length = strlen(key->name);
-        if (index % 2 == 1 && length + DATABASE_MARK_BYTES < KEY_NAME_SIZE) {
-            memcpy(name, key->name, length + 1);
-            name[length - 1] = name[length - 1] == '0' ? '0' : (char)(name[length - 1] - 1);
-            database_mark((uint8_t)(index % 4 == 1 ? 1 : 15), (uint8_t *)key->name);
-            memcpy(key->name + DATABASE_MARK_BYTES, name, length + 1);
-        }
-    }
-}
-
-static void add_usual_keys(struct run *run, uint32_t client_count) {
-    struct key_record key = {.is_durable = true};
-    for (uint32_t index = 0; index < 12; index++) {
-        snprintf(key.name, sizeof(key.name), "shared:%u", index);
-        history_add_key(&run->history, &key);
-    }
-    for (uint32_t index = 0; index < 4; index++) {
-        key.is_lww = true;
-        snprintf(key.name, sizeof(key.name), "lww:%u", index);
-        history_add_key(&run->history, &key);
-    }
-    for (uint32_t index = 0; index < 3; index++) {
-        key = (struct key_record){0};
-        snprintf(key.name, sizeof(key.name), "none:%u", index);
-        history_add_key(&run->history, &key);
-        snprintf(key.name, sizeof(key.name), "interval:%u", index);
-        history_add_key(&run->history, &key);
-    }
-    for (uint32_t index = 0; index < COUNTER_KEYS; index++) {
-        bool is_lww = index % 4 == 3;
-        key = (struct key_record){
-            .is_durable = true, .is_counter = true, .is_pure = index < COUNTER_KEYS / 2, .is_lww = is_lww};
-        snprintf(key.name, sizeof(key.name), "%scounter:%u", is_lww ? "lww:" : "", index);
-        history_add_key(&run->history, &key);
-    }
-    for (uint32_t client = 0; client < client_count; client++) {
-        for (uint32_t index = 0; index < 4; index++) {
-            key = (struct key_record){.is_durable = true, .is_solo = true, .owner = client, .is_lww = index == 3};
-            snprintf(key.name, sizeof(key.name), "%ssolo:%u:%u", index == 3 ? "lww:" : "", client, index);
-            history_add_key(&run->history, &key);
-        }
-    }
-}
-
-/* Collections are split when they have two or three elements: in a third of the seeds. */
-static bool has_pages(const struct run_options *options) {
-    bool is_drawn = hash64(view_of(&options->seed, sizeof(options->seed)), 4) % 3 == 0;
-    return options->pages == PAGES_DRAWN ? is_drawn : options->pages != PAGES_NONE;
-}
-
-/* Half of them hashes. */
-static enum collection_kind draw_collection(const struct run_options *options, uint32_t key) {
-    static const enum collection_kind kinds[] = {COLLECTION_HASH, COLLECTION_HASH, COLLECTION_SET,
-                                                 COLLECTION_SORTED_SET};
-    return kinds[hash64(view_of(&options->seed, sizeof(options->seed)), 6 + key) % 4];
-}
-
-/* Some that all clients write, and two of each client's own. */
-static void add_collections(struct run *run, const struct run_options *options) {
-    static const char *const names[COLLECTION_KINDS] = {"", "hash", "set", "sorted"};
-    for (uint32_t index = 0; index < COLLECTION_KEYS; index++) {
-        bool is_lww = index % 5 == 4;
-        struct key_record key = {.is_durable = true,
-                                 .collection = draw_collection(options, index),
-                                 .is_mixed = !is_lww && index % 2 == 1,
-                                 .is_paged = has_pages(options),
-                                 .is_lww = is_lww};
-        snprintf(key.name, sizeof(key.name), "%s%s:%u", is_lww ? "lww:" : "", names[key.collection], index);
-        history_add_key(&run->history, &key);
-    }
-    for (uint32_t index = 0; index < 2 * options->client_count; index++) {
-        struct key_record key = {.is_durable = true,
-                                 .collection = draw_collection(options, COLLECTION_KEYS + index),
-                                 .is_mixed = index % 2 == 1,
-                                 .is_paged = has_pages(options),
-                                 .is_solo = true,
-                                 .owner = index / 2};
-        snprintf(key.name, sizeof(key.name), "solo%s:%u:%u", names[key.collection], key.owner, index % 2);
-        history_add_key(&run->history, &key);
-    }
-}
-
-static bool has_guests(const struct run_options *options) {
-    bool is_drawn = hash64(view_of(&options->seed, sizeof(options->seed)), 5) % 4 == 0;
-    return options->guests == GUESTS_DRAWN ? is_drawn : options->guests == GUESTS_SOME;
-}
-
-static bool has_transactions(const struct run_options *options) {
-    bool is_drawn = hash64(view_of(&options->seed, sizeof(options->seed)), 1) % 2 == 0;
-    return options->transactions == TRANSACTIONS_DRAWN ? is_drawn : options->transactions == TRANSACTIONS_SOME;
-}
-
-/* A group is written when all its keys are at hand in one step. A disk has what was just read in memory, but this one
- * never: where all reads are slow, hardly a group is written. That is tried in a quarter of the seeds. */
-static bool may_read_slowly(const struct run_options *options) {
-    return !has_transactions(options) || hash64(view_of(&options->seed, sizeof(options->seed)), 2) % 4 == 0;
-}
-
-/* In databases 1 and 7. */
-static void add_transacted(struct run *run, enum key_part part, const char *name, uint32_t count) {
-    for (uint32_t index = 0; index < count; index++) {
-        struct key_record key = {.is_durable = true, .part = part, .is_counter = part == PART_PAIR, .is_pure = true};
-        uint32_t twin = run->history.key_count + 1;
-        key.is_apart = part == PART_PAIR && index == 2;
-        size_t mark = index % 2 == 0 ? 0 : DATABASE_MARK_BYTES; /* in databases 0 and 7 */
-        if (mark > 0) {
-            database_mark(7, (uint8_t *)key.name);
-        }
-        snprintf(key.name + mark, sizeof(key.name) - mark, key.is_apart ? "%s%u:a" : "{%s%u}a", name, index);
-        key.twin = part == PART_PAIR ? twin : 0;
-        history_add_key(&run->history, &key);
-        if (part == PART_PAIR) {
-            key.name[strlen(key.name) - 1] = 'b';
-            key.twin = twin - 1;
-            history_add_key(&run->history, &key);
-        }
-    }
-}
-
-static bool has_queues(const struct run_options *options) {
-    bool is_drawn = hash64(view_of(&options->seed, sizeof(options->seed)), 3) % 3 == 0;
-    return has_transactions(options) && (options->queues == QUEUES_DRAWN ? is_drawn : options->queues == QUEUES_ALONE);
-}
-
-/* In one database, or no item could move. */
-static void add_queues(struct run *run, const struct run_options *options) {
-    for (uint32_t index = 0; index < QUEUE_KEYS; index++) {
-        struct key_record key = {.is_durable = true, .part = PART_QUEUE, .is_paged = has_pages(options)};
-        snprintf(key.name, sizeof(key.name), "queue%u", index);
-        history_add_key(&run->history, &key);
-    }
-}
-
-/* Their keys; tells how many clients run them. */
-static uint32_t begin_transactions(struct run *run, const struct run_options *options) {
-    if (has_queues(options)) {
-        add_queues(run, options);
-    } else {
-        add_transacted(run, PART_PAIR, "pair", 3);
-        add_transacted(run, PART_NUMBER, "number", 2);
-        add_transacted(run, PART_LOCK, "lock", 2);
-    }
-    isolation_init(&run->isolation, &run->cluster, &run->history);
-    return TRANSACTING;
-}
-
-/* Like the default one, but for its conflict rule and durability. */
-static void add_keyspace(struct keyspace_table *table, const char *prefix, enum conflict_rule conflict,
-                         enum durability durability) {
-    struct keyspace keyspace = table->keyspaces[0];
-    keyspace.conflict = conflict;
-    keyspace.durability = durability;
-    keyspace.prefix_bytes = (uint8_t)strlen(prefix);
-    memcpy(keyspace.prefix, prefix, keyspace.prefix_bytes);
-    bool added = keyspace_table_add(table, &keyspace);
-    ENSURE(added);
-}
-
-static enum run_hashes hashes_of(const struct run_options *options) {
-    static const enum run_hashes drawn[] = {HASHES_NONE, HASHES_NONE, HASHES_SOME, HASHES_ALONE};
-    uint64_t draw = hash64(view_of(&options->seed, sizeof(options->seed)), 0) % 4;
-    return options->hashes == HASHES_DRAWN ? drawn[draw] : options->hashes;
-}
-
-static void make_keyspaces(struct run *run, const struct run_options *options, struct keyspace_table *keyspaces) {
-    keyspace_table_init(keyspaces);
-    /* Strict quorums in half of the seeds; one owner at least in a quarter; fallbacks as they come in the last. */
-    uint8_t primary = (uint8_t)(rng_chance(&run->rng, 500000) ? WRITE_QUORUM : rng_below(&run->rng, WRITE_QUORUM));
-    keyspaces->keyspaces[0].primary_read_quorum = primary;
-    keyspaces->keyspaces[0].primary_write_quorum = primary;
-    if (options->reads_one) {
-        struct keyspace *first = &keyspaces->keyspaces[0];
-        first->read_quorum = 1;
-        first->write_quorum = REPLICAS;
-        first->primary_read_quorum = primary == WRITE_QUORUM ? 1 : 0;
-        first->primary_write_quorum = primary == WRITE_QUORUM ? REPLICAS : primary;
-    }
-    add_keyspace(keyspaces, "lww:", CONFLICT_LWW, DURABILITY_SYNC);
-    add_keyspace(keyspaces, "none:", CONFLICT_SIBLINGS, DURABILITY_NONE);
-    add_keyspace(keyspaces, "interval:", CONFLICT_SIBLINGS, DURABILITY_INTERVAL);
-}
-
-static void add_keys(struct run *run, const struct run_options *options) {
-    if (hashes_of(options) != HASHES_ALONE) {
-        add_usual_keys(run, options->client_count);
-    }
-    if (hashes_of(options) != HASHES_NONE) {
-        add_collections(run, options);
-    }
-}
-
-static void begin_guests(struct run *run, const struct run_options *options) {
-    run->has_guests = has_guests(options);
-    run->cluster.has_users = run->has_guests;
-    guests_init(&run->guests, &run->world, &run->cluster, &run->nemesis, options->seed);
-    run->guests.history = &run->history;
-}
-
-/* In quick succession in an eighth of the seeds that have any. */
-static uint32_t flushes_of(const struct run_options *options) {
-    return hash64(view_of(&options->seed, sizeof(options->seed)), 6) % 8 == 0 ? 20000 : 400;
-}
-
-static void run_init(struct run *run, const struct run_options *options) {
+static void init_cluster(struct run *run, const struct run_options *options) {
+    const struct run_plan *plan = &run->plan;
     struct keyspace_table keyspaces;
-    world_init(&run->world);
-    rng_init(&run->rng, options->seed);
-    history_init(&run->history);
-    run->history.is_strict = options->is_strict;
-    account_init(&run->account, &run->world, &run->history);
-    add_keys(run, options);
-    make_keyspaces(run, options, &keyspaces);
+    plan_keyspaces(plan, &run->rng, &keyspaces);
     struct cluster_options cluster = {
         .node_count = options->node_count != 0 ? options->node_count : (uint32_t)rng_between(&run->rng, 3, 7),
         .spare_count = 3,
         .shard_count = options->shard_count != 0 ? options->shard_count : (uint32_t)rng_between(&run->rng, 1, 3),
-        .replica_count = REPLICAS,
+        .replica_count = plan->replica_count,
         .partition_count = rng_chance(&run->rng, 500000) ? 16 : 64,
         .deadline_ms = 350, /* what moves may take eight of them: a client waits a little longer */
         .buffer_bytes = rng_chance(&run->rng, 500000) ? 0 : 4096,
         .exchange_period_ms = (uint32_t)rng_between(&run->rng, 1000, 12000),
         .outline_bytes = rng_chance(&run->rng, 500000) ? 1 : 4096,
-        .collection_bytes = has_pages(options) ? PAGED_BYTES : LIMIT_COLLECTION_BYTES,
-        .floor_pages = options->pages == PAGES_WITH_FLOORS ? 1 : 0,
+        .collection_bytes = plan->has_pages ? PAGED_BYTES : LIMIT_COLLECTION_BYTES,
+        .floor_pages = plan->has_floors ? 1 : 0,
         .scan_records = (uint32_t)rng_between(&run->rng, 1, 4),
         .max_requests = rng_chance(&run->rng, 200000) ? (uint32_t)rng_between(&run->rng, 2, 6) : 4096,
         .slow_reads = rng_chance(&run->rng, 500000),
     };
-    cluster.slow_reads = cluster.slow_reads && may_read_slowly(options);
-    struct rng cluster_rng = rng_split(&run->rng);
-    struct rng nemesis_rng = rng_split(&run->rng);
-    cluster_init(&run->cluster, &run->world, cluster, &keyspaces, cluster_rng);
+    cluster.slow_reads = cluster.slow_reads && plan->may_read_slowly;
+    cluster_init(&run->cluster, &run->world, cluster, &keyspaces, rng_split(&run->rng));
     /* Members that know of no collections refuse them, and nothing else would be tried. */
     run->cluster.mixes_protocols =
-        run->cluster.mixes_protocols && hashes_of(options) != HASHES_ALONE && !has_transactions(options);
+        run->cluster.mixes_protocols && plan->hashes != HASHES_ALONE && !plan->has_transactions && plan->scenarios == 0;
+    run->cluster.has_users = plan->has_guests;
     run->cluster.watch = watch;
     run->cluster.watcher = run;
-    nemesis_init(&run->nemesis, &run->world, &run->cluster, options->faults, nemesis_rng);
+}
+
+static void init_faults(struct run *run, const struct run_options *options) {
+    nemesis_init(&run->nemesis, &run->world, &run->cluster, options->faults, rng_split(&run->rng));
     run->nemesis.node_gone = node_gone;
     run->nemesis.node_back = node_back;
     run->nemesis.node_wiped = node_wiped;
     run->nemesis.record_lost = record_lost;
     run->nemesis.self = run;
-    begin_guests(run, options);
     if (options->is_quiet_network) {
         network_heal(&run->cluster.network);
         run->cluster.disk.slow_per_million = 0;
         run->cluster.disk.read_error_per_million = 0;
     }
-    uint64_t think_ns = NS_PER_S * options->client_count / (options->operations_per_s + 1) + 1;
-    /* Others than the first are not chosen while a member may speak a protocol without them. */
-    if (!run->cluster.mixes_protocols) {
-        move_keys(run);
-    }
+}
+
+static void init_workload(struct run *run, const struct run_options *options) {
+    const struct run_plan *plan = &run->plan;
+    struct workload *workload = &run->workload;
+    /* Databases other than the first are not used while a member may speak a protocol without them. */
+    plan_add_usual_keys(plan, &run->history, !run->cluster.mixes_protocols);
     uint32_t usual_key_count = run->history.key_count;
-    uint32_t transacting = has_transactions(options) ? begin_transactions(run, options) : 0;
+    plan_add_transacted_keys(plan, &run->history);
+    uint32_t first_scenario_key = run->history.key_count;
+    scenarios_add_keys(&run->history, plan->scenarios, plan->has_pages);
     history_index_keys(&run->history);
+    if (run->history.key_count > usual_key_count) {
+        isolation_init(&run->isolation, &run->cluster, &run->history);
+    }
     convergence_init(&run->convergence, &run->cluster, &run->history, &run->account);
-    workload_init(&run->workload, &run->world, &run->cluster, &run->history, options->client_count, transacting,
-                  think_ns, &run->rng);
-    run->workload.usual_key_count = usual_key_count;
-    run->workload.acknowledged = acknowledged;
-    run->workload.flushed = flushed;
-    run->workload.is_flushed = is_flushed;
-    run->workload.claims = claims;
-    run->workload.problem_of_field = problem_of_field;
-    run->workload.keyspace_per_million = rng_chance(&run->rng, 250000) ? 1000 : 0;
-    run->workload.flush_per_million = rng_chance(&run->rng, 250000) ? flushes_of(options) : 0;
-    run->workload.self = run;
-    run->workload.large_per_million = rng_chance(&run->rng, 300000) ? 2000 : 0;
+    const uint32_t clients[CLIENT_ROLES] = {[CLIENT_USUAL] = options->client_count,
+                                            [CLIENT_TRANSACTING] = plan->has_transactions ? TRANSACTING_CLIENTS : 0,
+                                            [CLIENT_OF_SCENARIOS] = plan->scenarios != 0 ? SCENARIO_CLIENTS : 0};
+    uint64_t think_ns = NS_PER_S * options->client_count / (options->operations_per_s + 1) + 1;
+    workload_init(workload, &run->world, &run->cluster, &run->history, clients, think_ns, &run->rng);
+    workload->usual_key_count = usual_key_count;
+    workload->first_scenario_key = first_scenario_key;
+    workload->has_all_commands = plan->has_all_commands;
+    workload->acknowledged = acknowledged;
+    workload->flushed = flushed;
+    workload->is_flushed = is_flushed;
+    workload->claims = claims;
+    workload->problem_of_field = problem_of_field;
+    workload->self = run;
+    workload->keyspace_per_million = rng_chance(&run->rng, 250000) ? 1000 : 0;
+    workload->keyspace_per_million += plan->changes_keyspaces ? 2000 : 0;
+    workload->flush_per_million = rng_chance(&run->rng, 250000) ? plan->flush_per_million : 0;
+    workload->large_per_million = rng_chance(&run->rng, 300000) ? 2000 : 0;
+}
+
+static void run_init(struct run *run, const struct run_options *options) {
+    run->plan = plan_draw(options);
+    world_init(&run->world);
+    rng_init(&run->rng, options->seed);
+    history_init(&run->history);
+    run->history.is_strict = options->is_strict;
+    account_init(&run->account, &run->world, &run->history);
+    record_account_init(&run->records, &run->account);
+    init_cluster(run, options);
+    init_faults(run, options);
+    guests_init(&run->guests, &run->world, &run->cluster, &run->nemesis, options->seed);
+    run->guests.history = &run->history;
+    init_workload(run, options);
 }
 
 static void run_release(struct run *run) {
@@ -682,6 +525,7 @@ static void run_release(struct run *run) {
     guests_release(&run->guests);
     cluster_release(&run->cluster);
     workload_release(&run->workload);
+    record_account_release(&run->records);
     account_release(&run->account);
     history_release(&run->history);
     world_release(&run->world);
@@ -758,49 +602,38 @@ static void heal(struct run *run, struct run_result *result) {
     }
 }
 
-/* The operation's number. A node that takes a handful of requests at once may have them from a walk over pages. */
-static size_t read_all(struct run *run, uint32_t node, uint32_t key, bool is_typed) {
+static void read_at_the_end(struct run *run, struct run_result *result, uint32_t node, uint32_t key, bool is_typed) {
     enum { TRIES = 3, FEW_REQUESTS = 16 };
+    const struct key_record *record = &run->history.keys[key];
+    bool has_type = record->collection != COLLECTION_NONE || record->part == PART_QUEUE;
+    /* A node that takes a handful of requests at once may be busy with a walk over pages. */
     uint32_t tries = run->cluster.options.max_requests < FEW_REQUESTS ? TRIES : 1;
-    size_t operation = 0;
-    bool is_read = false;
-    for (uint32_t time = 0; time < tries && !is_read && !run->world.failed; time++) {
-        operation = workload_read_all(&run->workload, node, key, is_typed);
-        for (uint32_t waited = 0; !workload_is_idle(&run->workload) && waited < 400; waited++) {
-            pass(run, 10 * NS_PER_MS);
-        }
-        is_read = run->history.operations[operation].outcome == OP_OK;
-        pass(run, is_read ? 0 : 500 * NS_PER_MS);
+    size_t index = workload_insist(&run->workload, node, key, is_typed ? key_read_operation(record) : OP_READ, tries);
+    const struct op_record *read = &run->history.operations[index];
+    /* GRAMME.GET reads a hash or a list, and then says that it is none of its own. What is a string now has no fields
+     * to tell; nor has a cluster in which some member knows of none. */
+    bool may_fail = has_type && (!is_typed || record->is_mixed || run->cluster.mixes_protocols);
+    if (!run->world.failed && read->outcome != OP_OK && !may_fail) {
+        fail(run, result, "liveness: a read at R=N fails though everything healed");
     }
-    return operation;
+    if (!run->world.failed && read->name == OP_COLLECTION_READ) {
+        account_check_fields(&run->account, read);
+    } else if (!run->world.failed && !has_type) {
+        account_check_count(&run->account, read);
+    }
 }
 
-/* Every key is read at R=N, which repairs it, from two nodes. */
+/* Every key is read from two nodes: at R=N, which repairs it, and a collection also by the command of its type. */
 static void read_everything(struct run *run, struct run_result *result) {
     for (uint32_t key = 0; !run->world.failed && key < run->history.key_count; key++) {
+        const struct key_record *record = &run->history.keys[key];
         for (uint32_t time = 0; !run->world.failed && time < 2; time++) {
             uint32_t node = (key + time) % run->cluster.node_count;
             while (!node_takes_part(&run->cluster.nodes[node])) {
                 node = (node + 1) % run->cluster.node_count;
             }
-            bool has_type =
-                run->history.keys[key].collection != COLLECTION_NONE || run->history.keys[key].part == PART_QUEUE;
-            bool is_typed = time == 1 && has_type;
-            size_t operation = read_all(run, node, key, is_typed);
-            /* GRAMME.GET reads a hash or a list, and then says that it is none of its own. What is a string now has no
-             * fields to tell; nor has a cluster in which some member knows of none. */
-            bool is_refused = has_type && !is_typed;
-            bool may_fail =
-                is_refused || (is_typed && (run->history.keys[key].is_mixed || run->cluster.mixes_protocols));
-            bool fails = run->history.operations[operation].outcome != OP_OK;
-            if (!run->world.failed && fails && !may_fail) {
-                fail(run, result, "liveness: a read at R=N fails though everything healed");
-            }
-            if (!run->world.failed && is_typed && run->history.keys[key].collection != COLLECTION_NONE) {
-                account_check_fields(&run->account, &run->history.operations[operation]);
-            } else if (!run->world.failed && !has_type) {
-                account_check_count(&run->account, &run->history.operations[operation]);
-            }
+            bool has_type = record->collection != COLLECTION_NONE || record->part == PART_QUEUE;
+            read_at_the_end(run, result, node, key, (time == 1 && has_type) || record->part == PART_SCENARIO);
         }
     }
     pass(run, 2 * NS_PER_S);
@@ -822,6 +655,9 @@ static void collect(struct run *run, const struct run_options *options, struct r
                  (double)breach->end.ns / 1e9, breach->suspect);
         run->world.failed = true;
     }
+    if (!run->world.failed && !element_check(&run->history, result->violation, sizeof(result->violation))) {
+        run->world.failed = true;
+    }
     if (run->history.refused != EXCUSE_NONE) {
         size_t length = strlen(result->violation);
         snprintf(result->violation + length, sizeof(result->violation) - length, " (known failure %s)",
@@ -836,6 +672,7 @@ static void collect(struct run *run, const struct run_options *options, struct r
     result->stamps = run->account.stamps;
     result->second_rounds = run->second_rounds;
     result->hints = run->hints;
+    plan_describe(&run->plan, result->plan, sizeof(result->plan));
     result->nodes = run->cluster.node_count;
     result->shards = run->cluster.options.shard_count;
     for (int name = 0; name < OP_NAMES; name++) {
@@ -928,12 +765,15 @@ void run_seed(const struct run_options *options, struct run_result *ret_result) 
         bool to_output = strcmp(options->trace_path, "-") == 0;
         run->world.trace_file = to_output ? stdout : fopen(options->trace_path, "w");
     }
+    if (run->plan.replica_count == 1) {
+        pass(run, NS_PER_MS); /* a sole owner is in sync from its first tick, and the core reads instant 0 as never */
+    }
     for (uint32_t index = 0; index < run->cluster.node_count; index++) {
         if (node_takes_part(&run->cluster.nodes[index])) {
             node_start(&run->cluster.nodes[index]);
         }
     }
-    if (run->has_guests) {
+    if (run->plan.has_guests) {
         guests_start(&run->guests);
     }
     pass(run, 3 * NS_PER_S);
@@ -945,6 +785,9 @@ void run_seed(const struct run_options *options, struct run_result *ret_result) 
         heal(run, ret_result);
     }
     converge(run, ret_result);
+    if (!run->world.failed && run->plan.has_outage) {
+        outage_run(&run->workload, &run->nemesis, options->seed);
+    }
     collect(run, options, ret_result);
     if (run->world.trace_file != NULL && run->world.trace_file != stdout) {
         fclose(run->world.trace_file);

@@ -35,6 +35,12 @@ struct run_options {
     uint32_t faults;        /* these classes and no others; 0: drawn */
     bool reads_one;         /* R is 1 and W is N: much ends within the step in which it began */
     bool is_strict;         /* known failures fail the run (sim/excuses.h) */
+    bool has_one_replica;   /* N is 1 */
+    bool has_outage;        /* sim/outage.h */
+    uint32_t scenarios;     /* a set of those in sim/scenarios.h; 0: drawn */
+    /* The seed draws no scenarios, outage, floors, R=1 or N=1, and clients keep to their basic commands. Seeds that
+     * were recorded for a basic run reproduce their history only with this. */
+    bool is_basic;
     enum run_hashes hashes;
     enum run_transactions transactions;
     enum run_queues queues;
@@ -52,6 +58,7 @@ struct run_result {
     uint64_t events, deliveries, stamps, second_rounds, hints;
     struct excuse_counts excuses;
     uint32_t nodes, shards;
+    char plan[160];
     char faults[160];
     bool has_fault[FAULT_CLASSES];
     uint64_t strikes[FAULT_CLASSES]; /* of those that come at moments, the others are there all the time */

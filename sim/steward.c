@@ -109,7 +109,7 @@ static void add_event(struct steward *steward, struct draft *draft) {
         return;
     }
     bool are_few = ring_configured_replica_count(steward->cluster->ring) == 2;
-    if (choice >= (are_few ? 65 : 86)) {
+    if (choice >= (are_few ? 65 : 86) && steward->cluster->options.replica_count > 1) {
         add_replicas(draft, are_few);
         return;
     }

@@ -89,6 +89,9 @@
     X(ROOT_UNKEPT, "root-unkept", "a large collection is gone when the elements of its first record are")              \
     X(FLOOR_UNASKED, "floor-unasked", "a large collection is deleted by its coordinator's clock alone")                \
     X(FLOOR_UNSWEPT, "floor-unswept", "what lies below the floor of a large collection stays on the disks")            \
+    X(WALK_IGNORES_EXPIRY, "walk-ignores-expiry", "a read of all pages ignores a later EXPIRE or PERSIST")             \
+    X(PASSED_EXPIRY_APPLIES, "passed-expiry-applies", "a script takes elements added after an expiry for expired")     \
+    X(CRASH_DISTRUSTS_SYNC, "crash-distrusts-sync", "once a keyspace was set, a crashed node distrusts `sync` keys")   \
     X(REPAIR_OVERWRITES, "repair-overwrites", "read repair replaces the replica's object instead of merging")
 
 /* clang-format off */

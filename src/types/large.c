@@ -1,6 +1,7 @@
 #include "types/large.h"
 
 #include "base/codec.h"
+#include "base/mutant.h"
 #include "ring/page.h"
 #include "types/commands.h"
 
@@ -225,6 +226,11 @@ struct object large_object(enum value_type kind, const struct large_element *ele
     return large_object_until(kind, elements, count, (struct expiry){{0}, {0}}, arena);
 }
 
+struct expiry large_expiry_ahead(struct expiry expiry, struct wall_time now) {
+    bool has_passed = expiry.at.ms != 0 && expiry.at.ms <= now.ms && !MUTANT(PASSED_EXPIRY_APPLIES);
+    return has_passed ? (struct expiry){0} : expiry;
+}
+
 struct object large_object_until(enum value_type kind, const struct large_element *elements, size_t count,
                                  struct expiry hour, struct arena *arena) {
     struct value *values = ARENA_ARRAY(arena, struct value, count);
@@ -390,7 +396,7 @@ void type_peek(struct type_call *call) {
 }
 
 static void say_it_is_small(struct type_call *call) {
-    type_error(call, VIEW("ERR the collection is at hand as a whole"));
+    type_error(call, VIEW(LARGE_ERROR_NOT_PAGED));
 }
 
 bool window_before(struct type_call *call, const struct ranked *order, struct large_window *ret) {

@@ -109,6 +109,12 @@ struct object large_object(enum value_type kind, const struct large_element *ele
 /* The same, that lasts until then. */
 struct object large_object_until(enum value_type kind, const struct large_element *elements, size_t count,
                                  struct expiry hour, struct arena *arena);
+/* The reply to an internal command for paged collections, from a replica whose copy of the key is not paged. */
+#define LARGE_ERROR_NOT_PAGED "ERR the collection is at hand as a whole"
+
+/* The root's expiry time, or none if it has passed: elements that are live after it were written later, and do not
+ * expire. */
+struct expiry large_expiry_ahead(struct expiry expiry, struct wall_time now);
 
 /* What an object of a page has, all sums done. */
 struct large_element *large_elements_of(const struct object *object, enum value_type kind, struct wall_time now,

@@ -31,6 +31,14 @@ static struct item *item_at_end(const struct collection *list, enum end end) {
 /* Beyond all items that are there, and beyond what was pushed elsewhere until now. */
 static int64_t next_number(const struct type_call *call, const struct collection *list, enum end end) {
     const struct item *last = item_at_end(list, end);
+    /* An item that is leased to a blocked client is hidden, but it returns to its place if the lease ends. */
+    for (uint32_t i = 0; call->reserved_count > 0 && i < list->item_count; i++) {
+        const struct item *item = list->items[i];
+        if (!item->is_there && item->was_there &&
+            (last == NULL || (item_compare_names(item, last) < 0) == (end == HEAD))) {
+            last = item;
+        }
+    }
     return position_beyond(last == NULL ? NULL : &last->name, end == HEAD, call->now);
 }
 

@@ -1,8 +1,10 @@
 /* Walks over the pages of a large collection (spread.h): all of them, from the root down, or from a place on. */
+#include "base/mutant.h"
 #include "pages/spread.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 #include "types/scan.h"
+#include "version/counter.h"
 #include "version/shown.h"
 #include "wire/limit_errors.h"
 
@@ -15,6 +17,9 @@ static void add_children(struct shard *shard, struct spread_job *job, struct pag
 
 void spread_walk(struct shard *shard, struct spread_job *job) {
     job->state = SPREAD_WALKS;
+    if (!job->clears && !job->gives_back) {
+        job->hour = forebears_hour(shard, job->operation.key); /* the root may have left the cache by the end */
+    }
     add_children(shard, job, (struct page_place){0, 0});
     spread_push_on(shard, job);
 }
@@ -32,7 +37,13 @@ void spread_clear(struct shard *shard, struct spread_job *job) {
     struct copy copy;
     enum storage_status status = replica_load(shard, job->partition, job->operation.key, &copy);
     const struct object *root = status == STORAGE_FOUND ? &copy.object : forebears_object(shard, job->operation.key);
-    const struct object seen = {.context = root == NULL ? context_empty() : root->context};
+    struct object seen = {.context = root == NULL ? context_empty() : root->context};
+    /* Pages may have reset the root's counters. A root that forgot their sums would start them again from zero, and the
+     * pages' resets would be subtracted from new increments. */
+    bool lacks_resets = status != STORAGE_FOUND && root != NULL;
+    for (uint32_t index = 0; lacks_resets && index < root->value_count; index++) {
+        seen.context = counter_reset(&seen.context, &root->values[index], 1, &shard->scratch);
+    }
     job->follows = spread_past(shard, status == STORAGE_FOUND ? root : &seen);
     job->clears = true;
     spread_walk(shard, job);
@@ -126,7 +137,9 @@ static void take_for_order(struct shard *shard, struct spread_job *job, struct p
         const struct object both = object_merge(&copy.object, read, rule, &shard->scratch);
         order_add_page(shard, order, &both);
     } else if (order != NULL) {
-        order_add_page(shard, order, read);
+        struct object in_time = *read;
+        in_time.hour = job->hour; /* the page may carry an earlier expiry time than its root */
+        order_add_page(shard, order, &in_time);
     }
 }
 
@@ -256,12 +269,16 @@ static void run_on_all(struct shard *shard, struct spread_job *job) {
     size_t room = 0;
     size_t count = 0;
     struct object *objects = ARENA_ARRAY(&shard->scratch, struct object, job->count);
+    struct expiry hour = forebears_hour(shard, job->operation.key);
+    hour = hour.stamp.value > job->hour.stamp.value ? hour : job->hour;
     for (uint32_t index = 0; index < job->count; index++) {
         const struct spread_part *part = &spread_parts(job)[index];
         objects[index] = object_empty();
         if (part->is_needed && part->answer.size > 0) {
             (void)object_decode(blob_view(&part->answer), &shard->scratch, &objects[index]);
         }
+        /* EXPIRE and PERSIST write only the root, so an encoded page may still carry an earlier expiry time. */
+        objects[index].hour = MUTANT(WALK_IGNORES_EXPIRY) ? (struct expiry){0} : hour;
         room += objects[index].value_count;
     }
     struct large_element *all = ARENA_ARRAY(&shard->scratch, struct large_element, room);
@@ -281,8 +298,8 @@ static void run_on_all(struct shard *shard, struct spread_job *job) {
         spread_run(shard, job, all, count, false, 0);
         return;
     }
-    struct expiry hour = forebears_hour(shard, job->operation.key);
-    struct object whole = large_object_until(job->kind, all, count, hour, &shard->scratch);
+    struct object whole =
+        large_object_until(job->kind, all, count, large_expiry_ahead(hour, shard_wall(shard)), &shard->scratch);
     struct buffer encoded;
     buffer_init(&encoded);
     object_encode(&encoded, count == 0 ? &(struct object){0} : &whole);

@@ -112,6 +112,9 @@ void exchange_beat(struct shard *shard) {
     exchange->bytes_left = load_share(shard, EXCHANGE_BYTES_A_BEAT);
     notice_news(shard);
     bool is_due = shard_now(shard).ns >= exchange->next_round.ns;
+    if (is_due && shard->informed->rounds > 0 && lanes_reach_all(shard)) {
+        informed_settle_idle(shard);
+    }
     if (is_due && exchange->job_count == 0) {
         exchange_begin_round(shard);
     }

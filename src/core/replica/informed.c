@@ -16,6 +16,9 @@ void informed_init(struct shard *shard) {
     if (shard->options.may_lack_unsynced) {
         unsynced_keys_add(&informed->unsynced, unsynced != NULL ? &unsynced->table : shard->options.keyspaces);
     }
+    if (MUTANT(CRASH_DISTRUSTS_SYNC) && shard->options.may_lack_unsynced && shard->options.keyspaces->version > 0) {
+        unsynced_keys_init_all(&informed->unsynced);
+    }
     shard->options.unsynced = NULL;
 }
 
@@ -25,6 +28,13 @@ void informed_check_doubt(struct shard *shard) {
     bool is_in_doubt = shard->options.is_refilling || shard->options.may_lack_unsynced || informed->has_lost;
     if (is_in_doubt && informed->met_count == shard->replica->held) {
         storage->settle_doubt(storage->self);
+    }
+}
+
+void informed_settle_idle(struct shard *shard) {
+    if (shard->replica->held == 0 && !shard->informed->is_idle_settled) {
+        shard->informed->is_idle_settled = true;
+        informed_check_doubt(shard);
     }
 }
 

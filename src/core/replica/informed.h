@@ -10,11 +10,12 @@
 struct shard;
 
 struct informed {
-    struct instant *met; /* by partition: when the roots last were the same as every other owner's; 0: not yet */
-    uint8_t *met_with;   /* by partition: bit i: the same as the i-th owner's, since the process began */
-    uint32_t met_count;  /* of the partitions that this shard holds */
-    bool has_lost;       /* since the process began: a doubt to settle */
-    uint64_t rounds;     /* of exchange that this shard began */
+    struct instant *met;  /* by partition: when the roots last were the same as every other owner's; 0: not yet */
+    uint8_t *met_with;    /* by partition: bit i: the same as the i-th owner's, since the process began */
+    uint32_t met_count;   /* of the partitions that this shard holds */
+    bool has_lost;        /* since the process began: a doubt to settle */
+    bool is_idle_settled; /* see informed_settle_idle() */
+    uint64_t rounds;      /* of exchange that this shard began */
     struct unsynced_keys unsynced; /* the keys whose acknowledged writes a crash may have lost */
 };
 
@@ -24,6 +25,9 @@ void informed_init(struct shard *shard);
 void informed_adopt(struct shard *shard, struct partition partition, bool is_filled);
 /* Fewer partitions are held than before: perhaps all that are left were met. */
 void informed_check_doubt(struct shard *shard);
+/* A shard that holds no partition has nothing to compare, but its doubt would make the whole node distrust its data
+ * after every restart. Call this while all members are reachable, so that the ring is current. */
+void informed_settle_idle(struct shard *shard);
 
 /* It was found equal to that peer's. */
 void informed_meet(struct shard *shard, struct partition partition, struct member_index peer);

@@ -796,7 +796,8 @@ struct result scripting_on_pages(struct shard *shard, struct scripting_key *root
             return told((struct view){0});
         }
         struct object object =
-            large_object_until(run.kind, elements, count, object_hour(&root->copy.object), arena_of(&run));
+            large_object_until(run.kind, elements, count,
+                               large_expiry_ahead(object_hour(&root->copy.object), run.call.now), arena_of(&run));
         struct buffer encoded;
         buffer_init(&encoded);
         object_encode(&encoded, &object);

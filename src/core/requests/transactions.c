@@ -9,6 +9,7 @@
 #include "ring/database.h"
 #include "shared/kept_operation.h"
 #include "shared/shard_state.h"
+#include "types/large.h"
 #include "wire/group_message.h"
 #include "wire/limit_errors.h"
 
@@ -758,7 +759,13 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
 
 static void take_told(struct shard *shard, struct transaction_key *question, const struct result *result) {
     question->state = KEY_FREE;
-    if (result->outcome == OUTCOME_DONE) {
+    if (result->outcome == OUTCOME_DONE && view_equal(result->object, VIEW("-" LARGE_ERROR_NOT_PAGED "\r\n"))) {
+        /* As a command's error this would end a script halfway and keep its earlier writes. */
+        const struct result refusal = {
+            .outcome = OUTCOME_REFUSED,
+            .detail = VIEW("BUSY the replicas of a large collection disagree; nothing was done, try again")};
+        take_failure(shard, question->transaction, &refusal);
+    } else if (result->outcome == OUTCOME_DONE) {
         keep_read(shard, question, result->object);
         question->state = KEY_HELD;
     } else {

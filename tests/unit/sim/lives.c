@@ -20,5 +20,6 @@ struct run_result run_with(uint64_t seed, uint64_t time_ns, bool is_quiet, enum 
                                       .is_quiet_network = is_quiet,
                                       .hashes = hashes,
                                       .transactions = transactions,
-                                      .queues = queues});
+                                      .queues = queues,
+                                      .is_basic = true});
 }

@@ -3,11 +3,13 @@
  * 396, 2074 sequences of SETs through slow first coordinators. Under sanitizers they take minutes, so the `simulator`
  * suite runs them without. */
 #include "lives.h"
+#include "sim/scenarios.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -61,7 +63,8 @@ static void seeds_that_found_bugs_in_users_pass(void **state) {
                                       .client_count = found[index].clients,
                                       .operations_per_s = found[index].operations_per_s,
                                       .time_ns = found[index].seconds * UINT64_C(1000000000),
-                                      .guests = GUESTS_SOME};
+                                      .guests = GUESTS_SOME,
+                                      .is_basic = true};
         assert_true(live(&options).passed);
     }
 }
@@ -74,7 +77,8 @@ static struct run_result run_with_pages(uint64_t seed, enum run_pages pages) {
                                         .operations_per_s = 100,
                                         .time_ns = TEN_SECONDS_NS,
                                         .hashes = HASHES_ALONE,
-                                        .pages = pages};
+                                        .pages = pages,
+                                        .is_basic = true};
     return live(&options);
 }
 
@@ -100,8 +104,12 @@ static void seeds_that_found_bugs_beside_floors_pass(void **state) {
 
 /* A transaction wrote items from memory that it had given back: the hint in which it had read them had gone home. */
 static void seeds_that_found_bugs_where_one_owner_is_read_pass(void **state) {
-    const struct run_options options = {
-        .seed = 65000351, .client_count = 8, .operations_per_s = 100, .time_ns = 6 * TEN_SECONDS_NS, .reads_one = true};
+    const struct run_options options = {.seed = 65000351,
+                                        .client_count = 8,
+                                        .operations_per_s = 100,
+                                        .time_ns = 6 * TEN_SECONDS_NS,
+                                        .reads_one = true,
+                                        .is_basic = true};
     (void)state;
     assert_true(live(&options).passed);
 }
@@ -117,6 +125,90 @@ static void seeds_that_found_bugs_in_checkers_pass(void **state) {
     }
 }
 
+/* The sorted index was rebuilt from a page that still carried an expiry time which PERSIST had removed. */
+static void seeds_that_found_bugs_in_expiry_pass(void **state) {
+    const struct run_options options = {.seed = 26,
+                                        .node_count = 3,
+                                        .shard_count = 1,
+                                        .client_count = 8,
+                                        .operations_per_s = 100,
+                                        .time_ns = TEN_SECONDS_NS,
+                                        .is_quiet_network = true,
+                                        .is_basic = true,
+                                        .scenarios = SCENARIO_BIT(EXPIRY),
+                                        .transactions = TRANSACTIONS_NONE,
+                                        .guests = GUESTS_NONE,
+                                        .pages = PAGES_ALWAYS};
+    (void)state;
+    assert_true(live(&options).passed);
+}
+
+/* A wiped node had a shard that held no partition. That shard never ended its doubt, so the node refused reads after
+ * every later crash. */
+static void seeds_that_found_bugs_in_outages_pass(void **state) {
+    const struct run_options options = {
+        .seed = 1178, .client_count = 8, .operations_per_s = 100, .time_ns = 2 * TEN_SECONDS_NS};
+    (void)state;
+    assert_true(live(&options).passed);
+}
+
+/* Each known failure must still occur, and must fail a strict run. When one is fixed, this test fails: then remove it
+ * from sim/excuses.h, so that it cannot come back unnoticed. The search starts at a seed that showed the failure. A
+ * change to the core may spoil that seed, which only makes the search longer. */
+static void known_failures_still_occur(void **state) {
+    enum { SEEDS_MAX = 1000 };
+    const uint32_t partitions = FAULT_BIT(PARTITION) | FAULT_BIT(PAUSE);
+    const struct search {
+        uint64_t seed;
+        uint64_t seconds;
+        uint64_t operations_per_s;
+        uint32_t nodes;
+        uint32_t faults;    /* 0: none */
+        uint32_t scenarios; /* 0: collections instead */
+    } searches[EXCUSE_KINDS] = {
+        [KNOWN_HALF_TRANSACTION] = {26, 10, 100, 4, FAULT_BIT(CRASH) | FAULT_BIT(LOSS), SCENARIO_BIT(BUNDLE)},
+        [KNOWN_PAGED_EXPIRY] = {41, 20, 30, 5, partitions, SCENARIO_BIT(EXPIRY)},
+        [KNOWN_PAGED_TYPE] = {22, 20, 30, 5, partitions, 0},
+        [KNOWN_PAGED_UNAVAILABLE] = {1, 5, 100, 4, 0, 0},
+        [KNOWN_PAGED_ISOLATION] = {18, 10, 300, 4, 0, SCENARIO_BIT(BUNDLE)},
+        [KNOWN_PAGED_TTL] = {41, 10, 100, 3, 0, SCENARIO_BIT(EXPIRY)},
+        [KNOWN_PAGED_DELETION] = {101, 10, 300, 3, 0, 0},
+    };
+    (void)state;
+    for (int known = KNOWN_FAILURES_FIRST; known < EXCUSE_KINDS; known++) {
+        const struct search *search = &searches[known];
+        const bool needs_outage = known == KNOWN_PAGED_UNAVAILABLE;
+        struct run_options options = {.seed = search->seed,
+                                      .node_count = search->nodes,
+                                      .shard_count = 1,
+                                      .client_count = 8,
+                                      .operations_per_s = search->operations_per_s,
+                                      .time_ns = search->seconds * NS_PER_S,
+                                      .is_quiet_network = search->faults == 0,
+                                      .faults = search->faults,
+                                      .has_outage = needs_outage,
+                                      .scenarios = search->scenarios,
+                                      .is_basic = known != KNOWN_PAGED_TYPE,
+                                      .hashes = search->scenarios == 0 ? HASHES_ALONE : HASHES_DRAWN,
+                                      .transactions = needs_outage ? TRANSACTIONS_SOME : TRANSACTIONS_NONE,
+                                      .queues = QUEUES_ALONE,
+                                      .guests = GUESTS_NONE,
+                                      .pages = PAGES_ALWAYS};
+        struct run_result result;
+        assert_int_not_equal(options.seed, 0);
+        while (live(&options).excuses.granted[known] == 0) {
+            if (++options.seed == search->seed + SEEDS_MAX) {
+                fail_msg("%d seeds did not show the known failure %s", SEEDS_MAX, excuse_name((enum excuse)known));
+            }
+        }
+        printf("seed %llu shows %s\n", (unsigned long long)options.seed, excuse_name((enum excuse)known));
+        options.is_strict = true;
+        run_seed(&options, &result);
+        assert_false(result.passed);
+        assert_non_null(strstr(result.violation, "known failure"));
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(seeds_that_found_bugs_pass),
@@ -127,6 +219,9 @@ int main(void) {
         cmocka_unit_test(seeds_that_found_bugs_beside_floors_pass),
         cmocka_unit_test(seeds_that_found_bugs_where_one_owner_is_read_pass),
         cmocka_unit_test(seeds_that_found_bugs_in_checkers_pass),
+        cmocka_unit_test(seeds_that_found_bugs_in_outages_pass),
+        cmocka_unit_test(seeds_that_found_bugs_in_expiry_pass),
+        cmocka_unit_test(known_failures_still_occur),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

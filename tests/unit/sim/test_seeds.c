@@ -1,6 +1,7 @@
 /* A seed replays to the identical trace; and lives of each kind, for the sanitizers to watch. */
 #include "budget.h"
 #include "lives.h"
+#include "sim/scenarios.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,7 +11,8 @@
 #include <cmocka.h>
 
 static struct run_result run(uint64_t seed, uint64_t time_ns, bool is_quiet) {
-    return run_with(seed, time_ns, is_quiet, HASHES_DRAWN, TRANSACTIONS_DRAWN, QUEUES_DRAWN);
+    return live(&(struct run_options){
+        .seed = seed, .client_count = 8, .operations_per_s = 100, .time_ns = time_ns, .is_quiet_network = is_quiet});
 }
 
 static void a_seed_replays_to_the_identical_trace(void **state) {
@@ -61,6 +63,24 @@ static void collections_without_faults_succeed(void **state) {
     assert_int_equal(result.in_doubt, 0);
 }
 
+static void scenarios_without_faults_need_no_excuse(void **state) {
+    const struct run_options options = {.seed = 4,
+                                        .client_count = 2,
+                                        .operations_per_s = 50,
+                                        .time_ns = TEN_SECONDS_NS / 2,
+                                        .is_quiet_network = true,
+                                        .is_strict = true,
+                                        .is_basic = true,
+                                        .scenarios = SCENARIOS_ALL,
+                                        .transactions = TRANSACTIONS_NONE,
+                                        .pages = PAGES_NONE};
+    (void)state;
+    struct run_result result = live(&options);
+    assert_true(result.passed);
+    assert_true(result.ok > 1000);
+    assert_int_equal(result.excuses.excused_operations, 0);
+}
+
 static void lives_of_each_kind_pass_under_faults(void **state) {
     (void)state;
     for (uint64_t seed = 0; seed < 8; seed++) {
@@ -80,10 +100,14 @@ static void lives_of_each_kind_pass_under_faults(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_seed_replays_to_the_identical_trace), cmocka_unit_test(seeds_differ),
-        cmocka_unit_test(without_faults_everything_succeeds),    cmocka_unit_test(collections_without_faults_succeed),
-        cmocka_unit_test(transactions_without_faults_succeed),   cmocka_unit_test(queues_without_faults_succeed),
+        cmocka_unit_test(a_seed_replays_to_the_identical_trace),
+        cmocka_unit_test(seeds_differ),
+        cmocka_unit_test(without_faults_everything_succeeds),
+        cmocka_unit_test(collections_without_faults_succeed),
+        cmocka_unit_test(transactions_without_faults_succeed),
+        cmocka_unit_test(queues_without_faults_succeed),
         cmocka_unit_test(lives_of_each_kind_pass_under_faults),
+        cmocka_unit_test(scenarios_without_faults_need_no_excuse),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,236 @@
+#include "sim/element_check.h"
+
+#include "base/ensure.h"
+#include "sim/element_rules.h"
+#include "sim/isolation.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/* What one read tells about the changes of one transaction. */
+enum {
+    PUT_SEEN = 1,
+    PUT_MISSED = 2,
+    REMOVAL_SEEN = 4,
+    REMOVAL_MISSED = 8,
+    FROM_PAGES = 16, /* a paged collection gave some of this evidence */
+};
+
+struct check {
+    struct history *history;
+    struct key_facts *facts; /* by key */
+    uint8_t *evidence;       /* by operation, of the read that is being checked */
+    char *violation;
+    size_t violation_bytes;
+};
+
+/* A wrong result of a read. */
+struct finding {
+    const char *promise;
+    const char *what;
+    uint32_t element;
+    uint32_t id;
+    enum excuse excuse;
+};
+
+static bool accept(struct check *check, const struct key_record *key, struct op_record *read, struct finding finding) {
+    if (excuse_grant(check->history, finding.excuse, read)) {
+        return true;
+    }
+    snprintf(check->violation, check->violation_bytes, "%s key %s, %s by client %u at %.6f s, element %u, id %u: %s",
+             finding.promise, key->name, operation_text(check->history, read), read->client, (double)read->end.ns / 1e9,
+             finding.element, finding.id, finding.what);
+    return false;
+}
+
+/* ---- one key ---- */
+
+static bool holds_sums(const struct key_record *key, uint32_t element) {
+    return key->collection != COLLECTION_NONE && key->collection != COLLECTION_SET && element >= FIELDS_SET;
+}
+
+/* The writes that the read may show must come to the shown value at least. */
+static bool check_shown(struct check *check, const struct key_facts *facts, struct op_record *read,
+                        struct shown_element shown) {
+    struct finding finding = {"G6", "it shows a value that was replaced, has expired, or was never written",
+                              shown.element, shown.value, EXCUSE_NONE};
+    uint64_t explained = 0;
+    for (int is_lenient = 0; is_lenient < 2 && explained < shown.value; is_lenient++) {
+        for (size_t index = facts->write_count; explained < shown.value && index-- > 0;) {
+            const struct element_write_facts *write = &facts->writes[index];
+            if (write->change->element != shown.element ||
+                (write->change->value != shown.value && !holds_sums(facts->key, shown.element))) {
+                continue;
+            }
+            bool may_show = rules_may_show(facts, write, read);
+            enum excuse excuse = is_lenient && !may_show ? rules_excuse_presence(facts, write, read) : EXCUSE_NONE;
+            explained += (is_lenient ? excuse != EXCUSE_NONE : may_show) ? write->change->value : 0;
+            finding.excuse = excuse != EXCUSE_NONE ? excuse : finding.excuse;
+        }
+    }
+    if (explained < shown.value) {
+        finding.excuse = rules_excuse_stranger(facts, read);
+    } else if (finding.excuse == EXCUSE_NONE) {
+        return true;
+    }
+    return accept(check, facts->key, read, finding);
+}
+
+/* A sum must include the increments that the read must show. */
+static bool check_sum(struct check *check, const struct key_facts *facts, struct op_record *read,
+                      struct shown_element shown) {
+    struct finding finding = {"G1", "a sum lacks an acknowledged increment", shown.element, shown.value, EXCUSE_NONE};
+    uint64_t owed = 0;
+    uint64_t owed_without_excuse = 0;
+    for (const struct element_write_facts *write = facts->writes; write < facts->writes + facts->write_count; write++) {
+        if (write->change->kind == CHANGE_ADD && write->change->element == shown.element &&
+            rules_must_show(facts, write, read)) {
+            enum excuse excuse = rules_excuse_absence(facts, write, read);
+            owed += write->change->value;
+            owed_without_excuse += excuse == EXCUSE_NONE ? write->change->value : 0;
+            finding.excuse = excuse != EXCUSE_NONE ? excuse : finding.excuse;
+        }
+    }
+    finding.excuse = shown.value < owed_without_excuse ? EXCUSE_NONE : finding.excuse;
+    return shown.value >= owed || accept(check, facts->key, read, finding);
+}
+
+static bool check_sighting(struct check *check, const struct key_facts *facts, const struct sighting *sighting) {
+    struct op_record *read = &check->history->operations[sighting->operation];
+    bool holds = true;
+    for (uint32_t index = 0; holds && index < sighting->shown_count; index++) {
+        struct shown_element shown = sighting->shown[index];
+        holds = check_shown(check, facts, read, shown) &&
+                (!holds_sums(facts->key, shown.element) || check_sum(check, facts, read, shown));
+    }
+    for (size_t index = 0; holds && index < facts->write_count; index++) {
+        const struct element_write_facts *write = &facts->writes[index];
+        uint32_t element = write->change->element;
+        bool was_asked = sighting->element == ALL_ELEMENTS || sighting->element == element;
+        if (was_asked && rules_must_show(facts, write, read) && sighting_find(sighting, element) == NULL) {
+            holds = accept(check, facts->key, read,
+                           (struct finding){"G1", "an acknowledged element is missing, and nothing removed it", element,
+                                            write->operation->value_id, rules_excuse_absence(facts, write, read)});
+        }
+    }
+    return holds;
+}
+
+/* ---- several keys ---- */
+
+static void note(struct check *check, const struct key_facts *facts, const struct op_record *writer, uint8_t evidence) {
+    evidence |= facts->key->was_split ? FROM_PAGES : 0;
+    check->evidence[writer - check->history->operations] |= evidence;
+}
+
+/* The read shows this write, so it has missed every later change that replaces the write. */
+static void note_missed_changes(struct check *check, const struct key_facts *facts,
+                                const struct element_write_facts *write, const struct op_record *read) {
+    const struct element_log *log = &facts->key->log;
+    uint64_t landed_ns = excuse_lands_by(facts->key, write->operation).ns;
+    for (const struct change *other = write->change; other < log->changes + log->change_count; other++) {
+        const struct op_record *later = &check->history->operations[other->operation];
+        if (later->start.ns > read->end.ns) {
+            return;
+        }
+        if (later->start.ns > landed_ns && change_covers(other, write->change->element) &&
+            change_may_apply(check->history, other)) {
+            note(check, facts, later, other->kind == CHANGE_PUT ? PUT_MISSED : REMOVAL_MISSED);
+        }
+    }
+}
+
+static void gather_evidence(struct check *check, const struct key_facts *facts, const struct sighting *sighting) {
+    const struct op_record *read = &check->history->operations[sighting->operation];
+    for (size_t index = 0; index < facts->write_count && facts->writes[index].operation->start.ns <= read->end.ns;
+         index++) {
+        const struct element_write_facts *write = &facts->writes[index];
+        const struct shown_element *shown = sighting_find(sighting, write->change->element);
+        if (write->source_excuse != EXCUSE_NONE) {
+            continue;
+        }
+        if (shown != NULL && shown->value == write->change->value) {
+            note(check, facts, write->operation, PUT_SEEN);
+            note_missed_changes(check, facts, write, read);
+        } else if (shown == NULL && (write->first_remover == NULL || write->first_remover->start.ns > read->end.ns)) {
+            note(check, facts, write->operation, PUT_MISSED);
+        } else if (shown == NULL && write->second_remover_ns > read->end.ns && write->operation->outcome == OP_OK &&
+                   write->operation->end.ns < read->start.ns) {
+            note(check, facts, write->first_remover, REMOVAL_SEEN);
+        }
+    }
+}
+
+/* A move writes its destination first, so even half of one never leaves an element in neither key. */
+static enum excuse excuse_for_torn(const struct history *history, const struct op_record *read,
+                                   const struct op_record *writer, uint8_t evidence) {
+    enum excuse excuse = isolation_excuse(history, read, read->start);
+    if (excuse == EXCUSE_NONE) {
+        excuse = excuse_during(history, writer, EXCUSES_OF_BLIND_WRITES);
+    }
+    if (excuse == EXCUSE_NONE && (evidence & FROM_PAGES) != 0 && operation_end(writer).ns >= read->start.ns) {
+        return KNOWN_PAGED_ISOLATION;
+    }
+    if (excuse != EXCUSE_NONE || writer->outcome != OP_IN_DOUBT) {
+        return excuse;
+    }
+    for (uint32_t at = 0; excuse == EXCUSE_NONE && at < writer->key_count; at++) {
+        const struct key_record *key = &history->keys[writer->keys[at]];
+        excuse = excuse_between(key, EXCUSE_BIT(LOST_DATA), writer->start, excuse_lands_by(key, writer));
+    }
+    bool is_in_neither = (evidence & (REMOVAL_SEEN | PUT_MISSED)) == (REMOVAL_SEEN | PUT_MISSED);
+    return history->keys[writer->key].is_apart && !is_in_neither ? KNOWN_HALF_TRANSACTION : excuse;
+}
+
+static bool check_snapshot(struct check *check, uint32_t index) {
+    struct history *history = check->history;
+    struct op_record *read = &history->operations[index];
+    memset(check->evidence, 0, history->count);
+    for (uint32_t at = 0; at < read->key_count; at++) {
+        const struct element_log *log = &history->keys[read->keys[at]].log;
+        for (size_t place = 0; place < log->sighting_count; place++) {
+            if (log->sightings[place].operation == index) {
+                gather_evidence(check, &check->facts[read->keys[at]], &log->sightings[place]);
+            }
+        }
+    }
+    bool holds = true;
+    for (size_t at = 0; holds && at < history->count; at++) {
+        uint8_t evidence = check->evidence[at];
+        bool is_torn = (evidence & (PUT_SEEN | REMOVAL_SEEN)) != 0 && (evidence & (PUT_MISSED | REMOVAL_MISSED)) != 0;
+        struct op_record *writer = &history->operations[at];
+        if (is_torn && writer->key_count > 1 && !writer->is_half_done) {
+            enum excuse excuse = excuse_for_torn(history, read, writer, evidence);
+            writer->is_half_done = excuse == KNOWN_HALF_TRANSACTION;
+            holds =
+                accept(check, &history->keys[read->key], read,
+                       (struct finding){"G21", "it shows only a part of a transaction", 0, writer->value_id, excuse});
+        }
+    }
+    return holds;
+}
+
+bool element_check(struct history *history, char *violation, size_t violation_bytes) {
+    struct check check = {.history = history, .violation = violation, .violation_bytes = violation_bytes};
+    check.facts = calloc(history->key_count, sizeof(*check.facts));
+    check.evidence = calloc(history->count + 1, 1);
+    ENSURE(check.facts != NULL && check.evidence != NULL);
+    bool holds = true;
+    for (uint32_t key = 0; key < history->key_count; key++) {
+        const struct element_log *log = &history->keys[key].log;
+        key_facts_init(&check.facts[key], history, &history->keys[key]);
+        for (size_t index = 0; holds && index < log->sighting_count; index++) {
+            holds = check_sighting(&check, &check.facts[key], &log->sightings[index]);
+        }
+    }
+    for (uint32_t index = 0; holds && index < history->count; index++) {
+        const struct op_record *read = &history->operations[index];
+        holds = read->name != OP_SCENARIO_READ || read->key_count == 1 || check_snapshot(&check, index);
+    }
+    for (uint32_t key = 0; key < history->key_count; key++) {
+        key_facts_release(&check.facts[key]);
+    }
+    free(check.facts);
+    free(check.evidence);
+    return holds;
+}

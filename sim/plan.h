@@ -1,0 +1,36 @@
+/* What a run consists of: its workloads, its keys and its quorums. The options decide, and the seed decides what they
+ * leave open. Each draw is a hash of the seed with a number of its own, so adding a draw moves no other one. */
+#ifndef GRAMME_SIM_PLAN_H
+#define GRAMME_SIM_PLAN_H
+
+#include "sim/history.h"
+#include "sim/run.h"
+
+struct run_plan {
+    uint64_t seed;
+    uint32_t client_count;
+    enum run_hashes hashes;
+    bool has_pages;
+    bool has_floors;
+    bool has_guests;
+    bool has_transactions;
+    bool has_queues; /* the transacting clients work on queues instead */
+    bool may_read_slowly;
+    uint32_t flush_per_million; /* if the run has flushes */
+    uint32_t replica_count;
+    bool reads_one;
+    bool has_all_commands; /* the clients of pairs, queues and keyspaces use commands that a basic run lacks */
+    uint32_t scenarios;
+    bool changes_keyspaces;
+    bool has_outage;
+};
+
+struct run_plan plan_draw(const struct run_options *options);
+/* For people: "N=1, pages, expiry", for example. */
+void plan_describe(const struct run_plan *plan, char *text, size_t text_bytes);
+/* Draws from `rng` how strict the quorums are. */
+void plan_keyspaces(const struct run_plan *plan, struct rng *rng, struct keyspace_table *ret_keyspaces);
+void plan_add_usual_keys(const struct run_plan *plan, struct history *history, bool uses_databases);
+void plan_add_transacted_keys(const struct run_plan *plan, struct history *history);
+
+#endif

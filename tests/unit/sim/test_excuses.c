@@ -1,0 +1,195 @@
+/* The checkers on small histories written by hand: each wrong one is refused, and an excuse holds only in its window.
+ */
+#include "sim/element_check.h"
+#include "sim/isolation.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+enum { FIRST, SECOND, FIELD = 1, NOTHING = 0 };
+
+static int make_history(void **state) {
+    struct history *history = malloc(sizeof(*history));
+    assert_non_null(history);
+    history_init(history);
+    history_add_key(history, &(struct key_record){.name = "first", .part = PART_SCENARIO, .is_apart = true});
+    history_add_key(history, &(struct key_record){.name = "second", .part = PART_SCENARIO, .is_apart = true});
+    *state = history;
+    return 0;
+}
+
+static int free_history(void **state) {
+    history_release(*state);
+    free(*state);
+    return 0;
+}
+
+static struct instant at(uint64_t second) {
+    return (struct instant){second * NS_PER_S};
+}
+
+/* The operation takes a millisecond, and all clocks are right. */
+static uint32_t run_operation(struct history *history, enum operation_name name, uint32_t key_count, uint64_t second,
+                              enum op_outcome outcome) {
+    size_t index = history_begin(history, name, 0, FIRST, at(second));
+    if (key_count == 2) {
+        history_add_operation_key(history, index, SECOND);
+    }
+    history->operations[index].text = "a command";
+    history->operations[index].clocks = (struct op_clocks){second * 1000, second * 1000, second * 1000};
+    history_end(history, index, outcome, instant_after_ms(at(second), 1));
+    return (uint32_t)index;
+}
+
+static void change_keys(struct history *history, uint32_t key_count, uint64_t second, enum op_outcome outcome,
+                        struct change change) {
+    change.operation = run_operation(history, OP_SCENARIO_WRITE, key_count, second, outcome);
+    change.effect = outcome == OP_OK ? EFFECT_CERTAIN : EFFECT_POSSIBLE;
+    for (uint32_t key = 0; key < key_count; key++) {
+        element_log_change(&history->keys[key].log, change);
+    }
+}
+
+static struct change put(uint32_t value) {
+    return (struct change){.kind = CHANGE_PUT, .element = FIELD, .value = value};
+}
+
+static void show(struct history *history, uint32_t key, uint32_t operation, uint32_t value) {
+    element_log_sight(&history->keys[key].log, operation, ALL_ELEMENTS);
+    if (value != NOTHING) {
+        assert_true(element_log_show(&history->keys[key].log, FIELD, value));
+    }
+}
+
+static void read_first(struct history *history, uint64_t second, uint32_t value) {
+    show(history, FIRST, run_operation(history, OP_SCENARIO_READ, 1, second, OP_OK), value);
+}
+
+static void read_both(struct history *history, uint64_t second, uint32_t first_value, uint32_t second_value) {
+    uint32_t operation = run_operation(history, OP_SCENARIO_READ, 2, second, OP_OK);
+    show(history, FIRST, operation, first_value);
+    show(history, SECOND, operation, second_value);
+}
+
+static void converge(struct history *history, uint64_t second) {
+    excuse_close(&history->keys[FIRST], ~0u, at(second));
+    excuse_close(&history->keys[SECOND], ~0u, at(second));
+}
+
+static bool holds(struct history *history) {
+    char violation[256];
+    return element_check(history, violation, sizeof(violation));
+}
+
+static void a_write_in_doubt_excuses_isolation_only_until_the_replicas_converge(void **state) {
+    struct history *history = *state;
+    change_keys(history, 1, 1, OP_IN_DOUBT, put(7));
+    converge(history, 5);
+    for (uint64_t second = 4; second <= 6; second += 2) {
+        uint32_t read = run_operation(history, OP_SCENARIO_READ, 1, second, OP_OK);
+        history->operations[read].suspect = "it breaks isolation";
+        history->operations[read].suspect_since = at(second);
+    }
+    assert_ptr_equal(isolation_find_breach(history), &history->operations[2]);
+    assert_int_equal(excuse_counts_of(history).granted[EXCUSE_IN_DOUBT], 1);
+    assert_int_equal(excuse_counts_of(history).excused_operations, 1);
+}
+
+static void a_hint_excuses_a_missing_element_only_until_the_replicas_converge(void **state) {
+    struct history *history = *state;
+    excuse_open(&history->keys[FIRST], EXCUSE_SLOPPY_QUORUM, at(1));
+    change_keys(history, 1, 1, OP_OK, put(7));
+    read_first(history, 2, NOTHING);
+    converge(history, 3);
+    assert_true(holds(history));
+    assert_int_equal(history->granted[EXCUSE_SLOPPY_QUORUM], 1);
+    read_first(history, 4, NOTHING);
+    assert_false(holds(history));
+}
+
+static void a_replaced_value_must_not_come_back(void **state) {
+    struct history *history = *state;
+    change_keys(history, 1, 1, OP_OK, put(7));
+    change_keys(history, 1, 2, OP_OK, put(8));
+    read_first(history, 3, 8);
+    assert_true(holds(history));
+    read_first(history, 4, 7);
+    assert_false(holds(history));
+}
+
+static void a_failed_write_must_not_show(void **state) {
+    struct history *history = *state;
+    change_keys(history, 1, 1, OP_FAILED, put(7));
+    read_first(history, 2, 7);
+    assert_false(holds(history));
+}
+
+static void an_element_must_not_outlive_its_expiry(void **state) {
+    struct history *history = *state;
+    change_keys(history, 1, 1, OP_OK, put(7));
+    change_keys(history, 1, 2, OP_OK, (struct change){.kind = CHANGE_EXPIRE, .deadline_ms = 3500});
+    read_first(history, 3, 7);
+    read_first(history, 4, NOTHING);
+    assert_true(holds(history));
+    read_first(history, 5, 7);
+    assert_false(holds(history));
+}
+
+static void only_a_paged_key_may_lose_an_element_to_an_earlier_expiry(void **state) {
+    struct history *history = *state;
+    excuse_open(&history->keys[FIRST], EXCUSE_SLOPPY_QUORUM, at(1));
+    change_keys(history, 1, 1, OP_OK, (struct change){.kind = CHANGE_EXPIRE, .deadline_ms = 1500});
+    change_keys(history, 1, 2, OP_OK, put(7));
+    converge(history, 3);
+    read_first(history, 4, NOTHING);
+    assert_false(holds(history));
+    history->keys[FIRST].was_split = true;
+    assert_true(holds(history));
+    assert_int_equal(history->granted[KNOWN_PAGED_EXPIRY], 1);
+    history->is_strict = true;
+    assert_false(holds(history));
+}
+
+static void only_a_transaction_in_doubt_across_slots_may_stay_half_done(void **state) {
+    struct history *history = *state;
+    change_keys(history, 2, 1, OP_IN_DOUBT, put(7));
+    converge(history, 2);
+    read_both(history, 3, 7, NOTHING);
+    history->keys[FIRST].is_apart = false;
+    assert_false(holds(history));
+    history->keys[FIRST].is_apart = true;
+    assert_true(holds(history));
+    assert_int_equal(history->granted[KNOWN_HALF_TRANSACTION], 1);
+}
+
+static void a_transaction_must_not_see_half_of_a_concurrent_one(void **state) {
+    struct history *history = *state;
+    change_keys(history, 2, 1, OP_OK, put(7));
+    change_keys(history, 2, 2, OP_OK, put(8));
+    read_both(history, 2, 7, 7);
+    read_both(history, 2, 8, 8);
+    assert_true(holds(history));
+    read_both(history, 2, 7, 8);
+    assert_false(holds(history));
+}
+
+#define WITH_HISTORY(test) cmocka_unit_test_setup_teardown(test, make_history, free_history)
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        WITH_HISTORY(a_write_in_doubt_excuses_isolation_only_until_the_replicas_converge),
+        WITH_HISTORY(a_hint_excuses_a_missing_element_only_until_the_replicas_converge),
+        WITH_HISTORY(a_replaced_value_must_not_come_back),
+        WITH_HISTORY(a_failed_write_must_not_show),
+        WITH_HISTORY(an_element_must_not_outlive_its_expiry),
+        WITH_HISTORY(only_a_paged_key_may_lose_an_element_to_an_earlier_expiry),
+        WITH_HISTORY(only_a_transaction_in_doubt_across_slots_may_stay_half_done),
+        WITH_HISTORY(a_transaction_must_not_see_half_of_a_concurrent_one),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
