@@ -109,7 +109,7 @@ static void a_plain_script_has_nothing_of_later_versions(void **state) {
 
 static void unknown_bits_are_refused(void **state) {
     struct fixture *fixture = *state;
-    static const uint8_t protocols[] = {0, 1, 4, 2 | 0x20, 3 | 0x10, 2 | 0x08};
+    static const uint8_t protocols[] = {0, 1, 4, 2 | 0x20, 3 | 0x18, 2 | 0x04};
     struct view bytes = encoded(fixture, &fixture->messages[0]);
     uint8_t *changed = arena_take(&fixture->arena, bytes.size);
     memcpy(changed, bytes.data, bytes.size);
