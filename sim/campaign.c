@@ -390,6 +390,7 @@ static struct run_options life_of_mutant(const struct campaign_options *options,
     run.hashes = is_of_pages(mutant) ? HASHES_ALONE : run.hashes;
     aim_at_losses(&run);
     aim_at_workloads(&run);
+    run.faults = mutant == MUTANT_FLOOR_UNASKED ? FAULT_BIT(CLOCK) | FAULT_BIT(STOP) : run.faults;
     run.operations_per_s *= seed % 2 == 0 || run.faults != 0 ? BUSIER : 1;
     return run;
 }
@@ -398,24 +399,18 @@ static struct run_options life_of_mutant(const struct campaign_options *options,
  * such a seed: then the search goes on from there, and only takes longer. */
 static uint64_t seeds_to_skip(enum mutant mutant) {
     static const uint16_t found_by[MUTANT_COUNT] = {
-        [MUTANT_SKIP_SECOND_ROUND] = 160,    [MUTANT_CLOCK_BELOW_BOUND] = 11,
-        [MUTANT_FALLBACK_IS_OWNER] = 48,     [MUTANT_HINT_WITHOUT_DIGEST] = 6,
-        [MUTANT_FIELD_KEEPS_OLDEST] = 71,    [MUTANT_SCORE_WITHOUT_BASE] = 12,
-        [MUTANT_FIELD_WITHOUT_HOUR] = 82,    [MUTANT_KEY_UNHELD] = 13,
-        [MUTANT_HOLD_ENDS_EARLY] = 8,        [MUTANT_HOLD_OUTLIVES_ITSELF] = 35,
-        [MUTANT_TREES_KEPT_FROZEN] = 37,     [MUTANT_EXCHANGE_ONE_WAY] = 193,
-        [MUTANT_UNINFORMED_ANSWERS] = 223,   [MUTANT_ROLLED_BACK_SERVES] = 13,
-        [MUTANT_INFORMED_BY_ONE] = 472,      [MUTANT_LOSS_STAYS_INFORMED] = 181,
-        [MUTANT_FENCE_BEFORE_PROOF] = 16,    [MUTANT_FENCE_IGNORES_HINTS] = 15,
-        [MUTANT_PRUNE_ALONE] = 25,           [MUTANT_FLUSH_UNHELD] = 18,
-        [MUTANT_FLUSH_TAKES_OLD] = 18,       [MUTANT_PROTOCOL_UNHEEDED] = 8,
-        [MUTANT_JOINT_WRITES_ONE] = 609,     [MUTANT_COMMIT_UNFILLED] = 10,
-        [MUTANT_FAREWELL_SAYS_NOTHING] = 20, [MUTANT_HINT_FOR_NOBODY] = 15,
-        [MUTANT_REAP_IN_A_MOVE] = 19,        [MUTANT_USERS_UNKEPT] = 9,
-        [MUTANT_USERS_UNHEARD] = 19,         [MUTANT_USERS_UNTOLD] = 33,
-        [MUTANT_USERS_VOTERS_STAY] = 45,     [MUTANT_ROOT_UNKEPT] = 96,
-        [MUTANT_FLOOR_UNASKED] = 105,        [MUTANT_CRASH_DISTRUSTS_SYNC] = 5,
-        [MUTANT_PASSED_EXPIRY_APPLIES] = 12,
+        [MUTANT_SKIP_SECOND_ROUND] = 227,    [MUTANT_CLOCK_BELOW_BOUND] = 18,   [MUTANT_FALLBACK_IS_OWNER] = 62,
+        [MUTANT_HINT_WITHOUT_DIGEST] = 6,    [MUTANT_FIELD_KEEPS_OLDEST] = 71,  [MUTANT_SCORE_WITHOUT_BASE] = 12,
+        [MUTANT_FIELD_WITHOUT_HOUR] = 82,    [MUTANT_KEY_UNHELD] = 13,          [MUTANT_HOLD_ENDS_EARLY] = 8,
+        [MUTANT_HOLD_OUTLIVES_ITSELF] = 59,  [MUTANT_TREES_KEPT_FROZEN] = 37,   [MUTANT_EXCHANGE_ONE_WAY] = 246,
+        [MUTANT_UNINFORMED_ANSWERS] = 241,   [MUTANT_ROLLED_BACK_SERVES] = 13,  [MUTANT_INFORMED_BY_ONE] = 472,
+        [MUTANT_LOSS_STAYS_INFORMED] = 235,  [MUTANT_FENCE_BEFORE_PROOF] = 16,  [MUTANT_FENCE_IGNORES_HINTS] = 15,
+        [MUTANT_PRUNE_ALONE] = 25,           [MUTANT_FLUSH_UNHELD] = 18,        [MUTANT_FLUSH_TAKES_OLD] = 18,
+        [MUTANT_PROTOCOL_UNHEEDED] = 8,      [MUTANT_JOINT_WRITES_ONE] = 721,   [MUTANT_COMMIT_UNFILLED] = 10,
+        [MUTANT_FAREWELL_SAYS_NOTHING] = 30, [MUTANT_HINT_FOR_NOBODY] = 15,     [MUTANT_REAP_IN_A_MOVE] = 19,
+        [MUTANT_USERS_UNKEPT] = 9,           [MUTANT_USERS_UNHEARD] = 19,       [MUTANT_USERS_UNTOLD] = 33,
+        [MUTANT_USERS_VOTERS_STAY] = 155,    [MUTANT_ROOT_UNKEPT] = 108,        [MUTANT_FLOOR_UNASKED] = 6,
+        [MUTANT_FLOOR_UNSWEPT] = 201,        [MUTANT_CRASH_DISTRUSTS_SYNC] = 5, [MUTANT_PASSED_EXPIRY_APPLIES] = 12,
     };
     return found_by[mutant] == 0 ? 0 : found_by[mutant] - 1u;
 }

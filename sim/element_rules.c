@@ -4,6 +4,9 @@
 
 #include <stdlib.h>
 
+/* How long a paged collection may lack its root after a write that raced with the root's deletion. */
+enum { HIDDEN_MS = 2000 };
+
 static const struct op_record *operation_of(const struct key_facts *facts, const struct change *change) {
     return &facts->history->operations[change->operation];
 }
@@ -330,7 +333,6 @@ static bool may_keep_old_expiry(const struct key_facts *facts, const struct elem
  * write may be lost. If it only ran at the same time, the write is hidden until the root is written again. */
 static bool may_be_taken_for_empty(const struct key_facts *facts, const struct element_write_facts *write,
                                    const struct op_record *read) {
-    enum { HIDDEN_MS = 2000 };
     const struct element_log *log = &facts->key->log;
     uint64_t until_ns = excuse_ended(facts->key, EXCUSES_OF_BLIND_WRITES, write->operation).ns;
     if (until_ns == 0 && read->start.ns <= instant_after_ms(write->operation->end, HIDDEN_MS).ns) {
@@ -341,6 +343,20 @@ static bool may_be_taken_for_empty(const struct key_facts *facts, const struct e
         if (other->kind == CHANGE_REMOVE && change_may_apply(facts->history, other) &&
             removal->start.ns <= earlier(until_ns, read->end.ns) &&
             operation_end(removal).ns >= write->operation->start.ns) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The write's coordinator had not heard of a DEL just before, so it left the root deleted for a moment. */
+static bool may_follow_unseen_delete(const struct key_facts *facts, const struct element_write_facts *write,
+                                     const struct op_record *read) {
+    for (const struct change *other = facts->key->log.changes; other < write->change; other++) {
+        const struct op_record *removal = operation_of(facts, other);
+        if (other->kind == CHANGE_CLEAR && change_may_apply(facts->history, other) &&
+            read->start.ns <= instant_after_ms(removal->end, HIDDEN_MS).ns &&
+            may_have_stale_root(facts, removal, read)) {
             return true;
         }
     }
@@ -362,7 +378,8 @@ static enum excuse known_failure_of_pages(const struct key_facts *facts, const s
     if (may_have_missed(facts, write, CHANGE_RETYPE)) {
         return KNOWN_PAGED_TYPE;
     }
-    return may_be_taken_for_empty(facts, write, read) ? KNOWN_PAGED_DELETION : EXCUSE_NONE;
+    bool lacks_root = may_be_taken_for_empty(facts, write, read) || may_follow_unseen_delete(facts, write, read);
+    return lacks_root ? KNOWN_PAGED_DELETION : EXCUSE_NONE;
 }
 
 enum excuse rules_excuse_absence(const struct key_facts *facts, const struct element_write_facts *write,
