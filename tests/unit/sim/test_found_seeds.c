@@ -166,13 +166,13 @@ static void known_failures_still_occur(void **state) {
         uint32_t faults;    /* 0: none */
         uint32_t scenarios; /* 0: collections instead */
     } searches[EXCUSE_KINDS] = {
-        [KNOWN_HALF_TRANSACTION] = {26, 10, 100, 4, FAULT_BIT(CRASH) | FAULT_BIT(LOSS), SCENARIO_BIT(BUNDLE)},
+        [KNOWN_HALF_TRANSACTION] = {45, 10, 100, 4, FAULT_BIT(CRASH) | FAULT_BIT(LOSS), SCENARIO_BIT(BUNDLE)},
         [KNOWN_PAGED_EXPIRY] = {41, 20, 30, 5, partitions, SCENARIO_BIT(EXPIRY)},
         [KNOWN_PAGED_TYPE] = {22, 20, 30, 5, partitions, 0},
         [KNOWN_PAGED_UNAVAILABLE] = {1, 5, 100, 4, 0, 0},
-        [KNOWN_PAGED_ISOLATION] = {18, 10, 300, 4, 0, SCENARIO_BIT(BUNDLE)},
-        [KNOWN_PAGED_TTL] = {41, 10, 100, 3, 0, SCENARIO_BIT(EXPIRY)},
-        [KNOWN_PAGED_DELETION] = {101, 10, 300, 3, 0, 0},
+        [KNOWN_PAGED_ISOLATION] = {20, 10, 300, 4, 0, SCENARIO_BIT(BUNDLE)},
+        [KNOWN_PAGED_TTL] = {185, 10, 100, 3, 0, SCENARIO_BIT(EXPIRY)},
+        [KNOWN_PAGED_DELETION] = {128, 10, 300, 3, 0, 0},
     };
     (void)state;
     for (int known = KNOWN_FAILURES_FIRST; known < EXCUSE_KINDS; known++) {
