@@ -35,7 +35,7 @@ struct rocksdb_leaf {
     rocksdb_writeoptions_t *write_probe;    /* never waits */
     rocksdb_options_t *table_options;       /* of tables that flushes write */
     char path[ROCKSDB_LEAF_PATH_BYTES];
-    struct buffer report; /* what opening it had to mend: lines */
+    struct buffer report; /* one line for each repair made while opening */
 
     struct journal journal;
     struct work_queue writes;

@@ -30,7 +30,7 @@ static inline void resp_write_raw(struct buffer *buffer, struct view reply) {
     buffer_append_view(buffer, reply);
 }
 
-/* A short command can ask for one long string many times, so whoever runs a command limits its reply. Between
+/* A short command can ask for one long string many times, so the caller of a command limits its reply. Between
  * resp_limit_begin() and resp_limit_end(), strings are left out from the first one that does not fit. Limits nest. */
 struct resp_limit {
     size_t start; /* of the reply */

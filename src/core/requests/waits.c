@@ -64,7 +64,8 @@ static void forget_if_empty(struct shard *shard, struct crowd *crowd) {
     }
 }
 
-/* Answers whoever waits: 1, there may be something, or 0. 2 is 1 with a request to report back (held_replies.h). */
+/* Answers the blocked client: 0 if its time is over, 1 if the key may have an element, and 2 if the client must also
+ * report when its move is done (held_replies.h). */
 static void end(struct shard *shard, struct wait *wait, bool is_woken) {
     struct origin origin = wait->origin;
     struct crowd *crowd = wait->crowd;
