@@ -101,7 +101,6 @@ static bool one_of(const struct command *command, const struct option *option, c
 
 static bool read_shape(const struct command *command, const struct option *options, struct dev_shape *shape) {
     static const char *const storages[] = {"rocksdb", "memory", NULL};
-    static const char *const durabilities[] = {"sync", "interval", "none", NULL};
     const uint32_t last_port = UINT16_MAX - DEV_PEER_PORT_STEP - DEV_NODES_MOST;
     *shape = (struct dev_shape){.storage = options[STORAGE].value, .durability = options[DURABILITY].value};
     if (options[DATA].value == NULL || options[DATA].value[0] == '\0') {
@@ -114,7 +113,7 @@ static bool read_shape(const struct command *command, const struct option *optio
            option_number(command, &options[REPLICAS], 1, LIMIT_REPLICAS, &shape->replicas) &&
            option_number(command, &options[READ_QUORUM], 1, LIMIT_REPLICAS, &shape->read_quorum) &&
            option_number(command, &options[WRITE_QUORUM], 1, LIMIT_REPLICAS, &shape->write_quorum) &&
-           one_of(command, &options[STORAGE], storages) && one_of(command, &options[DURABILITY], durabilities);
+           one_of(command, &options[STORAGE], storages) && one_of(command, &options[DURABILITY], durability_names);
 }
 
 static int run_cluster(const struct command *command, const char *folder, const struct dev_shape *shape) {

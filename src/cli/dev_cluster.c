@@ -276,10 +276,6 @@ static int make_cluster(struct dev_cluster *cluster, const char *marker, const s
 
 /* --- One that is there ------------------------------------------------------------------------------------------- */
 
-static const char *durability_name(enum durability durability) {
-    return durability == DURABILITY_SYNC ? "sync" : durability == DURABILITY_INTERVAL ? "interval" : "none";
-}
-
 static int differs(struct dev_cluster *cluster, const char *option, const char *asked, const char *present) {
     return fail(cluster, EXIT_CODE_USAGE,
                 "the cluster in %s has --%s %s, not %s: leave the option out to start it as it is, or choose another "
@@ -320,7 +316,7 @@ static int compare_shape(struct dev_cluster *cluster, const struct config *confi
         compare_number(cluster, "write-quorum", shape->write_quorum, defaults->write_quorum),
         compare_text(cluster, "storage", shape->storage,
                      config->storage == CONFIG_STORAGE_MEMORY ? "memory" : "rocksdb"),
-        compare_text(cluster, "durability", shape->durability, durability_name(defaults->durability)),
+        compare_text(cluster, "durability", shape->durability, durability_names[defaults->durability]),
     };
     return first_failure(codes, sizeof(codes) / sizeof(codes[0]));
 }

@@ -9,9 +9,6 @@
 
 enum { ASK_MS = 10000, DESCRIPTION_SIZE = KEYSPACE_PREFIX_SIZE + 160 };
 
-static const char *const conflict_names[] = {"siblings", "lww"};
-static const char *const durability_names[] = {"sync", "interval", "none"};
-
 /* Returns an empty list if the cluster refuses, so that everything which cannot be checked is reported. */
 static const struct resp_reply *ask_for_list(struct restore *restore, const struct view *words, size_t count) {
     static const struct resp_reply empty = {.kind = RESP_REPLY_ARRAY};

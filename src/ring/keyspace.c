@@ -5,6 +5,9 @@
 #include "ring/database.h"
 #include "ring/page.h"
 
+const char *const conflict_names[] = {"siblings", "lww", NULL};
+const char *const durability_names[] = {"sync", "interval", "none", NULL};
+
 struct view keyspace_prefix(const struct keyspace *keyspace) {
     return view_of(keyspace->prefix, keyspace->prefix_bytes);
 }

@@ -16,6 +16,10 @@ enum durability {
 
 enum conflict_rule { CONFLICT_SIBLINGS, CONFLICT_LWW };
 
+/* The words that settings, commands and replies use, by enum value. Both lists end with NULL. */
+extern const char *const conflict_names[];
+extern const char *const durability_names[];
+
 enum { KEYSPACE_PREFIX_SIZE = 128 };
 
 struct keyspace {

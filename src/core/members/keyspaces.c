@@ -134,8 +134,6 @@ static void describe_number(struct buffer *reply, struct view name, uint64_t num
 }
 
 static void describe(const struct keyspace *keyspace, int protocol, struct buffer *reply) {
-    static const char *const conflicts[] = {"siblings", "lww"};
-    static const char *const durabilities[] = {"sync", "interval", "none"};
     resp_write_map(reply, 7, protocol);
     resp_write_bulk(reply, VIEW("prefix"));
     resp_write_bulk(reply, view_of(keyspace->prefix, keyspace->prefix_bytes));
@@ -144,9 +142,9 @@ static void describe(const struct keyspace *keyspace, int protocol, struct buffe
     describe_number(reply, VIEW("primary-read-quorum"), keyspace->primary_read_quorum);
     describe_number(reply, VIEW("primary-write-quorum"), keyspace->primary_write_quorum);
     resp_write_bulk(reply, VIEW("conflict"));
-    resp_write_bulk(reply, view_of_string(conflicts[keyspace->conflict]));
+    resp_write_bulk(reply, view_of_string(conflict_names[keyspace->conflict]));
     resp_write_bulk(reply, VIEW("durability"));
-    resp_write_bulk(reply, view_of_string(durabilities[keyspace->durability]));
+    resp_write_bulk(reply, view_of_string(durability_names[keyspace->durability]));
 }
 
 void keyspaces_describe(const struct shard *shard, int protocol, struct buffer *reply) {

@@ -9,8 +9,6 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-const char *const conflict_names[] = {"siblings", "lww", NULL};
-const char *const durability_names[] = {"sync", "interval", "none", NULL};
 static const char *const storage_names[] = {"rocksdb", "memory", NULL};
 static const char *const log_level_names[] = {"debug", "info", "warning", "error", NULL};
 static const char *const answers_for_names[] = {"node", "cluster", NULL};

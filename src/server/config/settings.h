@@ -5,10 +5,6 @@
 
 #include "server/config/parser.h"
 
-/* Choices of a keyspace, in the order of their enums; end with NULL. */
-extern const char *const conflict_names[];
-extern const char *const durability_names[];
-
 /* Before the first line: what holds for settings that aren't said. */
 void settings_init(struct parser *parser);
 /* How well the words are a setting: 0 not at all, 1 by its name, SETTINGS_FIT_BEST by their number too. */

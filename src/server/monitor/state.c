@@ -111,7 +111,6 @@ static void write_commands(struct json *json, const struct figures *figures) {
 }
 
 static void write_keyspaces(struct json *json, const struct overview *overview) {
-    static const char *const durabilities[] = {"sync", "interval", "none"};
     struct keyspace_table table;
     json_begin(json, VIEW("keyspaces"), '[');
     if (keyspace_table_decode(overview->of[0].keyspaces, &table)) {
@@ -121,8 +120,8 @@ static void write_keyspaces(struct json *json, const struct overview *overview) 
             json_text(json, VIEW("prefix"), view_of(keyspace->prefix, keyspace->prefix_bytes));
             json_number(json, VIEW("read"), keyspace->read_quorum);
             json_number(json, VIEW("write"), keyspace->write_quorum);
-            json_text(json, VIEW("conflict"), keyspace->conflict == CONFLICT_LWW ? VIEW("lww") : VIEW("siblings"));
-            json_text(json, VIEW("durability"), view_of_string(durabilities[keyspace->durability]));
+            json_text(json, VIEW("conflict"), view_of_string(conflict_names[keyspace->conflict]));
+            json_text(json, VIEW("durability"), view_of_string(durability_names[keyspace->durability]));
             json_end(json, '}');
         }
     }
