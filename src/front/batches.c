@@ -29,10 +29,6 @@ struct look {
     size_t unknown_count;
 };
 
-static bool is_script(const struct command *command) {
-    return command->group == GROUP_SCRIPTING && command->keys.first != 0;
-}
-
 static bool is_named(const struct command *command, struct view name) {
     return command->parent == NULL && view_equal(view_of_string(command->name), name);
 }
@@ -94,20 +90,20 @@ static bool is_denied(struct call *exec, const struct command *command, const st
 
 static void look_at_command(struct call *exec, const struct view *arguments, size_t count, struct look *look) {
     const struct command *command = command_named(exec->front, arguments, count);
-    if (command == NULL || (!is_script(command) && !command_runs_on_copies(command))) {
+    if (command == NULL || (!command_runs_script(command) && !command_runs_on_copies(command))) {
         look->can_run_on_copies = false;
         return;
     }
     if (is_denied(exec, command, arguments, count, look)) {
         return;
     }
-    bool is_read = (command->flags & COMMAND_READONLY) != 0 && !is_script(command);
+    bool is_read = (command->flags & COMMAND_READONLY) != 0 && !command_runs_script(command);
     look->only_sets_and_reads = look->only_sets_and_reads && (is_read || is_plain_set(command, arguments, count));
     for (size_t key = command_next_key(command, arguments, count, 0); key != 0;
          key = command_next_key(command, arguments, count, key)) {
         add_key(look, arguments[key], is_read);
     }
-    if (is_script(command)) {
+    if (command_runs_script(command)) {
         note_name(exec, command, arguments, look);
         struct call call = *exec;
         call.command = command;
@@ -120,15 +116,22 @@ static void look_at_command(struct call *exec, const struct view *arguments, siz
     look->command_count++;
 }
 
+size_t batch_read_queued(struct reader *commands, struct arena *arena, struct view **ret_arguments) {
+    size_t count = (size_t)read_varint(commands);
+    struct view *arguments = ARENA_ARRAY(arena, struct view, count);
+    for (size_t i = 0; i < count; i++) {
+        arguments[i] = read_sized(commands);
+    }
+    ENSURE(!commands->failed);
+    *ret_arguments = arguments;
+    return count;
+}
+
 static void look_at_all(struct call *exec, struct look *look) {
     struct reader reader = reader_of(buffer_view(&exec->session->batch->commands));
     while (reader_left(&reader) > 0) {
-        size_t count = (size_t)read_varint(&reader);
-        struct view *arguments = ARENA_ARRAY(exec->turn->arena, struct view, count);
-        for (size_t i = 0; i < count; i++) {
-            arguments[i] = read_sized(&reader);
-        }
-        ENSURE(!reader.failed);
+        struct view *arguments;
+        size_t count = batch_read_queued(&reader, exec->turn->arena, &arguments);
         look_at_command(exec, arguments, count, look);
     }
 }

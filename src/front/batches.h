@@ -21,6 +21,9 @@ struct batch_plan {
     struct buffer encoded; /* the message; to be released */
 };
 
+/* Reads the next command from a batch's `commands` and returns its number of arguments. They point into the batch. */
+size_t batch_read_queued(struct reader *commands, struct arena *arena, struct view **ret_arguments);
+
 /* Of the batch of the call, which is EXEC. False: the text of a script is being looked up, and the call is run again.
  */
 bool batch_plan(struct call *call, struct batch_plan *ret_plan);

@@ -1,5 +1,6 @@
 #include "front/denials.h"
 
+#include "front/batches.h"
 #include "front/clients.h"
 #include "front/reports.h"
 #include "front/scripted.h"
@@ -134,11 +135,8 @@ void denials_add_of_batch(const struct call *exec) {
     struct reader reader = reader_of(buffer_view(&exec->session->batch->commands));
     struct call queued = *exec;
     while (exec->session->is_restricted && reader_left(&reader) > 0) {
-        size_t count = (size_t)read_varint(&reader);
-        struct view *arguments = ARENA_ARRAY(exec->turn->arena, struct view, count);
-        for (size_t i = 0; i < count; i++) {
-            arguments[i] = read_sized(&reader);
-        }
+        struct view *arguments;
+        size_t count = batch_read_queued(&reader, exec->turn->arena, &arguments);
         struct view object = {0};
         queued.command = command_named(exec->front, arguments, count);
         enum denial denial = rights_check(exec->session->user, queued.command, arguments, count, &object);

@@ -9,6 +9,7 @@
  * session that may go on after one is woken, and its driver calls front_resume(). */
 #include "front/session.h"
 
+#include "front/batches.h"
 #include "front/call.h"
 #include "front/monitors.h"
 #include "front/users.h"
@@ -101,12 +102,9 @@ void session_keep(struct front *front, struct blob *text, struct view value) {
 static bool batch_run_next(struct front *front, struct session *session, const struct turn *turn) {
     struct batch *batch = session->batch;
     struct reader reader = reader_of(buffer_view(&batch->commands));
-    size_t count = (size_t)read_varint(&reader);
-    struct view *arguments = ARENA_ARRAY(turn->arena, struct view, count);
-    for (size_t i = 0; i < count; i++) {
-        arguments[i] = read_sized(&reader);
-    }
-    ENSURE(!reader.failed && batch->left > 0);
+    struct view *arguments;
+    size_t count = batch_read_queued(&reader, turn->arena, &arguments);
+    ENSURE(batch->left > 0);
     if (!call_run(front, session, arguments, count, turn)) {
         return false;
     }

@@ -279,6 +279,11 @@ static bool refuse(struct scripting *scripting, struct view error) {
     return false;
 }
 
+/* `reply` begins with a RESP error, whose text becomes the refusal. */
+static bool refuse_with_reply(struct scripting *scripting, struct view reply) {
+    return refuse(scripting, view_slice(reply, 1, view_find(reply, '\r') - 1));
+}
+
 static bool fits_memory(const struct shard *shard) {
     const struct scripting *scripting = shard->scripting;
     size_t max_bytes = shard->load.budget.transaction_bytes;
@@ -366,8 +371,7 @@ static bool run_script(struct running *running, struct buffer *reply) {
     size_t before = buffer_size(reply);
     enum script_outcome outcome = script_run(shard->scripting->scripts, &run, &world, reply);
     if (outcome == SCRIPT_ABORTED) {
-        struct view line = view_slice(buffer_view(reply), before, buffer_size(reply) - before);
-        return refuse(shard->scripting, view_slice(line, 1, view_find(line, '\r') - 1));
+        return refuse_with_reply(shard->scripting, view_slice(buffer_view(reply), before, buffer_size(reply) - before));
     }
     return outcome == SCRIPT_FINISHED;
 }
@@ -417,7 +421,7 @@ static bool run_batch(struct running *running, struct buffer *reply) {
         }
         struct view last = view_slice(buffer_view(reply), before, buffer_size(reply) - before);
         if (may_fall_back && view_starts_with(last, VIEW("-")) && limit_error_in(last)) {
-            return refuse(shard->scripting, view_slice(last, 1, view_find(last, '\r') - 1));
+            return refuse_with_reply(shard->scripting, last);
         }
         if (buffer_size(reply) - start > shard->load.budget.reply_bytes) {
             return refuse(shard->scripting, VIEW(LIMIT_ERROR_REPLY));
