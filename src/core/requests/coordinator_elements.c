@@ -146,12 +146,12 @@ void request_tell_elements(struct shard *shard, struct request *request, const s
         return;
     }
     shard->coordinator->reads++;
-    if (request_has(request, OPERATION_WAITS)) {
+    bool may_wait = request->operation.offset > 0;
+    if (request_has(request, OPERATION_WAITS) && !may_wait) {
         held_replies_mover_done(shard, request->operation.key, request->operation.addend, &request->origin);
     }
     struct view reply = buffer_view(&shard->encoded);
     bool has_any = !view_equal(reply, VIEW(":0\r\n")) && !view_starts_with(reply, VIEW("-" TYPE_WRONG));
-    bool may_wait = request->operation.offset > 0;
     if (request_has(request, OPERATION_WAITS) && !has_any && may_wait) {
         waits_begin(shard, &request->operation, &request->origin);
         request_leave(shard, request);
