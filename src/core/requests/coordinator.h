@@ -11,6 +11,8 @@
  *                +-- deadline: nothing stamped, nothing done                  W durable answers: DONE <-+------+
  *                                                                             W out of reach: INDOUBT
  *
+ * A request that would start in a step that is already full is DEFERRED, and starts in a later step (shared/load.h).
+ *
  * HSET, SADD and ZADD read and write at once (coordinator_at_once.c). Requests that wait for one key are written
  * together (coordinator_together.c).
  *

@@ -16,7 +16,8 @@
  * that an item on its way from one list to another may be in both, and never in neither.
  *
  * Lengths, ranges and whole large collections are read through the cluster rather than from locked pages. These reads
- * are sent only while all keys are locked, and are repeated after a restart, so they see the same state as the rest.
+ * are sent only while all keys are locked, and are repeated after a restart. They can still see part of a concurrent
+ * transaction (`paged-isolation` in docs/testing.md).
  *
  * Nor does one run on keys of which some may have been read or stamped before a flush, and others after it
  * (members/flush.h): it begins anew.
