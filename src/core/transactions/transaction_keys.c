@@ -88,3 +88,14 @@ void transaction_keys_free(struct shard *shard, struct list *keys) {
         pool_give(&shard->transactions->key_pool, key);
     }
 }
+
+uint32_t transaction_left_ms(const struct shard *shard, const struct transaction *transaction) {
+    uint64_t now = shard_now(shard).ns;
+    return now < transaction->until.ns ? (uint32_t)((transaction->until.ns - now) / NS_PER_MS) : 0;
+}
+
+void transaction_take_failure(struct shard *shard, struct transaction *transaction, const struct result *result) {
+    transaction->failure = result->outcome;
+    blob_give(&shard->blobs, &transaction->detail);
+    transaction->detail = blob_copy(&shard->blobs, result->detail);
+}

@@ -96,4 +96,12 @@ void transaction_keys_free(struct shard *shard, struct list *keys);
  * transaction is refused when its outstanding answers have come. */
 void transaction_key_keep_read(struct shard *shard, struct transaction_key *key, struct view bytes);
 
+static inline bool transaction_keys_share_holder(const struct transaction_key *a, const struct transaction_key *b) {
+    return a->partition.value == b->partition.value && node_id_equal(a->holder, b->holder);
+}
+
+uint32_t transaction_left_ms(const struct shard *shard, const struct transaction *transaction);
+/* Keeps the result as the transaction's answer, for when its outstanding answers have come. */
+void transaction_take_failure(struct shard *shard, struct transaction *transaction, const struct result *result);
+
 #endif

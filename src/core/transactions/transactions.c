@@ -11,21 +11,16 @@
 #include "shared/kept_operation.h"
 #include "shared/shard_state.h"
 #include "transactions/atomic_batch.h"
+#include "transactions/transaction_commit.h"
 #include "transactions/transaction_keys.h"
 #include "transactions/transfer.h"
 #include "wire/group_message.h"
 #include "wire/limit_errors.h"
 
-/* A SETTLE is good for so long: less than a holder that stands still counts as in reach (links/lane.h), after which
- * another may hold the key. */
-enum { SETTLE_MS = RELAY_TRY_MS };
-
 enum { REST_MS = 5, LONG_RUNS_MOST = 3, TRANSFERS_MAX = 3 };
 
 /* Locks that are requested at once. More would crowd out other clients' requests at the coordinators. */
 enum { LOCK_WINDOW = 256 };
-/* A SETTLE must fit into one message. */
-enum { SETTLE_BYTES_MAX = LIMIT_MESSAGE_BYTES - 1024 * 1024 };
 
 void transactions_init(struct shard *shard) {
     map_init(&shard->transactions->keys, 64);
@@ -61,14 +56,9 @@ void transactions_release(struct shard *shard) {
 
 /* ---- asking ---- */
 
-static uint32_t left_ms(const struct shard *shard, const struct transaction *transaction) {
-    uint64_t now = shard_now(shard).ns;
-    return now < transaction->until.ns ? (uint32_t)((transaction->until.ns - now) / NS_PER_MS) : 0;
-}
-
 /* A transfer moves the transaction's end on, but a lock gets no more time than the transaction had at first. */
 static void ask(struct shard *shard, struct transaction_key *key, bool may_wait) {
-    const uint32_t left = left_ms(shard, key->transaction);
+    const uint32_t left = transaction_left_ms(shard, key->transaction);
     const uint32_t at_first = key->transaction->operation.deadline_ms;
     const struct origin origin = {.kind = ORIGIN_TRANSACTION, .token = key->id};
     key->state = KEY_ASKED;
@@ -93,7 +83,7 @@ static void ask_cluster(struct shard *shard, struct transaction *transaction) {
         const struct origin origin = {.kind = ORIGIN_TRANSACTION, .token = question->id};
         struct operation operation = {.kind = OPERATION_LIST, .value = blob_view(&question->name)};
         (void)scripting_question_decode(blob_view(&question->name), &operation);
-        operation.deadline_ms = left_ms(shard, transaction);
+        operation.deadline_ms = transaction_left_ms(shard, transaction);
         if (question->state == KEY_FREE) {
             question->state = KEY_ASKED;
             transaction->awaited++;
@@ -131,92 +121,6 @@ static void ask_next_keys(struct shard *shard, struct transaction *transaction) 
     transaction->is_asking = false;
 }
 
-/* ---- settling ---- */
-
-static bool belong_together(const struct transaction_key *a, const struct transaction_key *b) {
-    return a->partition.value == b->partition.value && node_id_equal(a->holder, b->holder);
-}
-
-/* One SETTLE for the key and all that belong with it. Without changes nobody waits for the answer. */
-static void settle_with(struct shard *shard, struct transaction *transaction, struct transaction_key *first,
-                        bool writes) {
-    struct buffer message;
-    bool changes = false;
-    buffer_init(&message);
-    settle_begin(&message, transaction->chance.wall);
-    for (struct transaction_key *key = first; key != NULL; key = key->next_in_partition) {
-        if (key->state != KEY_HELD || !belong_together(first, key)) {
-            continue;
-        }
-        struct settle_part part = {.hold = key->hold, .key = blob_view(&key->name)};
-        part.changes = writes ? buffer_view(&key->changes) : (struct view){0};
-        changes = changes || part.changes.size > 0;
-        settle_add(&message, &part);
-        key->state = KEY_FREE;
-    }
-    first->state = changes ? KEY_SETTLING : KEY_FREE;
-    uint32_t left = left_ms(shard, transaction);
-    /* It is never too late to let go, though a script ran since the step began. */
-    uint32_t time_ms = !changes ? transaction->operation.deadline_ms : left > 0 ? left : 1;
-    /* A message's age counts from the start of its step, but the time of a long run was not spent on the way. */
-    uint32_t late_ms = changes ? (uint32_t)((shard_clock(shard).ns - shard_now(shard).ns) / NS_PER_MS) : 0;
-    const struct operation operation = {
-        .kind = OPERATION_SETTLE,
-        .key = blob_view(&first->name),
-        .value = buffer_view(&message),
-        .deadline_ms = time_ms,
-        .stamp_ms = changes && time_ms > SETTLE_MS + late_ms ? SETTLE_MS + late_ms : time_ms,
-        .target = first->holder,
-    };
-    const struct origin origin = {.kind = changes ? ORIGIN_TRANSACTION : ORIGIN_NOBODY, .token = first->id};
-    transaction->awaited += changes ? 1 : 0;
-    router_route(shard, &operation, &origin);
-    buffer_release(&message);
-}
-
-/* Lets go of what is held. */
-static void release_all(struct shard *shard, struct transaction *transaction) {
-    for (struct list_node *node = list_first(&transaction->keys); node != NULL;
-         node = list_next(&transaction->keys, node)) {
-        struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
-        if (key->state == KEY_HELD) {
-            settle_with(shard, transaction, key, false);
-        }
-        buffer_clear(&key->changes);
-    }
-}
-
-/* Partitions commit in this order, so that a value reaches its destination before it leaves its source. A destination
- * can lose values too, as when RENAME replaces a key. */
-enum commit_round { ROUND_LOSES_NOTHING, ROUND_LOSES_AND_GAINS, ROUND_ONLY_LOSES };
-
-static enum commit_round round_of(const struct transaction_key *key) {
-    const struct transaction_key *first = key->first_in_partition;
-    if (first->takes_away == MUTANT(MOVE_TAKES_FIRST)) {
-        return ROUND_LOSES_NOTHING;
-    }
-    return first->adds ? ROUND_LOSES_AND_GAINS : ROUND_ONLY_LOSES;
-}
-
-/* Sends the SETTLEs of the earliest round that still has locked keys. */
-static void settle_next_round(struct shard *shard, struct transaction *transaction) {
-    enum commit_round next = ROUND_ONLY_LOSES;
-    for (struct list_node *node = list_first(&transaction->keys); node != NULL;
-         node = list_next(&transaction->keys, node)) {
-        const struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
-        next = key->state == KEY_HELD && round_of(key) < next ? round_of(key) : next;
-    }
-    transaction->is_asking = true;
-    for (struct list_node *node = list_first(&transaction->keys); node != NULL;
-         node = list_next(&transaction->keys, node)) {
-        struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
-        if (key->state == KEY_HELD && round_of(key) == next && !transaction->must_restart) {
-            settle_with(shard, transaction, key, true);
-        }
-    }
-    transaction->is_asking = false;
-}
-
 static bool has_any(const struct list *keys, enum key_state state) {
     bool has_any = false;
     for (struct list_node *node = list_first(keys); node != NULL; node = list_next(keys, node)) {
@@ -232,7 +136,7 @@ static void end(struct shard *shard, struct transaction *transaction, const stru
     struct result told = *result;
     told.object = arena_copy(&shard->scratch, told.object);
     told.detail = arena_copy(&shard->scratch, told.detail);
-    release_all(shard, transaction);
+    transaction_unlock_all(shard, transaction);
     drop_transfer(transaction);
     transaction_keys_free(shard, &transaction->keys);
     transaction_keys_free(shard, &transaction->questions);
@@ -263,7 +167,7 @@ static void end_done(struct shard *shard, struct transaction *transaction) {
 
 /* Begins anew in a later step: within this one the time stands still, and nothing that was in the way would be gone. */
 static void rest(struct shard *shard, struct transaction *transaction) {
-    release_all(shard, transaction);
+    transaction_unlock_all(shard, transaction);
     transaction->is_resting = true;
     transaction->alarm.kind = ALARM_TRANSACTION;
     timers_schedule(&shard->timers, &transaction->alarm.timer, instant_after_ms(shard_now(shard), REST_MS));
@@ -271,41 +175,12 @@ static void rest(struct shard *shard, struct transaction *transaction) {
 
 /* ---- running ---- */
 
-static uint32_t count_added(const struct object *before, const struct object *after) {
-    uint32_t added = 0;
-    for (uint32_t i = 0; i < after->value_count; i++) {
-        const struct value *value = &after->values[i];
-        added += value->type != VALUE_TOMBSTONE && object_find(before, value->dot) == NULL ? 1 : 0;
-    }
-    const struct collection_part *part = after->collection;
-    bool has_grown =
-        part != NULL && part->kind != VALUE_TOMBSTONE && part->added.value > object_greatest_time(before).value;
-    return added + (has_grown ? 1 : 0);
-}
-
-/* Something was live there, and no more is now than before. Elements that have only moved from the object's values into
- * its collection part are not lost. */
-static bool has_taken_away(const struct object *before, const struct object *after, struct wall_time now) {
-    struct expiry hour = object_hour(before);
-    uint32_t lost = 0;
-    uint64_t for_part = part_count(before->collection);
-    for (uint32_t i = 0; i < before->value_count; i++) {
-        const struct value *value = &before->values[i];
-        bool is_gone = value_is_live_in(value, hour, now) && object_find(after, value->dot) == NULL;
-        bool may_have_moved = after->collection != NULL && value_is_element(value);
-        lost += is_gone && !may_have_moved ? 1 : 0;
-        for_part += is_gone && may_have_moved ? 1 : 0;
-    }
-    lost += for_part > part_count(after->collection) ? 1 : 0;
-    return lost > 0 && lost > count_added(before, after);
-}
-
 /* Keys of one partition are held by different nodes, and can't be written together. */
 static bool is_split(const struct transaction *transaction) {
     for (struct list_node *node = list_first(&transaction->keys); node != NULL;
          node = list_next(&transaction->keys, node)) {
         const struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
-        if (!belong_together(key->first_in_partition, key)) {
+        if (!transaction_keys_share_holder(key->first_in_partition, key)) {
             return true;
         }
     }
@@ -374,30 +249,27 @@ static void fetch_nodes(struct shard *shard, struct transaction *transaction, co
         }
         struct operation operation = locked_nodes_request(shard, &key->nodes, blob_view(&key->name),
                                                           copy->object.collection, key->holder, !is_waiting);
-        operation.deadline_ms = left_ms(shard, transaction);
+        operation.deadline_ms = transaction_left_ms(shard, transaction);
         router_route(shard, &operation,
                      &(struct origin){.kind = is_waiting ? ORIGIN_TRANSACTION : ORIGIN_NOBODY, .token = key->id});
     }
     transaction->is_asking = false;
 }
 
-/* `before`: as they were read. */
-static void look_at_changes(struct transaction *transaction, const struct object *before,
-                            const struct scripting_key *keys) {
+/* `before` has the objects as they were read. Returns false if a tree node is missing. */
+static bool prepare_commit(struct shard *shard, struct transaction *transaction, const struct object *before,
+                           const struct scripting_key *keys) {
     size_t at = 0;
+    bool is_complete = true;
+    transaction_commit_plan(shard, transaction);
     for (struct list_node *node = list_first(&transaction->keys); node != NULL;
-         node = list_next(&transaction->keys, node)) {
+         node = list_next(&transaction->keys, node), at++) {
         struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
-        key->takes_away = false; /* the first key of a partition comes before the others */
-        key->adds = false;
         if (buffer_size(&key->changes) > 0) {
-            struct transaction_key *first = key->first_in_partition;
-            const struct object *after = &keys[at].copy.object;
-            first->takes_away = first->takes_away || has_taken_away(&before[at], after, transaction->chance.wall);
-            first->adds = first->adds || count_added(&before[at], after) > 0;
+            is_complete = transaction_commit_prepare_key(shard, key, &before[at], &keys[at].copy) && is_complete;
         }
-        at++;
     }
+    return is_complete;
 }
 
 /* What one SETTLE writes is written as a whole, or not at all. Several are not, once a hold is over or a SETTLE is too
@@ -411,28 +283,12 @@ static bool ran_for_too_long(const struct transaction *transaction, uint64_t ran
         const struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
         if (buffer_size(&key->changes) > 0) {
             first = first == NULL ? key : first;
-            has_several = has_several || !belong_together(first, key);
+            has_several = has_several || !transaction_keys_share_holder(first, key);
             takes_away = takes_away || key->first_in_partition->takes_away;
         }
     }
     uint64_t most_ms = takes_away ? HEARTBEAT_MS : 2 * HEARTBEAT_MS; /* what takes away is written last */
     return has_several && ran_ns > most_ms * NS_PER_MS;
-}
-
-static bool settles_fit(const struct transaction *transaction) {
-    for (struct list_node *node = list_first(&transaction->keys); node != NULL;
-         node = list_next(&transaction->keys, node)) {
-        const struct transaction_key *first = CONTAINER_OF(node, struct transaction_key, link);
-        size_t bytes = 0;
-        for (const struct transaction_key *key = first->first_in_partition == first ? first : NULL; key != NULL;
-             key = key->next_in_partition) {
-            bytes += key->name.size + buffer_size(&key->changes) + 3 * VARINT_BYTES_MOST;
-        }
-        if (bytes > SETTLE_BYTES_MAX) {
-            return false;
-        }
-    }
-    return true;
 }
 
 /* Some keys may have been read or held before a flush, and others after it. */
@@ -447,29 +303,11 @@ static bool meets_flush(struct shard *shard, const struct transaction *transacti
     return meets;
 }
 
-/* A flush that is asked for from now on takes all of it. */
-static void note_times(struct shard *shard, const struct transaction *transaction, const struct scripting_key *keys) {
-    for (uint32_t i = 0; i < transaction->key_count; i++) {
-        struct hybrid_time last = {keys[i].copy.stamp.time.value - 1};
-        if (keys[i].copy.is_changed) {
-            clock_observe(&shard->clock, shard_wall(shard), last);
-            flush_sum_carried(shard, last);
-        }
-    }
-}
-
 /* What was written on the copies becomes SETTLEs. False: the transaction has ended. */
-static bool write_changes(struct shard *shard, struct transaction *transaction, const struct scripting_key *keys,
-                          uint64_t ran_ns) {
-    if (!settles_fit(transaction)) {
-        end_with(shard, transaction, OUTCOME_REFUSED, LIMIT_ERROR_SLOT_WRITES);
-        return false;
-    }
+static bool write_changes(struct shard *shard, struct transaction *transaction, uint64_t ran_ns) {
     if (!ran_for_too_long(transaction, ran_ns)) {
-        note_times(shard, transaction, keys);
-        transaction->phase = PHASE_COMMITTING;
         transaction->published = blob_copy(&shard->blobs, scripting_published(shard));
-        settle_next_round(shard, transaction);
+        transaction_commit_begin(shard, transaction);
         return true;
     }
     if (++transaction->long_runs < LONG_RUNS_MOST) {
@@ -482,8 +320,7 @@ static bool write_changes(struct shard *shard, struct transaction *transaction, 
 
 /* The run has left one write to a transfer. Its other changes wait until that has finished. Returns false if the
  * transaction has ended. */
-static bool begin_transfer(struct shard *shard, struct transaction *transaction, const struct scripting_key *keys,
-                           const struct operation *write) {
+static bool begin_transfer(struct shard *shard, struct transaction *transaction, const struct operation *write) {
     struct transfer_lock *locks = ARENA_ARRAY(&shard->scratch, struct transfer_lock, transaction->key_count);
     struct transfer_lock *lock = locks;
     for (struct list_node *node = list_first(&transaction->keys); node != NULL;
@@ -509,7 +346,6 @@ static bool begin_transfer(struct shard *shard, struct transaction *transaction,
         list_push_back(&shard->transactions->with_transfers, &transaction->with_transfer);
         shard->transactions->transfers++;
     }
-    note_times(shard, transaction, keys);
     transaction->destination->first_in_partition->adds = true;
     transaction->phase = PHASE_TRANSFERRING;
     transaction->alarm.kind = ALARM_TRANSACTION;
@@ -586,11 +422,12 @@ static bool run(struct shard *shard, struct transaction *transaction) {
     } else if (end == SCRIPTING_REFUSED) {
         goes_on = false;
         end_refused(shard, transaction, scripting_refusal(shard));
+    } else if (is_as_watched && !prepare_commit(shard, transaction, before, keys)) {
+        fetch_nodes(shard, transaction, keys);
     } else if (is_as_watched) {
-        look_at_changes(transaction, before, keys);
         goes_on = scripting_transfer(shard) != NULL
-                      ? begin_transfer(shard, transaction, keys, scripting_transfer(shard))
-                      : write_changes(shard, transaction, keys, shard_clock(shard).ns - began.ns);
+                      ? begin_transfer(shard, transaction, scripting_transfer(shard))
+                      : write_changes(shard, transaction, shard_clock(shard).ns - began.ns);
     } else {
         goes_on = false;
         end_done(shard, transaction);
@@ -608,7 +445,7 @@ static void begin_anew(struct shard *shard, struct transaction *transaction) {
     transaction->waits_alone = busy != NULL;
     transaction->anew = shard_now(shard);
     transaction->flush_words = shard->flush->words;
-    release_all(shard, transaction);
+    transaction_unlock_all(shard, transaction);
     forget_thread_answers(shard, transaction);
     blob_give(&shard->blobs, &transaction->published);
     transaction->unasked = list_first(&transaction->keys);
@@ -630,9 +467,9 @@ static void begin_anew(struct shard *shard, struct transaction *transaction) {
 static void end_failed(struct shard *shard, struct transaction *transaction) {
     struct result result = {.outcome = transaction->failure, .detail = blob_view(&transaction->detail)};
     struct operation operation = transaction->operation;
-    operation.deadline_ms = left_ms(shard, transaction);
+    operation.deadline_ms = transaction_left_ms(shard, transaction);
     if (transaction->paged != NULL && operation.deadline_ms > 0) {
-        release_all(shard, transaction);
+        transaction_unlock_all(shard, transaction);
         if (old_formats_forward_transaction(shard, &operation, &transaction->origin,
                                             blob_view(&transaction->paged->name))) {
             transaction->origin = (struct origin){.kind = ORIGIN_NOBODY};
@@ -642,7 +479,7 @@ static void end_failed(struct shard *shard, struct transaction *transaction) {
 }
 
 static bool may_begin_anew(const struct shard *shard, const struct transaction *transaction) {
-    return transaction->must_restart && left_ms(shard, transaction) > 0;
+    return transaction->must_restart && transaction_left_ms(shard, transaction) > 0;
 }
 
 /* What was in its way twice within a moment, too few owners to write, say, will be there for a while: to try as fast as
@@ -660,29 +497,32 @@ static void begin_anew_or_rest(struct shard *shard, struct transaction *transact
 
 /* All SETTLEs that were sent are answered. False: the transaction has ended. */
 static bool go_on_settling(struct shard *shard, struct transaction *transaction) {
-    bool is_whole = transaction->failure == OUTCOME_DONE && !transaction->must_restart && !transaction->is_in_doubt;
-    if (is_whole && has_any(&transaction->keys, KEY_HELD)) {
-        settle_next_round(shard, transaction);
+    switch (transaction_commit_advance(shard, transaction)) {
+    case COMMIT_UNDER_WAY:
         return true;
-    }
-    if (is_whole) {
+    case COMMIT_DONE:
         end_done(shard, transaction);
-    } else if (transaction->has_written || transaction->is_in_doubt) {
+        break;
+    case COMMIT_IN_DOUBT:
         end_with(shard, transaction, OUTCOME_INDOUBT, "");
-    } else if (may_begin_anew(shard, transaction)) {
-        begin_anew_or_rest(shard, transaction);
-        return true;
-    } else if (transaction->must_restart) {
+        break;
+    case COMMIT_LOST_LOCKS:
+        if (may_begin_anew(shard, transaction)) {
+            begin_anew_or_rest(shard, transaction);
+            return true;
+        }
         end_with(shard, transaction, OUTCOME_NOREPLICAS, "");
-    } else {
+        break;
+    case COMMIT_REFUSED:
         end_failed(shard, transaction);
+        break;
     }
     return false;
 }
 
 /* All that were asked to hold a key have answered. False: the transaction has ended. */
 static bool go_on_holding(struct shard *shard, struct transaction *transaction) {
-    bool is_late = left_ms(shard, transaction) == 0;
+    bool is_late = transaction_left_ms(shard, transaction) == 0;
     bool lacks = transaction->unasked != NULL;
     if (transaction->read_bytes > shard->load.budget.transaction_bytes) {
         end_with(shard, transaction, OUTCOME_REFUSED, LIMIT_ERROR_TRANSACTION_MEMORY);
@@ -726,12 +566,6 @@ static void go_on(struct shard *shard, struct transaction *transaction) {
 
 /* ---- answers ---- */
 
-static void take_failure(struct shard *shard, struct transaction *transaction, const struct result *result) {
-    transaction->failure = result->outcome;
-    blob_give(&shard->blobs, &transaction->detail);
-    transaction->detail = blob_copy(&shard->blobs, result->detail);
-}
-
 static void take_held(struct shard *shard, struct transaction_key *key, const struct result *result) {
     struct transaction *transaction = key->transaction;
     struct held_message held;
@@ -753,11 +587,11 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
         /* The coordinator is gone, or its answer cannot be read. Nothing is written yet, so another may be asked. */
         transaction->must_restart = true;
     } else {
-        take_failure(shard, transaction, result);
+        transaction_take_failure(shard, transaction, result);
     }
     const struct result paged = {.outcome = OUTCOME_REFUSED, .detail = VIEW(OLD_FORMAT_AWAITS_UPGRADE)};
     if (is_held ? held.object.size > 0 && object_awaits_pages(&object) : view_equal(result->detail, paged.detail)) {
-        take_failure(shard, transaction, &paged);
+        transaction_take_failure(shard, transaction, &paged);
         transaction->paged = key;
     }
 }
@@ -768,7 +602,7 @@ static void take_nodes(struct shard *shard, struct transaction_key *key, const s
         buffer_append_view(&key->nodes.fetched, result->object);
         key->transaction->read_bytes += result->object.size;
     } else if (result->outcome == OUTCOME_REFUSED) {
-        take_failure(shard, key->transaction, result);
+        transaction_take_failure(shard, key->transaction, result);
     } else {
         key->transaction->must_restart = true;
     }
@@ -780,30 +614,7 @@ static void take_told(struct shard *shard, struct transaction_key *question, con
         transaction_key_keep_read(shard, question, result->object);
         question->state = KEY_HELD;
     } else {
-        take_failure(shard, question->transaction, result);
-    }
-}
-
-/* Whoever holds them did not look at the SETTLE, which was too old, and holds them still. */
-static void hold_on(const struct transaction_key *settled) {
-    for (struct transaction_key *key = settled->first_in_partition; key != NULL; key = key->next_in_partition) {
-        key->state = key->state == KEY_FREE && belong_together(settled, key) ? KEY_HELD : key->state;
-    }
-}
-
-static void take_settled(struct shard *shard, struct transaction_key *key, const struct result *result) {
-    struct transaction *transaction = key->transaction;
-    if (result->outcome == OUTCOME_DONE) {
-        transaction->has_written = true;
-    } else if (result->outcome == OUTCOME_INDOUBT) {
-        transaction->is_in_doubt = true;
-    } else if (result->outcome == OUTCOME_REFUSED) {
-        take_failure(shard, transaction, result);
-    } else {
-        transaction->must_restart = true; /* nothing was written there */
-        if (result->outcome != OUTCOME_UNCHANGED) {
-            hold_on(key);
-        }
+        transaction_take_failure(shard, question->transaction, result);
     }
 }
 
@@ -822,8 +633,7 @@ void transactions_answered(struct shard *shard, uint64_t id, const struct result
     } else if (key->state == KEY_FETCHING) {
         take_nodes(shard, key, result);
     } else {
-        key->state = KEY_FREE;
-        take_settled(shard, key, result);
+        transaction_commit_answered(shard, key, result);
     }
     if (transaction->awaited == 0 && !transaction->is_asking) {
         go_on(shard, transaction);
@@ -837,8 +647,7 @@ static void commit_transfer(struct shard *shard, struct transaction *transaction
         transaction->reply = blob_copy(&shard->blobs, reply);
     }
     transfer_write_change(shard, transaction->transfer, &transaction->destination->changes);
-    transaction->phase = PHASE_COMMITTING;
-    settle_next_round(shard, transaction);
+    transaction_commit_begin(shard, transaction);
     go_on(shard, transaction);
 }
 
