@@ -42,7 +42,8 @@ static void print_workload(const struct run_options *options) {
         [GUESTS_DRAWN] = "", [GUESTS_NONE] = " --no-guests", [GUESTS_SOME] = " --guests"};
     static const char *const transactions[] = {
         [TRANSACTIONS_DRAWN] = "", [TRANSACTIONS_NONE] = " --no-transactions", [TRANSACTIONS_SOME] = " --transactions"};
-    printf("%s%s%s%s", hashes[options->hashes],
+    static const char *const bank[] = {[BANK_DRAWN] = "", [BANK_NONE] = " --no-bank", [BANK_SOME] = " --bank"};
+    printf("%s%s%s%s%s", bank[options->bank], hashes[options->hashes],
            options->queues == QUEUES_ALONE ? " --queues" : transactions[options->transactions], guests[options->guests],
            options->reads_one ? " --read-one" : "");
     printf("%s%s%s%s", options->has_one_replica ? " --one-replica" : "", options->has_outage ? " --outage" : "",

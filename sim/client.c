@@ -405,7 +405,10 @@ static void client_begin(struct world *world, struct world_event *event) {
         return;
     }
     if (client->role != CLIENT_USUAL) {
-        (client->role == CLIENT_TRANSACTING ? transaction_begin : scenario_begin)(client);
+        static void (*const begin[CLIENT_ROLES])(struct client *) = {[CLIENT_TRANSACTING] = transaction_begin,
+                                                                     [CLIENT_OF_SCENARIOS] = scenario_begin,
+                                                                     [CLIENT_OF_BANK] = bank_begin};
+        begin[client->role](client);
         return;
     }
     if (client->is_listing) {
@@ -467,7 +470,7 @@ void client_check_id(struct client *client, struct op_record *operation, uint32_
         return;
     }
     const struct op_record *writer = &history->operations[history->writer_of[id]];
-    if (writer->key != operation->key) {
+    if (!operation_is_on(history, writer, &history->keys[operation->key])) {
         client_violate(client->workload, "G3", operation, "a value that was written to another key");
     } else if (writer->outcome == OP_FAILED) {
         client_violate(client->workload, "G3", operation, "a value whose write was said to have certainly failed");
@@ -667,6 +670,8 @@ static void take_success(struct client *client, struct op_record *operation, con
     struct workload *workload = client->workload;
     if (operation->name == OP_SCENARIO_WRITE || operation->name == OP_SCENARIO_READ) {
         scenario_take_answer(client, operation, reply);
+    } else if (operation->name == OP_BALANCES) {
+        bank_take_balances(client, operation, reply);
     } else {
         (client->role == CLIENT_TRANSACTING ? transaction_take_answer : take_answer)(client, operation, reply);
     }
@@ -763,6 +768,14 @@ static void client_received(struct sim_session *session, struct view bytes) {
 
 /* ---- the workload ---- */
 
+static enum client_role role_of(const uint32_t clients[CLIENT_ROLES], uint32_t index) {
+    int role = 0;
+    while (index >= clients[role]) {
+        index -= clients[role++];
+    }
+    return (enum client_role)role;
+}
+
 void workload_init(struct workload *workload, struct world *world, struct cluster *cluster, struct history *history,
                    const uint32_t clients[CLIENT_ROLES], uint64_t think_ns, struct rng *rng) {
     struct rng own;
@@ -770,7 +783,9 @@ void workload_init(struct workload *workload, struct world *world, struct cluste
     workload->world = world;
     workload->cluster = cluster;
     workload->history = history;
-    workload->client_count = clients[CLIENT_USUAL] + clients[CLIENT_TRANSACTING] + clients[CLIENT_OF_SCENARIOS];
+    for (int role = 0; role < CLIENT_ROLES; role++) {
+        workload->client_count += clients[role];
+    }
     workload->think_ns = think_ns;
     workload->clients = calloc(workload->client_count, sizeof(*workload->clients));
     ENSURE(workload->clients != NULL);
@@ -779,9 +794,7 @@ void workload_init(struct workload *workload, struct world *world, struct cluste
         struct client *client = &workload->clients[index];
         client->workload = workload;
         client->index = index;
-        client->role = index < clients[CLIENT_USUAL]                                 ? CLIENT_USUAL
-                       : index < clients[CLIENT_USUAL] + clients[CLIENT_TRANSACTING] ? CLIENT_TRANSACTING
-                                                                                     : CLIENT_OF_SCENARIOS;
+        client->role = role_of(clients, index);
         client->rng = rng_split(client->role == CLIENT_USUAL ? rng : &own);
         client->next.happen = client_begin;
         client->timeout.happen = client_time_out;
@@ -830,6 +843,8 @@ static void ask_at(struct client *client, uint32_t node, uint32_t key, enum oper
     ENSURE(is_up);
     if (name == OP_SCENARIO_READ) {
         scenario_read(client, key);
+    } else if (name == OP_BALANCES) {
+        bank_read(client, key);
     } else if (name == OP_PUSH) {
         queue_ask(client, key, name);
     } else if (name != OP_READ) {

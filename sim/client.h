@@ -3,15 +3,22 @@
 #ifndef GRAMME_SIM_CLIENT_H
 #define GRAMME_SIM_CLIENT_H
 
+#include "sim/bank.h"
 #include "sim/cluster.h"
 #include "sim/history.h"
 #include "sim/scenarios.h"
 #include "wire/resp_reader.h"
 
-enum { CLIENT_SHOWN_MOST = 64, CLIENT_TIMEOUT_MS = 3000, TRANSACTING_CLIENTS = 4, SCENARIO_CLIENTS = 4 };
+enum {
+    CLIENT_SHOWN_MOST = 64,
+    CLIENT_TIMEOUT_MS = 3000,
+    TRANSACTING_CLIENTS = 4,
+    SCENARIO_CLIENTS = 4,
+    BANK_CLIENTS = 4
+};
 
 /* Each role has keys of its own. */
-enum client_role { CLIENT_USUAL, CLIENT_TRANSACTING, CLIENT_OF_SCENARIOS, CLIENT_ROLES };
+enum client_role { CLIENT_USUAL, CLIENT_TRANSACTING, CLIENT_OF_SCENARIOS, CLIENT_OF_BANK, CLIENT_ROLES };
 
 /* What a client knows of a key: the context it was last given, and the ids it was shown with it. */
 struct client_context {
@@ -58,9 +65,11 @@ struct workload {
     uint32_t client_count;
     uint32_t usual_key_count;    /* the keys of the clients that transact come next, ... */
     uint32_t first_scenario_key; /* ... and then those of the scenarios */
-    bool has_all_commands;       /* see struct run_plan */
-    uint64_t fastest_clock_ms;   /* the greatest that any node's clock has shown */
-    uint64_t think_ns;           /* mean, of one client */
+    uint32_t scenario_keys_end;
+    struct bank *bank;
+    bool has_all_commands;     /* see struct run_plan */
+    uint64_t fastest_clock_ms; /* the greatest that any node's clock has shown */
+    uint64_t think_ns;         /* mean, of one client */
     uint32_t large_per_million;
     uint32_t flush_per_million;
     uint32_t keyspace_per_million;

@@ -16,7 +16,8 @@ void element_account_init(struct element_account *elements, struct account *acco
     ENSURE(elements->keys != NULL);
     for (uint32_t index = 0; index < history->key_count; index++) {
         elements->keys[index].described = &history->keys[index];
-        elements->keys[index].is_unfollowed = key_began_paged(&history->keys[index]);
+        elements->keys[index].is_unfollowed =
+            key_began_paged(&history->keys[index]) || history->keys[index].part == PART_ACCOUNT;
     }
     map_init(&elements->versions, 1024);
     arena_init(&elements->memory);

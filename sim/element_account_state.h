@@ -90,7 +90,8 @@ struct element_key {
     struct wall_time expired_before; /* the latest that any copy has recorded */
     struct dot_set stable;           /* every replica had these when it purged or forgot something */
     uint64_t records;
-    /* It began paged, or a write could not be read because its node was rolled back to a damaged tree. */
+    /* It began paged, it is an account of the bank, or a write could not be read because its node was rolled back to a
+     * damaged tree. */
     bool is_unfollowed;
     struct increment *increments;
     uint32_t increment_count;

@@ -21,6 +21,7 @@ const char *excuse_name(enum excuse excuse) {
         [EXCUSE_KEY_BY_KEY] = "key-by-key",
         [EXCUSE_PURGE_WAITS] = "purge-waits",
         [EXCUSE_STALE_USERS] = "stale-users",
+        [EXCUSE_OLD_PROTOCOL] = "old-protocol",
         [KNOWN_HALF_TRANSACTION] = "half-transaction",
     };
     return names[excuse];
@@ -95,6 +96,23 @@ struct instant excuse_lands_by(const struct key_record *key, const struct op_rec
         find_window(key, operation_is_flush(operation->name) ? EXCUSE_BIT(FLUSH) : EXCUSE_BIT(IN_DOUBT), operation->end,
                     operation->end);
     return window == NULL ? operation->end : window->to;
+}
+
+/* A commit within one partition has no redo record. It is torn if the one node that had all of it loses a part. */
+enum excuse excuse_for_half_done(const struct history *history, const struct op_record *operation) {
+    bool is_one_batch = true;
+    enum excuse loss = EXCUSE_NONE;
+    for (uint32_t at = 0; at < operation->key_count; at++) {
+        const struct key_record *key = &history->keys[operation->keys[at]];
+        is_one_batch = is_one_batch && key->partition == history->keys[operation->key].partition;
+        if (loss == EXCUSE_NONE) {
+            loss = excuse_between(key, EXCUSE_BIT(LOST_DATA), operation->start, excuse_lands_by(key, operation));
+        }
+    }
+    if (operation->outcome != OP_IN_DOUBT) {
+        return EXCUSE_NONE;
+    }
+    return is_one_batch ? loss : operation->start.ns < history->upgraded.ns ? EXCUSE_OLD_PROTOCOL : EXCUSE_NONE;
 }
 
 /* ---- counts ---- */

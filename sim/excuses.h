@@ -31,10 +31,11 @@ enum excuse {
     EXCUSE_COORDINATOR_CHANGE, /* nodes disagree about the key's coordinator; sim/isolation.c closes this window */
 
     /* Single events. */
-    EXCUSE_PAUSED_NODE, /* no reply came from a paused node */
-    EXCUSE_KEY_BY_KEY,  /* a replica has part of an atomic batch, because repair or low memory goes key by key */
-    EXCUSE_PURGE_WAITS, /* a tombstone is still there because clocks disagree, or a scrub has just found a loss */
-    EXCUSE_STALE_USERS, /* a node has not heard of a change of users yet */
+    EXCUSE_PAUSED_NODE,  /* no reply came from a paused node */
+    EXCUSE_KEY_BY_KEY,   /* a replica has part of an atomic batch, because repair or low memory goes key by key */
+    EXCUSE_PURGE_WAITS,  /* a tombstone is still there because clocks disagree, or a scrub has just found a loss */
+    EXCUSE_STALE_USERS,  /* a node has not heard of a change of users yet */
+    EXCUSE_OLD_PROTOCOL, /* a transaction in doubt committed slot by slot, because a member ran release 0.2.0 */
 
     /* Known failures. */
     KNOWN_HALF_TRANSACTION, /* a transaction in doubt wrote only some of its slots */
@@ -83,6 +84,9 @@ enum excuse excuse_between(const struct key_record *key, uint32_t kinds, struct 
 enum excuse excuse_during(const struct history *history, const struct op_record *operation, uint32_t kinds);
 /* The last moment at which the operation can have changed the key: its end or, if it is in doubt, its window's. */
 struct instant excuse_lands_by(const struct key_record *key, const struct op_record *operation);
+
+/* The excuse for a transaction that stays written on only some of its keys. */
+enum excuse excuse_for_half_done(const struct history *history, const struct op_record *operation);
 
 /* Counts the excuse and returns true; `operation` is NULL if the check was not about an operation. Returns false for
  * EXCUSE_NONE, and for a known failure in a strict run: the caller must then report a violation. */

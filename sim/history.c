@@ -87,11 +87,12 @@ bool operation_writes_value(enum operation_name name) {
 bool operation_only_reads(enum operation_name name) {
     return name == OP_GET || name == OP_READ || name == OP_COUNT || name == OP_FIELD_GET ||
            name == OP_COLLECTION_READ || name == OP_COLLECTION_COUNT || name == OP_PAIR_READ || name == OP_QUEUE_READ ||
-           name == OP_SCENARIO_READ;
+           name == OP_SCENARIO_READ || name == OP_BALANCES;
 }
 
 bool key_has_causal_account(const struct key_record *key) {
-    return key->collection == COLLECTION_NONE && key->part != PART_QUEUE && key->part != PART_SCENARIO;
+    return key->collection == COLLECTION_NONE && key->part != PART_QUEUE && key->part != PART_SCENARIO &&
+           key->part != PART_ACCOUNT && key->part != PART_MARKER;
 }
 
 bool key_began_paged(const struct key_record *key) {
@@ -99,8 +100,11 @@ bool key_began_paged(const struct key_record *key) {
 }
 
 enum operation_name key_read_operation(const struct key_record *key) {
-    if (key->part == PART_QUEUE || key->part == PART_SCENARIO) {
-        return key->part == PART_QUEUE ? OP_QUEUE_READ : OP_SCENARIO_READ;
+    if (key->part == PART_QUEUE || key->part == PART_ACCOUNT) {
+        return key->part == PART_QUEUE ? OP_QUEUE_READ : OP_BALANCES;
+    }
+    if (key->part == PART_SCENARIO || key->part == PART_MARKER) {
+        return OP_SCENARIO_READ;
     }
     return key->collection != COLLECTION_NONE ? OP_COLLECTION_READ : key->is_counter ? OP_COUNT : OP_GET;
 }

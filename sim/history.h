@@ -44,6 +44,7 @@ enum operation_name {
     OP_QUEUE_READ,     /* LRANGE of all */
     OP_SCENARIO_WRITE, /* sim/scenarios.h */
     OP_SCENARIO_READ,
+    OP_BALANCES, /* a read of accounts (sim/bank.h) */
     OP_NAMES
 };
 
@@ -88,7 +89,7 @@ struct op_record {
     uint32_t node;
     uint64_t added;      /* COUNT: the sum of the additions to its key that had been acknowledged when it began */
     uint8_t fields;      /* of a collection, those that it is about: a bit for each */
-    bool removes;        /* UNLOCK: it deleted the lock */
+    bool removes;        /* UNLOCK: it deleted the lock; a write of markers: it is a DEL */
     uint64_t number;     /* COUNT_UP: what it wrote; DISCARD: the id of the item */
     bool is_rotation;    /* MOVE: to the list from which it takes, which is done in one piece */
     bool is_at_right;    /* of a list */
@@ -111,6 +112,8 @@ enum key_part {
     PART_LOCK,
     PART_QUEUE, /* a list: items are pushed, popped, and moved on */
     PART_SCENARIO,
+    PART_ACCOUNT, /* sim/bank.h */
+    PART_MARKER,
 };
 
 enum scenario {
@@ -129,6 +132,7 @@ enum { QUEUE_KEYS = 3 };
 
 struct key_record {
     char name[KEY_NAME_SIZE]; /* as it is stored (ring/database.h) */
+    uint16_t partition;
     bool is_lww;
     bool is_durable;   /* `sync` */
     bool is_solo;      /* one client alone writes it, with plain SETs */
@@ -179,6 +183,7 @@ struct history {
     uint32_t *key_table; /* open addressing by the hash of a name: a key's index plus one; 0: free */
     uint32_t key_table_size;
     uint32_t flushes_pending;
+    struct instant upgraded; /* since then all nodes know that all support the current protocol */
     uint64_t outcomes[OP_NAMES][4];
     uint64_t granted[EXCUSE_KINDS];
     bool is_strict;      /* known failures are violations */

@@ -113,10 +113,10 @@ static bool share_a_key(const struct history *history, const struct op_record *o
 }
 
 enum excuse isolation_excuse(const struct history *history, const struct op_record *operation, struct instant since) {
-    /* A flush takes all of a transaction or nothing of it, so it cannot make the counters of a pair differ. */
-    bool is_pair = history->keys[operation->key].part == PART_PAIR;
+    /* A flush takes all of a transaction or nothing of it, so it cannot make a sum wrong. */
+    const enum key_part part = history->keys[operation->key].part;
     uint32_t kinds = EXCUSES_OF_READS | EXCUSE_BIT(IN_DOUBT) | EXCUSE_BIT(COORDINATOR_CHANGE);
-    kinds &= is_pair ? ~EXCUSE_BIT(FLUSH) : ~0u;
+    kinds &= part == PART_PAIR || part == PART_ACCOUNT ? ~EXCUSE_BIT(FLUSH) : ~0u;
     enum excuse excuse = excuse_during(history, operation, kinds);
     for (uint32_t at = 0; excuse == EXCUSE_NONE && at < operation->key_count; at++) {
         excuse = excuse_between(&history->keys[operation->keys[at]], kinds, since, operation->end);

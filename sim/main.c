@@ -40,11 +40,12 @@ static const char *const usage_text =
     "  --hashes         use hashes, sets and sorted sets instead of strings and counters (1/4)\n"
     "  --transactions   add clients that run transactions and scripts (1/3)\n"
     "  --queues         add clients that push, pop and move list items instead (1/6)\n"
+    "  --bank           add clients that move money between slots, and aim faults at their commits\n"
     "  --scenarios A,B  add these scenarios: expiry, bundle, smove, rename, stream, idle (1/4 each), paged (1/5),\n"
     "                   growth (1/8), or all\n"
     "  --many-flushes   make one operation in fifty a flush (1/32)\n"
     "  --guests         create and delete users while clients log in as them (1/4)\n"
-    "  --no-hashes, --no-guests, --no-transactions, --no-scenarios\n"
+    "  --no-hashes, --no-guests, --no-transactions, --no-scenarios, --no-bank\n"
     "                   leave out that workload, whatever the seed chooses\n"
     "  --basic          use fewer commands, and let the seed choose no scenarios, outage, upgrade, R=1 or N=1\n"
     "\n"
@@ -111,6 +112,8 @@ enum option_code {
     OPTION_TRANSACTIONS,
     OPTION_QUEUES,
     OPTION_GUESTS,
+    OPTION_BANK,
+    OPTION_NO_BANK,
     OPTION_READ_ONE,
     OPTION_NO_TRANSACTIONS,
     OPTION_NO_GUESTS,
@@ -157,6 +160,8 @@ static const struct option long_options[] = {
     {"help", no_argument, NULL, OPTION_HELP},
     {"transactions", no_argument, NULL, OPTION_TRANSACTIONS},
     {"queues", no_argument, NULL, OPTION_QUEUES},
+    {"bank", no_argument, NULL, OPTION_BANK},
+    {"no-bank", no_argument, NULL, OPTION_NO_BANK},
     {"guests", no_argument, NULL, OPTION_GUESTS},
     {"no-transactions", no_argument, NULL, OPTION_NO_TRANSACTIONS},
     {"no-guests", no_argument, NULL, OPTION_NO_GUESTS},
@@ -237,6 +242,10 @@ static bool take_workload_option(struct run_options *run, int option) {
     case OPTION_GUESTS:
     case OPTION_NO_GUESTS:
         run->guests = option == OPTION_GUESTS ? GUESTS_SOME : GUESTS_NONE;
+        return true;
+    case OPTION_BANK:
+    case OPTION_NO_BANK:
+        run->bank = option == OPTION_BANK ? BANK_SOME : BANK_NONE;
         return true;
     case OPTION_NO_SCENARIOS:
         run->draws_no_scenarios = true;

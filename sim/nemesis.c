@@ -114,7 +114,7 @@ static struct node *some_node(struct nemesis *nemesis) {
 
 /* These tell whether anything came of it. */
 
-static bool crash(struct nemesis *nemesis, struct node *node) {
+bool nemesis_crash(struct nemesis *nemesis, struct node *node, uint64_t down_ms_max) {
     if (!node->is_up) {
         return false;
     }
@@ -122,8 +122,13 @@ static bool crash(struct nemesis *nemesis, struct node *node) {
     size_t keep = rng_chance(&nemesis->rng, 500000) ? 0 : (size_t)rng_below(&nemesis->rng, unsynced + 1);
     node_crash(node, keep);
     nemesis->node_gone(nemesis->self, node);
-    world_schedule(nemesis->world, &nemesis->mend[node->index].event, rng_between(&nemesis->rng, 1, 8000) * NS_PER_MS);
+    world_schedule(nemesis->world, &nemesis->mend[node->index].event,
+                   rng_between(&nemesis->rng, 1, down_ms_max) * NS_PER_MS);
     return true;
+}
+
+static bool crash(struct nemesis *nemesis, struct node *node) {
+    return nemesis_crash(nemesis, node, 8000);
 }
 
 static void lose_disk(struct nemesis *nemesis, struct node *node, const char *how) {
@@ -137,10 +142,11 @@ static void lose_disk(struct nemesis *nemesis, struct node *node, const char *ho
     nemesis->node_wiped(nemesis->self, node);
 }
 
-static bool wipe(struct nemesis *nemesis, struct node *node) {
-    if (!node->is_up || nemesis->has_wiped) {
+bool nemesis_wipe(struct nemesis *nemesis, struct node *node) {
+    if (!node->is_up || nemesis->has_wiped || (nemesis->victim != NULL && nemesis->victim != node)) {
         return false;
     }
+    nemesis->victim = node;
     nemesis->has_wiped = true;
     lose_disk(nemesis, node, "loses its disk");
     memory_leaf_wipe(node->leaf);
@@ -367,12 +373,13 @@ static void set_clock(struct nemesis *nemesis, struct node *node) {
     node_set_clock(node, offset_ms, drift_ppm);
 }
 
-static bool pause_node(struct nemesis *nemesis, struct node *node) {
+bool nemesis_pause(struct nemesis *nemesis, struct node *node, uint64_t pause_ms_max) {
     if (!node->is_up || node->is_paused) {
         return false;
     }
     node_pause(node, true);
-    world_schedule(nemesis->world, &nemesis->mend[node->index].event, rng_between(&nemesis->rng, 1, 5000) * NS_PER_MS);
+    world_schedule(nemesis->world, &nemesis->mend[node->index].event,
+                   rng_between(&nemesis->rng, 1, pause_ms_max) * NS_PER_MS);
     return true;
 }
 
@@ -432,14 +439,14 @@ static bool strike_with(struct nemesis *nemesis, enum fault_class fault) {
     case FAULT_CRASH_ALL:
         return crash_many(nemesis);
     case FAULT_WIPE: /* not at once, when there is little to lose */
-        return rng_chance(&nemesis->rng, 200000) && wipe(nemesis, victim(nemesis));
+        return rng_chance(&nemesis->rng, 200000) && nemesis_wipe(nemesis, victim(nemesis));
     case FAULT_CORRUPT:
     case FAULT_FORGET:
         return lose_records(nemesis, fault);
     case FAULT_STOP:
         return nemesis_restart(nemesis, some_node(nemesis));
     case FAULT_PAUSE:
-        return pause_node(nemesis, some_node(nemesis));
+        return nemesis_pause(nemesis, some_node(nemesis), 5000);
     case FAULT_CLOCK:
         set_clock(nemesis, some_node(nemesis));
         return true;

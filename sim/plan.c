@@ -88,6 +88,7 @@ struct run_plan plan_draw(const struct run_options *options) {
         .has_outage = options->has_outage,
         .has_long_tasks = options->has_long_tasks,
         .has_upgrade = options->has_upgrade,
+        .has_bank = options->bank == BANK_SOME,
     };
     plan.has_queues = plan.has_transactions && (options->queues == QUEUES_DRAWN ? one_in(options, DRAW_QUEUES, 3)
                                                                                 : options->queues == QUEUES_ALONE);
@@ -98,21 +99,22 @@ struct run_plan plan_draw(const struct run_options *options) {
     plan.scenarios &= plan.has_upgrade ? ~SCENARIO_BIT(PAGED) : ~0U;
     /* An atomic batch is written when all its keys are at hand in one step. A real disk caches what was just read, but
      * the simulated one does not, so with slow reads hardly a batch is written. A quarter of the seeds try that. */
-    plan.may_read_slowly = (!plan.has_transactions && plan.scenarios == 0) || one_in(options, DRAW_SLOW_READS, 4);
+    plan.may_read_slowly =
+        (!plan.has_transactions && plan.scenarios == 0 && !plan.has_bank) || one_in(options, DRAW_SLOW_READS, 4);
     /* Pages are purged only if the lookups of their neighbours are answered at once, as from such a cache. */
     plan.may_read_slowly = plan.may_read_slowly && (plan.scenarios & SCENARIO_BIT(PAGED)) == 0;
     return plan;
 }
 
 void plan_describe(const struct run_plan *plan, char *text, size_t text_bytes) {
-    size_t used = (size_t)snprintf(text, text_bytes, "N=%u%s%s%s%s%s%s%s%s", plan->replica_count,
+    size_t used = (size_t)snprintf(text, text_bytes, "N=%u%s%s%s%s%s%s%s%s%s", plan->replica_count,
                                    plan->reads_one ? " R=1" : "", plan->hashes != HASHES_NONE ? " hashes" : "",
                                    plan->has_queues         ? " queues"
                                    : plan->has_transactions ? " transactions"
                                                             : "",
                                    plan->has_guests ? " guests" : "", plan->changes_keyspaces ? " keyspaces" : "",
                                    plan->has_outage ? " outage" : "", plan->has_upgrade ? " upgrade" : "",
-                                   plan->has_long_tasks ? " long-tasks" : "");
+                                   plan->has_long_tasks ? " long-tasks" : "", plan->has_bank ? " bank" : "");
     for (int scenario = 0; scenario < SCENARIO_KINDS && used < text_bytes; scenario++) {
         if ((plan->scenarios >> scenario & 1) != 0) {
             used += (size_t)snprintf(text + used, text_bytes - used, " %s", scenario_name((enum scenario)scenario));

@@ -25,6 +25,7 @@ struct run_plan {
     bool has_outage;
     bool has_long_tasks;
     bool has_upgrade;
+    bool has_bank;
 };
 
 struct run_plan plan_draw(const struct run_options *options);

@@ -5,6 +5,8 @@
 #include "core/shard.h"
 #include "replica/replica.h"
 #include "sim/account.h"
+#include "sim/ambush.h"
+#include "sim/bank_check.h"
 #include "sim/client.h"
 #include "sim/convergence.h"
 #include "sim/detection.h"
@@ -44,6 +46,8 @@ struct run {
     struct convergence convergence;
     struct guests guests;
     struct upgrades upgrades;
+    struct bank bank;
+    struct ambush ambush;
     struct rng rng;
     uint64_t second_rounds;
     uint64_t repairs;
@@ -231,6 +235,7 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
         run->world.failed = true;
     }
     isolation_watch(&run->isolation, record);
+    ambush_watch(&run->ambush, node, record);
     if (shard->index == 0) {
         guests_watch(&run->guests, node, record);
     }
@@ -516,7 +521,8 @@ static void init_cluster(struct run *run, const struct run_options *options) {
     cluster_init(&run->cluster, &run->world, cluster, &keyspaces, rng_split(&run->rng));
     /* A node that has stored a collection part refuses older peers, so only runs without collections downgrade. */
     run->cluster.mixes_protocols = run->cluster.mixes_protocols && plan->hashes == HASHES_NONE &&
-                                   !plan->has_transactions && plan->scenarios == 0 && !plan->has_upgrade;
+                                   !plan->has_transactions && plan->scenarios == 0 && !plan->has_upgrade &&
+                                   !plan->has_bank;
     run->cluster.has_users = plan->has_guests;
     run->cluster.watch = watch;
     run->cluster.watch_record = watch_record;
@@ -551,7 +557,14 @@ static void init_workload(struct run *run, const struct run_options *options) {
     plan_add_transacted_keys(plan, &run->history);
     uint32_t first_scenario_key = run->history.key_count;
     scenarios_add_keys(&run->history, plan->scenarios);
+    uint32_t scenario_keys_end = run->history.key_count;
+    if (plan->has_bank) {
+        bank_init(&run->bank, &run->history);
+    }
     history_index_keys(&run->history);
+    for (struct key_record *key = run->history.keys; key < run->history.keys + run->history.key_count; key++) {
+        key->partition = ring_partition_of_key(run->cluster.ring, view_of_string(key->name)).value;
+    }
     element_account_init(&run->elements, &run->account, &run->cluster);
     if (run->history.key_count > usual_key_count) {
         isolation_init(&run->isolation, &run->cluster, &run->history);
@@ -559,11 +572,14 @@ static void init_workload(struct run *run, const struct run_options *options) {
     convergence_init(&run->convergence, &run->cluster, &run->history, &run->account);
     const uint32_t clients[CLIENT_ROLES] = {[CLIENT_USUAL] = options->client_count,
                                             [CLIENT_TRANSACTING] = plan->has_transactions ? TRANSACTING_CLIENTS : 0,
-                                            [CLIENT_OF_SCENARIOS] = plan->scenarios != 0 ? SCENARIO_CLIENTS : 0};
+                                            [CLIENT_OF_SCENARIOS] = plan->scenarios != 0 ? SCENARIO_CLIENTS : 0,
+                                            [CLIENT_OF_BANK] = plan->has_bank ? BANK_CLIENTS : 0};
     uint64_t think_ns = NS_PER_S * options->client_count / (options->operations_per_s + 1) + 1;
     workload_init(workload, &run->world, &run->cluster, &run->history, clients, think_ns, &run->rng);
     workload->usual_key_count = usual_key_count;
     workload->first_scenario_key = first_scenario_key;
+    workload->scenario_keys_end = scenario_keys_end;
+    workload->bank = &run->bank;
     workload->has_all_commands = plan->has_all_commands;
     workload->acknowledged = acknowledged;
     workload->flushed = flushed;
@@ -593,7 +609,9 @@ static void run_init(struct run *run, const struct run_options *options) {
 
 static void run_release(struct run *run) {
     workload_stop(&run->workload);
+    ambush_stop(&run->ambush);
     nemesis_release(&run->nemesis);
+    bank_release(&run->bank);
     convergence_release(&run->convergence);
     if (run->isolation.cluster != NULL) {
         isolation_release(&run->isolation);
@@ -650,6 +668,7 @@ static bool all_are_where_they_are_known(const struct run *run) {
 
 /* Liveness: everything is mended, so within bounded time every node serves and every operation is over. */
 static void heal(struct run *run, struct run_result *result) {
+    ambush_stop(&run->ambush);
     nemesis_heal(&run->nemesis);
     guests_heal(&run->guests);
     run->workload.is_quiet = true;
@@ -710,7 +729,8 @@ static void read_everything(struct run *run, struct run_result *result) {
                 node = (node + 1) % run->cluster.node_count;
             }
             bool has_type = record->collection != COLLECTION_NONE || record->part == PART_QUEUE;
-            read_at_the_end(run, result, node, key, (time == 1 && has_type) || record->part == PART_SCENARIO);
+            bool is_always_typed = record->part == PART_SCENARIO || record->part == PART_ACCOUNT;
+            read_at_the_end(run, result, node, key, (time == 1 && has_type) || is_always_typed);
         }
     }
     pass(run, 2 * NS_PER_S);
@@ -839,6 +859,9 @@ static void converge(struct run *run, struct run_result *result) {
     if (what != NULL) {
         report(run, "G22 id %u: %s", id, what);
     }
+    if (!run->world.failed && run->plan.has_bank) {
+        run->world.failed = !bank_check(&run->bank, &run->history, result->violation, sizeof(result->violation));
+    }
     /* Owners let go one after the other: a read in between repairs what is going. */
     if (!run->world.failed && run->repairs != repairs_before && run->account.let_go == let_go_before) {
         fail(run, result, "G5: reads still repair after exchange made all replicas equal");
@@ -861,7 +884,7 @@ void run_seed(const struct run_options *options, struct run_result *ret_result) 
         pass(run, NS_PER_MS); /* a sole owner is in sync from its first tick, and the core reads instant 0 as never */
     }
     if (run->plan.has_upgrade) {
-        upgrades_start(&run->upgrades, &run->nemesis, (struct instant){3 * NS_PER_S},
+        upgrades_start(&run->upgrades, &run->nemesis, &run->history, (struct instant){3 * NS_PER_S},
                        (struct instant){3 * NS_PER_S + options->time_ns * 3 / 4}, options->seed);
     }
     for (uint32_t index = 0; index < run->cluster.node_count; index++) {
@@ -878,6 +901,9 @@ void run_seed(const struct run_options *options, struct run_result *ret_result) 
     pass(run, 3 * NS_PER_S);
     if (!options->is_quiet_network) {
         nemesis_start(&run->nemesis);
+    }
+    if (!options->is_quiet_network && run->plan.has_bank) {
+        ambush_start(&run->ambush, &run->nemesis, &run->history, options->seed);
     }
     pass(run, options->time_ns);
     if (!run->world.failed) {

@@ -19,6 +19,9 @@ enum run_queues { QUEUES_DRAWN, QUEUES_NONE, QUEUES_ALONE };
 /* Whether there are users who come and go (sim/guests.h). Drawn from the seed: in a quarter of them. */
 enum run_guests { GUESTS_DRAWN, GUESTS_NONE, GUESTS_SOME };
 
+/* Whether there is a bank (sim/bank.h), and faults are aimed at commits (sim/ambush.h). */
+enum run_bank { BANK_DRAWN, BANK_NONE, BANK_SOME };
+
 struct run_options {
     uint64_t seed;
     uint32_t node_count;  /* 0: drawn */
@@ -47,6 +50,7 @@ struct run_options {
     enum run_transactions transactions;
     enum run_queues queues;
     enum run_guests guests;
+    enum run_bank bank;
     enum mutant mutant;
 };
 

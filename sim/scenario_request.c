@@ -115,7 +115,7 @@ static void send_script(struct scenario_request *request) {
     const struct op_record *operation = &history->operations[client->operation];
     uint32_t named = rng_chance(&client->rng, 500000) ? operation->key_count : 0;
     struct view arguments[3 + OPERATION_KEYS_MAX + SCENARIO_COMMANDS_MAX] = {
-        operation->name == OP_SCENARIO_READ ? VIEW("EVAL_RO") : VIEW("EVAL"), view_of_string(run_lines_script),
+        operation_only_reads(operation->name) ? VIEW("EVAL_RO") : VIEW("EVAL"), view_of_string(run_lines_script),
         client_number_text(client, named)};
     size_t count = 3;
     for (uint32_t at = 0; at < named; at++) {

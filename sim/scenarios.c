@@ -412,7 +412,7 @@ void scenario_begin(struct client *client) {
     const struct workload *workload = client->workload;
     const struct history *history = workload->history;
     /* The keys that take turns come last. Each such scenario gets half of the operations that the later ones leave. */
-    uint32_t end = history->key_count;
+    uint32_t end = workload->scenario_keys_end;
     while (kinds[history->keys[end - 1].scenario].begin_turn != NULL) {
         end -= TURN_KEYS;
         if (end == workload->first_scenario_key || rng_chance(&client->rng, 500000)) {

@@ -1,8 +1,19 @@
 #include "sim/upgrades.h"
 
+#include "links/lane.h"
 #include "wire/message.h"
 
 enum { LOOK_MS = 100 };
+
+static bool all_know_of_the_upgrade(const struct cluster *cluster) {
+    bool do_know = true;
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        for (uint32_t at = 0; node->is_up && at < node->shard_count; at++) {
+            do_know = do_know && lanes_all_surely_speak(node->shards[at].shard, PROTOCOL_VERSION);
+        }
+    }
+    return do_know;
+}
 
 static void look(struct world *world, struct world_event *event) {
     struct upgrades *upgrades = CONTAINER_OF(event, struct upgrades, look);
@@ -15,17 +26,20 @@ static void look(struct world *world, struct world_event *event) {
         }
         has_old_nodes = has_old_nodes || is_old;
     }
-    if (has_old_nodes) {
+    if (has_old_nodes || !all_know_of_the_upgrade(cluster)) {
         world_schedule(world, event, LOOK_MS * NS_PER_MS);
+    } else {
+        upgrades->history->upgraded = world->now;
     }
 }
 
-void upgrades_start(struct upgrades *upgrades, struct nemesis *nemesis, struct instant from, struct instant until,
-                    uint64_t seed) {
+void upgrades_start(struct upgrades *upgrades, struct nemesis *nemesis, struct history *history, struct instant from,
+                    struct instant until, uint64_t seed) {
     struct cluster *cluster = nemesis->cluster;
     struct rng rng;
     rng_init(&rng, hash64(VIEW("upgrades"), seed));
-    *upgrades = (struct upgrades){.nemesis = nemesis, .look.happen = look};
+    *upgrades = (struct upgrades){.nemesis = nemesis, .history = history, .look.happen = look};
+    history->upgraded = WINDOW_STILL_OPEN;
     const uint64_t last_ns = rng_between(&rng, (from.ns + until.ns) / 2, until.ns);
     for (uint32_t index = 0; index < cluster->options.node_count; index++) {
         cluster->nodes[index].upgraded.ns = rng_between(&rng, from.ns, last_ns);

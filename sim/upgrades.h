@@ -4,15 +4,17 @@
 #ifndef GRAMME_SIM_UPGRADES_H
 #define GRAMME_SIM_UPGRADES_H
 
+#include "sim/history.h"
 #include "sim/nemesis.h"
 
 struct upgrades {
     struct nemesis *nemesis;
+    struct history *history;
     struct world_event look;
 };
 
 /* Call it before the nodes start. The upgrades happen between `from` and `until`. */
-void upgrades_start(struct upgrades *upgrades, struct nemesis *nemesis, struct instant from, struct instant until,
-                    uint64_t seed);
+void upgrades_start(struct upgrades *upgrades, struct nemesis *nemesis, struct history *history, struct instant from,
+                    struct instant until, uint64_t seed);
 
 #endif

@@ -1,0 +1,210 @@
+#include "sim/bank_check.h"
+
+#include "base/ensure.h"
+#include "ring/database.h"
+#include "sim/element_rules.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+struct check {
+    struct bank *bank;
+    struct history *history;
+    char *violation;
+    size_t violation_bytes;
+};
+
+__attribute__((format(printf, 3, 4))) static bool violate(struct check *check, uint32_t key, const char *format, ...) {
+    const int used = snprintf(check->violation, check->violation_bytes, "G21 key %s: ", check->history->keys[key].name);
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(check->violation + used, check->violation_bytes - (size_t)used, format, arguments);
+    va_end(arguments);
+    return false;
+}
+
+/* The bank is in database 0. */
+static bool may_be_flushed(const struct history *history, const struct op_record *write) {
+    for (const struct op_record *flush = history->operations; flush < history->operations + history->count; flush++) {
+        if (operation_is_flush(flush->name) && flush->outcome != OP_FAILED &&
+            (flush->name == OP_FLUSH || database_of_key(view_of_string(history->keys[flush->key].name)) == 0) &&
+            excuse_lands_by(&history->keys[write->key], flush).ns >= write->start.ns) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- transfers ---- */
+
+static bool has_receipt(const struct bank *bank, const struct bank_transfer *transfer) {
+    const int64_t page = bank->accounts[transfer->legs[0].account].pages[transfer->receipt / PAGE_RECEIPTS];
+    return ((uint64_t)page >> transfer->receipt % PAGE_RECEIPTS & 1) != 0;
+}
+
+static bool check_outcome(struct check *check, const struct bank_transfer *transfer) {
+    const struct op_record *operation = &check->history->operations[transfer->operation];
+    const uint32_t key = check->bank->first_key + transfer->legs[0].account;
+    const bool is_there = has_receipt(check->bank, transfer);
+    if (is_there && operation->outcome == OP_FAILED) {
+        return violate(check, key, "transfer id %u was refused, but its receipt is there", operation->value_id);
+    }
+    if (!is_there && operation->outcome == OP_OK && !may_be_flushed(check->history, operation)) {
+        return violate(check, key, "transfer id %u was acknowledged, but its receipt is missing", operation->value_id);
+    }
+    return true;
+}
+
+static bool check_pages(struct check *check, uint32_t index) {
+    const struct bank *bank = check->bank;
+    const struct bank_account *account = &bank->accounts[index];
+    for (uint32_t page = 0; page < bank_page_count(account); page++) {
+        int64_t sum = 0;
+        for (const struct bank_transfer *at = bank->transfers; at < bank->transfers + bank->transfer_count; at++) {
+            const bool is_on_page = at->legs[0].account == index && at->receipt / PAGE_RECEIPTS == page;
+            sum += is_on_page && has_receipt(bank, at) ? at->legs[0].amount : 0;
+        }
+        if (sum != account->pages[page]) {
+            return violate(check, bank->first_key + index, "page %u shows %lld, which is not a sum of its receipts",
+                           page + 1, (long long)account->pages[page]);
+        }
+    }
+    return true;
+}
+
+/* The transfer's leg at the account, unless that is its receipt; otherwise 0. */
+static int64_t amount_at(const struct bank_transfer *transfer, uint32_t account) {
+    for (uint32_t leg = 1; leg < transfer->leg_count; leg++) {
+        if (transfer->legs[leg].account == account) {
+            return transfer->legs[leg].amount;
+        }
+    }
+    return 0;
+}
+
+/* How much the account's balance changes if this leg has not shared the fate of its receipt. */
+static int64_t error_if_torn(const struct bank *bank, const struct bank_transfer *transfer, uint32_t account) {
+    return has_receipt(bank, transfer) ? -amount_at(transfer, account) : amount_at(transfer, account);
+}
+
+/* Later audits of the branch find the money that the excused transfer has lost or made. */
+static bool excuse_transfer(struct check *check, const struct bank_transfer *transfer) {
+    struct history *history = check->history;
+    struct op_record *operation = &history->operations[transfer->operation];
+    const enum excuse excuse = excuse_for_half_done(history, operation);
+    if (!operation->is_half_done && !excuse_grant(history, excuse, operation)) {
+        return false;
+    }
+    operation->is_half_done = true;
+    for (struct op_record *audit = history->operations; audit < history->operations + history->count; audit++) {
+        if (audit->name == OP_BALANCES && audit->suspect != NULL && audit->end.ns >= operation->start.ns &&
+            operation_is_on(history, audit, &history->keys[operation->key]) && excuse_grant(history, excuse, audit)) {
+            audit->suspect = NULL;
+        }
+    }
+    return true;
+}
+
+enum { TORN_MAX = 6, CANDIDATES_MAX = 64 };
+
+/* Excuses at most `depth` of the candidates, if their errors add up to `error`. The amounts are random, so a wrong
+ * balance is hardly ever such a sum by chance. */
+// NOLINTNEXTLINE(misc-no-recursion): the depth is at most TORN_MAX
+static bool explain(struct check *check, uint32_t account, int64_t error, const struct bank_transfer **candidates,
+                    uint32_t count, uint32_t depth) {
+    for (uint32_t at = 0; error != 0 && depth > 0 && at < count; at++) {
+        const int64_t rest = error - error_if_torn(check->bank, candidates[at], account);
+        if (explain(check, account, rest, candidates + at + 1, count - at - 1, depth - 1)) {
+            return excuse_transfer(check, candidates[at]);
+        }
+    }
+    return error == 0;
+}
+
+static bool check_rest(struct check *check, uint32_t account) {
+    const struct bank *bank = check->bank;
+    const struct history *history = check->history;
+    const struct bank_transfer *end = bank->transfers + bank->transfer_count;
+    const struct bank_transfer *candidates[CANDIDATES_MAX];
+    uint32_t count = 0;
+    int64_t error = bank->accounts[account].rest;
+    for (const struct bank_transfer *transfer = bank->transfers; transfer < end; transfer++) {
+        error -= has_receipt(bank, transfer) ? amount_at(transfer, account) : 0;
+        if (amount_at(transfer, account) != 0 && count < CANDIDATES_MAX &&
+            excuse_for_half_done(history, &history->operations[transfer->operation]) != EXCUSE_NONE) {
+            candidates[count++] = transfer;
+        }
+    }
+    if (explain(check, account, error, candidates, count, TORN_MAX)) {
+        return true;
+    }
+    for (const struct bank_transfer *transfer = bank->transfers; transfer < end; transfer++) {
+        const struct op_record *operation = &history->operations[transfer->operation];
+        if (error_if_torn(bank, transfer, account) == error) {
+            return violate(check, bank->first_key + account, "transfer id %u of %.6f s is half done: this account %s",
+                           operation->value_id, (double)operation->start.ns / 1e9,
+                           has_receipt(bank, transfer) ? "lacks it" : "has it, but its receipt is missing");
+        }
+    }
+    return violate(check, bank->first_key + account, "its balance differs by %lld from the sum of the transfers",
+                   (long long)error);
+}
+
+/* ---- markers ---- */
+
+static bool last_read_shows(const struct history *history, uint32_t key, uint32_t id) {
+    const struct op_record *read = history->operations + history->count;
+    do {
+        ENSURE(read > history->operations);
+        read--;
+    } while (read->name != OP_READ || read->key != key);
+    bool shows = false;
+    for (uint32_t at = 0; at < read->read_count; at++) {
+        shows = shows || read->read[at] == id;
+    }
+    return shows;
+}
+
+static bool check_group(struct check *check, uint32_t index) {
+    struct history *history = check->history;
+    struct marker_group *group = &check->bank->groups[index];
+    if (!marker_group_settle(group, history) || group->latest == NO_OPERATION) {
+        return true;
+    }
+    struct op_record *write = &history->operations[group->latest];
+    const uint32_t id = write->removes ? history->operations[group->previous].value_id : write->value_id;
+    uint32_t applied = 0;
+    for (uint32_t marker = 0; marker < GROUP_MARKERS; marker++) {
+        applied += last_read_shows(history, bank_marker_key(check->bank, index, marker), id) != write->removes ? 1 : 0;
+    }
+    const bool may_be_absent = write->outcome == OP_IN_DOUBT || (!write->removes && may_be_flushed(history, write));
+    if (applied == GROUP_MARKERS || (applied == 0 && may_be_absent)) {
+        return true;
+    }
+    /* A DEL removes only the values that it has seen. */
+    enum excuse excuse = write->removes ? excuse_during(history, write, EXCUSES_OF_BLIND_WRITES) : EXCUSE_NONE;
+    excuse = excuse != EXCUSE_NONE ? excuse : excuse_for_half_done(history, write);
+    return excuse_grant(history, excuse, write) ||
+           violate(check, write->key, "%s id %u of %.6f s was applied to %u of its %u keys",
+                   write->removes ? "the DEL" : "the write", write->value_id, (double)write->start.ns / 1e9, applied,
+                   GROUP_MARKERS);
+}
+
+bool bank_check(struct bank *bank, struct history *history, char *violation, size_t violation_bytes) {
+    struct check check = {bank, history, violation, violation_bytes};
+    bool holds = true;
+    for (uint32_t account = 0; holds && account < BANK_ACCOUNTS; account++) {
+        holds = check_pages(&check, account);
+    }
+    for (size_t index = 0; holds && index < bank->transfer_count; index++) {
+        holds = check_outcome(&check, &bank->transfers[index]);
+    }
+    for (uint32_t account = 0; holds && account < BANK_ACCOUNTS; account++) {
+        holds = check_rest(&check, account);
+    }
+    for (uint32_t group = 0; holds && group < MARKER_GROUPS; group++) {
+        holds = check_group(&check, group);
+    }
+    return holds;
+}
