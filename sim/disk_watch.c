@@ -117,13 +117,11 @@ static enum storage_status change_record(struct store *store, enum storage_famil
     struct sim_shard *shard = shard_of_store(store);
     struct watched_record *record = &shard->record;
     const struct storage storage = store_storage(store);
-    const bool is_node = storage_holds_nodes(partition);
-    if (!is_node) {
-        disk_watch_report(shard);
-    }
-    if (is_node) {
+    const bool is_key = storage_holds_keys(partition);
+    if (storage_holds_nodes(partition)) {
         keep(&shard->node->disk_watch.written, key, bytes);
-    } else {
+    } else if (is_key) {
+        disk_watch_report(shard);
         record->is_hint = family == STORAGE_HINTS;
         buffer_clear(&record->key);
         buffer_append_view(&record->key, key);
@@ -132,7 +130,7 @@ static enum storage_status change_record(struct store *store, enum storage_famil
     }
     enum storage_status status = bytes.size > 0 ? storage.write(store, family, partition, key, bytes, durability, token)
                                                 : storage.remove(store, family, partition, key, durability, token);
-    record->is_waiting = record->is_waiting || (!is_node && status != STORAGE_ERROR);
+    record->is_waiting = record->is_waiting || (is_key && status != STORAGE_ERROR);
     return status;
 }
 

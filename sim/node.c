@@ -435,6 +435,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .was_clean = birth->was_clean || birth->is_new,
         .fence_floor = birth->fence_floor,
         .flush_floor = birth->flush_floor,
+        .may_have_redo_records = !birth->is_new,
         .may_lack_unsynced = birth->doubts_unsynced,
         .unsynced = &birth->unsynced,
         .is_refilling = birth->doubts_all,

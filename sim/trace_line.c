@@ -41,6 +41,13 @@ static const char *const kind_texts[] = {
     [TRACE_SUSPECTED] = "suspects",
     [TRACE_DIED] = "holds for dead",
     [TRACE_REFUTED] = "holds for alive",
+    [TRACE_REDO_SENT] = "sends a redo record",
+    [TRACE_REDO_STORED] = "stores a redo record",
+    [TRACE_REDO_DECIDED] = "has W keepers for a redo record",
+    [TRACE_REDO_REPLAYED] = "replays a redo record",
+    [TRACE_REDO_DROPPED] = "drops a redo record",
+    [TRACE_REDO_DELTA] = "records a delta",
+    [TRACE_REDO_MERGE] = "merges a delta",
 };
 
 /* What does not fit is left out. */

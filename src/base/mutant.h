@@ -98,6 +98,16 @@
     X(OUTLINE_DROPS_CONVERTED, "outline-drops-converted", "an outline removes elements that have moved into a part")   \
     X(TOTAL_OUTLIVES_FLUSH, "total-outlives-flush", "an increment of an element carries its total past a flush")       \
     X(LONG_TASK_IGNORES_CHANGES, "long-task-ignores-changes", "a long task overwrites what was stored while it ran")   \
+    X(REDO_WRITES_EARLY, "redo-writes-early", "a transaction writes its keys before W nodes have its redo record")     \
+    X(REPLAY_WRITES_EARLY, "replay-writes-early", "a replay merges deltas before W nodes have the redo record")        \
+    X(REDO_ACK_BEFORE_DURABLE, "redo-ack-before-durable", "a keeper acknowledges a redo record before it is durable")  \
+    X(REDO_DROPPED_EARLY, "redo-dropped-early", "a redo record is dropped before its deltas are durable")              \
+    X(REDO_NEVER_REPLAYED, "redo-never-replayed", "a keeper drops a redo record instead of replaying it")              \
+    X(REDO_FORGOTTEN_AT_BOOT, "redo-forgotten-at-boot", "a restarted keeper does not look for its redo records")       \
+    X(REDO_REUSES_DOTS, "redo-reuses-dots", "a lock that ends without an outcome leaves its dots to the next write")   \
+    X(REDO_RESTARTS, "redo-restarts", "a transaction with a redo record runs again when it has lost a lock")           \
+    X(REDO_IGNORES_CONDITION, "redo-ignores-condition", "a replay deletes the source of a RENAME that never happened") \
+    X(FENCE_IGNORES_REDO, "fence-ignores-redo", "an epoch passes while a redo record from before it is kept")          \
     X(REPAIR_OVERWRITES, "repair-overwrites", "read repair replaces the replica's object instead of merging")
 
 /* These break the rules of collections, and the model in models/collections must find them. */

@@ -12,6 +12,7 @@
 #include "members/member_records.h"
 #include "members/roster.h"
 #include "members/users.h"
+#include "transactions/redo.h"
 #include "upgrade/conversion.h"
 #include "queries/publish.h"
 #include "repair/exchange.h"
@@ -38,7 +39,7 @@ void shard_figures(void *self, const struct figure_list *list) {
         informed_figures,    exchange_figures,  moves_figures,      filling_figures,      farewell_figures,
         due_figures,         reaper_figures,    label_figures,      fence_figures,        load_figures,
         floor_figures,       publish_figures,   records_figures,    transactions_figures, users_figures,
-        conversions_figures,
+        conversions_figures, redos_figures,
     };
     const struct shard *shard = self;
     for (size_t index = 0; index < sizeof(modules) / sizeof(modules[0]); index++) {

@@ -25,7 +25,9 @@
 #include "members/stage.h"
 #include "members/users.h"
 #include "members/witness.h"
+#include "replica/redo_log.h"
 #include "replica/staging.h"
+#include "transactions/redo.h"
 #include "upgrade/conversion.h"
 #include "queries/census.h"
 #include "queries/listing.h"
@@ -231,6 +233,8 @@ static void peer_lost(struct shard *shard, struct member_index member) {
     hints_peer_lost(shard, member);
     coordinator_peer_lost(shard, member);
     router_peer_lost(shard, member);
+    redo_log_peer_lost(shard, member);
+    redos_tick(shard);
 }
 
 static void partition_lost(struct shard *shard, struct partition partition) {
@@ -283,6 +287,7 @@ struct whole {
     struct heads heads;
     struct label label;
     struct hint_count hint_count;
+    struct redo_log redo_log;
     struct due due;
     struct informed informed;
     struct trees trees;
@@ -311,6 +316,7 @@ struct whole {
     struct atomic_batches atomic_batches;
     struct bundle bundle;
     struct transactions transactions;
+    struct redos redos;
     struct listing listing;
     struct publish publish;
     struct conversions conversions;
@@ -337,6 +343,7 @@ static struct shard *take_whole(struct arena *permanent) {
     shard->heads = &whole->heads;
     shard->label = &whole->label;
     shard->hint_count = &whole->hint_count;
+    shard->redo_log = &whole->redo_log;
     shard->due = &whole->due;
     shard->informed = &whole->informed;
     shard->trees = &whole->trees;
@@ -365,6 +372,7 @@ static struct shard *take_whole(struct arena *permanent) {
     shard->atomic_batches = &whole->atomic_batches;
     shard->bundle = &whole->bundle;
     shard->transactions = &whole->transactions;
+    shard->redos = &whole->redos;
     shard->listing = &whole->listing;
     shard->publish = &whole->publish;
     shard->conversions = &whole->conversions;
@@ -395,6 +403,9 @@ static void answer(struct shard *shard, const struct origin *origin, const struc
         break;
     case ORIGIN_ATOMIC_BATCH:
         atomic_batch_answered(shard, origin->token, result);
+        break;
+    case ORIGIN_REDO:
+        redos_answered(shard, origin->token, result);
         break;
     case ORIGIN_ITEM_REMOVAL:
         item_leases_answered(shard, origin->token, result);
@@ -440,6 +451,8 @@ static void requests_init(struct shard *shard) {
     item_leases_init(shard);
     atomic_batches_init(shard);
     transactions_init(shard);
+    redo_log_init(shard);
+    redos_init(shard);
 }
 
 static void catch_up_init(struct shard *shard) {
@@ -529,6 +542,8 @@ void shard_free(struct shard *shard) {
     atomic_batches_release(shard);
     bundle_release(shard);
     transactions_release(shard);
+    redos_release(shard);
+    redo_log_release(shard);
     conversions_release(shard);
     replica_release(shard);
     heads_release(shard);

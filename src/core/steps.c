@@ -40,6 +40,7 @@
 #include "replica/collection_steps.h"
 #include "replica/label.h"
 #include "replica/long_tasks.h"
+#include "replica/redo_log.h"
 #include "replica/replica.h"
 #include "replica/replica_answers.h"
 #include "replica/staging.h"
@@ -47,6 +48,7 @@
 #include "replica/trees.h"
 #include "shared/shard_state.h"
 #include "shared/token.h"
+#include "transactions/redo.h"
 #include "transactions/transactions.h"
 #include "upgrade/conversion.h"
 #include "wire/catch_up_message.h"
@@ -60,6 +62,14 @@
 
 /* One long reply must not keep its memory for good. */
 enum { KEPT_ENCODED_BYTES = 4 * 1024 * 1024 };
+
+static uint64_t least(uint64_t a, uint64_t b) {
+    return a < b ? a : b;
+}
+
+static uint64_t oldest_label(const struct shard *shard) {
+    return least(coordinator_oldest_label(shard), least(transactions_oldest_label(shard), redos_oldest_label(shard)));
+}
 
 static void shard_beat(struct shard *shard) {
     roster_beat(shard);
@@ -79,7 +89,9 @@ static void shard_beat(struct shard *shard) {
     exchange_beat(shard);
     readiness_update(shard);
     detection_beat(shard);
-    fence_beat(shard, coordinator_oldest_label(shard));
+    redo_log_tick(shard);
+    redos_tick(shard);
+    fence_beat(shard, oldest_label(shard));
     reaper_beat(shard);
     conversions_beat(shard);
     delegation_tick(shard);
@@ -149,6 +161,9 @@ void shard_tick(struct shard *shard, struct moment moment) {
             break;
         case ALARM_TRANSACTION:
             transactions_on_alarm(shard, alarm);
+            break;
+        case ALARM_REDO:
+            redos_tick(shard);
             break;
         case ALARM_CONVERSION:
             conversions_on_alarm(shard);
@@ -497,6 +512,9 @@ void shard_storage_scanned(struct shard *shard, uint64_t token, enum storage_sta
     case SCAN_NODE_SWEEP:
         node_sweep_on_scanned(shard, status, records, count, is_end, next_hash);
         break;
+    case SCAN_REDO:
+        redo_log_on_scanned(shard, status, records, count, is_end, next_hash);
+        break;
     case SCAN_EXCHANGE:
         exchange_on_scanned(shard, status, records, count, is_end, next_hash);
         break;
@@ -550,6 +568,9 @@ void shard_storage_written(struct shard *shard, uint64_t token, enum storage_sta
         break;
     case WRITE_MOVES:
         moves_on_durable(shard, token, is_durable);
+        break;
+    case WRITE_REDO:
+        redo_log_on_written(shard, token, is_durable);
         break;
     case WRITE_FILLING:
         filling_on_durable(shard, token);

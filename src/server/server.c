@@ -347,6 +347,7 @@ static void set_sizes(struct shard_options *options, const struct stage *stage) 
 /* What the store may lack, and why. */
 static void set_losses(struct shard_options *options, const struct stage *stage) {
     const struct store_birth *birth = &stage->birth;
+    options->may_have_redo_records = !birth->is_new;
     options->may_lack_unsynced = birth->doubts_unsynced;
     options->unsynced = &birth->unsynced;
     options->is_refilling = birth->doubts_all;

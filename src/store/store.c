@@ -173,7 +173,7 @@ static bool has_collection_part(enum storage_family family, struct view bytes) {
 static enum storage_status write_record(void *self, enum storage_family of, struct partition partition, struct view key,
                                         struct view record, enum durability durability, uint64_t token) {
     struct store *store = self;
-    if (store->needs_mark && !storage_holds_nodes(partition) && has_collection_part(of, record)) {
+    if (store->needs_mark && storage_holds_keys(partition) && has_collection_part(of, record)) {
         if (!store->port->operations->mark_trees(store->port)) {
             return STORAGE_ERROR;
         }

@@ -260,6 +260,13 @@ void message_encode_operation(struct buffer *buffer, const struct message_operat
     frame_end(buffer, frame);
 }
 
+static size_t value_bytes_max(enum operation_kind kind) {
+    if (kind == OPERATION_SETTLE || kind == OPERATION_REDO || kind == OPERATION_MERGE) {
+        return LIMIT_MESSAGE_BYTES;
+    }
+    return kind == OPERATION_RESTORE ? LIMIT_RESTORED_BYTES : LIMIT_VALUE_BYTES;
+}
+
 bool message_decode_operation(struct view body, struct message_operation *ret_message) {
     struct reader reader = reader_of(body);
     struct message_operation message = {0};
@@ -269,9 +276,8 @@ bool message_decode_operation(struct view body, struct message_operation *ret_me
     message.placement_mark = read_varint(&reader);
     message.sent.ns = read_u64(&reader);
     bool is_whole = operation_decode(&reader, &message.operation) && reader_finished(&reader);
-    size_t value_most = message.operation.kind == OPERATION_RESTORE ? LIMIT_RESTORED_BYTES : LIMIT_VALUE_BYTES;
     if (hopped > 1 || !time_is_sane(message.sent.ns) || !is_whole || message.operation.key.size > LIMIT_KEY_BYTES ||
-        message.operation.value.size > value_most) {
+        message.operation.value.size > value_bytes_max(message.operation.kind)) {
         return false;
     }
     *ret_message = message;

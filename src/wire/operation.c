@@ -21,9 +21,8 @@ static const uint32_t known_flags =
 void operation_encode(struct buffer *buffer, const struct operation *operation) {
     uint8_t has =
         (uint8_t)((operation->value.size > 0 ? HAS_VALUE : 0) | (operation->context.size > 0 ? HAS_CONTEXT : 0) |
-                  (operation->kind == OPERATION_INSPECT || operation->kind == OPERATION_SETTLE ? HAS_TARGET : 0) |
-                  (operation->expires_at_ms > 0 ? HAS_EXPIRY : 0) | (operation->offset > 0 ? HAS_OFFSET : 0) |
-                  (operation->addend != 0 ? HAS_ADDEND : 0));
+                  (operation_has_target(operation) ? HAS_TARGET : 0) | (operation->expires_at_ms > 0 ? HAS_EXPIRY : 0) |
+                  (operation->offset > 0 ? HAS_OFFSET : 0) | (operation->addend != 0 ? HAS_ADDEND : 0));
     write_u8(buffer, (uint8_t)operation->kind);
     write_u8(buffer, has);
     write_u8(buffer, operation->read_quorum);
@@ -84,7 +83,7 @@ bool operation_decode(struct reader *reader, struct operation *ret_operation) {
     if ((has & HAS_ADDEND) != 0) {
         operation.addend = (int64_t)read_u64(reader);
     }
-    if (reader->failed || kind < OPERATION_READ || kind > OPERATION_USERS || (has & ~HAS_KNOWN) != 0 ||
+    if (reader->failed || kind < OPERATION_READ || kind > OPERATION_MERGE || (has & ~HAS_KNOWN) != 0 ||
         (flags & ~(uint64_t)known_flags) != 0 || deadline_ms > UINT32_MAX || stamp_ms > UINT32_MAX) {
         return false;
     }

@@ -20,6 +20,11 @@ enum operation_kind {
     OPERATION_SETTLE = 11, /* `value` says what became of keys that `target` holds (wire/group_message.h); `key` is one
                               of them */
     OPERATION_USERS = 12,  /* `value` is a change of the table of users (users/table.h); has no key */
+    /* From PROTOCOL_WITH_REDO on (transactions/redo.h). REDO: `target` stores or drops a redo record, as `offset` says
+     * (wire/redo_message.h). MERGE: `value` is the delta of an entry, `addend` the timestamp of its lock, and `context`
+     * the record's epoch. */
+    OPERATION_REDO = 13,
+    OPERATION_MERGE = 14,
 };
 
 enum operation_flag {
@@ -110,7 +115,7 @@ struct operation {
     struct view key;
     struct view value;     /* PUT; READ: of which element, behind the sized key, if it has a page of its own */
     struct view context;   /* PUT without PLAIN: encoded context (version/object_codec.h); empty: follows nothing */
-    struct node_id target; /* INSPECT, SETTLE */
+    struct node_id target; /* INSPECT, SETTLE, REDO */
 };
 
 enum outcome {
@@ -130,6 +135,12 @@ struct result {
     struct view context; /* PUT without PLAIN: the encoded context to give the client */
     struct view detail; /* of a slow one that was DONE or UNCHANGED: where its time went (coordinator/participants.h) */
 };
+
+/* Whether it goes to the node that `target` names, and to no other. */
+static inline bool operation_has_target(const struct operation *operation) {
+    return operation->kind == OPERATION_INSPECT || operation->kind == OPERATION_SETTLE ||
+           operation->kind == OPERATION_REDO;
+}
 
 void operation_encode(struct buffer *buffer, const struct operation *operation);
 bool operation_decode(struct reader *reader, struct operation *ret_operation);

@@ -140,6 +140,10 @@ static const char *verb_of(const struct operation *operation) {
         return "settle";
     case OPERATION_USERS:
         return "users";
+    case OPERATION_REDO:
+        return operation->offset == 0 ? "store-redo" : "drop-redo";
+    case OPERATION_MERGE:
+        return "merge";
     case OPERATION_PUT:
         break;
     }

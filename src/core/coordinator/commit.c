@@ -8,6 +8,7 @@
 #include "coordinator/read.h"
 #include "coordinator/second_round.h"
 #include "coordinator/versioning.h"
+#include "coordinator/write_obstacle.h"
 #include "links/progress.h"
 #include "replica/hint_count.h"
 #include "replica/trees.h"
@@ -22,7 +23,7 @@ const char *commit_growth_error(const struct shard *shard) {
     if (shard->load.disk_is_full) {
         return DISK_FULL_DETAIL;
     }
-    return shard->load.memory_is_short ? "BUSY the node is short of memory; nothing was done" : NULL;
+    return shard->load.memory_is_short ? MEMORY_SHORT_DETAIL : NULL;
 }
 
 static bool has_added_to_part(const struct object *before, const struct object *after) {
@@ -31,12 +32,17 @@ static bool has_added_to_part(const struct object *before, const struct object *
            object_value_bytes(after) > object_value_bytes(before);
 }
 
+bool commit_grows(struct shard *shard, const struct object *before, const struct object *after) {
+    if (object_is_absent(after) || after->collection != NULL) {
+        return !object_is_absent(after) && has_added_to_part(before, after);
+    }
+    size_t bytes_before = object_is_absent(before) ? 0 : encode(shard, before).size;
+    return encode(shard, after).size > bytes_before;
+}
+
 const char *commit_size_error(struct shard *shard, const struct copy *copy, const struct object *object) {
     const char *error = commit_growth_error(shard);
-    bool grows = error != NULL && !object_is_absent(object) &&
-                 (object->collection != NULL ? has_added_to_part(&copy->object, object)
-                                             : encode(shard, object).size > copy->record.object_bytes.size);
-    return grows ? error : NULL;
+    return error != NULL && commit_grows(shard, &copy->object, object) ? error : NULL;
 }
 
 /* ---- tracing ---- */
@@ -225,7 +231,7 @@ static void send_hints_from_store(struct shard *shard, struct request *request) 
         request_lost_data(shard, request)) {
         return;
     }
-    if (object_bytes_have_collection(blob_view(&request->write.whole))) {
+    if (request->operation.kind == OPERATION_MERGE || object_bytes_have_collection(blob_view(&request->write.whole))) {
         send_hints(shard, request, blob_view(&request->write.whole));
         return;
     }
@@ -410,6 +416,15 @@ void commit_draft(struct shard *shard, struct request *request, struct copy *cop
     trace_writes(shard, request, &(struct logged_write){request->write.dot, stored, elements}, log);
     send_payload(shard, request, &payload, stored);
     commit_advance(shard, request);
+}
+
+void commit_merged(struct shard *shard, struct request *request, struct copy *copy, const struct object *merged,
+                   const struct object *delta) {
+    request_keep(shard, &request->write.whole, encode(shard, delta));
+    if (store(shard, request, copy, merged)) {
+        send_payload(shard, request, &(struct payload){.kind = PAYLOAD_PIECES}, (struct view){0});
+        commit_advance(shard, request);
+    }
 }
 
 void commit_after_proposal(struct shard *shard, struct request *request, enum storage_status status) {

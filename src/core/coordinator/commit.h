@@ -31,6 +31,8 @@ void write_log_add(struct shard *shard, struct write_log *log, struct dot dot, c
 
 /* Returns the error if this node has no room for keys to grow, or NULL. */
 const char *commit_growth_error(const struct shard *shard);
+/* Whether a write needs more room. */
+bool commit_grows(struct shard *shard, const struct object *before, const struct object *after);
 /* Returns that error only if the object is larger than the copy. A write that frees space is never refused. */
 const char *commit_size_error(struct shard *shard, const struct copy *copy, const struct object *object);
 
@@ -38,6 +40,9 @@ const char *commit_size_error(struct shard *shard, const struct copy *copy, cons
  * version was assigned to, or NULL for a series. The request must have passed participants_suffice_to_write(). */
 void commit_draft(struct shard *shard, struct request *request, struct copy *copy, struct draft *draft,
                   const struct effect *effect, const struct write_log *log);
+/* Likewise for a delta that has its version already. `merged` is the copy with that delta. */
+void commit_merged(struct shard *shard, struct request *request, struct copy *copy, const struct object *merged,
+                   const struct object *delta);
 /* Ends the round if its outcome is known. */
 void commit_advance(struct shard *shard, struct request *request);
 /* Sends the write to fallbacks for the participants that have failed or are late. */

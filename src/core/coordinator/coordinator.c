@@ -6,6 +6,7 @@
 #include "coordinator/lifecycle.h"
 #include "coordinator/locks.h"
 #include "coordinator/long_writes.h"
+#include "coordinator/merge_write.h"
 #include "coordinator/optimistic.h"
 #include "coordinator/read.h"
 #include "coordinator/router_choice.h"
@@ -57,6 +58,10 @@ void coordinator_begin(struct shard *shard, const struct operation *operation, c
                        struct partition partition) {
     if ((operation->flags & OPERATION_ON_KEYS) != 0) {
         shard->up.transact(shard, operation, origin, (struct view){0}, (struct view){0});
+        return;
+    }
+    if (operation->kind == OPERATION_MERGE) {
+        merge_write_begin(shard, request_new(shard, operation, origin, partition));
         return;
     }
     struct key_lock *lock = key_lock_blocking(shard, operation);

@@ -5,6 +5,7 @@
 #include "coordinator/commit.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/locks.h"
+#include "coordinator/merge_write.h"
 #include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
@@ -188,6 +189,8 @@ void request_continue(struct shard *shard, struct request *request) {
         batch_continue_long(shard, request);
     } else if (wait == WAIT_DISK_FOR_HINTS) {
         commit_replace_missing(shard, request);
+    } else if (request->operation.kind == OPERATION_MERGE) {
+        merge_write_begin(shard, request);
     } else if (request->origin.kind == ORIGIN_ATOMIC_BATCH) {
         shard->up.atomic_batch_continues(shard, request->origin.token, false);
     } else {
@@ -213,6 +216,9 @@ static struct view release(struct shard *shard, struct request *request) {
     bool holds_key = request->holds_key;
     if (request->state == REQUEST_LOCKED) {
         locks_end(shard, request);
+    }
+    if (request->lock.may_be_in_record && request->write.round == 0) {
+        locks_give_up_dots(shard, request);
     }
     request_free(shard, request);
     if (holds_key) {

@@ -3,13 +3,18 @@
 #include "base/mutant.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
+#include "coordinator/participants.h"
 #include "coordinator/read.h"
 #include "coordinator/router_choice.h"
 #include "coordinator/versioning.h"
+#include "coordinator/write_obstacle.h"
 #include "links/progress.h"
 #include "queues/item_leases.h"
 #include "ring/page.h"
 #include "wire/group_message.h"
+
+/* Long enough for a keeper to store a redo record again and to send its deltas. */
+enum { LINGER_MS = 300 };
 
 /* ---- granting ---- */
 
@@ -62,19 +67,31 @@ static void keep_answer(struct shard *shard, struct request *request, const stru
     buffer_release(&encoded);
 }
 
-static void lock(struct shard *shard, struct request *request, const struct copy *copy, size_t bytes) {
+static void enter_locked(struct shard *shard, struct request *request) {
     request->state = REQUEST_LOCKED;
+    list_remove(&request->active);
+    list_push_back(&shard->coordinator->locked, &request->active);
+    shard->load.locks++;
+    shard->load.locked_bytes += request->lock.bytes;
+}
+
+static void lock(struct shard *shard, struct request *request, const struct copy *copy, size_t bytes) {
     request->lock = (struct request_lock){
         .since = shard_now(shard),
         .oldest = oldest_time(&copy->object, request->write.version.stamp.time),
         .bytes = bytes,
+        .may_be_in_record = true,
         .was_first_replica = router_is_first(shard, request->partition),
     };
-    list_remove(&request->active);
-    list_push_back(&shard->coordinator->locked, &request->active);
+    enter_locked(shard, request);
     shard->coordinator->locks_granted++;
-    shard->load.locks++;
-    shard->load.locked_bytes += bytes;
+}
+
+static enum write_obstacle obstacle_of(const struct shard *shard, const struct request *request) {
+    if (!participants_suffice_to_write(shard, request)) {
+        return OBSTACLE_QUORUM;
+    }
+    return shard->load.disk_is_full ? OBSTACLE_DISK : shard->load.memory_is_short ? OBSTACLE_MEMORY : OBSTACLE_NONE;
 }
 
 void locks_grant(struct shard *shard, struct request *request, const struct copy *copy) {
@@ -100,7 +117,9 @@ void locks_grant(struct shard *shard, struct request *request, const struct copy
     lock(shard, request, copy, bytes);
     /* The transaction may commit, and so end the request, before origin_answer() returns. */
     struct origin origin = request->origin;
+    const uint8_t obstacle = (uint8_t)obstacle_of(shard, request);
     struct result result = {.outcome = OUTCOME_DONE,
+                            .context = view_of(&obstacle, obstacle != OBSTACLE_NONE ? 1 : 0),
                             .object = arena_copy(&shard->scratch, blob_view(&request->reply.object))};
     struct view key = arena_copy(&shard->scratch, request->operation.key);
     origin_answer(shard, &origin, &result);
@@ -169,23 +188,31 @@ void locks_end(struct shard *shard, struct request *request) {
     shard->load.locked_bytes -= request->lock.bytes;
 }
 
-/* A request that ends may end others, so this collects their ids first. */
+void locks_linger(struct shard *shard, struct request *request) {
+    ENSURE(request->wait == WAIT_NONE && request->write.round == 0);
+    if (request->state != REQUEST_LOCKED) {
+        enter_locked(shard, request);
+    }
+    request->origin = (struct origin){.kind = ORIGIN_NOBODY};
+    timers_schedule(&shard->timers, &request->deadline.timer, instant_after_ms(shard_now(shard), LINGER_MS));
+}
+
+/* An actor that was drawn for this lock is in no record of the key, so no other write would continue it. */
+void locks_give_up_dots(struct shard *shard, const struct request *request) {
+    const struct request_version *version = &request->write.version;
+    if (version->after.actor == version->before.actor && !MUTANT(REDO_REUSES_DOTS)) {
+        versioning_retire_actor(shard, request);
+    }
+}
+
 void locks_peer_lost(struct shard *shard, struct member_index member) {
     struct list *locked = &shard->coordinator->locked;
-    uint64_t *ids = ARENA_ARRAY(&shard->scratch, uint64_t, shard->coordinator->requests.size);
-    size_t count = 0;
     for (struct list_node *node = list_first(locked); node != NULL; node = list_next(locked, node)) {
-        const struct request *request = CONTAINER_OF(node, struct request, active);
+        struct request *request = CONTAINER_OF(node, struct request, active);
         const struct lane *lane = request->origin.source.lane;
         if (lane != NULL && member_index_equal(lane->peer->member, member) &&
             !peer_still_answers(shard, member, request->partition)) {
-            ids[count++] = request->id;
-        }
-    }
-    for (size_t i = 0; i < count; i++) {
-        struct request *request = request_find(shard, ids[i]);
-        if (request != NULL && request->state == REQUEST_LOCKED) {
-            request_leave(shard, request);
+            locks_linger(shard, request);
         }
     }
 }

@@ -3,8 +3,11 @@
  *
  *     READING --> LOCKING --answered--> LOCKED --OPERATION_SETTLE with changes--> APPLYING (atomic_batch.h)
  *                                          |
- *                                          +--> unlocked: a SETTLE without changes, the deadline, or the
- *                                               transaction's node becomes unreachable
+ *                                          +--> unlocked: a SETTLE without changes, or the deadline
+ *
+ * If the transaction's node becomes unreachable, or a decided SETTLE fails, the key's delta may still arrive from a
+ * redo record (merge_write.h). The lock then lingers for a moment, so that the next transaction is likely to read that
+ * delta.
  *
  * The answer includes the version that the transaction's writes will have. A SET that arrives through another replica
  * in the meantime is therefore later and wins, as if the transaction had run before it. */
@@ -24,6 +27,10 @@ struct request *locks_find(const struct shard *shard, uint64_t id, struct view k
 void locks_extend(struct shard *shard, struct request *request, uint32_t lease_ms);
 /* For a holder that keeps its key for long. The requests in its queue wait longer, or get BUSY in time. */
 void locks_attend_queue(struct shard *shard, const struct request *holder);
+/* The lock ends soon, or when its delta arrives. The request may have joined an atomic batch that has failed. */
+void locks_linger(struct shard *shard, struct request *request);
+/* The lock ends without a write here, but its dots may be written from a redo record. */
+void locks_give_up_dots(struct shard *shard, const struct request *request);
 /* The request leaves the LOCKED state, to be written or to end. */
 void locks_end(struct shard *shard, struct request *request);
 /* Whether the transaction may no longer write the key. Another coordinator may have locked it since, because this node

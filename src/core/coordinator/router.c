@@ -10,6 +10,7 @@
 #include "members/keyspaces.h"
 #include "members/operator.h"
 #include "members/users.h"
+#include "replica/redo_log.h"
 #include "replica/trees.h"
 #include "shared/kept_operation.h"
 #include "shared/shard_state.h"
@@ -494,7 +495,8 @@ static void route_away(struct shard *shard, const struct operation *operation, c
     struct relay *relay = relay_new(shard, operation, origin, partition);
     relay->deadline = instant_after_ms(relay->deadline, progress_pace_ms(relay->encoded.size));
     shard->router->forwarded++;
-    if (!operation_is_write(operation) || (operation->flags & (OPERATION_HOLD | OPERATION_FOR_MOVE)) != 0) {
+    if (!operation_is_write(operation) || operation->kind == OPERATION_MERGE ||
+        (operation->flags & (OPERATION_HOLD | OPERATION_FOR_MOVE)) != 0) {
         relay_try(shard, relay);
         return;
     }
@@ -539,7 +541,7 @@ bool router_forward_to_old_release(struct shard *shard, const struct operation *
     return true;
 }
 
-/* INSPECT, SETTLE: to that node and to no other. */
+/* INSPECT, SETTLE, REDO: to that node and to no other. */
 static void route_to_target(struct shard *shard, const struct operation *operation, const struct origin *origin,
                             struct partition partition, bool hopped) {
     struct member_index target;
@@ -547,6 +549,8 @@ static void route_to_target(struct shard *shard, const struct operation *operati
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, "ERR no such node");
     } else if (member_index_equal(target, shard->self) && operation->kind == OPERATION_SETTLE) {
         shard->up.settle(shard, operation, origin);
+    } else if (member_index_equal(target, shard->self) && operation->kind == OPERATION_REDO) {
+        redo_log_serve(shard, operation, origin, partition);
     } else if (member_index_equal(target, shard->self) && node_reads_are_needed(operation)) {
         node_reads_answer(shard, operation, origin);
     } else if (member_index_equal(target, shard->self)) {
@@ -695,7 +699,7 @@ static const char *old_member_error(const struct shard *shard, const struct oper
 /* At the shard of its key. */
 static void route_key(struct shard *shard, const struct operation *operation, const struct origin *origin,
                       struct partition partition, bool hopped) {
-    if (operation->kind == OPERATION_INSPECT || operation->kind == OPERATION_SETTLE) {
+    if (operation_has_target(operation)) {
         route_to_target(shard, operation, origin, partition, hopped);
         return;
     }
@@ -894,11 +898,13 @@ void router_on_still_working(struct shard *shard, const struct source *source, s
 
 /* A write that cannot be tried elsewhere, at a member that has fallen silent: it may be done yet, until its deadline.
  * (To hold a key writes nothing.) Its client is told no end before, or the write would come behind what that client
- * does next, a DEL behind a SET. */
+ * does next, a DEL behind a SET. A write that follows a redo record has its version, so it may arrive at any time. */
 static bool may_be_done_yet(const struct shard *shard, const struct relay *relay, struct member_index member) {
     struct operation operation = relay->operation;
     bool is_hold = (operation.flags & OPERATION_HOLD) != 0;
-    return operation_is_write(&operation) && !is_hold && !operation_may_repeat(&operation) &&
+    bool is_decided =
+        operation.kind == OPERATION_MERGE || (operation.kind == OPERATION_SETTLE && operation.offset == SETTLE_DECIDED);
+    return operation_is_write(&operation) && !is_hold && !is_decided && !operation_may_repeat(&operation) &&
            relay_left_ms(shard, relay) > 0 && peer_is_silent(shard, member, relay->partition);
 }
 

@@ -10,7 +10,8 @@ bool operation_is_write(const struct operation *operation) {
     return operation->kind == OPERATION_PUT || operation->kind == OPERATION_EXPIRE ||
            operation->kind == OPERATION_FLUSH || operation->kind == OPERATION_KEYSPACES ||
            operation->kind == OPERATION_MEMBERS || operation->kind == OPERATION_RESTORE ||
-           operation->kind == OPERATION_USERS || operation->kind == OPERATION_SETTLE;
+           operation->kind == OPERATION_USERS || operation->kind == OPERATION_SETTLE ||
+           operation->kind == OPERATION_MERGE;
 }
 
 /* SET NX and its like serialise at one place per key: the first owner in reach. Who waits for a push does so there. */
@@ -44,6 +45,10 @@ static uint64_t cost_of(const struct shard *shard, struct member_index member) {
     return peer->latency_p95_ns * (1 + peer->relays_open);
 }
 
+static bool understands(const struct shard *shard, struct member_index member, const struct operation *operation) {
+    return operation->kind != OPERATION_MERGE || shard->peers[member.value].version >= PROTOCOL_WITH_REDO;
+}
+
 int router_choose_owner(const struct shard *shard, const struct ring *ring, const struct operation *operation,
                         struct partition partition, uint64_t tried) {
     const struct member_index *list = ring_preference(ring, partition);
@@ -52,10 +57,11 @@ int router_choose_owner(const struct shard *shard, const struct ring *ring, cons
     for (int place = 0; place < owners; place++) {
         bool is_self = member_index_equal(list[place], shard->self);
         if ((tried & (UINT64_C(1) << place)) != 0 || !peer_is_reachable(shard, list[place], partition) ||
-            (is_self && !may_coordinate(shard, operation))) {
+            (is_self ? !may_coordinate(shard, operation) : !understands(shard, list[place], operation))) {
             continue;
         }
-        if (operation_is_conditional(operation) || is_self) {
+        /* A delta goes where its key's lock most likely is. */
+        if (operation_is_conditional(operation) || operation->kind == OPERATION_MERGE || is_self) {
             return place;
         }
         if (chosen < 0 || cost_of(shard, list[place]) < cost_of(shard, list[chosen])) {

@@ -7,6 +7,7 @@
 #include "members/roster.h"
 #include "replica/hint_count.h"
 #include "replica/label.h"
+#include "replica/redo_log.h"
 #include "shared/shard_state.h"
 #include "shared/token.h"
 #include "wire/fence_message.h"
@@ -55,11 +56,18 @@ void fence_want(struct shard *shard, uint64_t number, struct hybrid_time time) {
 
 /* ---- draining ---- */
 
+/* A shard takes redo records from before an epoch that it has drained, because their transactions could not finish
+ * otherwise. It takes back its report for as long as it keeps one. */
+static uint64_t oldest_redo_label(const struct shard *shard) {
+    return MUTANT(FENCE_IGNORES_REDO) ? UINT64_MAX : redo_log_oldest_label(shard);
+}
+
 static void drain(struct shard *shard, uint64_t oldest) {
     struct fence *fence = shard->fence;
     struct storage *storage = &shard->options.storage;
     uint64_t number = shard->label->heard;
-    if (fence->draining != 0 || fence->drained == number || shard->label->durable < number || oldest < number) {
+    if (fence->draining != 0 || fence->drained == number || shard->label->durable < number || oldest < number ||
+        oldest_redo_label(shard) < number) {
         return;
     }
     /* From now on no hint of before comes, so those that are still here only get fewer, however many others come. */
@@ -104,9 +112,10 @@ static void say(const struct shard *shard, struct buffer *output, const struct f
 }
 
 static struct fence_state state_of_shard(const struct shard *shard) {
+    uint64_t redo_label = oldest_redo_label(shard);
     return (struct fence_state){
         .heard = shard->label->heard,
-        .drained = shard->fence->drained,
+        .drained = redo_label < shard->fence->drained ? redo_label : shard->fence->drained,
         .agreed = shard->fence->agreed,
         .passed = shard->label->passed,
         .wanted = shard->fence->wanted,

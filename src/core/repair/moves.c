@@ -7,6 +7,7 @@
 #include "repair/exchange.h"
 #include "repair/filling.h"
 #include "replica/hint_count.h"
+#include "replica/redo_log.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 #include "shared/token.h"
@@ -154,12 +155,13 @@ static uint64_t drained(const struct shard *shard, uint64_t oldest) {
     return awaits_others && !lanes_reach_all(shard) ? before : oldest;
 }
 
-/* Who goes takes no hint along. */
+/* A node that leaves must take no hint and no redo record along. */
 static bool has_left_all(const struct shard *shard) {
     if (MUTANT(FAREWELL_SAYS_NOTHING)) {
         return true;
     }
-    bool keeps_hints = ring_is_leaving(shard->ring, shard->self) && !hint_count_is_none(shard);
+    bool keeps_hints =
+        ring_is_leaving(shard->ring, shard->self) && (!hint_count_is_none(shard) || !redo_log_is_empty(shard));
     return replica_former_count(shard) == 0 && shard->replica->former_is_closed && !keeps_hints;
 }
 

@@ -259,13 +259,25 @@ static enum storage_status finish_merge(struct collection_access *access, const 
     return STORAGE_FOUND;
 }
 
+static enum storage_status merge_now(struct collection_access *access, const struct copy *copy,
+                                     const struct object *incoming, struct collection_merge *ret_merge) {
+    struct part_merge merge = {.theirs = *incoming};
+    merge_parts(&merge, &copy->object, &access->env, &access->shard->scratch);
+    return finish_merge(access, copy, incoming, &merge, ret_merge);
+}
+
 enum storage_status collections_merge(struct shard *shard, struct partition partition, struct view key,
                                       const struct copy *copy, const struct object *incoming,
                                       struct collection_merge *ret_merge) {
+    return merge_now(collections_access(shard, partition, key), copy, incoming, ret_merge);
+}
+
+enum storage_status collections_merge_completely(struct shard *shard, struct partition partition, struct view key,
+                                                 const struct copy *copy, const struct object *incoming,
+                                                 struct collection_merge *ret_merge) {
     struct collection_access *access = collections_access(shard, partition, key);
-    struct part_merge merge = {.theirs = *incoming};
-    merge_parts(&merge, &copy->object, &access->env, &shard->scratch);
-    return finish_merge(access, copy, incoming, &merge, ret_merge);
+    access->env.step_bytes = SIZE_MAX;
+    return merge_now(access, copy, incoming, ret_merge);
 }
 
 enum storage_status collections_merge_any_size(struct shard *shard, struct partition partition, struct view key,

@@ -55,7 +55,12 @@ static inline bool collections_are_involved(const struct object *a, const struct
 enum storage_status collections_merge(struct shard *shard, struct partition partition, struct view key,
                                       const struct copy *copy, const struct object *incoming,
                                       struct collection_merge *ret_merge);
-/* Likewise, but a large delta is merged by a long task (long_tasks.h). The result is PENDING until that has ended. */
+/* Likewise, but it never leaves a part of a delta to a catch-up, since no other replica may have that delta. */
+enum storage_status collections_merge_completely(struct shard *shard, struct partition partition, struct view key,
+                                                 const struct copy *copy, const struct object *incoming,
+                                                 struct collection_merge *ret_merge);
+/* Like collections_merge(), but a large delta is merged by a long task (long_tasks.h). The result is PENDING until that
+ * has ended. */
 enum storage_status collections_merge_any_size(struct shard *shard, struct partition partition, struct view key,
                                                const struct copy *copy, const struct object *incoming,
                                                struct collection_merge *ret_merge);

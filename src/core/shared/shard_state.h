@@ -137,6 +137,7 @@ struct shard {
     struct long_tasks *long_tasks;
     struct label *label;
     struct hint_count *hint_count;
+    struct redo_log *redo_log;
     struct due *due;
     struct informed *informed;
     struct trees *trees;
@@ -160,6 +161,7 @@ struct shard {
     struct atomic_batches *atomic_batches;
     struct bundle *bundle;
     struct transactions *transactions;
+    struct redos *redos;
     struct listing *listing;
     struct publish *publish;
     struct conversions *conversions;
@@ -214,5 +216,11 @@ static inline bool shard_traces_keys(const struct shard *shard) {
 void shard_step_begin(struct shard *shard, struct moment moment);
 void shard_trace(struct shard *shard, const struct trace_record *record);
 void shard_trace_peer(struct shard *shard, enum trace_kind kind, struct member_index peer, const char *text);
+
+static inline void shard_trace_redo(struct shard *shard, enum trace_kind kind, uint64_t run, uint64_t number) {
+    if (shard_traces_keys(shard)) {
+        shard_trace(shard, &(struct trace_record){.kind = kind, .dot = {run, number}, .peer = shard->self});
+    }
+}
 
 #endif

@@ -28,8 +28,17 @@ static inline struct partition storage_nodes_of(struct partition partition) {
     return (struct partition){(uint16_t)(partition.value + PARTITION_COUNT_MOST)};
 }
 
+/* Redo records (replica/redo_log.h) are STORAGE_HINTS records, likewise in a partition of their own. */
+static inline struct partition storage_redo_of(struct partition partition) {
+    return (struct partition){(uint16_t)(partition.value + 2 * PARTITION_COUNT_MOST)};
+}
+
 static inline bool storage_holds_nodes(struct partition partition) {
-    return partition.value >= PARTITION_COUNT_MOST;
+    return partition.value / PARTITION_COUNT_MOST == 1;
+}
+
+static inline bool storage_holds_keys(struct partition partition) {
+    return partition.value < PARTITION_COUNT_MOST;
 }
 
 enum storage_membership {

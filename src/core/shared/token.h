@@ -14,6 +14,7 @@ enum scan_owner {
     SCAN_FILLING = 7,
     SCAN_LISTING = 8,
     SCAN_NODE_SWEEP = 9,
+    SCAN_REDO = 10,
 };
 
 enum write_owner {
@@ -29,6 +30,7 @@ enum write_owner {
     WRITE_FILLING = 9,
     WRITE_USERS = 10,
     WRITE_USERS_PROMISE = 11,
+    WRITE_REDO = 12,
 };
 
 enum { TOKEN_NUMBER_BITS = 56 };

@@ -40,6 +40,14 @@ enum trace_kind {
     TRACE_SUSPECTED,         /* this node's detector suspects peer; text: why that was to be expected, if it was */
     TRACE_DIED,              /* this node's detector holds peer for dead; text: likewise */
     TRACE_REFUTED,           /* peer, suspected or dead until now, lives */
+    /* Redo records (transactions/redo.h). The dot of the first five is the record's id. */
+    TRACE_REDO_SENT,     /* its transaction begins to store it */
+    TRACE_REDO_STORED,   /* a keeper has written all its pieces, which may not be durable yet */
+    TRACE_REDO_DECIDED,  /* W keepers have it durably */
+    TRACE_REDO_REPLAYED, /* a keeper begins to replay it */
+    TRACE_REDO_DROPPED,  /* by a keeper */
+    TRACE_REDO_DELTA,    /* a transaction adds a delta to a record that it may yet discard: key, object */
+    TRACE_REDO_MERGE,    /* a coordinator is about to merge a delta: key, object */
 };
 
 struct trace_record {

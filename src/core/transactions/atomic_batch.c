@@ -16,9 +16,10 @@ struct atomic_batch {
     struct map_node node;
     uint64_t id;
     struct origin origin;
-    struct blob message; /* of the SETTLE */
-    uint32_t count;      /* keys that change */
-    uint32_t pending;    /* keys whose commit has not ended */
+    struct blob message;      /* of the SETTLE */
+    struct blob fingerprints; /* empty unless it is decided */
+    uint32_t count;           /* keys that change */
+    uint32_t pending;         /* keys whose commit has not ended */
     uint32_t done;
     bool is_committing;
     bool is_in_doubt;
@@ -55,8 +56,18 @@ static void end(struct shard *shard, struct atomic_batch *batch, enum outcome ou
     struct origin origin = batch->origin;
     map_remove(&shard->atomic_batches->map, &batch->node);
     blob_give(&shard->blobs, &batch->message);
+    blob_give(&shard->blobs, &batch->fingerprints);
     pool_give(&shard->atomic_batches->pool, batch);
     origin_answer_outcome(shard, &origin, outcome, error);
+}
+
+static void unlock(struct shard *shard, struct request *request, bool is_decided) {
+    if (is_decided && request->wait == WAIT_NONE) {
+        locks_linger(shard, request);
+    } else {
+        request->lock.may_be_in_record = is_decided;
+        request_leave(shard, request);
+    }
 }
 
 /* Unlocks all keys of a batch that has written nothing. */
@@ -66,7 +77,7 @@ static void fail(struct shard *shard, struct atomic_batch *batch, enum outcome o
     while (settle_read(&parts, &part)) {
         struct request *request = request_find(shard, part.hold);
         if (request != NULL && request->origin.kind == ORIGIN_ATOMIC_BATCH && request->origin.token == batch->id) {
-            request_leave(shard, request);
+            unlock(shard, request, batch->fingerprints.size > 0);
         }
     }
     end(shard, batch, outcome, error);
@@ -95,6 +106,7 @@ struct change {
     struct settle_part part;
     struct copy copy;
     struct draft draft;
+    uint64_t fingerprint; /* of the result, if the batch is decided */
     uint64_t staged_tree; /* the id of the one that replaces the key, or 0 */
 };
 
@@ -248,6 +260,19 @@ static bool install_staged_tree(struct shard *shard, struct atomic_batch *batch,
     return status == STORAGE_FOUND;
 }
 
+uint64_t atomic_batch_fingerprint(const struct draft *draft) {
+    const struct collection_part *part = draft->object.collection;
+    const uint64_t facts[] = {htole64(draft->stamp.dot.n), htole64(draft->stamp.time.value),
+                              htole64(draft->object.value_count), htole64(part != NULL ? part->fingerprint : 0)};
+    return hash64(view_of(facts, sizeof(facts)), 0);
+}
+
+/* The two results differ if only one of the nodes stores collections as trees yet. A staged tree is in no record. */
+static bool differs_from_record(const struct atomic_batch *batch, const struct change *change) {
+    return batch->fingerprints.size > 0 && change->staged_tree == 0 &&
+           change->fingerprint != atomic_batch_fingerprint(&change->draft);
+}
+
 /* Returns false if the batch waits for the disk or has failed. */
 static bool make_draft(struct shard *shard, struct atomic_batch *batch, struct wall_time wall, struct change *change) {
     struct request *request = change->request;
@@ -269,8 +294,9 @@ static bool make_draft(struct shard *shard, struct atomic_batch *batch, struct w
         return false;
     }
     bool has_converted = stored->collection == NULL && draft->object.collection != NULL;
-    if (has_converted && !context_equal(&read.context, &stored->context)) {
-        fail(shard, batch, OUTCOME_UNCHANGED, ""); /* the new part lacks the elements that have arrived */
+    bool lacks_new_elements = has_converted && !context_equal(&read.context, &stored->context);
+    if (lacks_new_elements || differs_from_record(batch, change)) {
+        fail(shard, batch, OUTCOME_UNCHANGED, "");
         return false;
     }
     draft->object = object_merge(&draft->object, stored, draft->rule, &shard->scratch);
@@ -315,12 +341,14 @@ static void commit_all(struct shard *shard, struct atomic_batch *batch, struct c
 static void try_to_commit(struct shard *shard, struct atomic_batch *batch) {
     struct change *changes = ARENA_ARRAY(&shard->scratch, struct change, batch->count);
     struct reader reader = reader_of(arena_copy(&shard->scratch, blob_view(&batch->message)));
+    struct reader fingerprints = reader_of(blob_view(&batch->fingerprints));
     struct wall_time wall = settle_read_time(&reader);
     struct settle_part part;
     uint32_t count = 0;
     while (count < batch->count && settle_read(&reader, &part)) {
         if (part.changes.size > 0) {
-            changes[count] = (struct change){.request = request_find(shard, part.hold), .part = part};
+            changes[count] = (struct change){
+                .request = request_find(shard, part.hold), .part = part, .fingerprint = read_u64(&fingerprints)};
             ENSURE(changes[count].request != NULL);
             if (!load(shard, batch, &changes[count])) {
                 return;
@@ -382,13 +410,13 @@ static struct survey survey_of(const struct shard *shard, struct view message) {
     return survey;
 }
 
-static void unlock_all(struct shard *shard, struct view message) {
-    struct reader parts = parts_of(message);
+static void unlock_all(struct shard *shard, const struct operation *settle) {
+    struct reader parts = parts_of(settle->value);
     struct settle_part part;
     while (settle_read(&parts, &part)) {
         struct request *request = locks_find(shard, part.hold, part.key);
         if (request != NULL) {
-            request_leave(shard, request);
+            unlock(shard, request, settle->offset == SETTLE_DECIDED);
         }
     }
 }
@@ -404,7 +432,7 @@ static void take_keys(struct shard *shard, const struct operation *settle, const
             request_set_ring(request, survey->oldest_ring);
             request_set_deadline(shard, request, settle->deadline_ms, settle->stamp_ms);
         } else if (request != NULL) {
-            request_leave(shard, request);
+            unlock(shard, request, false);
         }
     }
 }
@@ -416,7 +444,7 @@ void atomic_batch_begin(struct shard *shard, const struct operation *operation, 
     settle.value = arena_copy(&shard->scratch, operation->value);
     const struct survey survey = survey_of(shard, settle.value);
     if (!survey.has_all_locks || survey.changed_keys == 0) {
-        unlock_all(shard, settle.value);
+        unlock_all(shard, &settle);
         origin_answer_outcome(shard, &asker, survey.has_all_locks ? OUTCOME_DONE : OUTCOME_UNCHANGED, "");
         return;
     }
@@ -424,6 +452,7 @@ void atomic_batch_begin(struct shard *shard, const struct operation *operation, 
     batch->id = shard->next_request++;
     batch->origin = asker;
     batch->message = blob_copy(&shard->blobs, settle.value);
+    batch->fingerprints = blob_copy(&shard->blobs, settle.context);
     batch->count = survey.changed_keys;
     batch->pending = survey.changed_keys;
     map_insert(&shard->atomic_batches->map, &batch->node, batch->id);

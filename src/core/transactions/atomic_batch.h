@@ -9,7 +9,8 @@
  *
  * Invariants:
  * - Unless the answer is INDOUBT, either all keys are written or none.
- * - Nothing is written if one of the locks is broken, or if a flush could delete some of the writes but not all. */
+ * - Nothing is written if one of the locks is broken, or if a flush could delete some of the writes but not all.
+ * - A decided batch writes the result that its redo record has, or nothing. If it fails, its locks linger. */
 #ifndef GRAMME_CORE_TRANSACTIONS_ATOMIC_BATCH_H
 #define GRAMME_CORE_TRANSACTIONS_ATOMIC_BATCH_H
 
@@ -27,6 +28,10 @@ struct atomic_batches {
 
 void atomic_batches_init(struct shard *shard);
 void atomic_batches_release(struct shard *shard);
+
+/* Equal for the transaction's draft and for the lock holder's, if applying the operations again gave the same result.
+ */
+uint64_t atomic_batch_fingerprint(const struct draft *draft);
 
 /* Handles OPERATION_SETTLE. The answer UNCHANGED means that a lock was broken and nothing was written. */
 void atomic_batch_begin(struct shard *shard, const struct operation *operation, const struct origin *origin);

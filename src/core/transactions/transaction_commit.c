@@ -1,134 +1,270 @@
 #include "transactions/transaction_commit.h"
 
 #include "base/mutant.h"
+#include "coordinator/commit.h"
 #include "coordinator/router.h"
+#include "links/progress.h"
 #include "members/flush.h"
+#include "replica/label.h"
 #include "shared/shard_state.h"
-#include "wire/group_message.h"
+#include "transactions/atomic_batch.h"
+#include "transactions/commit_order.h"
+#include "transactions/redo.h"
+#include "transactions/transfer.h"
 #include "wire/limit_errors.h"
 
-/* A SETTLE is valid for less time than a paused holder counts as reachable (links/lane.h). After that time another
- * node may lock the key. */
+/* Without a record, a SETTLE is valid for less time than a paused holder counts as reachable (links/lane.h). After
+ * that time another node may lock the key. */
 enum { SETTLE_MS = RELAY_TRY_MS };
 /* A SETTLE must fit into one message. */
 enum { SETTLE_BYTES_MAX = LIMIT_MESSAGE_BYTES - 1024 * 1024 };
+/* A batch is written in one step, so a larger one would keep other clients waiting. A commit sends about this much at
+ * a time, too. */
+enum { BATCH_KEYS_MAX = 1024, BATCH_BYTES_MAX = 8 * 1024 * 1024 };
 
-/* One SETTLE for the key and all that belong with it. Without changes nobody waits for the answer. */
-static void settle_with(struct shard *shard, struct transaction *transaction, struct transaction_key *first,
-                        bool writes) {
-    struct buffer message;
-    bool changes = false;
-    buffer_init(&message);
-    settle_begin(&message, transaction->chance.wall);
-    for (struct transaction_key *key = first; key != NULL; key = key->next_in_partition) {
-        if (key->state != KEY_HELD || !transaction_keys_share_holder(first, key)) {
-            continue;
-        }
-        struct settle_part part = {.hold = key->hold, .key = blob_view(&key->name)};
-        part.changes = writes ? buffer_view(&key->changes) : (struct view){0};
-        changes = changes || part.changes.size > 0;
-        settle_add(&message, &part);
-        key->state = KEY_FREE;
-    }
-    first->state = changes ? KEY_SETTLING : KEY_FREE;
-    uint32_t left = transaction_left_ms(shard, transaction);
-    /* It is never too late to let go, though a script ran since the step began. */
-    uint32_t time_ms = !changes ? transaction->operation.deadline_ms : left > 0 ? left : 1;
-    /* A message's age counts from the start of its step, but the time of a long run was not spent on the way. */
-    uint32_t late_ms = changes ? (uint32_t)((shard_clock(shard).ns - shard_now(shard).ns) / NS_PER_MS) : 0;
-    const struct operation operation = {
-        .kind = OPERATION_SETTLE,
-        .key = blob_view(&first->name),
-        .value = buffer_view(&message),
-        .deadline_ms = time_ms,
-        .stamp_ms = changes && time_ms > SETTLE_MS + late_ms ? SETTLE_MS + late_ms : time_ms,
-        .target = first->holder,
-    };
-    const struct origin origin = {.kind = changes ? ORIGIN_TRANSACTION : ORIGIN_NOBODY, .token = first->id};
-    transaction->awaited += changes ? 1 : 0;
-    router_route(shard, &operation, &origin);
-    buffer_release(&message);
+static struct transaction_key *key_of(const struct list_node *node) {
+    return node == NULL ? NULL : CONTAINER_OF(node, struct transaction_key, link);
 }
 
+static struct transaction_key *first_key(const struct transaction *transaction) {
+    return key_of(list_first(&transaction->keys));
+}
+
+static struct transaction_key *next_key(const struct transaction_key *key) {
+    return key_of(list_next(&key->transaction->keys, &key->link));
+}
+
+static bool is_changed(const struct transaction_key *key) {
+    return buffer_size(&key->changes) > 0;
+}
+
+static size_t settle_bytes(const struct transaction_key *key) {
+    return key->name.size + buffer_size(&key->changes) + 3 * VARINT_BYTES_MOST;
+}
+
+static bool is_decided(const struct transaction *transaction) {
+    return transaction->commit.stage > STAGE_UNRECORDED;
+}
+
+static void refuse(struct shard *shard, struct transaction *transaction, enum outcome outcome, const char *error) {
+    transaction_take_failure(shard, transaction, &(struct result){.outcome = outcome, .detail = view_of_string(error)});
+}
+
+/* ---- batches ---- */
+
+struct batch_size {
+    uint32_t keys;
+    size_t bytes;
+};
+
+static bool is_full(struct batch_size size) {
+    return size.keys >= BATCH_KEYS_MAX || size.bytes >= BATCH_BYTES_MAX;
+}
+
+enum batch_kind {
+    BATCH_WRITES,
+    BATCH_UNLOCKS_UNCHANGED, /* leaves out the keys that have changes */
+    BATCH_UNLOCKS,
+};
+
+static bool fits_batch(const struct transaction_key *key, struct batch_size size, enum batch_kind kind) {
+    return kind != BATCH_WRITES || !is_decided(key->transaction) || size.keys == 0 ||
+           (!is_full(size) && size.bytes + settle_bytes(key) <= SETTLE_BYTES_MAX);
+}
+
+static void send_settle(struct shard *shard, struct transaction_key *first, struct operation operation, bool writes) {
+    struct transaction *transaction = first->transaction;
+    uint32_t left_ms = transaction_left_ms(shard, transaction);
+    operation.kind = OPERATION_SETTLE;
+    operation.key = blob_view(&first->name);
+    operation.target = first->holder;
+    /* It is never too late to unlock. */
+    operation.deadline_ms = !writes ? transaction->operation.deadline_ms : left_ms > 0 ? left_ms : 1;
+    /* A message's age counts from the start of its step, but the time of a long run was not spent on the way. */
+    uint32_t valid_ms = SETTLE_MS + (uint32_t)((shard_clock(shard).ns - shard_now(shard).ns) / NS_PER_MS);
+    bool expires_early = writes && !is_decided(transaction) && valid_ms < operation.deadline_ms;
+    operation.stamp_ms = expires_early ? valid_ms : operation.deadline_ms;
+    first->state = writes ? KEY_SETTLING : KEY_FREE;
+    transaction->awaited += writes ? 1 : 0;
+    router_route(shard, &operation,
+                 &(struct origin){.kind = writes ? ORIGIN_TRANSACTION : ORIGIN_NOBODY, .token = first->id});
+}
+
+/* Sends one SETTLE for a locked key and for those after it that have the same partition and holder. Nobody waits for
+ * the answer to one that writes nothing. */
+static struct batch_size send_batch(struct shard *shard, struct transaction_key *first, enum batch_kind kind) {
+    const struct transaction *transaction = first->transaction;
+    struct batch_size size = {0};
+    struct buffer parts = {0};
+    struct buffer fingerprints = {0};
+    bool has_changes = false;
+    settle_begin(&parts, transaction->chance.wall);
+    for (struct transaction_key *key = first; key != NULL && fits_batch(key, size, kind);
+         key = key->next_in_partition) {
+        if (key->state != KEY_HELD || !transaction_keys_share_holder(first, key) ||
+            (kind == BATCH_UNLOCKS_UNCHANGED && is_changed(key))) {
+            continue;
+        }
+        struct view changes = kind == BATCH_WRITES ? buffer_view(&key->changes) : (struct view){0};
+        settle_add(&parts, &(struct settle_part){.hold = key->hold, .key = blob_view(&key->name), .changes = changes});
+        if (changes.size > 0 && is_decided(transaction)) {
+            write_u64(&fingerprints, key->commit.fingerprint);
+        }
+        has_changes = has_changes || is_changed(key);
+        size.keys++;
+        size.bytes += settle_bytes(key);
+        key->state = KEY_FREE;
+        key->commit.batch = first;
+    }
+    const struct operation operation = {
+        .value = buffer_view(&parts),
+        .context = buffer_view(&fingerprints),
+        .offset = has_changes && is_decided(transaction) ? SETTLE_DECIDED : SETTLE_UNDECIDED,
+    };
+    send_settle(shard, first, operation, has_changes && kind == BATCH_WRITES);
+    buffer_release(&parts);
+    buffer_release(&fingerprints);
+    return size;
+}
+
+/* A lock whose change is in a record must linger and give up its dots, so its holder is told that it is decided. */
 void transaction_unlock_all(struct shard *shard, struct transaction *transaction) {
-    for (struct list_node *node = list_first(&transaction->keys); node != NULL;
-         node = list_next(&transaction->keys, node)) {
-        struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
+    for (struct transaction_key *key = first_key(transaction); key != NULL && is_decided(transaction);
+         key = next_key(key)) {
+        if (key->state == KEY_HELD && !is_changed(key)) {
+            (void)send_batch(shard, key, BATCH_UNLOCKS_UNCHANGED);
+        }
+    }
+    for (struct transaction_key *key = first_key(transaction); key != NULL; key = next_key(key)) {
         if (key->state == KEY_HELD) {
-            settle_with(shard, transaction, key, false);
+            (void)send_batch(shard, key, BATCH_UNLOCKS);
         }
         buffer_clear(&key->changes);
     }
 }
 
-/* Partitions commit in this order, so that a value reaches its destination before it leaves its source. A destination
- * can lose values too, as when RENAME replaces a key. */
-enum commit_round { ROUND_LOSES_NOTHING, ROUND_LOSES_AND_GAINS, ROUND_ONLY_LOSES };
+/* ---- preparing ---- */
 
-static enum commit_round round_of(const struct transaction_key *key) {
-    const struct transaction_key *first = key->first_in_partition;
-    if (first->takes_away == MUTANT(MOVE_TAKES_FIRST)) {
-        return ROUND_LOSES_NOTHING;
+static void abandon_record(struct shard *shard, struct transaction_commit *commit) {
+    if (commit->redo != NULL) {
+        redo_abandon(shard, commit->redo);
+        commit->redo = NULL;
     }
-    return first->adds ? ROUND_LOSES_AND_GAINS : ROUND_ONLY_LOSES;
 }
 
-/* Sends the SETTLEs of the earliest round that still has locked keys. */
-static void settle_next_round(struct shard *shard, struct transaction *transaction) {
-    enum commit_round next = ROUND_ONLY_LOSES;
-    for (struct list_node *node = list_first(&transaction->keys); node != NULL;
-         node = list_next(&transaction->keys, node)) {
-        const struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
-        next = key->state == KEY_HELD && round_of(key) < next ? round_of(key) : next;
-    }
-    transaction->is_asking = true;
-    for (struct list_node *node = list_first(&transaction->keys); node != NULL;
-         node = list_next(&transaction->keys, node)) {
-        struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
-        if (key->state == KEY_HELD && round_of(key) == next && !transaction->must_restart) {
-            settle_with(shard, transaction, key, true);
+void transaction_commit_reset(struct shard *shard, struct transaction *transaction) {
+    abandon_record(shard, &transaction->commit);
+    transaction->commit = (struct transaction_commit){.label = shard->label->now, .locking_since = shard_now(shard)};
+}
+
+void transaction_commit_release(struct shard *shard, struct transaction *transaction) {
+    transaction_unlock_all(shard, transaction);
+    abandon_record(shard, &transaction->commit);
+}
+
+void transaction_commit_note_lock(struct transaction_key *key, const struct held_message *held,
+                                  const struct result *result) {
+    uint8_t obstacle = result->context.size == 1 ? result->context.data[0] : OBSTACLE_NONE;
+    key->commit = (struct key_commit){
+        .obstacle = obstacle <= OBSTACLE_QUORUM ? (enum write_obstacle)obstacle : OBSTACLE_NONE,
+        .locked_at = held->stamp.time,
+    };
+}
+
+enum commit_size { WRITES_NOTHING, WRITES_ONE_BATCH, WRITES_SEVERAL_BATCHES };
+
+static enum commit_size size_of(const struct transaction *transaction) {
+    const struct transaction_key *first = NULL;
+    struct batch_size size = {0};
+    for (const struct transaction_key *key = first_key(transaction); key != NULL; key = next_key(key)) {
+        if (!is_changed(key)) {
+            continue;
         }
+        first = first == NULL ? key : first;
+        if (is_full(size) || !transaction_keys_share_holder(first, key)) {
+            return WRITES_SEVERAL_BATCHES;
+        }
+        size.keys++;
+        size.bytes += settle_bytes(key);
     }
-    transaction->is_asking = false;
+    return first == NULL ? WRITES_NOTHING : WRITES_ONE_BATCH;
 }
 
-static uint32_t count_added(const struct object *before, const struct object *after) {
-    uint32_t added = 0;
-    for (uint32_t i = 0; i < after->value_count; i++) {
-        const struct value *value = &after->values[i];
-        added += value->type != VALUE_TOMBSTONE && object_find(before, value->dot) == NULL ? 1 : 0;
-    }
-    const struct collection_part *part = after->collection;
-    bool has_grown =
-        part != NULL && part->kind != VALUE_TOMBSTONE && part->added.value > object_greatest_time(before).value;
-    return added + (has_grown ? 1 : 0);
+/* The destination of a transfer gets its change only later. */
+static bool may_transfer(const struct transaction *transaction) {
+    return (transaction->operation.flags & OPERATION_IN_STEPS) != 0;
 }
 
-/* Something was live there, and no more is now than before. Elements that have only moved from the object's values into
- * its collection part are not lost. */
-static bool has_taken_away(const struct object *before, const struct object *after, struct wall_time now) {
-    struct expiry hour = object_hour(before);
-    uint32_t lost = 0;
-    uint64_t for_part = part_count(before->collection);
-    for (uint32_t i = 0; i < before->value_count; i++) {
-        const struct value *value = &before->values[i];
-        bool is_gone = value_is_live_in(value, hour, now) && object_find(after, value->dot) == NULL;
-        bool may_have_moved = after->collection != NULL && value_is_element(value);
-        lost += is_gone && !may_have_moved ? 1 : 0;
-        for_part += is_gone && may_have_moved ? 1 : 0;
+void transaction_commit_plan(struct shard *shard, struct transaction *transaction) {
+    struct transaction_commit *commit = &transaction->commit;
+    abandon_record(shard, commit);
+    commit->obstacle = OBSTACLE_NONE;
+    commit->is_too_large = false;
+    for (struct transaction_key *key = first_key(transaction); key != NULL; key = next_key(key)) {
+        key->takes_away = false;
+        key->adds = false;
     }
-    lost += for_part > part_count(after->collection) ? 1 : 0;
-    return lost > 0 && lost > count_added(before, after);
+    enum commit_size size = size_of(transaction);
+    bool may_need_record = size == WRITES_SEVERAL_BATCHES || (size == WRITES_ONE_BATCH && may_transfer(transaction));
+    if (may_need_record && lanes_all_speak(shard, PROTOCOL_WITH_REDO)) {
+        commit->redo = redo_new(shard, commit->label, transaction->operation.write_quorum);
+    }
 }
 
-static bool settles_fit(const struct transaction *transaction) {
-    for (struct list_node *node = list_first(&transaction->keys); node != NULL;
-         node = list_next(&transaction->keys, node)) {
-        const struct transaction_key *first = CONTAINER_OF(node, struct transaction_key, link);
+static void note_obstacle(struct shard *shard, const struct transaction_key *key, const struct object *before,
+                          const struct object *after) {
+    enum write_obstacle obstacle = key->commit.obstacle;
+    if (obstacle == OBSTACLE_QUORUM || (obstacle != OBSTACLE_NONE && commit_grows(shard, before, after))) {
+        key->transaction->commit.obstacle = obstacle;
+    }
+}
+
+/* Returns false if a tree node is not in memory. */
+static bool record_key(struct shard *shard, struct transaction_key *key, const struct object *before,
+                       const struct draft *after) {
+    struct transaction_commit *commit = &key->transaction->commit;
+    struct object delta = after->object;
+    if (delta.collection != NULL && !part_delta(&after->object, after->trees, &shard->scratch, &delta)) {
+        return false;
+    }
+    note_obstacle(shard, key, before, &after->object);
+    if (shard_traces_keys(shard)) {
+        shard_trace(shard,
+                    &(struct trace_record){.kind = TRACE_REDO_DELTA, .key = blob_view(&key->name), .object = &delta});
+    }
+    buffer_clear(&shard->encoded);
+    object_encode(&shard->encoded, &delta);
+    const struct redo_entry entry = {blob_view(&key->name), key->commit.locked_at, buffer_view(&shard->encoded)};
+    /* A lock holder that is a fallback has read a hint, which may be from an earlier epoch. */
+    bool has_read_hint = after->stamp.mark != LABEL_FIRST && !object_is_absent(before);
+    key->commit.entry = redo_add(shard, commit->redo, &entry, has_read_hint ? before->mark : commit->label,
+                                 (struct hybrid_time){after->stamp.time.value - 1});
+    key->commit.fingerprint = atomic_batch_fingerprint(after);
+    commit->is_too_large |= entry.delta.size > SETTLE_BYTES_MAX || settle_bytes(key) > SETTLE_BYTES_MAX;
+    return true;
+}
+
+bool transaction_commit_prepare_key(struct shard *shard, struct transaction_key *key, const struct object *before,
+                                    const struct draft *after) {
+    const struct transaction *transaction = key->transaction;
+    if (!transaction_commit_has_record(transaction) || may_transfer(transaction)) {
+        commit_order_note(key, before, &after->object);
+    }
+    /* A flush that is asked for from now on removes this write too. */
+    struct hybrid_time last = {after->stamp.time.value - 1};
+    clock_observe(&shard->clock, shard_wall(shard), last);
+    flush_sum_carried(shard, last);
+    return !transaction_commit_has_record(transaction) || record_key(shard, key, before, after);
+}
+
+/* ---- without a record ---- */
+
+static bool partitions_fit_messages(const struct transaction *transaction) {
+    for (const struct transaction_key *first = first_key(transaction); first != NULL; first = next_key(first)) {
         size_t bytes = 0;
         for (const struct transaction_key *key = first->first_in_partition == first ? first : NULL; key != NULL;
              key = key->next_in_partition) {
-            bytes += key->name.size + buffer_size(&key->changes) + 3 * VARINT_BYTES_MOST;
+            bytes += settle_bytes(key);
         }
         if (bytes > SETTLE_BYTES_MAX) {
             return false;
@@ -137,71 +273,199 @@ static bool settles_fit(const struct transaction *transaction) {
     return true;
 }
 
-void transaction_commit_plan(struct shard *shard, struct transaction *transaction) {
-    (void)shard;
-    for (struct list_node *node = list_first(&transaction->keys); node != NULL;
-         node = list_next(&transaction->keys, node)) {
-        struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
-        key->takes_away = false;
-        key->adds = false;
+/* Sends the SETTLEs of the earliest round that still has locked keys. Returns false if there is none. */
+static bool send_next_round(struct shard *shard, struct transaction *transaction) {
+    enum commit_round next = ROUND_ONLY_LOSES;
+    bool has_locks = false;
+    for (const struct transaction_key *key = first_key(transaction); key != NULL; key = next_key(key)) {
+        has_locks = has_locks || key->state == KEY_HELD;
+        next = key->state == KEY_HELD && commit_order_round(key) < next ? commit_order_round(key) : next;
     }
+    for (struct transaction_key *key = first_key(transaction); key != NULL; key = next_key(key)) {
+        if (key->state == KEY_HELD && commit_order_round(key) == next && !transaction->must_restart) {
+            (void)send_batch(shard, key, BATCH_WRITES);
+        }
+    }
+    return has_locks;
 }
 
-bool transaction_commit_prepare_key(struct shard *shard, struct transaction_key *key, const struct object *before,
-                                    const struct draft *after) {
-    struct transaction_key *first = key->first_in_partition;
-    first->takes_away = first->takes_away || has_taken_away(before, &after->object, key->transaction->chance.wall);
-    first->adds = first->adds || count_added(before, &after->object) > 0;
-    /* A flush that is asked for from now on removes this write too. */
-    struct hybrid_time last = {after->stamp.time.value - 1};
-    clock_observe(&shard->clock, shard_wall(shard), last);
-    flush_sum_carried(shard, last);
-    return true;
+static bool has_failed(const struct transaction *transaction) {
+    return transaction->failure != OUTCOME_DONE || transaction->must_restart || transaction->is_in_doubt;
 }
 
-void transaction_commit_begin(struct shard *shard, struct transaction *transaction) {
-    transaction->phase = PHASE_COMMITTING;
-    if (settles_fit(transaction)) {
-        settle_next_round(shard, transaction);
-    } else {
-        transaction_take_failure(shard, transaction,
-                                 &(struct result){.outcome = OUTCOME_REFUSED, .detail = VIEW(LIMIT_ERROR_SLOT_WRITES)});
-    }
-}
-
-static bool has_locked_key(const struct transaction *transaction) {
-    const struct list_node *node = list_first(&transaction->keys);
-    while (node != NULL && CONTAINER_OF(node, struct transaction_key, link)->state != KEY_HELD) {
-        node = list_next(&transaction->keys, node);
-    }
-    return node != NULL;
-}
-
-enum commit_state transaction_commit_advance(struct shard *shard, struct transaction *transaction) {
-    bool is_whole = transaction->failure == OUTCOME_DONE && !transaction->must_restart && !transaction->is_in_doubt;
-    if (is_whole && has_locked_key(transaction)) {
-        settle_next_round(shard, transaction);
-        return COMMIT_UNDER_WAY;
-    }
-    if (is_whole) {
-        return COMMIT_DONE;
-    }
+static enum commit_state failed_state(const struct transaction *transaction) {
     if (transaction->has_written || transaction->is_in_doubt) {
         return COMMIT_IN_DOUBT;
     }
     return transaction->must_restart ? COMMIT_LOST_LOCKS : COMMIT_REFUSED;
 }
 
-/* Whoever holds them did not look at the SETTLE, which was too old, and holds them still. */
-static void hold_on(const struct transaction_key *settled) {
-    for (struct transaction_key *key = settled->first_in_partition; key != NULL; key = key->next_in_partition) {
-        key->state = key->state == KEY_FREE && transaction_keys_share_holder(settled, key) ? KEY_HELD : key->state;
+static enum commit_state advance_unrecorded(struct shard *shard, struct transaction *transaction) {
+    if (has_failed(transaction)) {
+        return failed_state(transaction);
+    }
+    return send_next_round(shard, transaction) ? COMMIT_UNDER_WAY : COMMIT_DONE;
+}
+
+/* ---- with a record ---- */
+
+/* The record's answer comes to a key that is not being written. */
+static struct origin await_record(struct transaction *transaction, enum commit_stage stage) {
+    struct transaction_key *key = first_key(transaction);
+    transaction->commit.stage = stage;
+    transaction->awaited++;
+    return (struct origin){.kind = ORIGIN_TRANSACTION, .token = key->id};
+}
+
+/* A holder that has failed, or that has not heard from this node for a while, may have given its keys to others. */
+static bool may_have_lost_locks(const struct shard *shard, const struct transaction *transaction) {
+    struct instant since = transaction->commit.locking_since;
+    if (shard->progress->back.ns > since.ns && transaction->transfer == NULL) {
+        return true;
+    }
+    struct member_index holder = shard->self;
+    for (const struct transaction_key *key = first_key(transaction); key != NULL; key = next_key(key)) {
+        if (!node_id_equal(key->holder, ring_member(shard->ring, holder)->id) &&
+            (!ring_find_member(shard->ring, key->holder, &holder) ||
+             !(member_index_equal(holder, shard->self) || peer_is_heard(shard, &shard->peers[holder.value])))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* This is the last moment at which the transaction can be refused. */
+static void check_before_deciding(struct shard *shard, struct transaction *transaction) {
+    const struct transaction_commit *commit = &transaction->commit;
+    enum redo_obstacle obstacle = redo_obstacle(shard, commit->redo);
+    if (commit->is_too_large) {
+        refuse(shard, transaction, OUTCOME_REFUSED, LIMIT_ERROR_SLOT_WRITES);
+    } else if (commit->obstacle == OBSTACLE_DISK || commit->obstacle == OBSTACLE_MEMORY) {
+        refuse(shard, transaction, OUTCOME_REFUSED,
+               commit->obstacle == OBSTACLE_DISK ? DISK_FULL_DETAIL : MEMORY_SHORT_DETAIL);
+    } else if (obstacle == REDO_BACKLOG) {
+        refuse(shard, transaction, OUTCOME_REFUSED,
+               "BUSY too many earlier transactions are waiting for their replicas; nothing was written. Retry shortly");
+    } else if (commit->obstacle == OBSTACLE_QUORUM || obstacle != REDO_NO_OBSTACLE ||
+               flush_was_under_way(shard, transaction->flush_words) || may_have_lost_locks(shard, transaction)) {
+        transaction->must_restart = true;
     }
 }
 
-void transaction_commit_answered(struct shard *shard, struct transaction_key *key, const struct result *result) {
-    struct transaction *transaction = key->transaction;
-    key->state = KEY_FREE;
+static void send_next_window(struct shard *shard, struct transaction *transaction) {
+    struct transaction_commit *commit = &transaction->commit;
+    struct batch_size sent = {0};
+    commit->stage = STAGE_SETTLING;
+    while (commit->next != NULL && !is_full(sent)) {
+        struct transaction_key *key = key_of(commit->next);
+        commit->next = list_next(&transaction->keys, commit->next);
+        if (key->state == KEY_HELD && key->commit.batch == NULL) {
+            struct batch_size size = send_batch(shard, key, BATCH_WRITES);
+            sent.keys += size.keys;
+            sent.bytes += size.bytes;
+        }
+    }
+}
+
+static enum commit_state advance_installing(struct shard *shard, struct transaction *transaction) {
+    if (!has_failed(transaction)) {
+        send_next_window(shard, transaction);
+        return COMMIT_UNDER_WAY;
+    }
+    if (!transaction->is_in_doubt) {
+        redo_cancel(shard, transaction->commit.redo);
+        transaction->commit.redo = NULL;
+    }
+    return failed_state(transaction);
+}
+
+static enum commit_state advance_recorded(struct shard *shard, struct transaction *transaction) {
+    struct transaction_commit *commit = &transaction->commit;
+    bool has_window_left = commit->next != NULL && transaction_left_ms(shard, transaction) > 0;
+    if (commit->stage == STAGE_INSTALLING) {
+        return advance_installing(shard, transaction);
+    }
+    if (transaction->is_in_doubt || commit->stage == STAGE_MERGING) {
+        return transaction->is_in_doubt ? COMMIT_IN_DOUBT : COMMIT_DONE;
+    }
+    if (MUTANT(REDO_RESTARTS) && transaction->must_restart) {
+        return COMMIT_LOST_LOCKS;
+    }
+    if (commit->stage == STAGE_STORING && transaction->transfer != NULL) {
+        transaction->must_restart = !has_window_left;
+        commit->stage = STAGE_INSTALLING;
+        if (has_window_left) {
+            (void)send_batch(shard, transaction->destination, BATCH_WRITES);
+        }
+    } else if (has_window_left && commit->stage == STAGE_SETTLING) {
+        const struct origin origin = await_record(transaction, STAGE_PAUSING);
+        redo_pause(shard, commit->redo, &origin);
+    } else if (has_window_left) {
+        send_next_window(shard, transaction);
+    } else {
+        struct redo *redo = commit->redo;
+        const struct origin origin = await_record(transaction, STAGE_MERGING);
+        commit->redo = NULL;
+        redo_finish(shard, redo, &origin, transaction->until);
+    }
+    return COMMIT_UNDER_WAY;
+}
+
+/* ---- both ---- */
+
+/* A transfer's destination has no delta, so the record depends on a dot of its staged tree. */
+static bool keeps_record(struct shard *shard, struct transaction *transaction) {
+    if (!transaction_commit_has_record(transaction) || !may_transfer(transaction)) {
+        return transaction_commit_has_record(transaction);
+    }
+    struct dot dot = transaction->transfer != NULL ? transfer_staged_dot(transaction->transfer) : (struct dot){0, 0};
+    if (size_of(transaction) != WRITES_SEVERAL_BATCHES || (transaction->transfer != NULL && dot.n == 0)) {
+        return false;
+    }
+    if (dot.n != 0) {
+        redo_set_condition(shard, transaction->commit.redo,
+                           (struct redo_condition){blob_view(&transaction->destination->name), dot});
+    }
+    return true;
+}
+
+void transaction_commit_begin(struct shard *shard, struct transaction *transaction) {
+    struct transaction_commit *commit = &transaction->commit;
+    transaction->phase = PHASE_COMMITTING;
+    commit->stage = STAGE_UNRECORDED;
+    if (keeps_record(shard, transaction)) {
+        check_before_deciding(shard, transaction);
+    } else {
+        abandon_record(shard, commit);
+    }
+    if (!transaction_commit_has_record(transaction) && !partitions_fit_messages(transaction)) {
+        refuse(shard, transaction, OUTCOME_REFUSED, LIMIT_ERROR_SLOT_WRITES);
+    }
+    if (has_failed(transaction)) {
+        return;
+    }
+    transaction->is_asking = true;
+    if (transaction_commit_has_record(transaction)) {
+        const struct origin origin = await_record(transaction, STAGE_STORING);
+        commit->next = list_first(&transaction->keys);
+        redo_store(shard, commit->redo, &origin, transaction->until);
+    } else {
+        (void)send_next_round(shard, transaction);
+    }
+    transaction->is_asking = false;
+}
+
+enum commit_state transaction_commit_advance(struct shard *shard, struct transaction *transaction) {
+    transaction->is_asking = true;
+    enum commit_state state =
+        is_decided(transaction) ? advance_recorded(shard, transaction) : advance_unrecorded(shard, transaction);
+    transaction->is_asking = false;
+    return state;
+}
+
+/* ---- answers ---- */
+
+static void take_unrecorded(struct shard *shard, struct transaction *transaction, const struct result *result) {
     if (result->outcome == OUTCOME_DONE) {
         transaction->has_written = true;
     } else if (result->outcome == OUTCOME_INDOUBT) {
@@ -210,8 +474,26 @@ void transaction_commit_answered(struct shard *shard, struct transaction_key *ke
         transaction_take_failure(shard, transaction, result);
     } else {
         transaction->must_restart = true; /* nothing was written there */
-        if (result->outcome != OUTCOME_UNCHANGED) {
-            hold_on(key);
+    }
+}
+
+void transaction_commit_answered(struct shard *shard, struct transaction_key *first, const struct result *result) {
+    struct transaction *transaction = first->transaction;
+    const enum commit_stage stage = transaction->commit.stage;
+    if (stage == STAGE_STORING || stage == STAGE_PAUSING || stage == STAGE_MERGING) {
+        transaction->is_in_doubt = result->outcome != OUTCOME_DONE;
+        return;
+    }
+    /* The holder may not have looked at a SETTLE that was too old, and then still has its locks. */
+    bool keeps_locks = result->outcome == OUTCOME_NOREPLICAS || result->outcome == OUTCOME_BUSY;
+    bool is_in_record = stage == STAGE_SETTLING;
+    for (struct transaction_key *key = first; key != NULL && key->commit.batch == first; key = key->next_in_partition) {
+        key->state = keeps_locks ? KEY_HELD : KEY_FREE;
+        if (is_in_record && result->outcome == OUTCOME_DONE && is_changed(key)) {
+            redo_mark_written(transaction->commit.redo, key->commit.entry);
         }
+    }
+    if (!is_in_record || (MUTANT(REDO_RESTARTS) && result->outcome == OUTCOME_UNCHANGED)) {
+        take_unrecorded(shard, transaction, result);
     }
 }

@@ -3,6 +3,7 @@
 #define GRAMME_CORE_TRANSACTIONS_TRANSACTION_KEYS_H
 
 #include "base/blobs.h"
+#include "transactions/commit_state.h"
 #include "transactions/locked_nodes.h"
 #include "transactions/scripting.h"
 #include "transactions/transactions.h"
@@ -33,6 +34,7 @@ struct transaction_key {
     struct partition partition;
     struct buffer changes;
     struct locked_nodes nodes;
+    struct key_commit commit;
     bool takes_away;  /* the first key of a partition only: from any of its keys */
     bool adds;        /* the first key of a partition only: to any of its keys */
     bool is_question; /* `name` is a question to the cluster, as for KEYS, and `held` is its answer */
@@ -79,6 +81,7 @@ struct transaction {
     bool is_in_doubt;
     enum outcome failure; /* DONE: none */
     struct blob detail;
+    struct transaction_commit commit;
 
     struct transfer *transfer;           /* or NULL; it outlives a restart */
     struct list_node with_transfer;      /* in transactions.with_transfers, while it has one */

@@ -136,7 +136,7 @@ static void end(struct shard *shard, struct transaction *transaction, const stru
     struct result told = *result;
     told.object = arena_copy(&shard->scratch, told.object);
     told.detail = arena_copy(&shard->scratch, told.detail);
-    transaction_unlock_all(shard, transaction);
+    transaction_commit_release(shard, transaction);
     drop_transfer(transaction);
     transaction_keys_free(shard, &transaction->keys);
     transaction_keys_free(shard, &transaction->questions);
@@ -305,7 +305,7 @@ static bool meets_flush(struct shard *shard, const struct transaction *transacti
 
 /* What was written on the copies becomes SETTLEs. False: the transaction has ended. */
 static bool write_changes(struct shard *shard, struct transaction *transaction, uint64_t ran_ns) {
-    if (!ran_for_too_long(transaction, ran_ns)) {
+    if (transaction_commit_has_record(transaction) || !ran_for_too_long(transaction, ran_ns)) {
         transaction->published = blob_copy(&shard->blobs, scripting_published(shard));
         transaction_commit_begin(shard, transaction);
         return true;
@@ -446,6 +446,7 @@ static void begin_anew(struct shard *shard, struct transaction *transaction) {
     transaction->anew = shard_now(shard);
     transaction->flush_words = shard->flush->words;
     transaction_unlock_all(shard, transaction);
+    transaction_commit_reset(shard, transaction);
     forget_thread_answers(shard, transaction);
     blob_give(&shard->blobs, &transaction->published);
     transaction->unasked = list_first(&transaction->keys);
@@ -579,6 +580,7 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
         locked_nodes_clear(&key->nodes);
         key->hold = held.hold;
         key->holder = held.holder;
+        transaction_commit_note_lock(key, &held, result);
         key->state = KEY_HELD;
         transaction->waits_alone = false;
     } else if (result->outcome == OUTCOME_UNCHANGED) {
@@ -718,6 +720,7 @@ void transactions_begin(struct shard *shard, const struct operation *operation, 
     /* Of two that began at the same time neither is older, so the time has some chance in its last bits. */
     transaction->age = (shard_time(shard).value << 8 | (rng_next(&shard->rng) & 0xff)) & INT64_MAX;
     transaction->number = shard->transactions->begun++;
+    transaction_commit_reset(shard, transaction);
     for (size_t i = 0; i < message.key_count; i++) {
         transaction_keys_add(shard, transaction, &transaction->keys,
                              database_stored(message.database, message.keys[i], &shard->scratch));
@@ -734,6 +737,16 @@ void transactions_begin(struct shard *shard, const struct operation *operation, 
     }
     ask_next_keys(shard, transaction);
     go_on(shard, transaction);
+}
+
+uint64_t transactions_oldest_label(const struct shard *shard) {
+    const struct list *all = &shard->transactions->all;
+    uint64_t oldest = UINT64_MAX;
+    for (const struct list_node *node = list_first(all); node != NULL; node = list_next(all, node)) {
+        uint64_t label = CONTAINER_OF(node, struct transaction, all)->commit.label;
+        oldest = label < oldest ? label : oldest;
+    }
+    return oldest;
 }
 
 void transactions_figures(const struct shard *shard, const struct figure_list *list) {

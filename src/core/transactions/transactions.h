@@ -63,6 +63,9 @@ void transactions_transfer_answered(struct shard *shard, uint64_t token, const s
 
 void transactions_on_alarm(struct shard *shard, struct alarm *alarm);
 
+/* The oldest garbage-collection epoch in which a transaction began to lock, or UINT64_MAX if there is none. */
+uint64_t transactions_oldest_label(const struct shard *shard);
+
 /* For people and for monitoring. */
 void transactions_figures(const struct shard *shard, const struct figure_list *list);
 

@@ -478,6 +478,10 @@ void transfer_write_change(struct shard *shard, const struct transfer *transfer,
     buffer_release(&value);
 }
 
+struct dot transfer_staged_dot(const struct transfer *transfer) {
+    return transfer->staged_count > 0 ? transfer->append.first : (struct dot){0, 0};
+}
+
 struct view transfer_reply(struct shard *shard, const struct transfer *transfer) {
     const struct transfer_sources *sources = &transfer->sources;
     uint64_t unstaged;

@@ -58,6 +58,8 @@ struct instant transfer_deadline(const struct transfer *transfer);
 struct view transfer_error(const struct transfer *transfer);
 /* FINISHED: appends the change of the destination (wire/group_message.h), if there is one. */
 void transfer_write_change(struct shard *shard, const struct transfer *transfer, struct buffer *changes);
+/* FINISHED: a dot that the destination has only if the staged tree was installed. Its `n` is 0 if there is no tree. */
+struct dot transfer_staged_dot(const struct transfer *transfer);
 /* FINISHED: the reply of a recipe that is a command, in scratch memory. It is empty for other recipes. */
 struct view transfer_reply(struct shard *shard, const struct transfer *transfer);
 

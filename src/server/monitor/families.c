@@ -89,6 +89,8 @@ static const struct {
     {"gramme_read_repairs", NULL, "Stale replicas updated by read repair"},
     /* What nobody waits for. */
     {"gramme_hints_held", NULL, "Hints: writes that this node stores for replicas that were unreachable"},
+    {"gramme_redo_records_held", NULL, "Redo records that this node keeps for transactions that are being committed"},
+    {"gramme_redo_records_replayed", NULL, "Commits that this node took over because their own node was lost or slow"},
     {"gramme_hints_oldest_ms", NULL, "Upper bound on the age of the oldest hint"},
     {"gramme_hints_delivered", NULL, "Hints handed off to their replicas"},
     {"gramme_uninformed_partitions", NULL, "Partitions that are catching up on this node and may lack data"},

@@ -1,0 +1,80 @@
+#include "coordinator/merge_write.h"
+
+#include "coordinator/commit.h"
+#include "coordinator/key_lock.h"
+#include "coordinator/lifecycle.h"
+#include "coordinator/participants.h"
+#include "replica/collections.h"
+#include "replica/label.h"
+
+/* Returns FOUND, PENDING or an error. */
+static enum storage_status merge_with_copy(struct shard *shard, const struct request *request,
+                                           const struct object *delta, struct copy *ret_copy,
+                                           struct object *ret_merged) {
+    struct view key = request->operation.key;
+    enum storage_status status = replica_load(shard, request->partition, key, ret_copy);
+    if (status != STORAGE_FOUND && status != STORAGE_ABSENT) {
+        return status;
+    }
+    if (!collections_are_involved(&ret_copy->object, delta)) {
+        (void)replica_merged(shard, key, ret_copy, delta, ret_merged);
+        return STORAGE_FOUND;
+    }
+    struct collection_merge merge = {0};
+    status = collections_merge_completely(shard, request->partition, key, ret_copy, delta, &merge);
+    *ret_merged = merge.object;
+    return status;
+}
+
+static void unlock(struct shard *shard, struct view key, struct hybrid_time locked_at) {
+    struct request *holder = key_lock_holder(shard, key);
+    if (holder != NULL && holder->state == REQUEST_LOCKED &&
+        holder->write.version.stamp.time.value == locked_at.value) {
+        request_leave(shard, holder);
+    }
+}
+
+/* A copy that has the delta already is written and sent all the same, since it may be the only one. */
+static void write_delta(struct shard *shard, struct request *request, const struct object *delta) {
+    struct copy copy;
+    struct object merged;
+    enum storage_status status = merge_with_copy(shard, request, delta, &copy, &merged);
+    if (status == STORAGE_PENDING) {
+        request_await_disk(shard, request, WAIT_DISK);
+        return;
+    }
+    if (status != STORAGE_FOUND || !context_fits(&merged.context)) {
+        request_fail(shard, request);
+        return;
+    }
+    const struct view key = arena_copy(&shard->scratch, request->operation.key);
+    const struct hybrid_time locked_at = {(uint64_t)request->operation.addend};
+    request_trace(shard, request, (struct trace_record){.kind = TRACE_REDO_MERGE, .object = delta});
+    replica_trace_stored(shard, key, &merged, false);
+    request->write.arrivals = UINT32_MAX;
+    commit_merged(shard, request, &copy, &merged, delta);
+    unlock(shard, key, locked_at);
+}
+
+void merge_write_begin(struct shard *shard, struct request *request) {
+    struct reader reader = reader_of(request->operation.context);
+    const uint64_t label = read_u64(&reader);
+    const bool is_hint = request_writes_hint(shard, request);
+    struct object sent;
+    struct object delta;
+    request->state = REQUEST_APPLYING;
+    if (!reader_finished(&reader) || !object_decode(request->operation.value, &shard->scratch, &sent) ||
+        object_is_absent(&sent) || !object_is_whole(&sent)) {
+        request_refuse(shard, request, VIEW("ERR internal error: the redo record is malformed"));
+    } else if (label_refuses(shard, label, false) || !floor_leaves(shard, request->operation.key, &sent, &delta)) {
+        /* The transaction ended before an epoch that has passed, or a flush has removed it. */
+        request_finish_with(shard, request, OUTCOME_DONE, "");
+    } else if (label_refuses(shard, label, is_hint) || !label_is_learnt(shard) ||
+               !participants_suffice_to_write(shard, request)) {
+        request_fail(shard, request);
+    } else {
+        delta.mark = is_hint ? label : LABEL_FIRST;
+        clock_observe(&shard->clock, shard_wall(shard), object_greatest_time(&delta));
+        write_delta(shard, request, &delta);
+    }
+}

@@ -1,0 +1,14 @@
+/* OPERATION_MERGE writes one delta of a redo record (transactions/redo.h) to W nodes. The delta has its version
+ * already, so the request reads nothing, takes no lock, and can be repeated at any coordinator.
+ *
+ * The transaction's own lock on the key may still exist here, because it was kept for this write (locks.h). It ends
+ * once the delta is in this node's copy. */
+#ifndef GRAMME_CORE_COORDINATOR_MERGE_WRITE_H
+#define GRAMME_CORE_COORDINATOR_MERGE_WRITE_H
+
+#include "coordinator/request.h"
+
+/* Starts the request, or starts it again after it has waited for the disk. */
+void merge_write_begin(struct shard *shard, struct request *request);
+
+#endif

@@ -1,0 +1,15 @@
+/* What would keep a lock holder from writing its key. It reports this in one byte, as the context of its answer to a
+ * HOLD, because a transaction cannot be refused any more once it has stored a redo record. */
+#ifndef GRAMME_CORE_COORDINATOR_WRITE_OBSTACLE_H
+#define GRAMME_CORE_COORDINATOR_WRITE_OBSTACLE_H
+
+#define MEMORY_SHORT_DETAIL "BUSY the node is short of memory; nothing was done"
+
+enum write_obstacle {
+    OBSTACLE_NONE,
+    OBSTACLE_MEMORY, /* this and the next stop only writes that make the key larger */
+    OBSTACLE_DISK,
+    OBSTACLE_QUORUM,
+};
+
+#endif

@@ -1,0 +1,305 @@
+#include "replica/redo_log.h"
+
+#include "base/mutant.h"
+#include "links/lane.h"
+#include "replica/label.h"
+#include "shared/shard_state.h"
+#include "shared/token.h"
+
+/* A transaction gets two deadlines to drop its record, and this long for each further piece. */
+enum { PATIENCE_DEADLINES = 2, PATIENCE_MS_PER_PIECE = 1000 };
+enum { SCAN_RECORDS_MAX = 64, SCAN_BYTES_MAX = 4 * 1024 * 1024 };
+
+struct owed_answer {
+    struct map_node node;
+    struct origin origin;
+    enum outcome outcome;
+};
+
+static uint64_t hash_of(struct redo_id id) {
+    return hash64(view_of(&id, sizeof(id)), 0);
+}
+
+static struct blob *pieces_of(const struct kept_redo *record) {
+    return (struct blob *)(void *)record->pieces.data;
+}
+
+static bool is_complete(const struct kept_redo *record) {
+    return record->pieces_held == record->piece_count;
+}
+
+static struct kept_redo *find(const struct shard *shard, struct redo_id id) {
+    for (struct map_node *node = map_first(&shard->redo_log->by_id, hash_of(id)); node != NULL; node = map_next(node)) {
+        struct kept_redo *record = CONTAINER_OF(node, struct kept_redo, node);
+        if (redo_id_equal(record->id, id)) {
+            return record;
+        }
+    }
+    return NULL;
+}
+
+/* The result is valid until shard->record is used again. */
+static struct view storage_key(struct shard *shard, struct redo_id id, uint32_t index) {
+    buffer_clear(&shard->record);
+    redo_id_encode(&shard->record, id);
+    write_u32(&shard->record, index);
+    return buffer_view(&shard->record);
+}
+
+static void postpone(struct shard *shard, struct kept_redo *record) {
+    uint64_t patience_ms = (uint64_t)PATIENCE_DEADLINES * shard->options.deadline_ms +
+                           (uint64_t)PATIENCE_MS_PER_PIECE * (record->piece_count - 1);
+    record->due = instant_after_ms(shard_now(shard), patience_ms);
+}
+
+static struct kept_redo *add_record(struct shard *shard, const struct redo_header *header, struct partition partition) {
+    struct redo_log *log = shard->redo_log;
+    struct kept_redo *record = pool_take(&log->record_pool);
+    record->id = header->id;
+    record->partition = partition;
+    record->label = header->label;
+    record->durability = header->durability;
+    record->piece_count = header->piece_count;
+    record->pieces = blob_take(&shard->blobs, header->piece_count * sizeof(struct blob));
+    memset(record->pieces.data, 0, record->pieces.size);
+    record->sender = shard->self;
+    map_insert(&log->by_id, &record->node, hash_of(header->id));
+    list_push_back(&log->records, &record->link);
+    /* A flush must remove all of the record's writes or none, even if the transaction's node has lost its clock. */
+    clock_observe(&shard->clock, shard_wall(shard), header->latest);
+    return record;
+}
+
+/* Returns NULL if the piece does not fit the other pieces with its id. */
+static struct kept_redo *keep(struct shard *shard, const struct redo_piece *piece, struct view bytes,
+                              struct partition partition) {
+    struct kept_redo *record = find(shard, piece->header.id);
+    record = record != NULL ? record : add_record(shard, &piece->header, partition);
+    if (record->piece_count != piece->header.piece_count || record->partition.value != partition.value) {
+        return NULL;
+    }
+    if (pieces_of(record)[piece->index].size == 0) {
+        pieces_of(record)[piece->index] = blob_copy(&shard->blobs, bytes);
+        record->pieces_held++;
+    }
+    return record;
+}
+
+static void forget(struct shard *shard, struct kept_redo *record) {
+    for (uint32_t i = 0; i < record->piece_count; i++) {
+        blob_give(&shard->blobs, &pieces_of(record)[i]);
+    }
+    blob_give(&shard->blobs, &record->pieces);
+    map_remove(&shard->redo_log->by_id, &record->node);
+    list_remove(&record->link);
+    pool_give(&shard->redo_log->record_pool, record);
+}
+
+/* The deletion needs no fsync. A record that returns after a crash is replayed, which changes nothing, and the
+ * deletion is durable before an epoch passes that could make it harmful (repair/fence.c). */
+static void drop(struct shard *shard, struct kept_redo *record) {
+    struct storage *storage = &shard->options.storage;
+    enum durability durability = record->durability == DURABILITY_SYNC ? DURABILITY_INTERVAL : record->durability;
+    for (uint32_t i = 0; i < record->piece_count; i++) {
+        (void)storage->remove(storage->self, STORAGE_HINTS, storage_redo_of(record->partition),
+                              storage_key(shard, record->id, i), durability, 0);
+    }
+    shard_trace_redo(shard, TRACE_REDO_DROPPED, record->id.run, record->id.number);
+    forget(shard, record);
+}
+
+void redo_log_drop(struct shard *shard, struct redo_id id) {
+    struct kept_redo *record = find(shard, id);
+    if (record != NULL) {
+        drop(shard, record);
+    }
+}
+
+/* ---- storing ---- */
+
+/* A node that is leaving the cluster reports in the last phase that it keeps nothing, and then exits. */
+static bool takes_records(const struct shard *shard) {
+    bool is_about_to_exit = ring_is_leaving(shard->ring, shard->self) && ring_phase(shard->ring) == RING_SETTLING;
+    return ring_is_awaited(shard->ring, shard->self) && !is_about_to_exit && !shard->is_rolled_back &&
+           !shard->has_failed_store;
+}
+
+static void store(struct shard *shard, const struct redo_piece *piece, struct view bytes, const struct origin *origin,
+                  struct partition partition) {
+    struct storage *storage = &shard->options.storage;
+    struct kept_redo *record = keep(shard, piece, bytes, partition);
+    if (record == NULL) {
+        origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS, "");
+        return;
+    }
+    record->sender = origin->source.lane != NULL ? origin->source.lane->peer->member : shard->self;
+    postpone(shard, record);
+    enum outcome outcome = is_complete(record) ? OUTCOME_DONE : OUTCOME_UNCHANGED;
+    if (outcome == OUTCOME_DONE) {
+        shard_trace_redo(shard, TRACE_REDO_STORED, record->id.run, record->id.number);
+    }
+    /* A piece that is here already is written again. Writes become durable in order, so the answer covers them all. */
+    uint64_t token = write_token(WRITE_REDO, shard->next_request++);
+    enum storage_status status =
+        storage->write(storage->self, STORAGE_HINTS, storage_redo_of(partition),
+                       storage_key(shard, record->id, piece->index), bytes, record->durability, token);
+    if (status == STORAGE_PENDING && !MUTANT(REDO_ACK_BEFORE_DURABLE)) {
+        struct owed_answer *answer = pool_take(&shard->redo_log->answer_pool);
+        answer->origin = *origin;
+        answer->outcome = outcome;
+        map_insert(&shard->redo_log->answers, &answer->node, token);
+        return;
+    }
+    origin_answer_outcome(shard, origin, status == STORAGE_ERROR ? OUTCOME_NOREPLICAS : outcome, "");
+}
+
+void redo_log_serve(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                    struct partition partition) {
+    struct redo_piece piece;
+    struct redo_id id;
+    if (operation->offset == REDO_DROP && redo_id_decode(operation->value, &id)) {
+        redo_log_drop(shard, id);
+        origin_answer_outcome(shard, origin, OUTCOME_DONE, "");
+    } else if (operation->offset != REDO_STORE || !redo_piece_decode(operation->value, &piece)) {
+        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, "ERR internal error: the redo record is malformed");
+    } else if (label_refuses(shard, piece.header.label, false)) {
+        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, REDO_IS_STALE);
+    } else if (!takes_records(shard)) {
+        origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS, "");
+    } else {
+        store(shard, &piece, operation->value, origin, partition);
+    }
+}
+
+void redo_log_on_written(struct shard *shard, uint64_t token, bool is_durable) {
+    struct map_node *node = map_first(&shard->redo_log->answers, token);
+    if (node == NULL) {
+        return;
+    }
+    const struct owed_answer answer = *CONTAINER_OF(node, struct owed_answer, node);
+    map_remove(&shard->redo_log->answers, node);
+    pool_give(&shard->redo_log->answer_pool, CONTAINER_OF(node, struct owed_answer, node));
+    origin_answer_outcome(shard, &answer.origin, is_durable ? answer.outcome : OUTCOME_NOREPLICAS, "");
+}
+
+/* ---- the scan after a start ---- */
+
+static bool has_scanned_all(const struct shard *shard) {
+    return shard->redo_log->scanned_partitions == ring_partition_count(shard->ring);
+}
+
+static struct partition scanned_partition(const struct redo_log *log) {
+    return (struct partition){(uint16_t)log->scanned_partitions};
+}
+
+void redo_log_tick(struct shard *shard) {
+    struct redo_log *log = shard->redo_log;
+    struct storage *storage = &shard->options.storage;
+    while (!has_scanned_all(shard) && shard_of_partition(shard, scanned_partition(log)) != shard->options.shard_index) {
+        log->scanned_partitions++;
+    }
+    if (!has_scanned_all(shard) && !log->is_scanning) {
+        log->is_scanning =
+            storage->scan(storage->self, STORAGE_HINTS, storage_redo_of(scanned_partition(log)), log->scan_from,
+                          UINT64_MAX, SCAN_RECORDS_MAX, SCAN_BYTES_MAX, scan_token(SCAN_REDO, 0)) == STORAGE_PENDING;
+    }
+}
+
+void redo_log_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
+                         uint32_t count, bool is_end, uint64_t next_hash) {
+    struct redo_log *log = shard->redo_log;
+    struct storage *storage = &shard->options.storage;
+    const struct partition partition = scanned_partition(log);
+    struct view *damaged = ARENA_ARRAY(&shard->scratch, struct view, count);
+    uint32_t damaged_count = 0;
+    log->is_scanning = false;
+    if (status == STORAGE_ERROR) {
+        return;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        struct redo_piece piece;
+        if (records[i].status != STORAGE_FOUND || !redo_piece_decode(records[i].record, &piece) ||
+            keep(shard, &piece, records[i].record, partition) == NULL) {
+            damaged[damaged_count++] = arena_copy(&shard->scratch, records[i].key);
+        }
+    }
+    for (uint32_t i = 0; i < damaged_count; i++) {
+        (void)storage->remove(storage->self, STORAGE_HINTS, storage_redo_of(partition), damaged[i], DURABILITY_INTERVAL,
+                              0);
+    }
+    log->scanned_partitions += is_end ? 1 : 0;
+    log->scan_from = is_end ? 0 : next_hash;
+    redo_log_tick(shard);
+}
+
+/* ---- replays ---- */
+
+void redo_log_peer_lost(struct shard *shard, struct member_index member) {
+    struct list *records = &shard->redo_log->records;
+    for (struct list_node *node = list_first(records); node != NULL; node = list_next(records, node)) {
+        struct kept_redo *record = CONTAINER_OF(node, struct kept_redo, link);
+        if (member_index_equal(record->sender, member) && !peer_still_answers(shard, member, record->partition)) {
+            record->due = shard_now(shard);
+        }
+    }
+}
+
+const struct kept_redo *redo_log_take_due(struct shard *shard) {
+    struct redo_log *log = shard->redo_log;
+    struct list_node *next;
+    for (struct list_node *node = list_first(&log->records); node != NULL; node = next) {
+        struct kept_redo *record = CONTAINER_OF(node, struct kept_redo, link);
+        next = list_next(&log->records, node);
+        if (record->due.ns > shard_now(shard).ns) {
+            continue;
+        }
+        if (is_complete(record) && !MUTANT(REDO_NEVER_REPLAYED)) {
+            postpone(shard, record);
+            return record;
+        }
+        if (record->partition.value < log->scanned_partitions) { /* otherwise the scan may find the other pieces */
+            drop(shard, record);
+        }
+    }
+    return NULL;
+}
+
+struct redo_piece redo_log_piece(const struct kept_redo *record, uint32_t index) {
+    struct redo_piece piece;
+    bool is_valid = redo_piece_decode(blob_view(&pieces_of(record)[index]), &piece);
+    ENSURE(is_valid);
+    return piece;
+}
+
+uint64_t redo_log_oldest_label(const struct shard *shard) {
+    const struct list *records = &shard->redo_log->records;
+    uint64_t oldest = has_scanned_all(shard) ? UINT64_MAX : 0;
+    for (const struct list_node *node = list_first(records); node != NULL; node = list_next(records, node)) {
+        uint64_t label = CONTAINER_OF(node, struct kept_redo, link)->label;
+        oldest = label < oldest ? label : oldest;
+    }
+    return oldest;
+}
+
+void redo_log_init(struct shard *shard) {
+    struct redo_log *log = shard->redo_log;
+    map_init(&log->by_id, 64);
+    list_init(&log->records);
+    pool_init(&log->record_pool, sizeof(struct kept_redo), 64);
+    map_init(&log->answers, 64);
+    pool_init(&log->answer_pool, sizeof(struct owed_answer), 64);
+    bool must_scan = shard->options.may_have_redo_records && !MUTANT(REDO_FORGOTTEN_AT_BOOT);
+    log->scanned_partitions = must_scan ? 0 : ring_partition_count(shard->ring);
+}
+
+void redo_log_release(struct shard *shard) {
+    struct redo_log *log = shard->redo_log;
+    struct list_node *node;
+    while ((node = list_first(&log->records)) != NULL) {
+        forget(shard, CONTAINER_OF(node, struct kept_redo, link));
+    }
+    map_release(&log->by_id);
+    pool_release(&log->record_pool);
+    map_release(&log->answers);
+    pool_release(&log->answer_pool);
+}

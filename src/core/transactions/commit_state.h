@@ -1,0 +1,41 @@
+/* What a transaction and its keys remember about their commit (transaction_commit.h). */
+#ifndef GRAMME_CORE_TRANSACTIONS_COMMIT_STATE_H
+#define GRAMME_CORE_TRANSACTIONS_COMMIT_STATE_H
+
+#include "base/identity.h"
+#include "base/list.h"
+#include "coordinator/write_obstacle.h"
+#include "version/clock.h"
+
+struct redo;
+struct transaction_key;
+
+enum commit_stage {
+    STAGE_PREPARING,
+    STAGE_UNRECORDED, /* without a redo record; all others have one */
+    STAGE_STORING,
+    STAGE_INSTALLING, /* the destination of a transfer, on which the record depends */
+    STAGE_SETTLING,
+    STAGE_PAUSING,
+    STAGE_MERGING,
+};
+
+struct transaction_commit {
+    enum commit_stage stage;
+    struct redo *redo;      /* or NULL */
+    struct list_node *next; /* the first key whose batch has not been sent */
+    uint64_t label;         /* the garbage-collection epoch before the first key was locked */
+    struct instant locking_since;
+    enum write_obstacle obstacle; /* that one of the changes would meet at its lock holder */
+    bool is_too_large;            /* one key's change does not fit into a message */
+};
+
+struct key_commit {
+    enum write_obstacle obstacle;        /* as its lock holder has reported */
+    struct hybrid_time locked_at;        /* the timestamp that its lock was granted with */
+    uint32_t entry;                      /* in the redo record */
+    uint64_t fingerprint;                /* of the result that the transaction has computed */
+    const struct transaction_key *batch; /* the first key of the SETTLE that it was sent in */
+};
+
+#endif
