@@ -156,6 +156,11 @@ static void rig_watch_disk(void *context, const char *what, struct view key, str
     struct rig *rig = context;
     line_begin(rig, "disk");
     print_format(&rig->log, "%s ", what);
+    if (!storage_holds_keys(disk_record(&rig->disk, key)->partition)) {
+        print_format(&rig->log, "redo record");
+        line_end(rig);
+        return;
+    }
     line_of_key(rig, key);
     if (bytes.size > 0) {
         struct hint_owners owners;

@@ -193,6 +193,7 @@ static void print_operation(struct rig *rig, struct view body) {
     print_format(&rig->log, "operation %s ", verb_of(&message.operation));
     if (message.operation.kind == OPERATION_SETTLE) {
         print_settled(rig, message.operation.value);
+        print_format(&rig->log, message.operation.offset == SETTLE_DECIDED ? ", decided" : "");
     } else if (message.operation.key.size > 0) {
         line_of_key(rig, message.operation.key);
     }
@@ -200,7 +201,8 @@ static void print_operation(struct rig *rig, struct view body) {
     print_format(&rig->log, may_wait ? ", alone" : "");
     bool is_text = message.operation.kind != OPERATION_KEYSPACES && message.operation.kind != OPERATION_USERS &&
                    message.operation.kind != OPERATION_RESTORE && message.operation.kind != OPERATION_LIST &&
-                   message.operation.kind != OPERATION_THREAD && message.operation.kind != OPERATION_SETTLE;
+                   message.operation.kind != OPERATION_THREAD && message.operation.kind != OPERATION_SETTLE &&
+                   message.operation.kind != OPERATION_REDO && message.operation.kind != OPERATION_MERGE;
     if (is_text && message.operation.value.size > 0) {
         print_format(&rig->log, " ");
         print_bytes(&rig->log, message.operation.value);

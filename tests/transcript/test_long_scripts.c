@@ -4,7 +4,8 @@
 #define SET_BOTH "redis.call('set',KEYS[1],'v')redis.call('set',KEYS[2],'w')return'both'"
 
 static struct rig *alone(void) {
-    struct rig *rig = rig_new((struct rig_options){.members = 1, .replicas = 1, .read_quorum = 1, .write_quorum = 1});
+    struct rig *rig = rig_new((struct rig_options){
+        .protocol = PROTOCOL_WITH_REDO - 1, .members = 1, .replicas = 1, .read_quorum = 1, .write_quorum = 1});
     rig_key(rig, "i", "A");
     rig_key(rig, "j", "A");
     assert_int_not_equal(rig_partition(rig, "i").value, rig_partition(rig, "j").value);

@@ -11,6 +11,7 @@
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 #include "transactions/atomic_batch.h"
+#include "transactions/redo.h"
 #include "transactions/transactions.h"
 
 #include <stdio.h>
@@ -345,6 +346,28 @@ static void forget_old_questions(struct rig *rig) {
     }
 }
 
+/* A redo record is retried until the peers take it and its deltas. */
+static void finish_redo_records(struct soak *soak) {
+    struct rig *rig = soak->rig;
+    for (uint32_t i = 1; i < rig->options.members; i++) {
+        rig->is_silent[i] = false;
+        peer_returns(rig, (char)('A' + i));
+    }
+    for (int round = 0; round < 1000 && !list_empty(&rig->shard->redos->all); round++) {
+        rig->asked_count = 0;
+        pass_ms(rig, 100);
+        for (size_t i = 0; i < rig->asked_count; i++) {
+            disk_done(rig);
+            if (rig->asked[i].kind == MESSAGE_PUT || rig->asked[i].kind == MESSAGE_OPERATION) {
+                give_answer(rig, &rig->asked[i], rig->asked[i].kind == MESSAGE_PUT ? "stored" : "done");
+            }
+        }
+        rig_forget(rig);
+    }
+    assert_true(list_empty(&rig->shard->redos->all));
+    pass_ms(rig, REPLY_MS);
+}
+
 static void run(uint64_t seed, struct rig_options options) {
     struct soak soak = {.rig = rig_new(options)};
     struct rig *rig = soak.rig;
@@ -369,6 +392,7 @@ static void run(uint64_t seed, struct rig_options options) {
     for (int i = 0; i < RIG_CLIENTS; i++) {
         assert_int_equal(soak.answered[i], soak.sent[i]);
     }
+    finish_redo_records(&soak);
     assert_int_equal(rig->shard->coordinator->requests.size, 0);
     assert_int_equal(rig->shard->coordinator->key_locks.size, 0);
     assert_int_equal(rig->shard->atomic_batches->map.size, 0);

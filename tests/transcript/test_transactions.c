@@ -22,6 +22,14 @@ static void client_executes(struct rig *rig, const char *first, const char *seco
     client(rig, "EXEC");
 }
 
+/* The redo record of a transaction whose first key is k reaches its two keepers. */
+static void record_is_stored(struct rig *rig) {
+    says(rig, "disk: write redo record", "B: operation store-redo k, hopped");
+    disk_done(rig);
+    says_nothing(rig);
+    answer(rig, 'B', "done");
+}
+
 /* ---- EXEC ---- */
 
 static void exec_reads_its_keys_and_writes_them_in_one_step(void **state) {
@@ -62,10 +70,10 @@ static void rename_is_a_transaction(void **state) {
     rig_free(rig);
 }
 
-/* The destination loses two values and gains one. */
+/* A member that runs 0.2.0 can keep no redo record. The destination loses two values and gains one. */
 static void rename_over_a_larger_key_deletes_its_source_last(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new((struct rig_options){.protocol = PROTOCOL_WITH_REDO - 1});
     rig_key(rig, "j", "BCA");
     disk_holds(rig, "k", "b1=v");
     client(rig, "RENAME k j");
@@ -89,12 +97,14 @@ static void a_key_that_another_serves_is_held_there(void **state) {
     says(rig, "B: read k", "B: operation hold j, hopped");
     answer(rig, 'B', "absent");
     answer(rig, 'B', "held b1=v, next b2");
-    says(rig, "disk: write k a1=y", "B: put k a1=y", "B: operation settle j append w, hopped", "C: put k a1=y");
+    record_is_stored(rig);
+    says(rig, "disk: write k a1=y", "B: put k a1=y", "B: operation settle j append w, decided, hopped",
+         "C: put k a1=y");
     disk_done(rig);
     answer(rig, 'B', "stored");
     says_nothing(rig);
     answer(rig, 'B', "done");
-    says(rig, "client: [:1, :2]");
+    says(rig, "disk: remove redo record", "B: operation drop-redo k, hopped", "client: [:1, :2]");
     rig_free(rig);
 }
 
@@ -146,7 +156,9 @@ static void who_is_refused_a_key_lets_go_and_waits_for_it_alone(void **state) {
     answer(rig, 'B', "held b1=v, next b2");
     says(rig, "B: read k");
     answer(rig, 'B', "same");
-    says(rig, "disk: write k a2=zy", "B: put k a2=zy", "B: operation settle j append w, hopped", "C: put k a2=zy");
+    record_is_stored(rig);
+    says(rig, "disk: write k a2=zy", "B: put k a2=zy", "B: operation settle j append w, decided, hopped",
+         "C: put k a2=zy");
     rig_free(rig);
 }
 
@@ -271,13 +283,15 @@ static void what_a_flush_came_between_begins_anew(void **state) {
     answer(rig, 'B', "absent");
     rig_forget(rig);
     answer(rig, 'B', "held absent, next b2");
-    says(rig, "disk: write k a1=y", "B: put k a1=y", "B: operation settle j append w, hopped", "C: put k a1=y");
+    record_is_stored(rig);
+    says(rig, "disk: write k a1=y", "B: put k a1=y", "B: operation settle j append w, decided, hopped",
+         "C: put k a1=y");
     rig_free(rig);
 }
 
 static void what_was_written_in_part_is_in_doubt(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = rig_new((struct rig_options){.protocol = PROTOCOL_WITH_REDO - 1});
     rig_key(rig, "j", "BCA");
     client_executes(rig, "APPEND k y", "APPEND j w");
     answer(rig, 'B', "absent");
@@ -574,6 +588,8 @@ static void a_hold_ends_with_its_askers_link(void **state) {
     client(rig, "SET k v");
     says_nothing(rig);
     peer_dies(rig, 'B');
+    says_nothing(rig); /* a keeper may yet send the transaction's delta */
+    pass_ms(rig, 300);
     says(rig, "disk: write k aa1=v", "C: put k aa1=v, name what you keep");
     peer_returns(rig, 'B');
     pass_ms(rig, 100);
@@ -795,12 +811,13 @@ static void a_script_that_uses_another_key_is_run_again_with_both(void **state) 
     says(rig, "B: read k", "B: read j"); /* nothing was written */
     answer(rig, 'B', "absent");
     answer(rig, 'B', "absent");
+    record_is_stored(rig);
     says(rig, "disk: write k a1=y", "disk: write j aa1=w", "B: put k a1=y", "B: put j aa1=w", "C: put k a1=y",
          "C: put j aa1=w");
     disk_done(rig);
     answer(rig, 'B', "stored");
     answer(rig, 'B', "stored");
-    says(rig, "client: 11");
+    says(rig, "disk: remove redo record", "B: operation drop-redo k, hopped", "client: 11");
     rig_free(rig);
 }
 
