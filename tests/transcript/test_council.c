@@ -54,13 +54,13 @@ static void started_again_it_abstains_still(void **state) {
     buffer_append_view(&promise, buffer_view(&rig->disk.promise));
     rig_free(rig);
     rig = rig_new((struct rig_options){.promise = buffer_view(&promise), .stays_alone = true});
-    assert_true(rig->shard->council->abstains);
+    assert_true(rig->shard->council->paxos.is_wiped);
     assert_false(roster_has_heard(rig->shard));
     comes_up(rig, 1);
     assert_true(roster_has_heard(rig->shard));
-    assert_true(rig->shard->council->abstains);
+    assert_true(rig->shard->council->paxos.is_wiped);
     comes_up(rig, 2);
-    assert_false(rig->shard->council->abstains);
+    assert_false(rig->shard->council->paxos.is_wiped);
     buffer_release(&promise);
     rig_free(rig);
 }

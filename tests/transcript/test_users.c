@@ -5,7 +5,7 @@
 
 /* What a voter answers to the proposal that is under way. */
 static void votes(struct rig *rig, char peer, enum consensus_kind kind) {
-    const struct consensus *machine = &rig->shard->users->machine;
+    const struct consensus *machine = &rig->shard->users->paxos.machine;
     struct consensus_word word = {.kind = kind, .version = machine->version, .ballot = machine->proposer.ballot};
     struct buffer frames;
     buffer_init(&frames);

@@ -4,51 +4,12 @@
 #include "members/roster.h"
 #include "members/rules.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
 
 enum { ENTRY_EVENTS_MOST = 64, ENTRY_BYTES_MOST = 64 * 1024 };
 
-/* ---- the machine's port ---- */
+/* ---- what Paxos reports ---- */
 
-static void port_send(void *self, struct member_index to, const struct consensus_word *word) {
-    struct shard *shard = self;
-    struct buffer *output = lane_first_output(shard, to);
-    if (output != NULL) {
-        message_encode_consensus(output, word);
-    }
-}
-
-static void port_keep(void *self, uint64_t number, const struct consensus_state *state) {
-    struct shard *shard = self;
-    struct storage *storage = &shard->options.storage;
-    struct buffer bytes;
-    uint64_t token = write_token(WRITE_COUNCIL, number);
-    buffer_init(&bytes);
-    consensus_state_write(&bytes, state);
-    enum storage_status status =
-        storage->remember_membership(storage->self, STORAGE_MEMBERSHIP_PROMISE, buffer_view(&bytes), token);
-    buffer_release(&bytes);
-    if (status == STORAGE_FOUND) {
-        shard->council->kept_at_once = number;
-    } else if (status != STORAGE_PENDING) {
-        shard->council->has_failed = true;
-    }
-}
-
-/* After each call of the machine, which may not be called from within: what memory keeps is kept at once. */
-static void settle(struct shard *shard) {
-    struct council *council = shard->council;
-    while (council->kept_at_once != 0 || council->has_failed) {
-        uint64_t number = council->kept_at_once;
-        bool has_failed = council->has_failed;
-        council->kept_at_once = 0;
-        council->has_failed = false;
-        consensus_kept(&council->machine, number, !has_failed);
-    }
-}
-
-static void port_chosen(void *self, uint64_t version, struct view entry) {
-    struct shard *shard = self;
+static void on_chosen(struct shard *shard, uint64_t version, struct view entry) {
     ENSURE(version == roster_version(shard));
     bool follows = roster_chosen(shard, entry);
     ENSURE(follows); /* whoever proposed it had tried it */
@@ -75,8 +36,7 @@ static bool was_chosen(struct shard *shard) {
     return is_same;
 }
 
-static void port_ended(void *self) {
-    struct shard *shard = self;
+static void on_proposal_ended(struct shard *shard) {
     if (!shard->council->is_proposing) {
         return;
     }
@@ -88,19 +48,27 @@ static void port_ended(void *self) {
     }
 }
 
-static void port_peer_is_behind(void *self, struct member_index peer, uint64_t version) {
-    struct shard *shard = self;
+static void on_peer_behind(struct shard *shard, struct member_index peer, uint64_t version) {
     struct buffer *output = lane_first_output(shard, peer);
     if (output != NULL) {
         roster_tell(shard, output, version);
     }
 }
 
-static void port_is_behind(void *self, struct member_index peer, uint64_t version) {
-    (void)self;
-    (void)peer;
-    (void)version; /* it was told so, and tells what is missing here */
+static bool has_reported(const struct shard *shard, struct member_index member) {
+    return member_set_has(&shard->council->heard, member);
 }
+
+static const struct paxos_subject membership_log = {
+    .promise_record = STORAGE_MEMBERSHIP_PROMISE,
+    .write_owner = WRITE_COUNCIL,
+    .seed = UINT64_C(0x636f756e63696c),
+    .encode = message_encode_consensus,
+    .on_chosen = on_chosen,
+    .on_peer_behind = on_peer_behind,
+    .on_proposal_ended = on_proposal_ended,
+    .has_reported = has_reported,
+};
 
 /* ---- life ---- */
 
@@ -112,14 +80,7 @@ static void advance(struct shard *shard) {
             voters[count++] = (struct member_index){index};
         }
     }
-    consensus_advance(&shard->council->machine, roster_version(shard), voters, count);
-}
-
-/* The next start must know it too: the log, which is kept only from now on, would make it an old store. */
-static void keep_abstention(struct shard *shard, uint64_t below) {
-    struct consensus_state nothing = {.version = below};
-    port_keep(shard, 0, &nothing);
-    settle(shard);
+    paxos_host_advance(&shard->council->paxos, roster_version(shard), voters, count);
 }
 
 bool council_has_forgotten(const struct shard_options *options) {
@@ -130,83 +91,47 @@ bool council_has_forgotten(const struct shard_options *options) {
 
 void council_log_is_to_be_kept(struct shard *shard) {
     struct council *council = shard->council;
-    if (council->abstains && !council->abstention_is_kept) {
-        keep_abstention(shard, COUNCIL_ABSTAINS_FROM_ALL);
+    if (council->paxos.is_wiped && !council->abstention_is_kept) {
+        paxos_host_store_abstention(&council->paxos, COUNCIL_ABSTAINS_FROM_ALL);
         council->abstention_is_kept = true;
     }
 }
 
-static void trust(struct shard *shard) {
+static void try_rejoin(struct shard *shard) {
     struct council *council = shard->council;
-    uint32_t missing = 0;
-    for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
-        struct member_index member = {index};
-        bool is_other = ring_is_awaited(shard->ring, member) && !member_index_equal(member, shard->self);
-        missing += is_other && !member_set_has(&council->heard, member) ? 1 : 0;
+    bool is_in_progress = council->is_being_chosen && council->greatest == roster_version(shard);
+    if (paxos_host_try_rejoin(&council->paxos, council->greatest, is_in_progress)) {
+        paxos_host_store_abstention(&council->paxos, council->paxos.machine.abstain_below);
     }
-    if (!council->abstains || missing > 0) {
-        return;
-    }
-    council->abstains = false;
-    bool may_be_chosen = council->is_being_chosen && council->greatest == roster_version(shard);
-    if (!may_be_chosen || consensus_needs_all(&council->machine)) {
-        consensus_abstain_no_more(&council->machine);
-    } else {
-        consensus_abstain_below(&council->machine, council->greatest + 1);
-    }
-    keep_abstention(shard, council->machine.abstain_below);
 }
 
 void council_init(struct shard *shard) {
     struct council *council = shard->council;
-    struct consensus_port port = {
-        .self = shard,
-        .send = port_send,
-        .keep = port_keep,
-        .chosen = port_chosen,
-        .ended = port_ended,
-        .peer_is_behind = port_peer_is_behind,
-        .is_behind = port_is_behind,
-    };
-    struct consensus_options options = {
-        .self = shard->self,
-        .id = ring_member(shard->ring, shard->self)->id,
-        .run = shard->options.run,
-        .seed = shard->options.seed ^ UINT64_C(0x636f756e63696c),
-    };
-    struct consensus_state kept;
-    bool has_forgotten = council_has_forgotten(&shard->options);
-    bool has_kept = consensus_state_read(shard->options.promise, &kept) && !has_forgotten;
     if (!shard_is_first(shard)) {
         return;
     }
-    consensus_init(&council->machine, port, &shard->blobs, &options, has_kept ? &kept : NULL, shard_now(shard));
+    bool has_forgotten = council_has_forgotten(&shard->options);
+    paxos_host_init(&council->paxos, shard, &membership_log, has_forgotten ? (struct view){0} : shard->options.promise);
     shard->options.promise = (struct view){0}; /* lent for the start alone */
     if (has_forgotten) {
-        council->abstains = true;
+        council->paxos.is_wiped = true;
         council->abstention_is_kept = shard->options.log_is_kept;
         council->greatest = roster_version(shard);
-        consensus_abstain_below(&council->machine, roster_version(shard) + 1);
     }
     advance(shard);
-    trust(shard);
+    try_rejoin(shard);
 }
 
 void council_release(struct shard *shard) {
     if (shard_is_first(shard)) {
-        consensus_release(&shard->council->machine);
+        paxos_host_release(&shard->council->paxos);
     }
 }
 
 void council_adopt(struct shard *shard) {
-    struct council *council = shard->council;
-    if (!shard_is_first(shard)) {
-        return;
+    if (shard_is_first(shard)) {
+        advance(shard);
     }
-    if (council->abstains) {
-        consensus_abstain_below(&council->machine, roster_version(shard) + 1);
-    }
-    advance(shard);
 }
 
 void council_beat(struct shard *shard) {
@@ -214,11 +139,11 @@ void council_beat(struct shard *shard) {
     if (!shard_is_first(shard)) {
         return;
     }
-    trust(shard); /* members may have been excused */
-    consensus_tick(&council->machine, shard_now(shard));
-    settle(shard);
+    try_rejoin(shard); /* members may have been excused */
+    consensus_tick(&council->paxos.machine, shard_now(shard));
+    paxos_host_finish_writes(&council->paxos);
     if (council->is_proposing && shard_now(shard).ns >= council->until.ns) {
-        consensus_withdraw(&council->machine);
+        consensus_withdraw(&council->paxos.machine);
         answer(shard, OUTCOME_REFUSED,
                "NOREPLICAS too few members were reachable to agree on the change in time. It may still take effect: "
                "check 'gramme cluster status' before you retry");
@@ -228,7 +153,7 @@ void council_beat(struct shard *shard) {
 /* ---- words ---- */
 
 bool council_is_agreeing(const struct shard *shard) {
-    return shard_is_first(shard) && consensus_is_under_way(&shard->council->machine);
+    return shard_is_first(shard) && consensus_is_under_way(&shard->council->paxos.machine);
 }
 
 void council_greeted(struct shard *shard, struct member_index member, const struct message_hello *hello,
@@ -238,7 +163,7 @@ void council_greeted(struct shard *shard, struct member_index member, const stru
         return;
     }
     if (is_new_run) {
-        consensus_forget(&council->machine, member);
+        consensus_forget(&council->paxos.machine, member);
         member_set_remove(&council->heard, member);
     }
     if (hello->shard_index != 0) {
@@ -251,23 +176,18 @@ void council_greeted(struct shard *shard, struct member_index member, const stru
     council->is_being_chosen =
         council->is_being_chosen || (hello->is_agreeing && hello->membership == council->greatest);
     member_set_add(&council->heard, member);
-    trust(shard);
+    try_rejoin(shard);
 }
 
 void council_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
     struct consensus_word word;
-    /* What a process that has ended sent, and comes late, may have been answered by one that forgot it since. */
-    bool is_present =
-        source->lane != NULL && source->lane->link != NULL && source->lane->link->run == source->lane->peer->run;
-    if (shard_is_first(shard) && is_present && message_decode_consensus(kind, body, &word)) {
-        consensus_receive(&shard->council->machine, source->lane->peer->member, &word, shard_now(shard));
-        settle(shard);
+    if (shard_is_first(shard) && message_decode_consensus(kind, body, &word)) {
+        paxos_host_receive(&shard->council->paxos, source, &word);
     }
 }
 
 void council_on_durable(struct shard *shard, uint64_t token, bool is_durable) {
-    consensus_kept(&shard->council->machine, token_number(token), is_durable);
-    settle(shard);
+    paxos_host_on_durable(&shard->council->paxos, token, is_durable);
 }
 
 /* ---- proposals ---- */
@@ -307,12 +227,12 @@ static const char *begin(struct shard *shard, const struct membership_event *eve
     council->is_proposing = true;
     council->is_asked = false;
     council->until = instant_after_ms(shard_now(shard), 10000);
-    if (!consensus_propose(&council->machine, blob_view(&council->entry), shard_now(shard))) {
+    if (!consensus_propose(&council->paxos.machine, blob_view(&council->entry), shard_now(shard))) {
         council->is_proposing = false;
         blob_give(&shard->blobs, &council->entry);
         return "the members are voting on another membership change; nothing was done. Retry shortly";
     }
-    settle(shard);
+    paxos_host_finish_writes(&council->paxos);
     return NULL;
 }
 

@@ -1,25 +1,18 @@
-/* The council: how the members choose the log's next entry. It ties the consensus machine (members/consensus.h) to the
- * node's first shard: words go by the lanes of first shards, what an acceptor promised goes to the store, and what was
- * chosen to the roster.
+/* Membership Paxos: how the members choose the next entry of the membership log. paxos_host.h runs the protocol.
  *
  *      an operator's change, or the next phase of a move --> propose --> chosen by a majority of the voters --> roster
  *
- * A voter whose store is new may have voted in an earlier life, and forgotten it: for the entry after any version that
- * somebody knows. So it abstains until every awaited member has greeted it, and then from the entry after the greatest
- * version that any of them knew, but for two cases. Nothing is being chosen: then nothing that it may have promised
- * counts for anybody any more, since whoever greets a new process drops what the one before said. Or there are two
- * voters, of whom the other one remembers.
+ * Members report their version to a wiped voter in the handshake, and say whether the next entry is in progress. If no
+ * member says so, the voter need not abstain: a member that meets a new process drops the votes of the old one. The
+ * abstention is stored with the log, so that a wiped voter still abstains after another crash.
  *
- * All this outlives the process: with the log it keeps that it abstains, and how far. (Found by a seed: a member was
- * wiped, then crashed once more, and voted.)
- *
- * What is not excluded: an ACCEPT that reached the one that was wiped and is still on its way to another voter when all
- * have greeted, from a process that lives on. It would take a disk that is lost and a node that is back within the five
- * seconds for which a link may be silent. Asking all others for a promise before the first vote would close that. */
+ * One case is not excluded: an ACCEPT has reached the wiped voter, and is still on its way to another voter when all
+ * handshakes are over. That needs a lost disk and a restart within the five seconds for which a link may be silent.
+ * Asking all other voters for a promise before the first vote would exclude it. */
 #ifndef GRAMME_CORE_MEMBERS_COUNCIL_H
 #define GRAMME_CORE_MEMBERS_COUNCIL_H
 
-#include "members/consensus.h"
+#include "members/paxos_host.h"
 #include "shared/driver.h"
 #include "shared/origin.h"
 
@@ -32,11 +25,8 @@ struct message_hello;
 
 /* First shards only. */
 struct council {
-    struct consensus machine;
-    uint64_t kept_at_once;   /* a promise that was durable as soon as it was written; 0: none */
-    bool has_failed;         /* the store takes no promise */
-    bool abstains;           /* from everything: it has not heard from all yet */
-    bool abstention_is_kept; /* the store says so */
+    struct paxos_host paxos;
+    bool abstention_is_kept; /* the store says that this voter is wiped */
     struct member_set heard; /* while it abstains: members that have greeted this process */
     uint64_t greatest;       /* version that one of them knew ... */
     bool is_being_chosen;    /* ... and the entry after it was under way */

@@ -79,7 +79,7 @@ void users_keep(struct shard *shard) {
     buffer_init(&bytes);
     write_u8(&bytes, KEPT_FORMAT);
     write_varint(&bytes, users->version);
-    write_varint(&bytes, users->is_new ? CONSENSUS_VERSION_MOST : users->machine.abstain_below);
+    write_varint(&bytes, users->paxos.is_wiped ? CONSENSUS_VERSION_MOST : users->paxos.machine.abstain_below);
     write_bytes(&bytes, blob_view(&users->record));
     users->is_writing = true;
     users->wanted = users->version;
@@ -167,7 +167,7 @@ static void tell_again(struct shard *shard) {
 }
 
 static struct message_users_known known_here(const struct shard *shard) {
-    return (struct message_users_known){shard->users->version, users_whole(shard), shard->users->is_new};
+    return (struct message_users_known){shard->users->version, users_whole(shard), shard->users->paxos.is_wiped};
 }
 
 static void say_known(struct shard *shard, struct member_index member) {
@@ -232,12 +232,12 @@ static bool is_current(const struct shard *shard) {
     const struct users *users = shard->users;
     uint32_t heard = 0;
     struct member_index voter = {0};
-    for (; member_set_next(&users->machine.voters, &voter); voter.value++) {
+    for (; member_set_next(&users->paxos.machine.voters, &voter); voter.value++) {
         bool is_self = member_index_equal(voter, shard->self);
         const struct message_users_known *known = is_self ? &users->told : users_known_of(shard, voter);
         heard += known != NULL && !known->is_new && known->version <= users->version ? 1 : 0;
     }
-    return heard >= users->machine.quorum;
+    return heard >= users->paxos.machine.quorum;
 }
 
 static void confirm(struct shard *shard) {
@@ -367,7 +367,7 @@ void users_init(struct shard *shard) {
 
 void users_release(struct shard *shard) {
     if (shard_is_first(shard)) {
-        consensus_release(&shard->users->machine);
+        paxos_host_release(&shard->users->paxos);
     }
 }
 

@@ -2,7 +2,7 @@
  * users/table.h's; here it is bytes with a version.
  *
  * Version 0 is that of each node's configuration. Every later one is chosen by the members, with the machine that
- * chooses the entries of the membership log (members/consensus.h), but of whose values only the latest is kept:
+ * chooses the entries of the membership log (members/paxos_host.h), but of whose values only the latest is kept:
  *
  *      OPERATION_USERS --> WAITING --applied to the latest table--> PROPOSED --chosen--> SPREADING --> DONE
  *      at any node            ^                                        |
@@ -37,7 +37,7 @@
 #define GRAMME_CORE_MEMBERS_USERS_H
 
 #include "base/figure.h"
-#include "members/consensus.h"
+#include "members/paxos_host.h"
 #include "shared/driver.h"
 #include "shared/origin.h"
 #include "wire/users_message.h"
@@ -83,12 +83,9 @@ struct users {
     struct blob record; /* encoded; of version 0 the table alone */
 
     /* First shards only. */
-    struct consensus machine;
-    uint64_t kept_at_once; /* a promise that was durable as soon as it was written; 0: none */
-    bool has_failed;       /* the store takes no promise */
-    bool is_new;           /* its store, or it lost its disk: it may have voted and forgotten it */
-    bool is_writing;       /* the table, ... */
-    uint64_t wanted;       /* ... of this version */
+    struct paxos_host paxos;
+    bool is_writing; /* the table, ... */
+    uint64_t wanted; /* ... of this version */
     uint64_t durable;
     uint64_t of_shards[LIMIT_SHARDS]; /* the versions that they go by */
     struct message_users_known told;  /* to all */

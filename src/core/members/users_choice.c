@@ -3,7 +3,6 @@
 #include "links/lane.h"
 #include "members/users.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
 #include "users/table.h"
 
 static const char too_old[] =
@@ -13,71 +12,41 @@ static const char needs_all[] =
 static const char too_many[] =
     "BUSY too many ACL changes are in progress on this node; nothing was done. Retry shortly";
 
-/* ---- the machine's port ---- */
+/* ---- what Paxos reports ---- */
 
-static void note_offered(struct shard *shard) {
-    struct users *users = shard->users;
-    bool is_own = users->machine.proposer.adopted.counter == 0;
-    for (uint32_t index = 0; is_own && index < USERS_CHANGES_MOST; index++) {
-        struct users_request *change = &users->changes[index];
+static void on_offered(struct shard *shard) {
+    for (uint32_t index = 0; index < USERS_CHANGES_MOST; index++) {
+        struct users_request *change = &shard->users->changes[index];
         change->is_offered = change->is_offered || change->state == USERS_PROPOSED;
     }
 }
 
-static void port_send(void *self, struct member_index to, const struct consensus_word *word) {
-    struct shard *shard = self;
-    struct buffer *output = lane_first_output(shard, to);
-    if (output == NULL) {
-        return;
-    }
-    if (word->kind == MESSAGE_CONSENSUS_ACCEPT) {
-        note_offered(shard);
-    }
-    message_encode_consensus_of_users(output, word);
-}
-
-static void port_keep(void *self, uint64_t number, const struct consensus_state *state) {
-    struct shard *shard = self;
-    struct storage *storage = &shard->options.storage;
-    struct buffer bytes;
-    uint64_t token = write_token(WRITE_USERS_PROMISE, number);
-    buffer_init(&bytes);
-    consensus_state_write(&bytes, state);
-    enum storage_status status =
-        storage->remember_membership(storage->self, STORAGE_MEMBERSHIP_USERS_PROMISE, buffer_view(&bytes), token);
-    buffer_release(&bytes);
-    if (ballot_compare(state->accepted, shard->users->machine.proposer.ballot) == 0) {
-        note_offered(shard); /* to this voter, who may be the only one */
-    }
-    if (status == STORAGE_FOUND) {
-        shard->users->kept_at_once = number;
-    } else if (status != STORAGE_PENDING) {
-        shard->users->has_failed = true;
-    }
-}
-
-/* Who counted the votes tells the others; they tell how far they are. */
-static void port_chosen(void *self, uint64_t version, struct view entry) {
-    struct shard *shard = self;
+static void on_chosen(struct shard *shard, uint64_t version, struct view entry) {
     ENSURE(version == shard->users->version);
     users_adopt(shard, version + 1, entry);
     users_tell_all(shard);
 }
 
-static void port_ended(void *self) {
-    (void)self; /* users_choice_advance() looks what became of it */
-}
-
-static void port_peer_is_behind(void *self, struct member_index peer, uint64_t version) {
+/* Only the latest table is kept, so the peer's version does not matter. */
+static void on_peer_behind(struct shard *shard, struct member_index peer, uint64_t version) {
     (void)version;
-    users_tell_member(self, peer);
+    users_tell_member(shard, peer);
 }
 
-static void port_is_behind(void *self, struct member_index peer, uint64_t version) {
-    (void)self;
-    (void)peer;
-    (void)version; /* it was told so, and tells what is missing here */
+static bool has_reported(const struct shard *shard, struct member_index member) {
+    return users_known_of(shard, member) != NULL;
 }
+
+static const struct paxos_subject table_of_users = {
+    .promise_record = STORAGE_MEMBERSHIP_USERS_PROMISE,
+    .write_owner = WRITE_USERS_PROMISE,
+    .seed = UINT64_C(0x7573657273),
+    .encode = message_encode_consensus_of_users,
+    .on_chosen = on_chosen,
+    .on_peer_behind = on_peer_behind,
+    .on_offered = on_offered,
+    .has_reported = has_reported,
+};
 
 /* ---- voters ---- */
 
@@ -118,7 +87,7 @@ static uint32_t find_voters(const struct shard *shard, struct member_index voter
 }
 
 void users_choice_seat(struct shard *shard) {
-    struct consensus *machine = &shard->users->machine;
+    struct consensus *machine = &shard->users->paxos.machine;
     struct member_index voters[LIMIT_MEMBERS];
     struct member_set wanted;
     uint32_t quorum;
@@ -202,7 +171,7 @@ static bool add_change(struct shard *shard, struct view bytes, struct users_requ
 static uint32_t voters_in_reach(const struct shard *shard) {
     uint32_t count = 0;
     struct member_index voter = {0};
-    for (; member_set_next(&shard->users->machine.voters, &voter); voter.value++) {
+    for (; member_set_next(&shard->users->paxos.machine.voters, &voter); voter.value++) {
         count += member_index_equal(voter, shard->self) || peer_first_is_reachable(shard, voter) ? 1 : 0;
     }
     return count;
@@ -249,7 +218,7 @@ static void propose(struct shard *shard, struct users_request *change) {
     } else {
         change->state = USERS_PROPOSED;
         change->base = shard->users->version;
-        if (!consensus_propose(&shard->users->machine, buffer_view(&record), shard_now(shard))) {
+        if (!consensus_propose(&shard->users->paxos.machine, buffer_view(&record), shard_now(shard))) {
             change->state = USERS_WAITING;
         }
     }
@@ -261,10 +230,11 @@ static void propose(struct shard *shard, struct users_request *change) {
 static bool propose_next(struct shard *shard) {
     struct users *users = shard->users;
     struct users_request *change = change_in(users, USERS_WAITING);
-    if (change == NULL || change_in(users, USERS_PROPOSED) != NULL || users->machine.proposer.phase != CONSENSUS_IDLE) {
+    if (change == NULL || change_in(users, USERS_PROPOSED) != NULL ||
+        users->paxos.machine.proposer.phase != CONSENSUS_IDLE) {
         return false;
     }
-    if (voters_in_reach(shard) >= users->machine.quorum) {
+    if (voters_in_reach(shard) >= users->paxos.machine.quorum) {
         propose(shard, change);
         return change->state != USERS_WAITING;
     }
@@ -299,8 +269,8 @@ static void look_what_was_chosen(struct shard *shard) {
     if (has_mark(shard, change->mark)) {
         change->state = USERS_SPREADING;
         change->version = users->version;
-        change->electors = users->machine.voters;
-        change->quorum = users->machine.quorum;
+        change->electors = users->paxos.machine.voters;
+        change->quorum = users->paxos.machine.quorum;
     } else if (change->is_offered && users->version - change->base > USERS_MARKS) {
         change->until = (struct instant){0}; /* nobody knows any more: the next look ends it, in doubt */
     } else {
@@ -309,23 +279,23 @@ static void look_what_was_chosen(struct shard *shard) {
     }
 }
 
-void users_choice_advance(struct shard *shard, uint64_t version_before) {
-    struct users *users = shard->users;
-    struct consensus *machine = &users->machine;
+static void advance(struct shard *shard) {
     struct member_index voters[LIMIT_MEMBERS];
     uint32_t quorum;
+    uint32_t count = find_voters(shard, voters, &quorum);
+    paxos_host_advance(&shard->users->paxos, shard->users->version, voters, count);
+    users_choice_seat(shard);
+}
+
+/* Version 1 needs every member's vote, so a node that does not remember voting for it is new or was wiped. */
+void users_choice_advance(struct shard *shard, uint64_t version_before) {
+    struct paxos_host *paxos = &shard->users->paxos;
     look_what_was_chosen(shard);
-    bool has_missed_first = version_before == 0 && machine->acceptor.accepted.counter == 0;
-    users->is_new = users->is_new || has_missed_first;
-    if (has_missed_first) {
+    if (version_before == 0 && paxos->machine.acceptor.accepted.counter == 0) {
+        paxos->is_wiped = true;
         users_send_clients_away(shard);
     }
-    uint32_t count = find_voters(shard, voters, &quorum);
-    consensus_advance(machine, users->version, voters, count);
-    users_choice_seat(shard);
-    if (users->is_new) {
-        consensus_abstain_below(machine, users->version + 1);
-    }
+    advance(shard);
 }
 
 /* ---- the end of a change ---- */
@@ -356,7 +326,7 @@ static bool all_in_reach_have(const struct shard *shard, uint64_t version) {
 }
 
 static bool has_spread(const struct shard *shard, const struct users_request *change) {
-    const struct consensus *machine = &shard->users->machine;
+    const struct consensus *machine = &shard->users->paxos.machine;
     if (MUTANT(USERS_UNSPREAD)) {
         return true;
     }
@@ -367,7 +337,7 @@ static bool has_spread(const struct shard *shard, const struct users_request *ch
 
 static void expire(struct shard *shard, struct users_request *change) {
     if (change->state == USERS_PROPOSED) {
-        consensus_withdraw(&shard->users->machine);
+        consensus_withdraw(&shard->users->paxos.machine);
     }
     bool is_certain = !change->is_offered && change->state != USERS_SPREADING;
     end_with(shard, change, is_certain ? OUTCOME_NOQUORUM : OUTCOME_INDOUBT, "");
@@ -384,21 +354,9 @@ static void end_changes(struct shard *shard) {
     }
 }
 
-/* What memory keeps is kept at once, but the machine may not be told so from within. */
-static void tell_kept(struct shard *shard) {
-    struct users *users = shard->users;
-    while (users->kept_at_once != 0 || users->has_failed) {
-        uint64_t number = users->kept_at_once;
-        bool has_failed = users->has_failed;
-        users->kept_at_once = 0;
-        users->has_failed = false;
-        consensus_kept(&users->machine, number, !has_failed);
-    }
-}
-
 void users_choice_settle(struct shard *shard) {
     do {
-        tell_kept(shard);
+        paxos_host_finish_writes(&shard->users->paxos);
         end_changes(shard);
     } while (propose_next(shard));
 }
@@ -406,7 +364,7 @@ void users_choice_settle(struct shard *shard) {
 /* ---- events ---- */
 
 void users_on_promise_durable(struct shard *shard, uint64_t token, bool is_durable) {
-    consensus_kept(&shard->users->machine, token_number(token), is_durable);
+    paxos_host_on_durable(&shard->users->paxos, token, is_durable);
     users_choice_settle(shard);
 }
 
@@ -426,38 +384,15 @@ void users_begin(struct shard *shard, const struct operation *operation, const s
 
 void users_choice_receive(struct shard *shard, const struct source *source, const struct consensus_word *word) {
     struct users_record record;
-    /* What a process that has ended sent, and comes late, may have been answered by one that forgot it since. */
-    bool is_present = source->lane->link != NULL && source->lane->link->run == source->lane->peer->run;
-    if (is_present && (word->entry.size == 0 || users_record_decode(word->entry, &record))) {
-        consensus_receive(&shard->users->machine, source->lane->peer->member, word, shard_now(shard));
-    }
-}
-
-/* Every member has told how far it is: nothing that this voter may have promised is of a later version. */
-static void trust(struct shard *shard) {
-    struct users *users = shard->users;
-    for (uint16_t index = 0; users->is_new && index < ring_member_count(shard->ring); index++) {
-        struct member_index member = {index};
-        if (!member_index_equal(member, shard->self) && ring_is_awaited(shard->ring, member) &&
-            users_known_of(shard, member) == NULL) {
-            return;
-        }
-    }
-    if (!users->is_new) {
-        return;
-    }
-    users->is_new = false;
-    if (consensus_needs_all(&users->machine)) {
-        consensus_abstain_no_more(&users->machine);
-    } else {
-        consensus_abstain_below(&users->machine, users->version + 1);
+    if (word->entry.size == 0 || users_record_decode(word->entry, &record)) {
+        paxos_host_receive(&shard->users->paxos, source, word);
     }
 }
 
 /* The members have changed, or one of them may not vote on this version. */
 static void renew(struct shard *shard) {
     struct users *users = shard->users;
-    bool is_abstaining = !users->is_new && users->machine.abstain_below > users->version;
+    bool is_abstaining = !users->paxos.is_wiped && users->paxos.machine.abstain_below > users->version;
     if (users->version == 0 || change_in(users, USERS_WAITING) != NULL || change_in(users, USERS_PROPOSED) != NULL ||
         (users_are_seated(shard) && !is_abstaining)) {
         users->unseated_since = (struct instant){0};
@@ -474,37 +409,19 @@ static void renew(struct shard *shard) {
 }
 
 void users_choice_beat(struct shard *shard) {
-    consensus_tick(&shard->users->machine, shard_now(shard));
-    trust(shard);
+    consensus_tick(&shard->users->paxos.machine, shard_now(shard));
+    /* Members do not report whether a change is in progress, so a wiped voter must assume that one is. */
+    (void)paxos_host_try_rejoin(&shard->users->paxos, shard->users->version, true);
     renew(shard);
     users_choice_settle(shard);
 }
 
 void users_choice_init(struct shard *shard, struct view promise, uint64_t abstains_below) {
-    struct users *users = shard->users;
-    struct consensus_port port = {
-        .self = shard,
-        .send = port_send,
-        .keep = port_keep,
-        .chosen = port_chosen,
-        .ended = port_ended,
-        .peer_is_behind = port_peer_is_behind,
-        .is_behind = port_is_behind,
-    };
-    struct consensus_options options = {
-        .self = shard->self,
-        .id = ring_member(shard->ring, shard->self)->id,
-        .run = shard->options.run,
-        .seed = shard->options.seed ^ UINT64_C(0x7573657273),
-    };
-    struct consensus_state kept;
-    struct member_index voters[LIMIT_MEMBERS];
-    uint32_t quorum;
-    bool has_kept = consensus_state_read(promise, &kept);
-    users->is_new = abstains_below == CONSENSUS_VERSION_MOST;
-    consensus_init(&users->machine, port, &shard->blobs, &options, has_kept ? &kept : NULL, shard_now(shard));
-    uint32_t count = find_voters(shard, voters, &quorum);
-    consensus_advance(&users->machine, users->version, voters, count);
-    users_choice_seat(shard);
-    consensus_abstain_below(&users->machine, users->is_new ? users->version + 1 : abstains_below);
+    struct paxos_host *paxos = &shard->users->paxos;
+    paxos_host_init(paxos, shard, &table_of_users, promise);
+    paxos->is_wiped = abstains_below == CONSENSUS_VERSION_MOST;
+    advance(shard);
+    if (!paxos->is_wiped) {
+        consensus_abstain_below(&paxos->machine, abstains_below);
+    }
 }
