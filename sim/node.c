@@ -450,6 +450,8 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .tree_step_bytes = cluster->options.tree_step_bytes,
         .long_write_elements = cluster->options.long_write_elements,
         .long_task_rest_ns = LONG_TASK_REST_NS,
+        /* Where writes count as long early, transactions are suspended after every few commands too. */
+        .script_slice_us = cluster->options.long_write_elements < 64 ? 15 : 0,
         .scan_records = cluster->options.scan_records,
         .answers_for_cluster = true,
         .deadline_ms = cluster->options.deadline_ms,

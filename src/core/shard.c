@@ -57,8 +57,8 @@
 #include "replica/trees.h"
 #include "shared/shard_state.h"
 #include "transactions/atomic_batch.h"
+#include "transactions/runners.h"
 #include "transactions/script.h"
-#include "transactions/scripting.h"
 #include "transactions/transactions.h"
 #include "users/password.h"
 #include "core/steps.h"
@@ -180,6 +180,10 @@ static bool port_all_speak(void *self, uint16_t protocol) {
     return lanes_all_speak(self, protocol);
 }
 
+static bool port_kill_scripts(void *self) {
+    return runners_kill_scripts(self);
+}
+
 static void shard_open_front(struct shard *shard) {
     struct front_options options = {
         .deadline_ms = shard->options.deadline_ms,
@@ -191,6 +195,7 @@ static void shard_open_front(struct shard *shard) {
         .slow_us = shard->options.slow_us,
         .slow_most = shard->options.slow_most,
         .latency_threshold_ms = shard->options.latency_threshold_ms,
+        .script_time_limit_ms = shard->options.script_time_limit_ms,
         .max_pipelined = shard->options.max_pipelined,
         .reply_bytes = shard->load.budget.reply_bytes,
         .command_bytes = shard->load.budget.command_bytes,
@@ -221,6 +226,7 @@ static void shard_open_front(struct shard *shard) {
         .placement = cluster_view_placement,
         .publish = publish_spread,
         .show = publish_show,
+        .kill_scripts = port_kill_scripts,
         .script_log = shard->options.driver.script_log,
     };
     shard->front = front_new(options, port);
@@ -312,7 +318,7 @@ struct whole {
     struct waits waits;
     struct held_replies held_replies;
     struct item_leases item_leases;
-    struct scripting scripting;
+    struct runners runners;
     struct atomic_batches atomic_batches;
     struct bundle bundle;
     struct transactions transactions;
@@ -368,7 +374,7 @@ static struct shard *take_whole(struct arena *permanent) {
     shard->waits = &whole->waits;
     shard->held_replies = &whole->held_replies;
     shard->item_leases = &whole->item_leases;
-    shard->scripting = &whole->scripting;
+    shard->runners = &whole->runners;
     shard->atomic_batches = &whole->atomic_batches;
     shard->bundle = &whole->bundle;
     shard->transactions = &whole->transactions;
@@ -431,7 +437,7 @@ static struct shard_calls calls_up(void) {
                                 .settle = atomic_batch_begin,
                                 .atomic_batch_continues = atomic_batch_continue,
                                 .apply_script = script_apply,
-                                .scripts_ended = scripting_forget,
+                                .scripts_ended = script_end_batch,
                                 .list = census_asked,
                                 .record_dropped = catch_ups_abandon,
                                 .generation_stored = staging_on_stored,
@@ -531,6 +537,7 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
 }
 
 void shard_free(struct shard *shard) {
+    transactions_release(shard); /* first, because suspended scripts run to their end */
     front_free(shard->front);
     lanes_release(shard);
     router_release(shard);
@@ -538,10 +545,8 @@ void shard_free(struct shard *shard) {
     waits_release(shard);
     held_replies_release(shard->held_replies);
     item_leases_release(shard);
-    scripting_release(shard);
     atomic_batches_release(shard);
     bundle_release(shard);
-    transactions_release(shard);
     redos_release(shard);
     redo_log_release(shard);
     conversions_release(shard);

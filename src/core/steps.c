@@ -95,6 +95,7 @@ static void shard_beat(struct shard *shard) {
     reaper_beat(shard);
     conversions_beat(shard);
     delegation_tick(shard);
+    coordinator_tick(shard);
     item_leases_tick(shard, router_route);
     flush_beat(shard);
     flush_sweep_beat(shard);
@@ -160,6 +161,7 @@ void shard_tick(struct shard *shard, struct moment moment) {
             held_replies_on_alarm(shard, alarm);
             break;
         case ALARM_TRANSACTION:
+        case ALARM_LOCK_LEASES:
             transactions_on_alarm(shard, alarm);
             break;
         case ALARM_REDO:

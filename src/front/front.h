@@ -85,6 +85,8 @@ struct front_port {
     void (*show)(void *self, uint32_t thread, struct view line);
     /* redis.log() of a script that a client of this front ran, with Redis' level. NULL: there is no log. */
     void (*script_log)(int level, struct view text);
+    /* SCRIPT KILL: stops this thread's long scripts, and returns whether there were any. NULL: it runs none. */
+    bool (*kill_scripts)(void *self);
     /* GRAMME.EXPLAIN: placement as known here; the front gathers the replicas' records through INSPECT operations to
      * each of the nodes that this lists. Returns their number. */
     size_t (*placement)(void *self, struct view key, struct placement *ret_placement);
@@ -105,6 +107,7 @@ struct front_options {
     int64_t slow_us;               /* a command that takes so long goes into the slow log; negative: none does */
     uint32_t slow_most;            /* entries that are kept */
     uint32_t latency_threshold_ms; /* of LATENCY's events; 0: none */
+    uint32_t script_time_limit_ms; /* busy-reply-threshold, until CONFIG SET changes it */
     struct token_secrets secrets;
 };
 
@@ -166,6 +169,11 @@ void front_report_log(struct front *front, int level, struct view text);
 void front_report_finish(struct front *front, struct buffer *reply, size_t start, size_t max_bytes);
 /* There is one that the arguments name. */
 bool front_has_command(const struct front *front, const struct view *arguments, size_t count);
+/* The stored names of the keys that a call names, in the arena. The call must have passed front_call()'s checks. */
+struct view *front_keys_of_call(const struct front *front, const struct front_call *called, struct arena *arena,
+                                size_t *ret_count);
+/* busy-reply-threshold; 0: no limit. */
+uint32_t front_script_time_limit_ms(const struct front *front);
 /* A user with such rights may run it. */
 bool front_permits(struct front *front, struct session *session, struct view rights, const struct view *arguments,
                    size_t count);
@@ -174,6 +182,7 @@ bool front_permits(struct front *front, struct session *session, struct view rig
 void front_take_counts(struct front *front, struct front *from, bool counts);
 /* The same of error replies. */
 void front_take_errors(struct front *front, struct front *from);
+void front_drop_errors(struct front *from);
 /* The table of users (users/table.h) is this from now on, unless one as new is known. Closes the sessions of users who
  * are gone or off, or whose password was taken away. */
 void front_take_users(struct front *front, uint64_t version, struct view table);

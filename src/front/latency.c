@@ -14,6 +14,7 @@ void latency_init(struct front *front) {
     latency->slow_us = front->options.slow_us;
     latency->slow_most = front->options.slow_most;
     latency->threshold_ms = front->options.latency_threshold_ms;
+    latency->script_ms = front->options.script_time_limit_ms;
     list_init(&latency->slow);
     buffer_init(&latency->text);
     pool_init(&latency->slow_pool, sizeof(struct slow_entry), ENTRIES_PER_SLAB);
@@ -116,15 +117,17 @@ void latency_tell_slow(const struct front *front, struct buffer *text) {
 /* ---- settings ---- */
 
 const struct latency_bounds latency_settings[LATENCY_SETTINGS] = {
-    [LATENCY_SLOW_US] = {"slowlog-log-slower-than", -1, INT64_MAX},
-    [LATENCY_SLOW_MOST] = {"slowlog-max-len", 0, SLOW_MOST},
-    [LATENCY_THRESHOLD_MS] = {"latency-monitor-threshold", 0, INT32_MAX},
+    [LATENCY_SLOW_US] = {"slowlog-log-slower-than", -1, INT64_MAX, NULL},
+    [LATENCY_SLOW_MOST] = {"slowlog-max-len", 0, SLOW_MOST, NULL},
+    [LATENCY_THRESHOLD_MS] = {"latency-monitor-threshold", 0, INT32_MAX, NULL},
+    [LATENCY_SCRIPT_MS] = {"busy-reply-threshold", 0, INT32_MAX, "lua-time-limit"},
 };
 
 int64_t latency_get(const struct front *front, enum latency_setting setting) {
     const struct latency *latency = &front->latency;
     return setting == LATENCY_SLOW_US     ? latency->slow_us
            : setting == LATENCY_SLOW_MOST ? latency->slow_most
+           : setting == LATENCY_SCRIPT_MS ? latency->script_ms
                                           : latency->threshold_ms;
 }
 
@@ -137,7 +140,14 @@ void latency_set(struct front *front, enum latency_setting setting, int64_t numb
         drop_what_is_too_much(front);
     } else if (setting == LATENCY_THRESHOLD_MS) {
         latency->threshold_ms = (uint32_t)number;
+    } else if (setting == LATENCY_SCRIPT_MS) {
+        latency->script_ms = (uint32_t)number;
+        latency->script_ms_was_set = true;
     }
+}
+
+uint32_t front_script_time_limit_ms(const struct front *front) {
+    return front->latency.script_ms;
 }
 
 /* ---- histograms ---- */
@@ -308,6 +318,10 @@ void front_take_errors(struct front *front, struct front *from) {
         count_of(&front->latency, view_of_string(error->name))->count += error->count;
         front->statistics.errors += error->count;
     }
+    latency_forget_errors(from);
+}
+
+void front_drop_errors(struct front *from) {
     latency_forget_errors(from);
 }
 

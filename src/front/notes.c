@@ -116,7 +116,8 @@ static const struct command_note table[] = {
      "Empties the caches of all reachable nodes. An unreachable node keeps its scripts."},
     {"script|exists", "O(N) for N digests", "Finds a script that is cached on any reachable node, as `EVALSHA` does."},
     {"script|load", "O(N) for a script of N bytes", "Sends the script to all reachable nodes."},
-    {"script|kill", ONE, NOTE_NONE},
+    {"script|kill", ONE,
+     "Stops every script that has run for at least 10 ms, on all reachable nodes. A stopped script writes nothing."},
     {"script|debug", ONE, NOTE_NONE},
     {"function|flush", ONE, NOTE_NONE},
     {"function|list", ONE, NOTE_NONE},
@@ -276,7 +277,8 @@ static const struct command_note table[] = {
     {"info", ONE, "Has the Redis fields that apply to Gramme, plus fields that start with `gramme_`."},
     {"config|get", SETTINGS, NOTE_NONE},
     {"config|set", ONE,
-     "Changes `slowlog-log-slower-than`, `slowlog-max-len` and `latency-monitor-threshold` until the node stops. "
+     "Changes `busy-reply-threshold`, `slowlog-log-slower-than`, `slowlog-max-len` and `latency-monitor-threshold` "
+     "until the node stops. "
      "Setting `tls-cert-file`, `tls-key-file` or `tls-ca-cert-file` to its current value reloads the certificates. "
      "Other settings need a restart, except keyspaces, which `GRAMME.KEYSPACE` changes."},
     {"config|resetstat", ONE, NOTE_NONE},

@@ -4,6 +4,7 @@
 
 #include "front/commands/commands.h"
 #include "front/users.h"
+#include "ring/database.h"
 
 static bool is_one_of(const struct command *command, const char *const *names, size_t count) {
     bool is_one = false;
@@ -87,6 +88,21 @@ void front_describe_node_as(struct front *front, const struct front *of_clients)
 
 bool front_has_command(const struct front *front, const struct view *arguments, size_t count) {
     return command_named(front, arguments, count) != NULL;
+}
+
+struct view *front_keys_of_call(const struct front *front, const struct front_call *called, struct arena *arena,
+                                size_t *ret_count) {
+    const struct command *command = command_named(front, called->arguments, called->count);
+    struct view *keys = ARENA_ARRAY(arena, struct view, called->count);
+    size_t at = 0;
+    *ret_count = 0;
+    while (*ret_count < called->count && (at = command_next_key(command, called->arguments, called->count, at)) != 0) {
+        struct view key = database_stored(*called->database, called->arguments[at], arena);
+        if (key.size <= LIMIT_KEY_BYTES) {
+            keys[(*ret_count)++] = key;
+        }
+    }
+    return keys;
 }
 
 bool front_permits(struct front *front, struct session *session, struct view rights, const struct view *arguments,

@@ -123,6 +123,9 @@ static bool asked_of_scripts(struct front *front, uint8_t kind, struct reader *q
     case THREAD_TEXTS_KNOWN:
         lookup_tell_known(front, question, answer);
         return true;
+    case THREAD_KILL_SCRIPTS:
+        write_u8(answer, front->port.kill_scripts != NULL && front->port.kill_scripts(front->port.self) ? 1 : 0);
+        return true;
     default:
         return false;
     }

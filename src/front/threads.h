@@ -28,6 +28,7 @@ enum thread_question {
     THREAD_TEXTS_KNOWN, /* names: a byte for each, 1 if the text is there */
     THREAD_DENIALS,     /* what users were refused (denials.h) */
     THREAD_DENIALS_RESET,
+    THREAD_KILL_SCRIPTS, /* u8 1 if there were any; from PROTOCOL_WITH_LONG_SCRIPTS on */
 };
 
 /* The session came by the port whose clients know one address: what it asks is answered for the whole cluster. The

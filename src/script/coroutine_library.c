@@ -38,7 +38,9 @@ static int resume(lua_State *lua, lua_State *other, int count) {
     }
     lua_xmove(lua, other, count);
     lua_setlevel(lua, other); /* they share the C stack, and its limit */
+    machine_update_hook(other);
     int result = lua_resume(other, count);
+    machine_update_hook(lua);
     if (result != 0 && result != LUA_YIELD) {
         lua_xmove(other, lua, 1);
         machine_pass_on(lua);

@@ -16,8 +16,8 @@ int script_open_bits(lua_State *lua);
 /* To be called between two scripts in one state: one's settings of `cjson` are not there in the next. */
 void script_renew_libraries(lua_State *lua);
 
-/* Counts work done in C, in steps that take as long as an instruction of Lua: a loop around one call on a large value
- * would never meet the limit otherwise. May raise an error, but not yield. */
+/* Counts work done in C, in steps that take as long as an instruction of Lua, so that the script can be suspended or
+ * stopped during that work. May raise an error, but not yield a coroutine. */
 void script_spend(lua_State *lua, size_t steps);
 
 #endif

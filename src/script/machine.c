@@ -2,17 +2,17 @@
 
 #include "script/libraries.h"
 #include "script/string_interning.h"
+#include "wire/limit_errors.h"
 
 #include <stdlib.h>
 
 enum {
-    STEPS_A_CALL = 500, /* between two calls of the hook */
-    STEPS_A_CALL_LEAST = 10,
-    BYTES_A_CALL = 50 * 1000 * 1000, /* one instruction may copy or compare all that there is */
-    LARGE_BYTES = 1024 * 1024,
-    OVERDRAFT_STEPS = SCRIPT_STEPS_MOST / 8, /* past the limit, after which even small allocations fail */
-    MARKED_BYTES_A_STEP = 256,
-    COLLECT_BYTES = SCRIPT_MEMORY_BYTES_MOST / 8,
+    STEPS_PER_POLL = 500,
+    BYTES_PER_POLL = 8 * 1024 * 1024, /* one instruction may compare or parse the longest string */
+    KEPT_ANSWER_BYTES = 1024 * 1024,
+    BLOCK_HEADER_BYTES = 1024,
+    COLLECTOR_STEP_KIB = 16,
+    COLLECTIONS_NEAR_LIMIT = 8,
     END_LEVELS_MOST = 20,
 };
 
@@ -47,6 +47,44 @@ void machine_charge(struct machine *machine, size_t steps) {
     }
 }
 
+/* The first reason stays. */
+static void note_end(struct machine *machine, const char *error) {
+    if (machine->end == MACHINE_GOES_ON) {
+        machine->end = error != NULL ? MACHINE_ABORTED : MACHINE_INTERRUPTED;
+        machine->error = error;
+    }
+}
+
+static void poll(struct machine *machine) {
+    const struct script_world *world = machine->world;
+    const char *error = NULL;
+    machine->steps_left = STEPS_PER_POLL;
+    if (machine->end == MACHINE_GOES_ON && world->poll != NULL && !world->poll(world->self, &error)) {
+        note_end(machine, error);
+    }
+}
+
+/* The allocator polls too, because Lua's compiler and some instructions allocate a lot without calling the hook. */
+static bool may_grow(struct machine *machine, size_t size, size_t more) {
+    if (size > SCRIPT_BLOCK_BYTES_MAX + BLOCK_HEADER_BYTES) {
+        note_end(machine, LIMIT_ERROR_LUA_VALUE);
+        return false;
+    }
+    if (machine->used_bytes + more > machine->most_bytes) {
+        note_end(machine, LIMIT_ERROR_TRANSACTION_MEMORY);
+        return false;
+    }
+    machine->steps_left -= 1 + (int64_t)(size / MACHINE_BYTES_PER_STEP);
+    if (machine->steps_left >= 0 || machine->end != MACHINE_GOES_ON) {
+        return true;
+    }
+    poll(machine);
+    if (machine->end != MACHINE_GOES_ON) {
+        note_line(machine, machine->lua);
+    }
+    return machine->end == MACHINE_GOES_ON;
+}
+
 /* Lua gives its blocks back in any order and lets them grow, which no pool or arena of ours can do. */
 static void *allocate(void *self, void *old, size_t old_size, size_t size) {
     struct machine *machine = self;
@@ -55,18 +93,9 @@ static void *allocate(void *self, void *old, size_t old_size, size_t size) {
         machine->used_bytes -= old_size;
         return NULL;
     }
-    if (size > old_size) {
-        size_t more = size - old_size;
-        machine_charge(machine, size / MACHINE_BYTES_PER_STEP);
-        if (machine->run != NULL && machine->steps_left < (more > LARGE_BYTES ? 0 : -OVERDRAFT_STEPS)) {
-            machine->end = MACHINE_STEPS; /* the hook would be asked too late */
-            note_line(machine, machine->lua);
-            return NULL;
-        }
-        if (more > machine->most_bytes || machine->used_bytes > machine->most_bytes - more) {
-            machine->end = MACHINE_MEMORY;
-            return NULL;
-        }
+    if (size > old_size && machine->run != NULL && !may_grow(machine, size, size - old_size)) {
+        machine->was_refused_memory = true;
+        return NULL;
     }
     void *bytes = realloc(old, size);
     ENSURE(bytes != NULL);
@@ -75,43 +104,50 @@ static void *allocate(void *self, void *old, size_t old_size, size_t size) {
     return bytes;
 }
 
-/* Lua collects when twice as much is in use as after the last time: too late for a script that holds half of what it
- * may. */
-static void collect(struct machine *machine, lua_State *lua) {
-    machine->steps_left -= (int64_t)(machine->used_bytes / MARKED_BYTES_A_STEP);
-    lua_gc(lua, LUA_GCCOLLECT, 0);
-    size_t next = machine->used_bytes + COLLECT_BYTES;
+/* The cycle that is under way may have marked objects that are garbage by now, so a second one follows. */
+void machine_collect(struct machine *machine, lua_State *lua, const struct script_world *world) {
+    const char *error = NULL;
+    for (int cycles = 0; cycles < 2;) {
+        cycles += lua_gc(lua, LUA_GCSTEP, COLLECTOR_STEP_KIB);
+        if (world->poll != NULL) {
+            (void)world->poll(world->self, &error);
+        }
+    }
+    size_t next = machine->used_bytes + machine->most_bytes / COLLECTIONS_NEAR_LIMIT;
     machine->collect_at_bytes = next < machine->most_bytes / 2 ? machine->most_bytes / 2 : next;
 }
 
-static void set_hook(lua_State *lua, int steps);
-
-static int steps_a_call(const struct machine *machine) {
-    size_t steps = BYTES_A_CALL / (machine->used_bytes + 1);
-    return steps > STEPS_A_CALL ? STEPS_A_CALL : steps < STEPS_A_CALL_LEAST ? STEPS_A_CALL_LEAST : (int)steps;
+static int steps_per_hook(const struct machine *machine) {
+    size_t steps = BYTES_PER_POLL / (machine->longest_string_bytes + 1);
+    return steps > STEPS_PER_POLL ? STEPS_PER_POLL : (int)steps + 1;
 }
 
-static void count_steps(lua_State *lua, lua_Debug *activation) {
+/* Lua collects when twice as much is in use as after the last time, which is too late for a script that holds half of
+ * what it may. */
+static void on_hook(lua_State *lua, lua_Debug *activation) {
     (void)activation;
     struct machine *machine = machine_of(lua);
-    machine->steps_left -= lua_gethookcount(lua);
+    if (machine->end == MACHINE_GOES_ON && machine->used_bytes > machine->collect_at_bytes) {
+        machine_collect(machine, lua, machine->world);
+    }
+    poll(machine);
     if (machine->end != MACHINE_GOES_ON) {
-        machine_stop(lua, machine->end);
+        machine_stop(lua, NULL);
     }
-    if (machine->steps_left < 0) {
-        machine_stop(lua, MACHINE_STEPS);
-    }
-    if (machine->world->is_overdue != NULL && machine->world->is_overdue(machine->world->self)) {
-        machine_stop(lua, MACHINE_OVERDUE);
-    }
-    if (machine->used_bytes > machine->collect_at_bytes) {
-        collect(machine, lua);
-    }
-    set_hook(lua, steps_a_call(machine));
 }
 
-static void set_hook(lua_State *lua, int steps) {
-    lua_sethook(lua, count_steps, LUA_MASKCOUNT, steps);
+void machine_update_hook(lua_State *lua) {
+    int steps = steps_per_hook(machine_of(lua));
+    if (steps < lua_gethookcount(lua)) {
+        lua_sethook(lua, on_hook, LUA_MASKCOUNT, steps);
+    }
+}
+
+void machine_note_string(struct machine *machine, lua_State *lua, size_t bytes) {
+    if (machine != NULL && machine->run != NULL && bytes > machine->longest_string_bytes) {
+        machine->longest_string_bytes = bytes;
+        machine_update_hook(lua);
+    }
 }
 
 void script_spend(lua_State *lua, size_t steps) {
@@ -119,9 +155,13 @@ void script_spend(lua_State *lua, size_t steps) {
     if (machine == NULL || machine->run == NULL) {
         return; /* nobody limits a state that has no script */
     }
-    machine->steps_left = steps > SCRIPT_STEPS_MOST ? -1 : machine->steps_left - (int64_t)steps;
-    if (machine->steps_left < 0) {
-        machine_stop(lua, MACHINE_STEPS);
+    machine->steps_left = steps > STEPS_PER_POLL ? -1 : machine->steps_left - (int64_t)steps;
+    if (machine->steps_left >= 0) {
+        return;
+    }
+    poll(machine);
+    if (machine->end != MACHINE_GOES_ON) {
+        machine_stop(lua, NULL);
     }
 }
 
@@ -147,13 +187,15 @@ void machine_begin(struct machine *machine, const struct script_run *run, const 
     machine->world = world;
     machine->end = MACHINE_GOES_ON;
     machine->end_line = 0;
-    machine->steps_left = SCRIPT_STEPS_MOST;
-    machine->most_bytes = machine->used_bytes + SCRIPT_MEMORY_BYTES_MOST;
+    machine->was_refused_memory = false;
+    machine->longest_string_bytes = 0;
+    machine->steps_left = STEPS_PER_POLL;
+    machine->most_bytes = machine->used_bytes + run->memory_bytes_max;
     machine->collect_at_bytes = machine->most_bytes / 2;
     machine->protocol = 2;
     machine->named = 0;
     rng_init(&machine->rng, run->seed);
-    set_hook(machine->lua, STEPS_A_CALL);
+    lua_sethook(machine->lua, on_hook, LUA_MASKCOUNT, STEPS_PER_POLL);
 }
 
 void machine_finish(struct machine *machine) {
@@ -162,25 +204,13 @@ void machine_finish(struct machine *machine) {
     machine->world = NULL;
     machine->most_bytes = SIZE_MAX;
     buffer_clear(&machine->answer);
-    buffer_shrink(&machine->answer, LARGE_BYTES);
+    buffer_shrink(&machine->answer, KEPT_ANSWER_BYTES);
     arena_reset(&machine->arena);
 }
 
-const char *machine_end_text(enum machine_end end) {
-    switch (end) {
-    case MACHINE_MEMORY:
-        return "ERR The script was stopped: it needs more memory than the limit of 64 MiB; nothing was written";
-    case MACHINE_STEPS:
-        return "ERR The script was stopped: it took more steps than the limit of 5 million Lua instructions; nothing "
-               "was written";
-    default:
-        return "ERR The script was stopped: it ran for too long (the limit is 500 ms of CPU time); nothing was written";
-    }
-}
-
-int machine_stop(lua_State *lua, enum machine_end end) {
+int machine_stop(lua_State *lua, const char *error) {
     struct machine *machine = machine_of(lua);
-    machine->end = end;
+    note_end(machine, error);
     note_line(machine, lua);
     note_line(machine, machine->lua); /* a coroutine that has not begun is nowhere */
     /* No text of its own: making one could need the memory that there is not. */

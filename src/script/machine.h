@@ -26,17 +26,20 @@ void __msan_unpoison(const volatile void *bytes, size_t size);
 /* Allocating, copying or hashing this many bytes of a string costs a script one step. */
 enum { MACHINE_BYTES_PER_STEP = 512 };
 
-/* Why a script ended before its end. */
-enum machine_end { MACHINE_GOES_ON, MACHINE_MEMORY, MACHINE_STEPS, MACHINE_OVERDUE, MACHINE_STOPPED };
+/* Why a script ended early. */
+enum machine_end { MACHINE_GOES_ON, MACHINE_ABORTED, MACHINE_INTERRUPTED };
 
 struct machine {
     lua_State *lua;
     size_t used_bytes;
     size_t most_bytes;
     size_t collect_at_bytes;
-    int64_t steps_left;
+    size_t longest_string_bytes;
+    int64_t steps_left;   /* until the next poll */
     enum machine_end end; /* once it is set, each function that catches errors passes them on */
-    int end_line;         /* of the script; 0: not known */
+    const char *error;    /* MACHINE_ABORTED */
+    bool was_refused_memory;
+    int end_line; /* of the script; 0: not known */
 
     const struct script_run *run; /* NULL between two */
     const struct script_world *world;
@@ -57,10 +60,15 @@ void machine_finish(struct machine *machine);
 /* Like script_spend(), for callers that cannot raise an error: the hook or the allocator ends the script later.
  * `machine` may be NULL. */
 void machine_charge(struct machine *machine, size_t steps);
-/* Ends the script: raises an error that its own functions don't catch. */
-int machine_stop(lua_State *lua, enum machine_end end);
+/* Call it for each new string. Instructions on long strings take long, so the script is then polled more often. */
+void machine_note_string(struct machine *machine, lua_State *lua, size_t bytes);
+/* Applies that to a coroutine that has not run since. */
+void machine_update_hook(lua_State *lua);
+/* Raises an error that the script cannot catch. With a NULL `error` the script is interrupted. */
+int machine_stop(lua_State *lua, const char *error);
 /* After an error was caught, which lies on top: raises it again if the script is at its end. */
 void machine_pass_on(lua_State *lua);
-const char *machine_end_text(enum machine_end end);
+/* Frees all garbage, and polls the world in between. */
+void machine_collect(struct machine *machine, lua_State *lua, const struct script_world *world);
 
 #endif

@@ -68,7 +68,7 @@ static enum reply_kind run_command(lua_State *lua) {
         LUA_WRITES(arguments[i].data, arguments[i].size);
     }
     if (!machine->world->call(machine->world->self, arguments, count, machine->protocol, &machine->answer)) {
-        machine_stop(lua, MACHINE_STOPPED);
+        machine_stop(lua, NULL);
     }
     lua_settop(lua, 0); /* the arguments may have filled the stack */
     return reply_push(lua, buffer_view(&machine->answer), machine->protocol);

@@ -211,6 +211,7 @@ static void push_texts(lua_State *lua, const struct view *texts, size_t count) {
     for (size_t i = 0; i < count; i++) {
         lua_pushlstring(lua, texts[i].size == 0 ? "" : (const char *)texts[i].data, texts[i].size);
         lua_rawseti(lua, -2, (int)i + 1);
+        script_spend(lua, 1);
     }
 }
 

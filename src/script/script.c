@@ -210,12 +210,12 @@ static void write_end(struct machine *machine, const char *text, struct view scr
     buffer_release(&line);
 }
 
-static void tidy(struct scripts *scripts) {
+static void tidy(struct scripts *scripts, const struct script_world *world) {
     lua_State *lua = scripts->machine.lua;
     sandbox_leave(lua);
     lua_settop(lua, 0);
     if (scripts->machine.used_bytes > scripts->tidy_at_bytes) {
-        lua_gc(lua, LUA_GCCOLLECT, 0);
+        machine_collect(&scripts->machine, lua, world);
         scripts->tidy_at_bytes = scripts->machine.used_bytes + TIDY_BYTES;
     }
 }
@@ -241,17 +241,17 @@ enum script_outcome script_run(struct scripts *scripts, const struct script_run 
     if (end != MACHINE_GOES_ON || status != 0) {
         buffer_truncate(reply, begin);
     }
-    if (end != MACHINE_GOES_ON && end != MACHINE_STOPPED) {
-        write_end(machine, machine_end_text(end), run->text, reply);
-        renew_state(scripts);
-        return SCRIPT_ABORTED;
-    }
-    if (end == MACHINE_GOES_ON && status != 0) {
+    if (end == MACHINE_ABORTED) {
+        write_end(machine, machine->error, run->text, reply);
+    } else if (end == MACHINE_GOES_ON && status != 0) {
         write_failure(machine->lua, reply, "ERR "); /* what it returned could not be made a reply */
     }
-    tidy(scripts);
-    if (end == MACHINE_STOPPED) {
-        return SCRIPT_INTERRUPTED;
+    tidy(scripts, world);
+    if (machine->was_refused_memory) {
+        renew_state(scripts);
+    }
+    if (end != MACHINE_GOES_ON) {
+        return end == MACHINE_ABORTED ? SCRIPT_ABORTED : SCRIPT_INTERRUPTED;
     }
     return reports_limit(reply, begin) ? SCRIPT_ABORTED : SCRIPT_FINISHED;
 }

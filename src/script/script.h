@@ -2,8 +2,8 @@
  * arguments, a seed, and of what the commands answer that it calls. What it returns, and how it fails, is as in Redis
  * 7.0. Never run twice at once in one `struct scripts`; nothing of one run is there in the next.
  *
- * A script ends when it has taken SCRIPT_STEPS_MOST steps or more than SCRIPT_MEMORY_BYTES_MOST, or when the world says
- * so; no pcall() of its own keeps it alive. */
+ * A script ends when it needs more memory than its run allows, or when the world says so; no pcall() of its own keeps
+ * it alive. A world that runs the script on a fiber (base/fiber.h) may suspend it in `call` and in `poll`. */
 #ifndef GRAMME_SCRIPT_SCRIPT_H
 #define GRAMME_SCRIPT_SCRIPT_H
 
@@ -11,9 +11,9 @@
 
 enum {
     SCRIPT_TEXT_BYTES_MOST = 1024 * 1024,
-    SCRIPT_MEMORY_BYTES_MOST = 64 * 1024 * 1024, /* of one run, with its data */
-    SCRIPT_STEPS_MOST = 5 * 1000 * 1000,         /* instructions of Lua, and work of its libraries that takes as long */
-    SCRIPT_TEXTS_MOST = 1000,                    /* that stay compiled */
+    /* Of one Lua string or table. Copying or hashing it cannot be suspended, and no command accepts more. */
+    SCRIPT_BLOCK_BYTES_MAX = 64 * 1024 * 1024,
+    SCRIPT_TEXTS_MOST = 1000, /* that stay compiled */
     SCRIPT_NAME_BYTES = 40,
 };
 
@@ -23,16 +23,16 @@ enum script_permission { SCRIPT_MAY, SCRIPT_MAY_NOT, SCRIPT_UNKNOWN_COMMAND };
 struct script_world {
     void *self;
     /* Runs a command, and appends its reply: one whole reply in RESP of that protocol, 2 or 3, which the script has
-     * chosen. False: the script ends here, whatever it is in, and script_run() tells so; for one that has to wait for a
-     * key and then begins anew. The arguments are valid until this returns. */
+     * chosen. Returns false to interrupt the script. The arguments are valid until this returns. */
     bool (*call)(void *self, const struct view *arguments, size_t count, int protocol, struct buffer *reply);
     /* redis.log(); level as Redis counts them, 0 to 3. */
     void (*log)(void *self, int level, struct view text);
     /* redis.acl_check_cmd() */
     enum script_permission (*check)(void *self, const struct view *arguments, size_t count);
-    /* Asked every few hundred steps: whether the script has to end because it took too long. Steps bound all but what
-     * one instruction does to huge strings, which only a clock can tell. */
-    bool (*is_overdue)(void *self);
+    /* Called after every few microseconds of work. Returns false to end the script: with the error that it has put
+     * into `ret_error`, or else as interrupted. It is also called while a run's garbage is collected, and its result is
+     * then ignored. */
+    bool (*poll)(void *self, const char **ret_error);
 };
 
 struct script_run {
@@ -43,6 +43,7 @@ struct script_run {
     size_t argument_count;
     int protocol;  /* of the client: 2 or 3 */
     uint64_t seed; /* of math.random() */
+    size_t memory_bytes_max;
 };
 
 /* What a first line such as `#!lua flags=no-writes,allow-oom` says. */
@@ -65,7 +66,7 @@ size_t scripts_bytes(const struct scripts *scripts);
 enum script_outcome {
     SCRIPT_FINISHED,    /* it returned, or raised an error of its own; the client's reply was appended */
     SCRIPT_ABORTED,     /* it ran into a limit; the error was appended, and the caller must discard its writes */
-    SCRIPT_INTERRUPTED, /* `call` ended it; nothing was appended, and it can run again from its beginning */
+    SCRIPT_INTERRUPTED, /* the world ended it without an error; nothing was appended */
 };
 
 enum script_outcome script_run(struct scripts *scripts, const struct script_run *run, const struct script_world *world,

@@ -115,6 +115,7 @@ __attribute__((used)) struct interned *intern(lua_State *lua, const char *bytes,
         size < LONG_STRING_BYTES ? intern_in_lua(lua, bytes, size) : intern_long(lua, view_of(bytes, size));
     const struct shared_state *shared = shared_state_of(lua);
     machine_charge(shared->allocator_data, size / MACHINE_BYTES_PER_STEP + chain_steps(shared, string->hash));
+    machine_note_string(shared->allocator_data, lua, size);
     return string;
 }
 

@@ -4,6 +4,7 @@
 #include "script/machine.h"
 #include "script/own_libraries.h"
 #include "script/pattern.h"
+#include "wire/limit_errors.h"
 
 /* Lua's own would recurse as deep as a pattern is long, and try its ways without end. */
 
@@ -78,6 +79,7 @@ static int join_bytes(lua_State *lua) {
 /* ---- the whole text ---- */
 
 static int repeat(lua_State *lua) {
+    enum { REPEATS_PER_POLL = 4096 };
     size_t size;
     const char *bytes = luaL_checklstring(lua, 1, &size);
     ptrdiff_t count = luaL_checkinteger(lua, 2);
@@ -85,14 +87,17 @@ static int repeat(lua_State *lua) {
         lua_pushliteral(lua, "");
         return 1;
     }
-    if ((size_t)count > SCRIPT_MEMORY_BYTES_MOST / size) {
-        return machine_stop(lua, MACHINE_MEMORY);
+    if ((size_t)count > SCRIPT_BLOCK_BYTES_MAX / size) {
+        return machine_stop(lua, LIMIT_ERROR_LUA_VALUE);
     }
     struct library_text text;
     text_begin(&text, lua);
     (void)text_reserve(&text, size * (size_t)count);
     for (ptrdiff_t i = 0; i < count; i++) {
         text_append(&text, bytes, size);
+        if (i % REPEATS_PER_POLL == REPEATS_PER_POLL - 1) {
+            script_spend(lua, REPEATS_PER_POLL);
+        }
     }
     text_push(&text);
     return 1;

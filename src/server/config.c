@@ -1,5 +1,6 @@
 #include "server/config.h"
 
+#include "shared/budget.h"
 #include "base/buffer.h"
 #include "base/ensure.h"
 #include "base/limits.h"
@@ -147,6 +148,9 @@ static bool load(const char *path, const struct ring_options *shape, struct conf
     config.shards = config.shards == 0 ? processor_count() : config.shards;
     bool has_limit = config.memory_limit_bytes != 0;
     config.memory_limit_bytes = has_limit ? config.memory_limit_bytes : memory_of_machine() / 4 * 3;
+    if (config.script_memory_limit_bytes == 0) {
+        config.script_memory_limit_bytes = budget_default_transaction_bytes(config.memory_limit_bytes);
+    }
     *ret_config = config;
     return true;
 }

@@ -3,6 +3,7 @@
 #include "base/buffer.h"
 #include "server/config.h"
 #include "server/config/encoding.h"
+#include "server/config/settings.h"
 #include "server/config/words.h"
 #include "server/folder.h"
 
@@ -34,7 +35,7 @@ static bool read_all(const char *path, struct buffer *text, mode_t *ret_mode) {
 static bool sets_in(struct view line, struct view name, enum words_style style) {
     struct words words;
     return words_split(line, style, &words) == WORDS_OK && words.count > 0 &&
-           view_equal_ignoring_case(words.word[0].text, name);
+           view_equal_ignoring_case(settings_main_name(words.word[0].text), name);
 }
 
 static bool sets(struct view line, struct view name) {

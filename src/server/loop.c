@@ -107,13 +107,6 @@ static struct instant driver_clock(void *self) {
     return (struct instant){uv_hrtime()};
 }
 
-static struct instant driver_worked(void *self) {
-    struct timespec time;
-    (void)self;
-    (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-    return (struct instant){(uint64_t)time.tv_sec * NS_PER_S + (uint64_t)time.tv_nsec};
-}
-
 static const char *driver_rewrite(void *self, struct view settings) {
     const struct loop *loop = self;
     return config_rewrite(loop->node->config->path, settings);
@@ -695,7 +688,6 @@ void loop_init(struct loop *loop, struct node *node, uint32_t index, struct leaf
         .renew = driver_renew,
         .sleep = driver_sleep,
         .clock = driver_clock,
-        .worked = driver_worked,
         .configuration = driver_configuration,
         .information = driver_information,
         .backup = driver_backup,

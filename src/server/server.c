@@ -342,6 +342,9 @@ static void set_sizes(struct shard_options *options, const struct stage *stage) 
     options->heads_bytes = shard_record_bytes(stage) / HEADS_SHARE;
     options->scan_records = SCAN_RECORDS;
     options->budget = budget_for(stage->config->memory_limit_bytes, stage->node.shard_count);
+    if (stage->config->script_memory_limit_bytes != 0) {
+        budget_set_transaction_bytes(&options->budget, stage->config->script_memory_limit_bytes);
+    }
 }
 
 /* What the store may lack, and why. */
@@ -394,6 +397,7 @@ static bool make_loops(struct stage *stage) {
         .slow_us = config->slow_us,
         .slow_most = config->slow_most,
         .latency_threshold_ms = config->latency_threshold_ms,
+        .script_time_limit_ms = config->script_time_limit_ms,
         .debug_commands = config->debug_commands,
         .background_latency_ms = config->background_latency_ms,
         .prune_pause_ms = PRUNE_PAUSE_MS,

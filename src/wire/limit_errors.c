@@ -10,6 +10,8 @@ static const char *const phrases[] = {
     "the reply is longer than a value may be",
     "the script's reply is too large",
     "needs more memory than memory-limit allows",
+    "needs more memory than script-memory-limit allows",
+    "longer than busy-reply-threshold allows",
     "commands read and write more than",
     "the transaction takes too long",
     "more than 4096 keys",

@@ -16,23 +16,22 @@
     "ERR the command needs more memory than memory-limit allows for one command; nothing was written. Send or ask "    \
     "for fewer elements at a time"
 #define LIMIT_ERROR_TRANSACTION_MEMORY                                                                                 \
-    "ERR the script or transaction needs more memory than memory-limit allows for one request; nothing was written. "  \
-    "Use fewer or smaller keys at a time"
-#define LIMIT_ERROR_TRANSACTION_WORK                                                                                   \
-    "ERR the script's commands read and write more than 2 GiB; nothing was written. Split the work over several calls"
+    "ERR the script or transaction needs more memory than script-memory-limit allows; nothing was written. Use fewer " \
+    "or smaller keys at a time, or raise that setting"
 #define LIMIT_ERROR_TRANSACTION_TIME                                                                                   \
-    "ERR the transaction takes too long; nothing was written. Send fewer commands at a time"
+    "ERR the script or transaction ran for longer than busy-reply-threshold allows; nothing was written. Do less "     \
+    "work per call, or raise that setting"
+#define LIMIT_ERROR_LUA_VALUE                                                                                          \
+    "ERR a Lua string or table would be larger than 64 MiB; nothing was written. Keep the data in smaller parts"
+#define LIMIT_ERROR_OLD_MEMBER                                                                                         \
+    "ERR the transaction takes too long, or uses more than 4096 keys, while a member of the cluster runs release "     \
+    "0.2.0; nothing was written. Do less work per call, or upgrade all nodes"
 #define LIMIT_ERROR_SLOT_WRITES                                                                                        \
     "ERR the transaction's writes to one slot together are larger than 95 MiB; nothing was written. Split the "        \
     "transaction"
-#define LIMIT_ERROR_TRANSACTION_KEYS                                                                                   \
-    "ERR the script or transaction uses more than 4096 keys; nothing was written. Use fewer keys at a time"
-#define LIMIT_ERROR_SCRIPT_KEYS                                                                                        \
-    "ERR the script uses more than 4096 keys, or too many keys that are not in KEYS; nothing was written. Use fewer "  \
-    "keys, and declare them in KEYS"
-#define LIMIT_ERROR_LONG_RUN                                                                                           \
-    "ERR the script ran for too long to change keys in several partitions (the limit is 200 ms, or 100 ms if it "      \
-    "removes data); nothing was written. Do less work per call, or give the keys one hash tag"
+#define LIMIT_ERROR_TRANSFER_KEYS                                                                                      \
+    "ERR the command combines more than 4096 keys into a large collection; nothing was written. Use fewer keys at a "  \
+    "time"
 #define LIMIT_ERROR_ONE_STEP                                                                                           \
     "ERR collection is too large for this command in a script or transaction; nothing was written. Run the command "   \
     "on its own"

@@ -57,6 +57,7 @@ enum {
     PROTOCOL_WITH_REPLICA_STATES = 10, /* wire/recovery_message.h */
     PROTOCOL_WITH_SCRIPT_REPORTS = 10, /* a script's reply can carry its log lines, commands and ACL denials */
     PROTOCOL_WITH_REDO = 10,           /* OPERATION_REDO, OPERATION_MERGE, and a SETTLE that is decided */
+    PROTOCOL_WITH_LONG_SCRIPTS = 10,   /* locks can be renewed (wire/transfer_message.h); SCRIPT KILL */
     PROTOCOL_WITH_TREES = 10,          /* objects with a collection part, and wire/catch_up_message.h */
     PROTOCOL_WITH_MOVE_WAITS = 10,     /* OPERATION_FOR_MOVE; a blocked client waits on past a key of another type */
 };

@@ -78,6 +78,11 @@ static enum value_type read_kind(struct reader *reader) {
 
 void transfer_step_encode(struct buffer *buffer, const struct transfer_step *step) {
     write_u8(buffer, (uint8_t)step->kind);
+    if (step->kind == TRANSFER_RENEW) {
+        write_varint(buffer, step->renew.lease_ms);
+        write_bytes(buffer, step->renew.locks);
+        return;
+    }
     if (step->kind == TRANSFER_SLICE) {
         write_varint(buffer, step->slice.lock);
         write_varint(buffer, step->slice.lease_ms);
@@ -128,6 +133,12 @@ static bool read_append(struct reader *reader, struct append_request *ret_append
 bool transfer_step_decode(struct view bytes, struct transfer_step *ret_step) {
     struct reader reader = reader_of(bytes);
     uint8_t kind = read_u8(&reader);
+    if (kind == TRANSFER_RENEW) {
+        *ret_step = (struct transfer_step){.kind = TRANSFER_RENEW};
+        ret_step->renew.lease_ms = (uint32_t)read_bounded(&reader, UINT32_MAX);
+        ret_step->renew.locks = read_bytes(&reader, reader_left(&reader));
+        return !reader.failed;
+    }
     *ret_step = (struct transfer_step){.kind = kind == TRANSFER_SLICE ? TRANSFER_SLICE : TRANSFER_APPEND};
     return kind == TRANSFER_SLICE ? read_slice(&reader, &ret_step->slice)
                                   : kind == TRANSFER_APPEND && read_append(&reader, &ret_step->append);

@@ -6,6 +6,7 @@
  *                 sized selection                                                      SLICE; answered with elements
  *               | u8 2, u64 tree, u64 actor, varint n, u64 time, varint born, varint lease in ms, u8 kind,
  *                 u8 is last, varint rank, elements                                    APPEND
+ *               | u8 3, varint lease in ms, (varint lock)*                             RENEW
  *      install  = u64 tree, u8 kind, varint expires at */
 #ifndef GRAMME_WIRE_TRANSFER_MESSAGE_H
 #define GRAMME_WIRE_TRANSFER_MESSAGE_H
@@ -57,14 +58,22 @@ struct append_request {
     struct view elements;
 };
 
+/* Extends the locks that any long transaction has in one partition (transactions/lock_leases.h). The answer is
+ * UNCHANGED if one of them has ended. */
+struct renew_request {
+    uint32_t lease_ms;
+    struct view locks;
+};
+
 /* The values are sent. */
-enum transfer_step_kind { TRANSFER_SLICE = 1, TRANSFER_APPEND = 2 };
+enum transfer_step_kind { TRANSFER_SLICE = 1, TRANSFER_APPEND = 2, TRANSFER_RENEW = 3 };
 
 struct transfer_step {
     enum transfer_step_kind kind;
     union {
         struct slice_request slice;
         struct append_request append;
+        struct renew_request renew;
     };
 };
 

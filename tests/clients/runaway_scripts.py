@@ -11,7 +11,7 @@ import sys
 import threading
 import time
 
-from servers import harness, start_gramme
+from servers import harness
 
 # What never ends, or never stops growing; %s is some number.
 BODIES = [
@@ -57,6 +57,7 @@ AROUND = [
     "while true do local c = coroutine.create(function() %s end) coroutine.resume(c) end",
     "return (function(...) %s end)(1, 2, 3)",
 ]
+LIMITS = {"busy-reply-threshold": 100, "script-memory-limit": "80mb"}  # the defaults would take minutes
 PATIENCE_S = 30  # a busy machine's
 
 
@@ -105,8 +106,7 @@ def empty(node):
 def run(count, seed):
     """Returns what must not be, as lines."""
     problems, errors = [], 0
-    cluster, _ = start_gramme()
-    with cluster:
+    with harness.Cluster(settings=LIMITS) as cluster:
         node = cluster.nodes[0]
         neighbour = Neighbour(node)
         neighbour.start()

@@ -87,7 +87,7 @@ def test_scripts_that_make_much_from_little():
 
 
 def test_a_script_that_locks_most_of_the_data():
-    keys = [f"key{number}" for number in range(60)]
+    keys = [f"key{number}" for number in range(70)]
     with bounded_node() as (_, client):
         for key in keys:
             client.command("SETRANGE", key, MIB, "x")

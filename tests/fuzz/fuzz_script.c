@@ -47,9 +47,10 @@ static bool call(void *self, const struct view *arguments, size_t count, int pro
     }
 }
 
-static bool is_overdue(void *self) {
+static bool poll(void *self, const char **ret_error) {
     struct world *world = self;
-    return ++world->asks > ASKS_MOST;
+    *ret_error = "ERR overdue";
+    return ++world->asks <= ASKS_MOST;
 }
 
 /* Behind the reply that begins there. */
@@ -83,8 +84,8 @@ static size_t find_end(struct view reply, size_t at, int depth) {
 static void run(struct scripts *scripts, struct view text, int protocol, struct buffer *reply) {
     struct world world = {0};
     const struct view words[] = {VIEW("one"), VIEW("two")};
-    struct script_world reach = {.self = &world, .call = call, .is_overdue = is_overdue};
-    struct script_run run = {text, words, 2, words, 2, protocol, 1};
+    struct script_world reach = {.self = &world, .call = call, .poll = poll};
+    struct script_run run = {text, words, 2, words, 2, protocol, 1, SCRIPT_BLOCK_BYTES_MAX};
     buffer_clear(reply);
     if (script_run(scripts, &run, &reach, reply) != SCRIPT_INTERRUPTED) {
         ENSURE(find_end(buffer_view(reply), 0, 0) == buffer_size(reply));

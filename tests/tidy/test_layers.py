@@ -76,7 +76,7 @@ EXTRA_HEADERS = {
     "ring": {"stdlib.h"},
     "base/ensure.c": {"unistd.h"},
     "base/compress.c": {"zstd.h"},
-    "base/fiber.c": {"ucontext.h"},
+    "base/fiber.c": {"ucontext.h", "sanitizer/tsan_interface.h"},
     "base/float_text.c": {"stdio.h"},
     "base/geohash.c": {"math.h"},
     "base/poison.h": {"sanitizer/asan_interface.h", "sanitizer/msan_interface.h"},

@@ -88,8 +88,7 @@ static void rig_session_wake(void *self, struct session *session) {
 }
 
 static struct instant rig_clock(void *self) {
-    struct rig *rig = self;
-    rig->step_ms += rig->look_ms;
+    const struct rig *rig = self;
     return instant_after_ms(rig->moment.now, rig->step_ms);
 }
 
@@ -314,6 +313,7 @@ static void make_shard(struct rig *rig) {
         .tree_step_bytes = rig->options.has_tiny_nodes ? TINY_STEP_BYTES : STEP_BYTES,
         .long_write_elements = rig->options.long_write_elements != 0 ? rig->options.long_write_elements : 4096,
         .long_task_rest_ns = 10 * NS_PER_MS,
+        .script_slice_us = rig->options.has_virtual_work ? 200 : 0,
         .heads_bytes = 64 * 1024,
         .scan_records = 64,
         .answers_for_cluster = rig->options.answers_for_cluster,
@@ -331,7 +331,7 @@ static void make_shard(struct rig *rig) {
                    .link_wake = rig_link_wake,
                    .link_close = rig_link_close,
                    .mail_wake = rig_mail_wake,
-                   .clock = rig_clock,
+                   .clock = rig->options.has_virtual_work ? NULL : rig_clock,
                    .trace = rig_trace},
     };
     rig->shard = shard_new(&options, rig->moment);

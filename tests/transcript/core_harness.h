@@ -86,6 +86,7 @@ struct rig_options {
     bool keeps_messages;              /* in rig.sent, for real peers (core_group.h) */
     uint64_t seed;                    /* 42 */
     bool has_trees;                   /* the store held a collection part at startup */
+    bool has_virtual_work;            /* it has no clock within a step, and counts work as the simulator does */
     bool heeds_later; /* output that may wait does so (links/lane.h); else it leaves with the step that made it */
 };
 
@@ -134,8 +135,7 @@ struct rig_key {
 struct rig {
     struct rig_options options;
     struct moment moment;
-    uint32_t step_ms;        /* the present step has taken so long, */
-    uint32_t look_ms;        /* and takes so much longer with each look at the clock */
+    uint32_t step_ms;        /* the present step has taken so long */
     struct membership birth; /* the log of the cluster's birth */
     struct ring *ring;
     struct keyspace_table keyspaces;

@@ -1,58 +1,150 @@
-/* Scripts that run for so long that their holds may be over (transactions/transactions.h). */
-#include "core_harness.h"
+/* Scripts that are suspended, and that outlast their deadline (transactions/transaction_run.h, lock_leases.h). */
+#include "core_group.h"
 
-#define SET_BOTH "redis.call('set',KEYS[1],'v')redis.call('set',KEYS[2],'w')return'both'"
+#include "transactions/runners.h"
+#include "shared/shard_state.h"
+#include "transactions/transactions.h"
+#include "wire/limit_errors.h"
 
-static struct rig *alone(void) {
-    struct rig *rig = rig_new((struct rig_options){
-        .protocol = PROTOCOL_WITH_REDO - 1, .members = 1, .replicas = 1, .read_quorum = 1, .write_quorum = 1});
-    rig_key(rig, "i", "A");
-    rig_key(rig, "j", "A");
-    assert_int_not_equal(rig_partition(rig, "i").value, rig_partition(rig, "j").value);
-    return rig;
+#include <string.h>
+
+/* The notation splits a command at blanks. */
+#define SET_BOTH "redis.call('set',KEYS[1],'v')redis.call('set',KEYS[2],'w')"
+#define FOREVER  "repeat\tuntil(false)"
+#define SPIN(n)  "for\ti=1," #n "\tdo\tend\t"
+
+static struct group *three_nodes(uint16_t protocol) {
+    struct group *group = group_new((struct rig_options){.has_virtual_work = true, .protocol = protocol});
+    for (char member = 'A'; member <= 'C'; member++) {
+        rig_key(group_rig(group, member), "i", "BAC");
+        rig_key(group_rig(group, member), "j", "CAB");
+    }
+    return group;
 }
 
-static void a_script_changes_keys_of_two_partitions(void **state) {
-    (void)state;
-    struct rig *rig = alone();
-    client(rig, "EVAL " SET_BOTH " 2 i j");
-    says(rig, "disk: write i a1=v", "disk: write j aa1=w");
-    disk_done(rig);
-    says(rig, "client: both");
-    rig_free(rig);
+static void assert_contains(const char *reply, const char *part) {
+    if (strstr(reply, part) == NULL) {
+        fail_msg("'%s' does not contain '%s'", reply, part);
+    }
 }
 
-/* Its holds could be over before all is written. */
-static void one_that_runs_for_long_changes_none_of_them(void **state) {
-    (void)state;
-    struct rig *rig = alone();
-    rig->look_ms = 250;
-    client(rig, "EVAL " SET_BOTH " 2 i j");
-    says_nothing(rig); /* it runs again: maybe the thread was kept from running */
-    pass_ms(rig, 20);
-    says(rig, "client: -ERR the script ran for too long to change keys in several partitions (the limit is 200 ms, or "
-              "100 ms if it removes data); nothing was written. Do less work per call, or give the keys one hash tag");
-    client(rig, "EVAL " SET_BOTH " 2 i i");
-    says(rig, "disk: write i a2=w");
-    rig_free(rig);
+static void assert_nothing_is_left(struct group *group) {
+    group_run(group, 100);
+    for (char member = 'A'; member <= 'C'; member++) {
+        const struct shard *shard = group_rig(group, member)->shard;
+        assert_int_equal(shard->load.locks, 0);
+        assert_int_equal(shard->transactions->keys.size, 0);
+        assert_true(list_empty(&shard->runners->busy));
+    }
 }
 
-static void one_that_was_slow_once_is_written(void **state) {
+static uint64_t restarts(const struct group *group) {
+    uint64_t count = 0;
+    for (char member = 'A'; member <= 'C'; member++) {
+        count += group_rig(group, member)->shard->transactions->begun_anew;
+    }
+    return count;
+}
+
+/* It runs for less than its limit, but for much longer than its deadline, and than the first lease of its locks. */
+static void a_forwarded_script_outlasts_its_deadline(void **state) {
     (void)state;
-    struct rig *rig = alone();
-    rig->look_ms = 250;
-    client(rig, "EVAL " SET_BOTH " 2 i j");
-    rig->look_ms = 0;
-    pass_ms(rig, 20);
-    says(rig, "disk: write i a1=v", "disk: write j aa1=w");
-    rig_free(rig);
+    struct group *group = three_nodes(0);
+    const struct instant began = group_rig(group, 'A')->moment.now;
+    client(group_rig(group, 'A'),
+           "EVAL redis.call('set',KEYS[1],'v')redis.call('set','other','w')" SPIN(3e7) "return'both' 1 i");
+    group_run(group, 6000);
+    assert_string_equal(group_reply(group, 'A', 0), "both");
+    assert_true(group_rig(group, 'A')->moment.now.ns > instant_after_ms(began, 7000).ns);
+    expect(group, 'C', "GET i", "v");
+    expect(group, 'C', "GET other", "w");
+    assert_int_equal(restarts(group), 0);
+    assert_nothing_is_left(group);
+    group_free(group);
+}
+
+static void a_script_past_the_time_limit_writes_nothing(void **state) {
+    (void)state;
+    struct group *group = three_nodes(0);
+    expect(group, 'B', "CONFIG SET lua-time-limit 20", "OK");
+    assert_contains(group_ask(group, 'A', "EVAL " SET_BOTH FOREVER " 2 i j"), LIMIT_ERROR_TRANSACTION_TIME);
+    assert_contains(group_ask(group, 'A', "EVAL redis.call('set',KEYS[1],'v')" FOREVER " 1 i"),
+                    LIMIT_ERROR_TRANSACTION_TIME);
+    expect(group, 'C', "EXISTS i j", ":0");
+    assert_nothing_is_left(group);
+    group_free(group);
+}
+
+/* Reads pass the script's locks. A write waits for them, but not beyond its own deadline. */
+static void others_are_answered_until_the_script_is_killed(void **state) {
+    (void)state;
+    struct group *group = three_nodes(0);
+    expect(group, 'B', "SCRIPT KILL", "-NOTBUSY No scripts in execution right now.");
+    client(group_rig(group, 'A'), "EVAL " SET_BOTH FOREVER " 2 i j");
+    group_run(group, 1500);
+    expect(group, 'C', "EXISTS i j", ":0");
+    assert_contains(group_ask(group, 'C', "INCR i"), "-BUSY the key is locked by a long script");
+    expect(group, 'B', "SCRIPT KILL", "OK");
+    assert_contains(group_reply(group, 'A', 0), "-ERR Script killed by user");
+    expect(group, 'C', "INCR i", ":1");
+    assert_nothing_is_left(group);
+    group_free(group);
+}
+
+static void a_lost_lock_restarts_a_suspended_script(void **state) {
+    (void)state;
+    struct group *group = three_nodes(0);
+    client(group_rig(group, 'B'), "EVAL local\tn=redis.call('incr',KEYS[2])" SPIN(6e6) "return\tn 2 i j");
+    group_run(group, 300);
+    group_disconnect(group, 'C', "B");
+    group_connect(group, 'C', "B");
+    expect(group, 'C', "INCR j", ":1");
+    assert_string_equal(group_reply(group, 'B', 0), ":2");
+    assert_int_equal(restarts(group), 1);
+    assert_nothing_is_left(group);
+    group_free(group);
+}
+
+/* Its locks cannot be renewed, and its commit could end half done. */
+static void with_an_old_member_a_script_gets_no_more_time(void **state) {
+    (void)state;
+    struct group *group = three_nodes(PROTOCOL_WITH_FLOORS);
+    client(group_rig(group, 'B'), "EVAL " SET_BOTH SPIN(1.3e7) " 2 i j");
+    group_run(group, 2000);
+    assert_string_equal(group_reply(group, 'B', 0), "-" LIMIT_ERROR_OLD_MEMBER);
+    expect(group, 'C', "EXISTS i j", ":0");
+    expect(group, 'B', "EVAL " SET_BOTH SPIN(1e5) "return(1) 2 i j", ":1");
+    group_free(group);
+}
+
+static void undeclared_keys_do_not_start_a_script_again(void **state) {
+    (void)state;
+    struct group *group = three_nodes(0);
+    expect(group, 'A', "EVAL local\tk='x'for\ti=1,100\tdo\tk='k'..redis.call('incrby',k,i)end\treturn(k) 0", "k100");
+    expect(group, 'B', "GET k99", "100");
+    assert_int_equal(restarts(group), 0);
+    assert_nothing_is_left(group);
+    group_free(group);
+}
+
+static void a_shard_can_end_with_a_suspended_script(void **state) {
+    (void)state;
+    struct group *group = three_nodes(0);
+    client(group_rig(group, 'B'), "EVAL " SET_BOTH "pcall(function()" FOREVER "end) 2 i j");
+    group_run(group, 50);
+    assert_false(list_empty(&group_rig(group, 'B')->shard->runners->busy));
+    group_free(group);
 }
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_script_changes_keys_of_two_partitions),
-        cmocka_unit_test(one_that_runs_for_long_changes_none_of_them),
-        cmocka_unit_test(one_that_was_slow_once_is_written),
+        cmocka_unit_test(a_forwarded_script_outlasts_its_deadline),
+        cmocka_unit_test(a_script_past_the_time_limit_writes_nothing),
+        cmocka_unit_test(others_are_answered_until_the_script_is_killed),
+        cmocka_unit_test(a_lost_lock_restarts_a_suspended_script),
+        cmocka_unit_test(with_an_old_member_a_script_gets_no_more_time),
+        cmocka_unit_test(undeclared_keys_do_not_start_a_script_again),
+        cmocka_unit_test(a_shard_can_end_with_a_suspended_script),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

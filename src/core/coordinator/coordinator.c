@@ -5,6 +5,7 @@
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/locks.h"
+#include "coordinator/long_locks.h"
 #include "coordinator/long_writes.h"
 #include "coordinator/merge_write.h"
 #include "coordinator/optimistic.h"
@@ -57,7 +58,7 @@ void coordinator_release(struct shard *shard) {
 void coordinator_begin(struct shard *shard, const struct operation *operation, const struct origin *origin,
                        struct partition partition) {
     if ((operation->flags & OPERATION_ON_KEYS) != 0) {
-        shard->up.transact(shard, operation, origin, (struct view){0}, (struct view){0});
+        shard->up.transact(shard, operation, origin);
         return;
     }
     if (operation->kind == OPERATION_MERGE) {
@@ -266,6 +267,9 @@ static bool may_outlive_deadline(struct shard *shard, const struct request *requ
 }
 
 static void on_deadline(struct shard *shard, struct request *request) {
+    if (long_locks_outlast_deadline(shard, request)) {
+        return;
+    }
     if (request->origin.kind == ORIGIN_ATOMIC_BATCH && request->write.round == 0) {
         shard->up.atomic_batch_continues(shard, request->origin.token, true);
     } else if (request->state == REQUEST_LOCKED || request->origin.kind == ORIGIN_DELEGATION) {
@@ -286,6 +290,10 @@ static void on_deadline(struct shard *shard, struct request *request) {
     } else {
         request_fail(shard, request);
     }
+}
+
+void coordinator_tick(struct shard *shard) {
+    long_locks_attend_queues(shard);
 }
 
 void coordinator_on_alarm(struct shard *shard, struct alarm *alarm) {

@@ -42,6 +42,7 @@ void coordinator_on_read_answer(struct shard *shard, const struct source *source
 void coordinator_on_loaded(struct shard *shard, uint64_t id);
 /* This node's own write in that round is as durable as the keyspace asks, or has failed. */
 void coordinator_on_stored(struct shard *shard, uint64_t id, uint32_t round, bool is_durable);
+void coordinator_tick(struct shard *shard);
 void coordinator_on_alarm(struct shard *shard, struct alarm *alarm);
 /* A connection to the member has ended or fallen silent. */
 void coordinator_peer_lost(struct shard *shard, struct member_index member);

@@ -125,6 +125,7 @@ struct request_lock {
     struct hybrid_time oldest; /* of the values that were read and the version; a flush that reaches it ends the lock */
     size_t bytes;              /* counted against the budget while it is LOCKED */
     bool may_be_in_record;     /* a redo record may have a delta with the version that it was granted with */
+    bool was_renewed;          /* long_locks.h */
     bool was_first_replica;    /* this node was the key's usual coordinator when it granted the lock */
 };
 

@@ -1,6 +1,7 @@
 #include "coordinator/transfer_steps.h"
 
 #include "coordinator/locks.h"
+#include "coordinator/long_locks.h"
 #include "replica/staging.h"
 #include "types/bounded_source.h"
 #include "types/orset_source.h"
@@ -97,8 +98,15 @@ bool transfer_steps_answer(struct shard *shard, const struct operation *operatio
                             .detail = VIEW("ERR internal error: a step of a transfer is malformed")};
     if (transfer_step_decode(operation->value, &step)) {
         result = (struct result){0};
-        bool is_served = step.kind == TRANSFER_SLICE ? serve_slice(shard, operation->key, &step.slice, &result)
-                                                     : staging_append(shard, operation->key, &step.append, &result);
+        bool is_served = true;
+        if (step.kind == TRANSFER_RENEW) {
+            result.outcome =
+                long_locks_renew(shard, step.renew.locks, step.renew.lease_ms) ? OUTCOME_DONE : OUTCOME_UNCHANGED;
+        } else if (step.kind == TRANSFER_SLICE) {
+            is_served = serve_slice(shard, operation->key, &step.slice, &result);
+        } else {
+            is_served = staging_append(shard, operation->key, &step.append, &result);
+        }
         if (!is_served) {
             return false;
         }

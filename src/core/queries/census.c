@@ -212,6 +212,7 @@ static const struct thread_rule thread_rules[] = {
     {.question = THREAD_NO_TEXTS, .protocol = PROTOCOL_WITH_GROUPS},
     {.question = THREAD_TEXT_WANTED, .protocol = PROTOCOL_WITH_GROUPS, .takes_first = true},
     {.question = THREAD_TEXTS_KNOWN, .protocol = PROTOCOL_WITH_GROUPS},
+    {.question = THREAD_KILL_SCRIPTS, .protocol = PROTOCOL_WITH_LONG_SCRIPTS},
 };
 
 static const struct thread_rule *rule_of(struct view text) {

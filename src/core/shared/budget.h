@@ -1,5 +1,5 @@
-/* How much memory one reply, one command, one transaction and one step may take. All of it follows from `memory-limit`,
- * and this is the only place that says how. */
+/* How much memory one reply, one command, one transaction and one step may take. By default it follows from
+ * `memory-limit`, and this is the only place that says how. */
 #ifndef GRAMME_CORE_SHARED_BUDGET_H
 #define GRAMME_CORE_SHARED_BUDGET_H
 
@@ -8,8 +8,7 @@
 
 struct budget {
     size_t reply_bytes;
-    /* Applies separately to the keys that a transaction reads, to the keys as it changed them, and to the writes and
-     * messages that it sends. */
+    /* `script-memory-limit`: for the keys that a transaction has read, its changes, its messages and its Lua values. */
     size_t transaction_bytes;
     /* For the elements of collections that one command decodes or writes (types/element_cost.h). */
     size_t command_bytes;
@@ -23,6 +22,8 @@ struct budget {
 };
 
 /* `memory_limit` is that of the whole node; 0: none. The largest value can always be read and renamed. */
+size_t budget_default_transaction_bytes(uint64_t memory_limit);
 struct budget budget_for(uint64_t memory_limit, uint32_t shard_count);
+void budget_set_transaction_bytes(struct budget *budget, size_t bytes);
 
 #endif

@@ -60,8 +60,6 @@ struct shard_driver {
     void (*sleep)(void *self, uint64_t ms);
     /* The time as it is, not as it was when the step began: for what may take long within one. NULL: it never does. */
     struct instant (*clock)(void *self);
-    /* How long this thread has worked in all: a busy machine takes nobody's time away by it. NULL with `clock`. */
-    struct instant (*worked)(void *self);
     /* Appends "name:value\r\n" lines that only the driver knows (memory, cpu, uptime) to INFO's section. NULL: none. */
     void (*information)(void *self, struct view section, struct buffer *text);
     /* Begin to copy the node's store into that new folder: answered by shard_backup_done() in a later step. Not NULL:
@@ -136,6 +134,8 @@ struct shard_options {
     int64_t slow_us;            /* the same */
     uint32_t slow_most;
     uint32_t latency_threshold_ms;
+    uint32_t script_time_limit_ms; /* until CONFIG SET changes it; 0: none */
+    uint32_t script_slice_us;      /* that a transaction works before others get a turn; 0: the default */
     bool debug_commands;
     struct budget budget;           /* all zeros: that of a node without a memory limit */
     uint32_t max_requests;          /* operations under way at once; past it, BUSY (shared/load.h) */

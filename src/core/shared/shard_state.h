@@ -44,8 +44,7 @@ struct shard_calls {
     /* This replica lost some of what it had of the partition. */
     void (*partition_lost)(struct shard *shard, struct partition partition);
     /* A script or an EXEC wants several keys, or asks something of the cluster (transactions/transactions.h). */
-    void (*transact)(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                     struct view more_keys, struct view questions);
+    void (*transact)(struct shard *shard, const struct operation *operation, const struct origin *origin);
     /* OPERATION_SETTLE has reached its target (transactions/atomic_batch.h). */
     void (*settle)(struct shard *shard, const struct operation *operation, const struct origin *origin);
     /* A key of an atomic batch no longer waits, or its deadline has passed. */
@@ -157,7 +156,8 @@ struct shard {
     struct waits *waits;
     struct held_replies *held_replies;
     struct item_leases *item_leases;
-    struct scripting *scripting;
+    struct scripting *scripting; /* whose command is running */
+    struct runners *runners;
     struct atomic_batches *atomic_batches;
     struct bundle *bundle;
     struct transactions *transactions;

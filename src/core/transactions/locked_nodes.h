@@ -1,9 +1,9 @@
 /* The tree nodes of a collection that a transaction has locked. The lock holder sends only the header. If that is this
- * shard, commands read the nodes from the store. Otherwise, or if a node is on the disk, the run notes which nodes it
- * wants, fetches them from the lock holder, and starts again with its locks still held.
+ * shard, commands read the nodes from the store. Otherwise, or if a node is on the disk, the command notes which nodes
+ * it wants, and is applied again when the lock holder has sent them.
  *
- * A script can need a new node in every run, as when it pops one item after the other. Its time would be quadratic, so
- * later requests also ask for more and more nodes with neighbouring ids. Those are the next leaves of a list or a
+ * A script that pops one item after the other needs one leaf after the other. So later requests also ask for more and
+ * more nodes with neighbouring ids, for as long as the script uses them. Those are the next leaves of a list or a
  * stream.
  *
  * Repair can change the tree under the lock. A node then no longer matches its parent, and the transaction restarts. */
@@ -17,23 +17,36 @@
 
 struct shard;
 
-/* All zeros is empty. */
+/* It lasts for one run. The run sets the first four fields, and the others start as zeros. */
 struct locked_nodes {
-    struct buffer fetched; /* the lock holder's answers (coordinator/node_reads.h) */
-    struct buffer wanted;  /* uint64_t ids of the nodes that the last run has missed */
-    uint32_t requests;     /* since the key was locked */
+    struct view key;
+    struct partition partition;
+    const struct collection_part *part; /* as it was locked, or NULL */
+    bool is_local;                      /* this shard holds the lock */
+
+    struct fetched_node *slots; /* a hash table by id */
+    size_t slot_count;
+    size_t count;
+    size_t bytes;
+    size_t largest_bytes;
+    uint32_t last_count;  /* nodes in the latest answer */
+    uint32_t used_count;  /* nodes that were used for the first time since that answer */
+    uint32_t requests;    /* since reading ahead was last of no use */
+    struct buffer wanted; /* uint64_t ids of the nodes that were missed */
 };
 
 void locked_nodes_release(struct locked_nodes *nodes);
-/* The key has been locked again. */
-void locked_nodes_clear(struct locked_nodes *nodes);
 
-/* For one run. The result lives in scratch memory. */
-struct part_env *locked_nodes_env(struct shard *shard, struct locked_nodes *nodes, struct view key,
-                                  const struct object *object, struct node_id holder);
-/* The request for the nodes that the run wanted, in scratch memory. `part` is that of the locked object. If the run has
- * found damage instead, the request has no ids, and asks the lock holder to look for it. */
-struct operation locked_nodes_request(struct shard *shard, struct locked_nodes *nodes, struct view key,
-                                      const struct collection_part *part, struct node_id holder, bool is_damaged);
+/* The store lends a node only until the end of the step, so a node from there is copied to the arena. */
+enum forest_status locked_nodes_load(struct shard *shard, struct locked_nodes *nodes, struct tree_node_id id,
+                                     struct arena *arena, struct view *ret_node);
+/* An operation has missed nodes, after `attempts` earlier misses. */
+void locked_nodes_note_miss(struct locked_nodes *nodes, uint32_t attempts);
+/* The request for the missed nodes, in scratch memory. If the run has found damage instead, the request has no ids, and
+ * asks the lock holder to look for it. */
+struct operation locked_nodes_request(struct shard *shard, struct locked_nodes *nodes, struct node_id holder,
+                                      bool is_damaged);
+/* Keeps the nodes of the answer in the arena, which must last for the run. */
+void locked_nodes_take(struct locked_nodes *nodes, struct view answer, struct arena *arena);
 
 #endif

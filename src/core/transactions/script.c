@@ -4,10 +4,60 @@
 #include "coordinator/lifecycle.h"
 #include "coordinator/participants.h"
 #include "queues/item_leases.h"
-#include "transactions/scripting.h"
+#include "transactions/runners.h"
 #include "transactions/transactions.h"
 
-static void restart_as_transaction(struct shard *shard, struct request *request) {
+/* A script that has run this many operations waits for the disk as a transaction, which does not start again. */
+enum { REPEATED_OPERATIONS_MAX = 16 };
+
+/* The host of a run on one key (scripting.h). */
+struct lone_host {
+    struct shard *shard;
+    struct scripting_key key;
+    uint64_t until_ns;   /* by runners_clock() */
+    struct view *lacked; /* other keys, in scratch memory */
+    size_t lacked_count;
+};
+
+static struct scripting_key *find_key(void *self, struct view key) {
+    struct lone_host *host = self;
+    struct arena *scratch = &host->shard->scratch;
+    if (view_equal(key, host->key.key)) {
+        return &host->key;
+    }
+    host->lacked = arena_grow(scratch, host->lacked, host->lacked_count, sizeof(*host->lacked));
+    host->lacked[host->lacked_count++] = arena_copy(scratch, key);
+    return NULL;
+}
+
+static bool find_answer(void *self, struct view question, struct view *ret_answer) {
+    (void)self;
+    (void)question;
+    (void)ret_answer;
+    return false;
+}
+
+/* The batch waits for the disk if `failed` stays set. */
+static void want_nodes(void *self, struct scripting_key *key, uint32_t attempts) {
+    const struct lone_host *host = self;
+    (void)attempts;
+    if (host->shard->runners->lone.run.operations > REPEATED_OPERATIONS_MAX) {
+        key->copy.trees->failed = NULL;
+    }
+}
+
+static bool cannot_wait(void *self) {
+    (void)self;
+    return false;
+}
+
+static bool has_time(void *self, const char **ret_error) {
+    const struct lone_host *host = self;
+    (void)ret_error;
+    return runners_clock(host->shard) < host->until_ns;
+}
+
+static void restart_as_transaction(struct shard *shard, struct request *request, const struct lone_host *host) {
     struct operation operation = request->operation;
     struct origin origin = request->origin;
     if (!lanes_all_speak(shard, PROTOCOL_WITH_GROUPS)) {
@@ -19,28 +69,35 @@ static void restart_as_transaction(struct shard *shard, struct request *request)
     operation.key = arena_copy(&shard->scratch, operation.key);
     operation.value = arena_copy(&shard->scratch, operation.value);
     operation.deadline_ms = request_left_ms(shard, request, operation.deadline_ms);
-    struct view more_keys = arena_copy(&shard->scratch, scripting_lacked(shard));
-    struct view questions = arena_copy(&shard->scratch, scripting_asked(shard));
     request_leave(shard, request);
-    transactions_begin(shard, &operation, &origin, more_keys, questions);
+    transactions_begin_with(shard, &operation, &origin, host->lacked, host->lacked_count);
 }
 
-/* Keeps the reply in the request. An EXEC whose watched key has changed runs nothing, and replies with a null. */
+/* Keeps the reply in the request. Unless the run is DONE, the key's copy is as before. */
 static enum scripting_end run(struct shard *shard, struct request *request, const struct script_message *message,
-                              struct scripting_key *key) {
-    const struct scripting_chance chance = {.wall = shard_wall(shard), .seed = rng_next(&shard->rng)};
-    enum scripting_end end = SCRIPTING_DONE;
-    struct buffer reply;
-    buffer_init(&reply);
-    if (scripting_is_as_watched(message, key, 1, chance.wall)) {
-        end = scripting_run(shard, &request->operation, message, key, 1, &chance, &reply);
+                              struct lone_host *host) {
+    const struct scripting_host functions = {find_key, find_answer, want_nodes, cannot_wait, has_time};
+    struct scripting *scripting = &shard->runners->lone;
+    const struct scripting_job job = {.operation = &request->operation,
+                                      .message = message,
+                                      .wall = shard_wall(shard),
+                                      .seed = rng_next(&shard->rng),
+                                      .host = &functions,
+                                      .self = host};
+    scripting_begin(shard, scripting, &job);
+    scripting_add_key(scripting, &host->key);
+    host->until_ns = runners_clock(shard) + 2 * runners_slice_ns(shard);
+    enum scripting_end end = scripting_run(scripting);
+    if (end == SCRIPTING_DONE) {
+        request_keep(shard, &request->reply.object, buffer_view(&scripting->reply));
     } else {
-        buffer_clear(&shard->scripting->published); /* left by a transaction that is still ending, up the stack */
-        scripting_write_null(message, &reply);
+        host->key.copy = host->key.before;
     }
-    request_keep(shard, &request->reply.object, buffer_view(&reply));
-    buffer_release(&reply);
     return end;
+}
+
+void script_end_batch(struct shard *shard) {
+    scripting_forget(&shard->runners->lone);
 }
 
 bool script_apply(struct shard *shard, struct request *request, const struct copy *copy, struct draft *draft,
@@ -51,20 +108,22 @@ bool script_apply(struct shard *shard, struct request *request, const struct cop
         ret_result->detail = VIEW("ERR internal error: the script or transaction request is malformed");
         return true;
     }
-    struct scripting_key key = {.key = request->operation.key, .copy = *draft};
-    key.reserved_count = item_leases_of(shard, key.key, &key.reserved);
-    enum scripting_end end = run(shard, request, &message, &key);
+    const struct scripting *scripting = &shard->runners->lone;
+    struct lone_host host = {.shard = shard, .key = {.key = request->operation.key, .copy = *draft}};
+    struct scripting_key *key = &host.key;
+    key->reserved_count = item_leases_of(shard, key->key, &key->reserved);
+    enum scripting_end end = run(shard, request, &message, &host);
     bool is_follower = request->state == REQUEST_QUEUED;
-    if (end == SCRIPTING_LACKS && !is_follower && draft->trees->failed == NULL) {
-        restart_as_transaction(shard, request);
+    if (end == SCRIPTING_INTERRUPTED && !is_follower && draft->trees->failed == NULL) {
+        restart_as_transaction(shard, request, &host);
         return false;
     }
     if (end != SCRIPTING_DONE) {
-        *draft = key.copy; /* the same object as before, but the workspace may have moved it */
-        ret_result->detail = scripting_refusal(shard);
+        *draft = key->copy; /* the same object as before, but the workspace may have moved it */
+        ret_result->detail = buffer_view(&scripting->refusal);
         return true;
     }
-    if (key.copy.is_changed && !draft->is_changed && !participants_suffice_to_write(shard, request)) {
+    if (key->copy.is_changed && !draft->is_changed && !participants_suffice_to_write(shard, request)) {
         if (is_follower) {
             return true; /* it fails when its own turn comes */
         }
@@ -72,13 +131,13 @@ bool script_apply(struct shard *shard, struct request *request, const struct cop
         return false;
     }
     /* The batch checks this too, but only after the messages would have been published. */
-    const char *error = commit_size_error(shard, copy, &key.copy.object);
+    const char *error = commit_size_error(shard, copy, &key->copy.object);
     if (error != NULL) {
         ret_result->detail = view_of_string(error);
         return true;
     }
-    scripting_publish(shard);
-    *draft = key.copy;
+    scripting_publish(shard, buffer_view(&scripting->published));
+    *draft = key->copy;
     ret_result->outcome = OUTCOME_DONE;
     return true;
 }

@@ -1,5 +1,6 @@
 /* A script, or an EXEC, as an operation on one key. It is applied to the draft of that key's batch (batch.h), so no
- * client sees half of it. A script that turns out to use more keys starts again as a transaction. */
+ * client sees half of it. A script that turns out to use more keys, or to take longer than two time slices, starts
+ * again as a transaction. */
 #ifndef GRAMME_CORE_TRANSACTIONS_SCRIPT_H
 #define GRAMME_CORE_TRANSACTIONS_SCRIPT_H
 
@@ -8,8 +9,9 @@
 /* Runs the request's script. If the result is DONE, the request keeps its reply and the script's messages have been
  * published. If it is REFUSED, which includes a missing tree node, the draft is unchanged. Returns false if the
  * request, which then led its batch, has ended. That includes a script that writes while too few nodes are reachable;
- * one that only reads needs no write quorum. The draft borrows memory until scripting_forget(). */
+ * one that only reads needs no write quorum. The draft borrows memory until script_end_batch(). */
 bool script_apply(struct shard *shard, struct request *request, const struct copy *copy, struct draft *draft,
                   struct result *ret_result);
+void script_end_batch(struct shard *shard);
 
 #endif

@@ -18,23 +18,113 @@
 #include "wire/script_message.h"
 #include "wire/transfer_message.h"
 
-enum { LACKED_AT_ONCE = 16 /* operations on keys that are not at hand, before a run is given up */ };
-/* A run that has missed a tree node goes on as if that command had found no key. Its results are discarded, but it
- * shows which other nodes it needs, so that one round trip fetches them all. A script could loop for ever on such
- * results, so it gets only as many more commands as it has run, plus a few. */
-enum { COMMANDS_AFTER_MISS_MIN = 64, BYTES_AFTER_MISS_MAX = 32 * 1024 * 1024 };
-/* A transaction runs in one step, and so does its commit. More elements would keep the shard from others for too long.
- */
+/* The commit of one key takes one step. More elements would keep its shard from other clients for too long. */
 enum { ONE_STEP_ELEMENTS_MAX = 131072 };
-enum { UNINDEXED_KEYS_MAX = 8 };
-enum { COMMANDS_A_CLOCK_READING = 8 /* reading the thread's processor time is a system call */ };
+enum { KEPT_BUFFER_BYTES = 64 * 1024 };
 
-/* ---- the front of scripts ---- */
+/* ---- ending early ---- */
 
-static struct apply_env env_of(struct shard *shard, const struct scripting_key *key, struct rng *rng) {
+static bool goes_on(const struct scripting *scripting) {
+    return scripting->run.end == SCRIPTING_DONE;
+}
+
+/* These two end the run, unless it has ended already. They return false, which is what their callers return then. */
+static bool refuse(struct scripting *scripting, struct view error) {
+    if (goes_on(scripting)) {
+        scripting->run.end = SCRIPTING_REFUSED;
+        buffer_append_view(&scripting->refusal, error);
+    }
+    return false;
+}
+
+static bool interrupt(struct scripting *scripting) {
+    scripting->run.end = goes_on(scripting) ? SCRIPTING_INTERRUPTED : scripting->run.end;
+    return false;
+}
+
+/* The result of an operation of a run that has ended. Nobody sees it. */
+static struct result abandoned(void) {
+    return (struct result){.outcome = OUTCOME_REFUSED, .detail = VIEW("ERR the script has been stopped")};
+}
+
+size_t scripting_bytes(const struct scripting *scripting) {
+    const struct scripting_run *run = &scripting->run;
+    size_t lua_bytes = run->has_lua ? scripts_bytes(scripting->scripts) : 0;
+    return run->read_bytes + run->changed_bytes + run->logged_bytes + buffer_size(&scripting->published) +
+           (lua_bytes > run->idle_lua_bytes ? lua_bytes - run->idle_lua_bytes : 0);
+}
+
+static bool fits_memory(const struct scripting *scripting) {
+    return scripting_bytes(scripting) <= scripting->shard->load.budget.transaction_bytes;
+}
+
+static bool check_memory(struct scripting *scripting) {
+    return fits_memory(scripting) || refuse(scripting, VIEW(LIMIT_ERROR_TRANSACTION_MEMORY));
+}
+
+/* Other clients may be served before this returns. */
+static bool poll_host(struct scripting *scripting) {
+    const struct scripting_job *job = &scripting->run.job;
+    const char *error = NULL;
+    if (!goes_on(scripting) || job->host->poll(job->self, &error)) {
+        return goes_on(scripting);
+    }
+    return error != NULL ? refuse(scripting, view_of_string(error)) : interrupt(scripting);
+}
+
+static bool wait_for_host(struct scripting *scripting) {
+    const struct scripting_job *job = &scripting->run.job;
+    return goes_on(scripting) && (job->host->wait(job->self) || interrupt(scripting)) && check_memory(scripting);
+}
+
+/* ---- keys ---- */
+
+void scripting_add_key(struct scripting *scripting, struct scripting_key *key) {
+    struct scripting_run *run = &scripting->run;
+    key->before = key->copy;
+    key->changed_bytes = 0;
+    key->next = NULL;
+    *(run->last_key != NULL ? &run->last_key->next : &run->first_key) = key;
+    run->last_key = key;
+}
+
+static struct scripting_key *find_key(struct scripting *scripting, struct view name) {
+    return scripting->run.job.host->find_key(scripting->run.job.self, name);
+}
+
+/* Returns whether all of them are locked already. */
+static bool find_keys(struct scripting *scripting, const struct view *names, size_t count) {
+    bool has_all = true;
+    for (size_t i = 0; i < count && poll_host(scripting); i++) {
+        has_all = find_key(scripting, names[i]) != NULL && has_all;
+    }
+    return has_all;
+}
+
+/* Waits until the key is locked, together with the other keys of its command. NULL if the run has ended. */
+static struct scripting_key *lock_key(struct scripting *scripting, struct view name) {
+    struct scripting_key *key = goes_on(scripting) ? find_key(scripting, name) : NULL;
+    const struct front_call *call = scripting->run.unlocked_call;
+    if (key == NULL && call != NULL) {
+        size_t count;
+        const struct view *names =
+            front_keys_of_call(scripting->front, call, workspace_arena(&scripting->workspace), &count);
+        scripting->run.unlocked_call = NULL;
+        (void)find_keys(scripting, names, count);
+    }
+    while (key == NULL && wait_for_host(scripting)) {
+        key = find_key(scripting, name);
+    }
+    return key;
+}
+
+/* ---- operations ---- */
+
+static struct apply_env env_of(struct scripting *scripting, const struct scripting_key *key, struct rng *rng) {
+    struct shard *shard = scripting->shard;
     return (struct apply_env){
-        .now = shard->scripting->chance.wall,
-        .arena = workspace_arena(&shard->scripting->workspace),
+        .now = scripting->run.job.wall,
+        .arena = workspace_arena(&scripting->workspace),
         .blobs = &shard->blobs,
         .rng = rng,
         .leased = key->reserved,
@@ -47,96 +137,50 @@ static struct apply_env env_of(struct shard *shard, const struct scripting_key *
     };
 }
 
-static struct scripting_key *key_at_hand(const struct scripting *scripting, struct view key) {
-    if (scripting->key_count > UNINDEXED_KEYS_MAX) {
-        uint32_t place = name_index_find(&scripting->key_index, key);
-        return place < scripting->key_count ? &scripting->keys[place] : NULL;
-    }
-    for (size_t i = 0; i < scripting->key_count; i++) {
-        if (view_equal(scripting->keys[i].key, key)) {
-            return &scripting->keys[i];
-        }
-    }
-    return NULL;
-}
-
-static void record_change(struct scripting *scripting, struct scripting_key *key, const struct operation *operation,
+static void record_change(struct scripting_run *run, struct scripting_key *key, const struct operation *operation,
                           uint64_t seed) {
-    scripting->changed_bytes -= key->changed_bytes;
+    run->changed_bytes -= key->changed_bytes;
     const struct collection_part *part = key->copy.object.collection;
     key->changed_bytes = object_value_bytes(&key->copy.object) + (part != NULL ? part_changed_bytes(part) : 0);
-    scripting->changed_bytes += key->changed_bytes;
+    run->changed_bytes += key->changed_bytes;
     if (key->changes != NULL) {
         size_t before = buffer_size(key->changes);
         change_add(key->changes, seed, operation);
-        scripting->logged_bytes += buffer_size(key->changes) - before;
+        run->logged_bytes += buffer_size(key->changes) - before;
     }
 }
 
-static struct scripting_key absent_key(const struct shard *shard, struct view key) {
-    return (struct scripting_key){
-        .key = key,
-        .copy = {.stamp = {.dot = {1, 1}, .time = {1}},
-                 .rule = keyspace_of_key(shard->options.keyspaces, key)->conflict},
-    };
-}
-
 /* Each operation has random numbers of its own, so that those that changed something can be done again alone. */
-static struct result apply_to_copy(struct shard *shard, struct scripting_key *key, const struct operation *operation,
-                                   uint64_t seed) {
+static struct result apply_to_copy(struct scripting *scripting, struct scripting_key *key,
+                                   const struct operation *operation, uint64_t seed) {
     struct rng rng;
     rng_init(&rng, seed);
-    const struct apply_env env = env_of(shard, key, &rng);
+    const struct apply_env env = env_of(scripting, key, &rng);
     bool was_changed = key->copy.is_changed;
     key->copy.is_changed = false;
     struct result result = apply(&key->copy, operation, &env);
     if (key->copy.is_changed) {
-        record_change(shard->scripting, key, operation, seed);
+        record_change(&scripting->run, key, operation, seed);
     }
     key->copy.is_changed = key->copy.is_changed || was_changed;
     key->copy.has_delta = false; /* it would describe only this operation */
     return result;
 }
 
-static struct result run_on_key(struct shard *shard, struct scripting_key *key, const struct operation *operation,
-                                uint64_t seed) {
-    struct part_env *trees = key->copy.trees;
-    const struct orset *first_failed = trees->failed;
-    trees->failed = NULL;
-    struct result result = apply_to_copy(shard, key, operation, seed);
-    if (trees->failed != NULL) {
-        struct scripting_key nothing = absent_key(shard, operation->key);
-        shard->scripting->node_misses++;
-        result = apply_to_copy(shard, &nothing, operation, seed);
+/* An operation that misses a tree node changes nothing, and is applied again when the node has arrived. */
+static struct result run_operation(struct scripting *scripting, const struct operation *operation) {
+    const struct scripting_job *job = &scripting->run.job;
+    struct scripting_key *key = lock_key(scripting, operation->key);
+    uint64_t seed = rng_next(&scripting->run.rng);
+    for (uint32_t attempts = 0; key != NULL; attempts++) {
+        struct result result = apply_to_copy(scripting, key, operation, seed);
+        if (key->copy.trees->failed == NULL) {
+            return result;
+        }
+        job->host->want_nodes(job->self, key, attempts);
+        key = wait_for_host(scripting) ? key : NULL;
     }
-    trees->failed = first_failed != NULL ? first_failed : trees->failed;
-    return result;
-}
-
-static void note_lacked(struct scripting *scripting, struct view key) {
-    write_sized(&scripting->lacked, key);
-    scripting->lacked_count++;
-}
-
-/* If the key is not locked, the script will run again once it is. This run goes on for a while as if the key were
- * absent, which usually shows the other keys that it needs. */
-static struct result run_operation(struct shard *shard, const struct operation *operation) {
-    struct scripting_key *key = key_at_hand(shard->scripting, operation->key);
-    uint64_t seed = rng_next(&shard->scripting->rng);
-    if (key != NULL) {
-        return run_on_key(shard, key, operation, seed);
-    }
-    struct scripting_key nothing = absent_key(shard, operation->key);
-    note_lacked(shard->scripting, operation->key);
-    return apply_to_copy(shard, &nothing, operation, seed);
-}
-
-/* Ends the run without a write. Returns false, which is what its callers return for that. */
-static bool refuse(struct scripting *scripting, struct view error) {
-    if (buffer_size(&scripting->refusal) == 0) {
-        buffer_append_view(&scripting->refusal, error);
-    }
-    return false;
+    return abandoned();
 }
 
 /* ---- recipes ---- */
@@ -158,141 +202,145 @@ static struct recipe_budget one_step_budget(const struct shard *shard) {
     };
 }
 
-/* NULL if a source is not locked. */
-static const struct draft **copies_of_sources(struct scripting *scripting, const struct recipe *recipe) {
-    const struct draft **copies =
-        ARENA_ARRAY(workspace_arena(&scripting->workspace), const struct draft *, recipe->source_count);
-    bool has_all = true;
-    for (size_t i = 0; i < recipe->source_count; i++) {
-        const struct scripting_key *source = key_at_hand(scripting, recipe->sources[i]);
-        copies[i] = source != NULL ? &source->copy : NULL;
-        if (source == NULL) {
-            note_lacked(scripting, recipe->sources[i]);
-            has_all = false;
-        }
-    }
-    return has_all ? copies : NULL;
-}
-
 /* The run goes on as if the key had been written. The transaction writes it afterwards, with a transfer. */
 static struct result leave_to_transfer(struct scripting *scripting, const struct operation *operation,
                                        const struct recipe *recipe) {
-    if (scripting->steps == STEPS_ELSEWHERE) {
+    struct operation *transfer = &scripting->run.transfer;
+    if (scripting->run.steps == STEPS_ELSEWHERE) {
         (void)refuse(scripting, VIEW(LIMIT_ERROR_NEEDS_STEPS));
     } else if (recipe->source_count > LIMIT_TRANSACTION_KEYS) {
-        (void)refuse(scripting, VIEW(LIMIT_ERROR_TRANSACTION_KEYS));
+        (void)refuse(scripting, VIEW(LIMIT_ERROR_TRANSFER_KEYS));
     } else {
-        struct arena *arena = workspace_arena(&scripting->workspace);
-        scripting->transfer = *operation;
-        scripting->transfer.key = arena_copy(arena, operation->key);
-        scripting->transfer.value = arena_copy(arena, operation->value);
+        *transfer = *operation;
+        transfer->key = arena_copy(&scripting->memory, operation->key);
+        transfer->value = arena_copy(&scripting->memory, operation->value);
     }
     return replied(VIEW(":1\r\n"));
 }
 
-static struct result run_recipe(struct shard *shard, const struct operation *operation) {
-    struct scripting *scripting = shard->scripting;
-    struct arena *arena = workspace_arena(&scripting->workspace);
-    const struct recipe recipe = recipe_decode(operation->value, arena);
-    const struct draft **sources = copies_of_sources(scripting, &recipe);
-    const struct scripting_key *key = key_at_hand(scripting, operation->key);
-    const struct result no_result = replied(operation->kind == OPERATION_PUT ? VIEW(":1\r\n") : VIEW("*0\r\n"));
-    if (key == NULL) {
-        note_lacked(scripting, operation->key);
+/* NULL if the run has ended. */
+static const struct draft **lock_sources(struct scripting *scripting, const struct recipe *recipe) {
+    const struct draft **copies =
+        ARENA_ARRAY(workspace_arena(&scripting->workspace), const struct draft *, recipe->source_count);
+    if (!find_keys(scripting, recipe->sources, recipe->source_count)) {
+        (void)wait_for_host(scripting);
     }
+    for (size_t i = 0; i < recipe->source_count && goes_on(scripting); i++) {
+        const struct scripting_key *source = lock_key(scripting, recipe->sources[i]);
+        copies[i] = source != NULL ? &source->copy : NULL;
+    }
+    return goes_on(scripting) ? copies : NULL;
+}
+
+static bool fetch_nodes_of_sources(struct scripting *scripting, const struct recipe *recipe, uint32_t attempts) {
+    const struct scripting_job *job = &scripting->run.job;
+    for (size_t i = 0; i < recipe->source_count; i++) {
+        struct scripting_key *source = find_key(scripting, recipe->sources[i]);
+        if (source->copy.trees->failed != NULL) {
+            job->host->want_nodes(job->self, source, attempts);
+        }
+    }
+    return wait_for_host(scripting);
+}
+
+static struct result write_result_of_recipe(struct scripting *scripting, const struct recipe_result *result) {
+    struct result written = run_operation(scripting, &result->write);
+    bool has_failed = written.outcome == OUTCOME_REFUSED ||
+                      ((result->write.flags & OPERATION_ON_TYPE) != 0 && view_starts_with(written.object, VIEW("-")));
+    return has_failed ? written : replied(result->reply);
+}
+
+static struct result run_recipe(struct scripting *scripting, const struct operation *operation) {
+    struct shard *shard = scripting->shard;
+    const struct recipe recipe = recipe_decode(operation->value, workspace_arena(&scripting->workspace));
+    const struct scripting_key *key = lock_key(scripting, operation->key);
+    const struct draft **sources = lock_sources(scripting, &recipe);
     if (key == NULL || sources == NULL) {
-        return no_result;
+        return abandoned();
     }
-    if ((operation->flags & OPERATION_IF_ABSENT) != 0 && object_has_live(&key->copy.object, scripting->chance.wall)) {
+    if ((operation->flags & OPERATION_IF_ABSENT) != 0 && object_has_live(&key->copy.object, scripting->run.job.wall)) {
         return replied(VIEW(":0\r\n"));
     }
-    bool is_alone = scripting->steps != STEPS_NEVER && collections_use_trees(shard);
+    bool is_alone = scripting->run.steps != STEPS_NEVER && collections_use_trees(shard);
     bool is_readable = recipe.source_count == 0 ||
                        transfer_sources_seem_readable(shard, &recipe, part_count(sources[0]->object.collection));
     bool may_transfer = is_alone && transfer_is_possible(shard, operation->key);
     const struct recipe_budget small = {2 * shard->options.tree_step_bytes, ONE_STEP_ELEMENTS_MAX};
-    const struct apply_env env = env_of(shard, key, &scripting->rng);
-    struct recipe_result result;
     const struct recipe_budget budget = may_transfer && is_readable ? small : one_step_budget(shard);
-    switch (recipes_follow(operation, &recipe, sources, &env, budget, &result)) {
-    case RECIPE_REPLIES:
-        return replied(result.reply);
-    case RECIPE_WRITES: {
-        struct result written = run_operation(shard, &result.write);
-        bool has_failed = written.outcome == OUTCOME_REFUSED || ((result.write.flags & OPERATION_ON_TYPE) != 0 &&
-                                                                 view_starts_with(written.object, VIEW("-")));
-        return has_failed ? written : replied(result.reply);
+    const struct apply_env env = env_of(scripting, key, &scripting->run.rng);
+    struct recipe_result result;
+    enum recipe_end end = recipes_follow(operation, &recipe, sources, &env, budget, &result);
+    for (uint32_t attempts = 0; end == RECIPE_MISSES_NODES; attempts++) {
+        if (!fetch_nodes_of_sources(scripting, &recipe, attempts)) {
+            return abandoned();
+        }
+        end = recipes_follow(operation, &recipe, sources, &env, budget, &result);
     }
-    case RECIPE_MISSES_NODES:
-        scripting->node_misses++;
-        return no_result;
-    case RECIPE_TOO_LARGE:
-        break;
+    if (end != RECIPE_TOO_LARGE) {
+        return end == RECIPE_WRITES ? write_result_of_recipe(scripting, &result) : replied(result.reply);
     }
     if (may_transfer) {
         return leave_to_transfer(scripting, operation, &recipe);
     }
     (void)refuse(scripting, is_alone ? VIEW(TOO_FEW_TO_TRANSFER) : VIEW(LIMIT_ERROR_ONE_STEP));
-    return no_result;
+    return abandoned();
 }
 
-/* ---- what the cluster is asked ---- */
+/* ---- questions to the cluster ---- */
 
 enum { QUESTION_MARK = 0xff /* no OPERATION_LIST begins so (wire/listing_message.h) */ };
-
-void scripting_question_encode(struct buffer *buffer, const struct operation *question) {
-    struct operation timeless = *question;
-    timeless.deadline_ms = 0;
-    timeless.stamp_ms = 0;
-    write_u8(buffer, QUESTION_MARK);
-    operation_encode(buffer, &timeless);
-}
 
 bool scripting_question_decode(struct view bytes, struct operation *ret_question) {
     struct reader reader = reader_of(bytes);
     return read_u8(&reader) == QUESTION_MARK && operation_decode(&reader, ret_question);
 }
 
-/* What it was asked before, it has answered. */
-static bool scripting_ask(struct shard *shard, struct view question, struct result *ret_result) {
-    struct scripting *scripting = shard->scripting;
-    struct reader told = reader_of(scripting->chance.told);
-    while (reader_left(&told) > 0) {
-        struct view asked = read_sized(&told);
-        struct view answer = read_sized(&told);
-        if (view_equal(asked, question)) {
-            *ret_result = (struct result){.outcome = OUTCOME_DONE, .object = answer};
-            return true;
+static struct result ask(struct scripting *scripting, struct view question) {
+    const struct scripting_job *job = &scripting->run.job;
+    struct view answer;
+    while (!job->host->find_answer(job->self, question, &answer)) {
+        if (!wait_for_host(scripting)) {
+            return abandoned();
         }
     }
-    write_sized(&scripting->questions, question);
-    *ret_result = (struct result){.outcome = OUTCOME_REFUSED, .detail = VIEW("ERR the cluster was not asked yet")};
-    return false;
+    return replied(answer);
 }
 
-static void ask_thread(struct shard *shard, const struct operation *operation, struct result *ret_result) {
-    struct buffer question;
-    buffer_init(&question);
-    scripting_question_encode(&question, operation);
-    (void)scripting_ask(shard, buffer_view(&question), ret_result);
+static struct result ask_thread(struct scripting *scripting, const struct operation *operation) {
+    struct operation timeless = *operation;
+    struct buffer question = {0};
+    timeless.deadline_ms = 0;
+    timeless.stamp_ms = 0;
+    write_u8(&question, QUESTION_MARK);
+    operation_encode(&question, &timeless);
+    struct result result = ask(scripting, buffer_view(&question));
     buffer_release(&question);
+    return result;
 }
 
-/* Every operation is done on the copy, at once. */
+/* ---- the port of its front ---- */
+
+static struct result serve(struct scripting *scripting, const struct operation *operation) {
+    enum { OPERATIONS_PER_POLL = 16 }; /* for a command on very many keys */
+    if (++scripting->run.operations % OPERATIONS_PER_POLL == 0 ? !poll_host(scripting) : !goes_on(scripting)) {
+        return abandoned();
+    }
+    if (operation->kind == OPERATION_LIST) {
+        return ask(scripting, operation->value);
+    }
+    if (operation->kind == OPERATION_THREAD) {
+        return ask_thread(scripting, operation);
+    }
+    return (operation->flags & OPERATION_BY_RECIPE) != 0 ? run_recipe(scripting, operation)
+                                                         : run_operation(scripting, operation);
+}
+
 static void submit(void *self, const struct operation *operation, uint64_t token) {
     struct shard *shard = self;
     struct scripting *scripting = shard->scripting;
-    struct result result;
-    if (operation->kind == OPERATION_LIST) {
-        (void)scripting_ask(shard, operation->value, &result);
-    } else if (operation->kind == OPERATION_THREAD) {
-        ask_thread(shard, operation, &result);
-    } else if ((operation->flags & OPERATION_BY_RECIPE) != 0) {
-        result = run_recipe(shard, operation);
-    } else {
-        result = run_operation(shard, operation);
-    }
-    front_complete(scripting->front, token, &result, shard_now(shard), scripting->chance.wall,
+    const struct result result = serve(scripting, operation);
+    shard->scripting = scripting; /* others may have run meanwhile */
+    front_complete(scripting->front, token, &result, scripting->run.call_began, scripting->run.job.wall,
                    workspace_arena(&scripting->workspace));
 }
 
@@ -312,15 +360,7 @@ static void publish(void *self, bool is_sharded, struct view channel, struct vie
     write_sized(published, payload);
 }
 
-struct view scripting_published(const struct shard *shard) {
-    return buffer_view(&shard->scripting->published);
-}
-
-void scripting_publish(struct shard *shard) {
-    scripting_tell(shard, scripting_published(shard));
-}
-
-void scripting_tell(struct shard *shard, struct view published) {
+void scripting_publish(struct shard *shard, struct view published) {
     struct reader reader = reader_of(published);
     while (reader_left(&reader) > 0) {
         bool is_sharded = read_u8(&reader) != 0;
@@ -329,7 +369,6 @@ void scripting_tell(struct shard *shard, struct view published) {
         (void)front_deliver(shard->front, is_sharded, channel, payload);
         publish_spread(shard, is_sharded, channel, payload);
     }
-    buffer_clear(&shard->scripting->published); /* it is told once */
 }
 
 static void session_wake(void *self, struct session *session) {
@@ -337,8 +376,8 @@ static void session_wake(void *self, struct session *session) {
     (void)session; /* whoever called takes its output at once */
 }
 
-static void open_front(struct shard *shard) {
-    struct scripting *scripting = shard->scripting;
+static void open_front(struct shard *shard, struct scripting *scripting) {
+    scripting->shard = shard;
     struct front_options options = {
         .deadline_ms = shard->options.deadline_ms,
         .shard_count = 1,
@@ -361,60 +400,40 @@ static void open_front(struct shard *shard) {
     scripting->session =
         front_open(scripting->front, NULL, &(struct client_ends){.address = "", .local_address = "", .descriptor = -1},
                    shard_now(shard));
-    buffer_init(&scripting->published);
-    buffer_init(&scripting->lacked);
-    buffer_init(&scripting->questions);
-    buffer_init(&scripting->refusal);
-    scripting->scripts = scripts_new();
 }
 
-void scripting_release(struct shard *shard) {
-    struct scripting *scripting = shard->scripting;
-    if (scripting->scripts != NULL) {
-        scripts_free(scripting->scripts);
+void scripting_release(struct scripting *scripting) {
+    if (scripting->front != NULL) {
         front_close(scripting->front, scripting->session);
         front_free(scripting->front);
-        buffer_release(&scripting->published);
-        buffer_release(&scripting->lacked);
-        buffer_release(&scripting->questions);
-        buffer_release(&scripting->refusal);
     }
+    scripts_free(scripting->scripts);
+    buffer_release(&scripting->reply);
+    buffer_release(&scripting->published);
+    buffer_release(&scripting->refusal);
+    arena_release(&scripting->memory);
     workspace_release(&scripting->workspace);
 }
 
-/* ---- one run ---- */
+/* ---- commands and scripts ---- */
 
 struct running {
-    struct shard *shard;
+    struct scripting *scripting;
     const struct script_message *message;
     uint8_t database; /* of its commands from now on */
 };
 
 static void collect_garbage(struct scripting *scripting) {
-    for (size_t i = 0; i < scripting->key_count; i++) {
-        struct scripting_key *key = &scripting->keys[i];
+    for (struct scripting_key *key = scripting->run.first_key; key != NULL; key = key->next) {
         if (key->before.is_changed) { /* by a script that ran before, on the same copy */
             workspace_keep(&scripting->workspace, &key->before);
         }
         if (key->copy.is_changed) {
             workspace_keep(&scripting->workspace, &key->copy);
         }
+        (void)poll_host(scripting);
     }
     workspace_collect(&scripting->workspace);
-    scripting->work += scripting->workspace.kept_bytes;
-}
-
-static struct instant worked(const struct shard *shard) {
-    const struct shard_driver *driver = &shard->options.driver;
-    return driver->worked == NULL ? shard_now(shard) : driver->worked(driver->self);
-}
-
-static bool has_worked_for(const struct shard *shard, uint64_t ms) {
-    return worked(shard).ns > instant_after_ms(shard->scripting->began, ms).ns;
-}
-
-static bool lacks_something(const struct scripting *scripting) {
-    return buffer_size(&scripting->lacked) > 0 || buffer_size(&scripting->questions) > 0 || scripting->node_misses > 0;
 }
 
 /* `reply` begins with a RESP error, whose text becomes the refusal. */
@@ -422,34 +441,18 @@ static bool refuse_with_reply(struct scripting *scripting, struct view reply) {
     return refuse(scripting, view_slice(reply, 1, view_find(reply, '\r') - 1));
 }
 
-static bool fits_memory(const struct shard *shard) {
-    const struct scripting *scripting = shard->scripting;
-    size_t max_bytes = shard->load.budget.transaction_bytes;
-    return scripting->changed_bytes <= max_bytes &&
-           scripting->logged_bytes + buffer_size(&scripting->published) <= max_bytes;
-}
-
-/* The workspace is not collected after a miss, because that would free the views that failed. */
-static bool goes_on_after_miss(struct scripting *scripting, bool is_of_script) {
-    size_t bytes = arena_bytes(workspace_arena(&scripting->workspace));
-    if (scripting->commands_max == 0) {
-        scripting->commands_max = 2 * scripting->commands + COMMANDS_AFTER_MISS_MIN;
-        scripting->bytes_max = bytes + BYTES_AFTER_MISS_MAX;
-    }
-    return bytes < scripting->bytes_max && (!is_of_script || scripting->commands < scripting->commands_max);
-}
-
-/* False: the run ends here. */
+/* Returns false if the run has ended. */
 static bool run_command(struct running *running, const struct view *arguments, size_t count, int protocol,
                         bool is_of_script, struct buffer *reply) {
-    struct shard *shard = running->shard;
-    struct scripting *scripting = shard->scripting;
-    struct arena *arena = workspace_arena(&scripting->workspace);
-    size_t before = arena_bytes(arena);
-    if (scripting->work > SCRIPTING_WORK_BYTES) {
-        return refuse(scripting, VIEW(LIMIT_ERROR_TRANSACTION_WORK));
+    struct scripting *scripting = running->scripting;
+    struct shard *shard = scripting->shard;
+    if (!poll_host(scripting)) {
+        return false;
     }
-    struct front_call called = {
+    if (workspace_is_full(&scripting->workspace)) {
+        collect_garbage(scripting);
+    }
+    const struct front_call called = {
         .arguments = arguments,
         .count = count,
         .protocol = protocol,
@@ -458,23 +461,14 @@ static bool run_command(struct running *running, const struct view *arguments, s
         .is_read_only = running->message->is_read_only,
         .rights = running->message->rights,
         .now = shard_now(shard),
-        .wall = scripting->chance.wall,
+        .wall = scripting->run.job.wall,
     };
-    front_call(scripting->front, scripting->session, &called, arena, reply);
-    scripting->work += arena_bytes(arena) - before;
-    if (!fits_memory(shard)) {
-        return refuse(scripting, VIEW(LIMIT_ERROR_TRANSACTION_MEMORY));
-    }
-    scripting->commands++;
-    if (buffer_size(&scripting->refusal) > 0 ||
-        (scripting->node_misses > 0 && !goes_on_after_miss(scripting, is_of_script))) {
-        return false;
-    }
-    if (scripting->node_misses == 0 && scripting->transfer.kind == 0 && workspace_is_full(&scripting->workspace)) {
-        collect_garbage(scripting);
-    }
-    return buffer_size(&scripting->questions) == 0 &&
-           scripting->lacked_count < LACKED_AT_ONCE + 2 * scripting->key_count;
+    shard->scripting = scripting;
+    scripting->run.unlocked_call = &called;
+    scripting->run.call_began = called.now;
+    front_call(scripting->front, scripting->session, &called, workspace_arena(&scripting->workspace), reply);
+    scripting->run.unlocked_call = NULL;
+    return goes_on(scripting) && check_memory(scripting);
 }
 
 static bool call(void *self, const struct view *arguments, size_t count, int protocol, struct buffer *reply) {
@@ -483,7 +477,7 @@ static bool call(void *self, const struct view *arguments, size_t count, int pro
 
 static enum script_permission check(void *self, const struct view *arguments, size_t count) {
     const struct running *running = self;
-    const struct scripting *scripting = running->shard->scripting;
+    const struct scripting *scripting = running->scripting;
     if (!front_has_command(scripting->front, arguments, count)) {
         return SCRIPT_UNKNOWN_COMMAND;
     }
@@ -494,40 +488,49 @@ static enum script_permission check(void *self, const struct view *arguments, si
 
 static void write_log(void *self, int level, struct view text) {
     const struct running *running = self;
-    front_report_log(running->shard->scripting->front, level, text);
+    front_report_log(running->scripting->front, level, text);
 }
 
-static bool is_overdue(void *self) {
+static bool poll(void *self, const char **ret_error) {
     const struct running *running = self;
-    return has_worked_for(running->shard, SCRIPTING_SCRIPT_MS_MAX);
+    const struct scripting_job *job = &running->scripting->run.job;
+    if (!job->host->poll(job->self, ret_error)) {
+        return false;
+    }
+    if (!fits_memory(running->scripting)) {
+        *ret_error = LIMIT_ERROR_TRANSACTION_MEMORY;
+    }
+    return *ret_error == NULL;
 }
 
 static bool run_script(struct running *running, struct buffer *reply) {
-    struct shard *shard = running->shard;
+    struct scripting *scripting = running->scripting;
     const struct script_message *message = running->message;
-    struct script_run run = {
+    size_t bytes_max = scripting->shard->load.budget.transaction_bytes;
+    size_t bytes = scripting_bytes(scripting);
+    const struct script_run run = {
         .text = message->text,
         .keys = message->keys,
         .key_count = message->key_count,
         .arguments = message->arguments,
         .argument_count = message->argument_count,
         .protocol = message->protocol,
-        .seed = rng_next(&shard->scripting->rng),
+        .seed = rng_next(&scripting->run.rng),
+        .memory_bytes_max = bytes < bytes_max ? bytes_max - bytes : 0,
     };
-    struct script_world world = {
-        .self = running,
-        .call = call,
-        .log = write_log,
-        .check = check,
-        .is_overdue = shard->options.driver.worked == NULL ? NULL : is_overdue,
-    };
+    const struct script_world world = {.self = running, .call = call, .log = write_log, .check = check, .poll = poll};
+    scripting->scripts = scripting->scripts != NULL ? scripting->scripts : scripts_new();
+    scripting->run.idle_lua_bytes = scripts_bytes(scripting->scripts);
+    scripting->run.has_lua = true;
     size_t before = buffer_size(reply);
-    enum script_outcome outcome = script_run(shard->scripting->scripts, &run, &world, reply);
+    enum script_outcome outcome = script_run(scripting->scripts, &run, &world, reply);
     if (outcome == SCRIPT_ABORTED) {
-        return refuse_with_reply(shard->scripting, view_slice(buffer_view(reply), before, buffer_size(reply) - before));
+        return refuse_with_reply(scripting, view_slice(buffer_view(reply), before, buffer_size(reply) - before));
     }
-    return outcome == SCRIPT_FINISHED;
+    return outcome == SCRIPT_FINISHED || interrupt(scripting);
 }
+
+/* ---- batches ---- */
 
 static bool run_entry(struct running *running, const struct batch_entry *entry, struct buffer *reply) {
     struct script_message script;
@@ -535,11 +538,12 @@ static bool run_entry(struct running *running, const struct batch_entry *entry, 
     case BATCH_COMMAND:
         return run_command(running, entry->arguments, entry->count, running->message->protocol, false, reply);
     case BATCH_SCRIPT:
-        if (!script_message_decode(entry->bytes, &running->shard->scratch, &script) || script.kind != SCRIPT_IN_LUA) {
+        if (!script_message_decode(entry->bytes, &running->scripting->memory, &script) ||
+            script.kind != SCRIPT_IN_LUA) {
             resp_write_error(reply, VIEW("ERR internal error: the script or transaction request is malformed"));
             return true;
         }
-        return run_script(&(struct running){running->shard, &script, script.database}, reply);
+        return run_script(&(struct running){running->scripting, &script, script.database}, reply);
     case BATCH_REPLY:
         buffer_append_view(reply, entry->bytes);
         break;
@@ -547,162 +551,123 @@ static bool run_entry(struct running *running, const struct batch_entry *entry, 
     return true;
 }
 
-/* The replies, as EXEC has them, or the one of a command. If a batch that `may_fall_back` is refused here, the client's
- * session runs it command by command, so it is refused early. */
-static bool run_batch(struct running *running, bool may_fall_back, struct buffer *reply) {
-    struct shard *shard = running->shard;
-    size_t start = buffer_size(reply);
-    struct reader counted = reader_of(running->message->text);
-    struct reader reader = counted;
+/* Returns false if the entries are malformed, or the run has ended. */
+static bool count_entries(struct scripting *scripting, struct view text, size_t *ret_count) {
+    enum { ENTRIES_PER_POLL = 64 };
+    struct reader reader = reader_of(text);
     struct batch_entry entry;
-    size_t count = 0;
-    while (batch_read(&counted, &shard->scratch, &entry)) {
-        count++;
+    for (*ret_count = 0; batch_read(&reader, &scripting->shard->scratch, &entry);) {
+        if (++*ret_count % ENTRIES_PER_POLL == 0 && !poll_host(scripting)) {
+            return false;
+        }
     }
-    if (!reader_finished(&counted)) {
+    return reader_finished(&reader);
+}
+
+/* Appends the replies as EXEC has them, or the reply of a lone command. If a batch that may fall back is refused, the
+ * client's session runs it command by command, so it is refused early. */
+static void run_batch(struct running *running, struct buffer *reply) {
+    struct scripting *scripting = running->scripting;
+    bool may_fall_back = (scripting->run.job.operation->flags & OPERATION_MAY_FALL_BACK) != 0;
+    struct reader reader = reader_of(running->message->text);
+    struct batch_entry entry;
+    size_t count;
+    if (!count_entries(scripting, running->message->text, &count)) {
         resp_write_error(reply, VIEW("ERR internal error: the transaction's commands are malformed"));
-        return true;
+        return;
     }
     if (running->message->kind == SCRIPT_BATCH) {
         resp_write_array(reply, count);
     }
-    for (size_t done = 1; batch_read(&reader, &shard->scratch, &entry); done++) {
+    while (goes_on(scripting) && batch_read(&reader, &scripting->memory, &entry)) {
         size_t before = buffer_size(reply);
         if (!run_entry(running, &entry, reply)) {
-            return false;
+            return;
         }
         struct view last = view_slice(buffer_view(reply), before, buffer_size(reply) - before);
         if (may_fall_back && view_starts_with(last, VIEW("-")) && limit_error_in(last)) {
-            return refuse_with_reply(shard->scripting, last);
+            (void)refuse_with_reply(scripting, last);
+        } else if (buffer_size(reply) > scripting->shard->load.budget.reply_bytes) {
+            (void)refuse(scripting, VIEW(LIMIT_ERROR_REPLY));
         }
-        if (buffer_size(reply) - start > shard->load.budget.reply_bytes) {
-            return refuse(shard->scripting, VIEW(LIMIT_ERROR_REPLY));
-        }
-        if (done % COMMANDS_A_CLOCK_READING == 0 &&
-            has_worked_for(shard, may_fall_back ? SCRIPTING_SCRIPT_MS_MAX : SCRIPTING_BATCH_MS_MAX)) {
-            return refuse(shard->scripting, VIEW(LIMIT_ERROR_TRANSACTION_TIME));
+    }
+}
+
+/* A transaction that is only a recipe has no commands. */
+static void run_lone_recipe(struct scripting *scripting) {
+    struct result result = run_recipe(scripting, scripting->run.job.operation);
+    buffer_append_view(&scripting->reply, result.object);
+    (void)(result.outcome == OUTCOME_DONE ? check_memory(scripting) : refuse(scripting, result.detail));
+}
+
+/* ---- one run ---- */
+
+static bool is_as_watched(struct scripting *scripting) {
+    const struct scripting_job *job = &scripting->run.job;
+    for (size_t i = 0; i < job->message->watched_count && poll_host(scripting); i++) {
+        const struct watched_key *watched = &job->message->watched[i];
+        const struct scripting_key *key = lock_key(scripting, watched->key);
+        if (key == NULL || object_print(&key->copy.object, job->wall) != watched->print) {
+            return false;
         }
     }
     return true;
 }
 
-/* A transaction that is only a recipe has no commands. */
-static bool run_lone_recipe(struct shard *shard, const struct operation *operation, struct buffer *reply) {
-    struct result result = run_recipe(shard, operation);
-    buffer_append_view(reply, result.object);
-    if (result.outcome != OUTCOME_DONE) {
-        return refuse(shard->scripting, result.detail);
-    }
-    return fits_memory(shard) ? buffer_size(&shard->scripting->refusal) == 0
-                              : refuse(shard->scripting, VIEW(LIMIT_ERROR_TRANSACTION_MEMORY));
+static void clear(struct buffer *buffer) {
+    buffer_clear(buffer);
+    buffer_shrink(buffer, KEPT_BUFFER_BYTES);
 }
 
-static void begin_run(struct shard *shard, struct scripting_key *keys, size_t key_count,
-                      const struct scripting_chance *chance) {
-    struct scripting *scripting = shard->scripting;
-    if (scripting->scripts == NULL) {
-        open_front(shard);
+void scripting_begin(struct shard *shard, struct scripting *scripting, const struct scripting_job *job) {
+    if (scripting->front == NULL) {
+        open_front(shard, scripting);
     }
-    scripting->keys = keys;
-    scripting->key_count = key_count;
-    scripting->chance = *chance;
-    rng_init(&scripting->rng, chance->seed);
-    scripting->work = 0;
-    scripting->changed_bytes = 0;
-    scripting->logged_bytes = 0;
-    buffer_clear(&scripting->lacked);
-    scripting->lacked_count = 0;
-    scripting->node_misses = 0;
-    scripting->commands = 0;
-    scripting->commands_max = 0;
-    scripting->transfer = (struct operation){0};
-    buffer_clear(&scripting->questions);
+    scripting->run = (struct scripting_run){
+        .job = *job,
+        .steps = job->message->kind != SCRIPT_COMMAND                ? STEPS_NEVER
+                 : (job->operation->flags & OPERATION_IN_STEPS) != 0 ? STEPS_HERE
+                                                                     : STEPS_ELSEWHERE,
+    };
+    rng_init(&scripting->run.rng, job->seed);
+    buffer_clear(&scripting->reply);
     buffer_clear(&scripting->published);
     buffer_clear(&scripting->refusal);
-    scripting->began = worked(shard);
-    if (key_count > UNINDEXED_KEYS_MAX) {
-        scripting->key_index = name_index_new(key_count, chance->seed, &shard->scratch);
-    }
-    for (size_t i = 0; i < key_count; i++) {
-        keys[i].before = keys[i].copy;
-        keys[i].changed_bytes = 0;
-        if (key_count > UNINDEXED_KEYS_MAX) {
-            (void)name_index_add(&scripting->key_index, keys[i].key);
-        }
-    }
 }
 
-enum scripting_end scripting_run(struct shard *shard, const struct operation *operation,
-                                 const struct script_message *message, struct scripting_key *keys, size_t key_count,
-                                 const struct scripting_chance *chance, struct buffer *reply) {
-    struct scripting *scripting = shard->scripting;
-    struct running running = {shard, message, message->database};
-    size_t before = buffer_size(reply);
-    begin_run(shard, keys, key_count, chance);
+enum scripting_end scripting_run(struct scripting *scripting) {
+    struct shard *shard = scripting->shard;
+    const struct script_message *message = scripting->run.job.message;
+    struct running running = {scripting, message, message->database};
+    struct buffer *reply = &scripting->reply;
     front_report_begin(scripting->front, message->reporting);
-    bool may_fall_back = (operation->flags & OPERATION_MAY_FALL_BACK) != 0;
-    scripting->steps = message->kind != SCRIPT_COMMAND                ? STEPS_NEVER
-                       : (operation->flags & OPERATION_IN_STEPS) != 0 ? STEPS_HERE
-                                                                      : STEPS_ELSEWHERE;
-    bool is_whole = (operation->flags & OPERATION_BY_RECIPE) != 0 ? run_lone_recipe(shard, operation, reply)
-                    : message->kind != SCRIPT_IN_LUA              ? run_batch(&running, may_fall_back, reply)
-                                                                  : run_script(&running, reply);
-    if (is_whole && buffer_size(reply) - before > shard->load.budget.reply_bytes) {
-        is_whole = refuse(scripting, VIEW(LIMIT_ERROR_REPLY));
+    if (!is_as_watched(scripting)) {
+        buffer_append_view(reply, message->protocol == 3 ? VIEW("_\r\n") : VIEW("*-1\r\n"));
+    } else if ((scripting->run.job.operation->flags & OPERATION_BY_RECIPE) != 0) {
+        run_lone_recipe(scripting);
+    } else if (message->kind == SCRIPT_IN_LUA) {
+        (void)run_script(&running, reply);
+    } else {
+        run_batch(&running, reply);
     }
-    bool lacks = lacks_something(scripting);
-    scripting->keys = NULL;
-    scripting->key_count = 0;
-    if (is_whole && !lacks && message->kind == SCRIPT_BATCH) {
+    if (buffer_size(reply) > shard->load.budget.reply_bytes) {
+        (void)refuse(scripting, VIEW(LIMIT_ERROR_REPLY));
+    }
+    if (goes_on(scripting) && message->kind == SCRIPT_BATCH) {
         front_take_errors(shard->front, scripting->front);
+    } else {
+        front_drop_errors(scripting->front);
     }
-    front_take_counts(shard->front, scripting->front, is_whole && !lacks && message->kind != SCRIPT_COMMAND);
-    if (is_whole && !lacks) {
-        front_report_finish(scripting->front, reply, before, shard->load.budget.reply_bytes);
-        return SCRIPTING_DONE;
+    front_take_counts(shard->front, scripting->front, goes_on(scripting) && message->kind != SCRIPT_COMMAND);
+    if (goes_on(scripting)) {
+        front_report_finish(scripting->front, reply, 0, shard->load.budget.reply_bytes);
     }
-    for (size_t i = 0; i < key_count; i++) {
-        keys[i].copy = keys[i].before;
-    }
-    buffer_clear(&scripting->published);
-    buffer_truncate(reply, before);
-    return lacks ? SCRIPTING_LACKS : SCRIPTING_REFUSED;
+    return scripting->run.end;
 }
 
-bool scripting_is_as_watched(const struct script_message *message, const struct scripting_key *keys, size_t key_count,
-                             struct wall_time now) {
-    bool is_same = true;
-    for (size_t i = 0; i < message->watched_count; i++) {
-        const struct watched_key *watched = &message->watched[i];
-        for (size_t at = 0; at < key_count; at++) {
-            is_same = is_same && (!view_equal(keys[at].key, watched->key) ||
-                                  object_print(&keys[at].copy.object, now) == watched->print);
-        }
-    }
-    return is_same;
-}
-
-void scripting_write_null(const struct script_message *message, struct buffer *reply) {
-    buffer_append_view(reply, message->protocol == 3 ? VIEW("_\r\n") : VIEW("*-1\r\n"));
-}
-
-struct view scripting_refusal(const struct shard *shard) {
-    return buffer_view(&shard->scripting->refusal);
-}
-
-const struct operation *scripting_transfer(const struct shard *shard) {
-    return shard->scripting->transfer.kind != 0 ? &shard->scripting->transfer : NULL;
-}
-
-struct view scripting_lacked(const struct shard *shard) {
-    return buffer_view(&shard->scripting->lacked);
-}
-
-struct view scripting_asked(const struct shard *shard) {
-    return buffer_view(&shard->scripting->questions);
-}
-
-void scripting_forget(struct shard *shard) {
-    buffer_clear(&shard->scripting->published);
-    workspace_clear(&shard->scripting->workspace);
+void scripting_forget(struct scripting *scripting) {
+    clear(&scripting->reply);
+    clear(&scripting->published);
+    arena_reset(&scripting->memory);
+    workspace_clear(&scripting->workspace);
 }

@@ -1,110 +1,117 @@
-/* Scripts (EVAL) and batches (EXEC) run in one step on copies of their keys, each command by the same handler as a
- * client's (front/front.h). Whoever holds the keys has read the copies before, and writes them afterwards: the
- * coordinator of one key (script.h), or a transaction (transactions.h). */
+/* Runs a script (EVAL) or a batch (EXEC) on copies of its keys, each command by the same handler as a client's
+ * (front/front.h). The changes stay in the copies, so a run that does not finish has written nothing.
+ *
+ * A *host* locks and reads the keys, and commits the copies afterwards. A transaction (transaction_run.h) suspends the
+ * run whenever it lacks something or has used up its time slice. The coordinator of a single key (script.h) cannot, and
+ * interrupts the run instead.
+ *
+ * Invariant: a run keeps no pointer into the shard's scratch memory or into the store while it calls its host. */
 #ifndef GRAMME_CORE_TRANSACTIONS_SCRIPTING_H
 #define GRAMME_CORE_TRANSACTIONS_SCRIPTING_H
 
-#include "base/limits.h"
-#include "base/name_index.h"
 #include "transactions/workspace.h"
 #include "wire/script_message.h"
 
 struct front;
+struct front_call;
 struct scripts;
 struct session;
 struct shard;
 
-/* Commands of one script may read and write so many bytes, of objects with all that belongs to them: about a second of
- * the thread's time. */
-#define SCRIPTING_WORK_BYTES (UINT64_C(2) << 30)
-/* Of the thread's processor time. Commands whose cost does not show in bytes are bounded by these alone. */
-enum { SCRIPTING_SCRIPT_MS_MAX = 500, SCRIPTING_BATCH_MS_MAX = 3000 };
-
-/* A key that is at hand. */
+/* A locked key that the run uses. */
 struct scripting_key {
     struct view key; /* its stored name */
     struct draft copy;
     const struct view *reserved; /* elements that are on their way elsewhere (item_leases.h) */
     size_t reserved_count;
-    struct buffer *changes; /* what made the copy what it is goes there (wire/group_message.h); NULL: nobody asks */
-    struct draft before;    /* of the run: the copy is that again if there is no reply */
-    size_t changed_bytes;   /* of the copy's values, once the run has changed it */
+    struct buffer *changes; /* gets the operations that change the copy (wire/group_message.h); may be NULL */
+    /* Set by scripting_add_key(): */
+    struct draft before;
+    size_t changed_bytes; /* of the copy's values, once the run has changed it */
+    struct scripting_key *next;
 };
 
-/* What is the same again when it has to run again: the time that its commands go by, where its random numbers begin,
- * and what the cluster has told of its keys (KEYS, SCAN, DBSIZE). */
-struct scripting_chance {
-    struct wall_time wall;
+struct scripting_host {
+    /* These two return NULL or false if the host does not have it yet. The next `wait` then fetches it. */
+    struct scripting_key *(*find_key)(void *self, struct view key);
+    bool (*find_answer)(void *self, struct view question, struct view *ret_answer);
+    /* `failed` is set in the key's trees. `attempts` counts the earlier misses of the same operation. */
+    void (*want_nodes)(void *self, struct scripting_key *key, uint32_t attempts);
+    /* Returns false to interrupt the run. */
+    bool (*wait)(void *self);
+    /* Like the `poll` of a script's world (script/script.h). */
+    bool (*poll)(void *self, const char **ret_error);
+};
+
+struct scripting_job {
+    const struct operation *operation;
+    const struct script_message *message;
+    struct wall_time wall; /* the time of all its commands */
     uint64_t seed;
-    struct view told; /* questions, each with its answer, all sized */
+    const struct scripting_host *host;
+    void *self;
 };
 
 enum scripting_end {
     SCRIPTING_DONE,
-    SCRIPTING_REFUSED, /* it ran into a limit: scripting_refusal(). The copies are as before, and there is no reply */
-    SCRIPTING_LACKS,   /* it needs more keys (scripting_lacked()), answers or tree nodes. There is no reply */
+    SCRIPTING_REFUSED,     /* it has reached a limit, or was killed: see `refusal` */
+    SCRIPTING_INTERRUPTED, /* by its host */
 };
 
 /* Whether a command that is too large for one step can run in several (transfer.h). Only one that runs alone can, and
  * only in the shard of its client's session. */
 enum scripting_steps { STEPS_NEVER, STEPS_ELSEWHERE, STEPS_HERE };
 
-struct scripting {
-    struct scripts *scripts; /* NULL until the first runs */
-    struct front *front;     /* runs their commands, */
-    struct session *session; /* as this client's */
-    struct workspace workspace;
-    /* Of the one that runs: */
-    struct scripting_key *keys;
-    size_t key_count;
-    struct name_index key_index; /* places in `keys`, if there are more than a few */
-    struct scripting_chance chance;
+struct scripting_run {
+    struct scripting_job job;
+    enum scripting_end end; /* DONE while it goes on */
     struct rng rng;
-    uint64_t work;
-    size_t changed_bytes; /* of the values of all copies that it changed */
-    size_t logged_bytes;  /* of the operations that changed them */
-    struct instant began; /* by the thread's processor time */
-    struct buffer lacked; /* keys, each sized */
-    size_t lacked_count;
-    size_t node_misses; /* operations that met a tree node that is not in memory; see `failed` in their keys' trees */
-    size_t commands;
-    size_t commands_max; /* 0 until the first miss; the run ends at this count, or at `bytes_max` of workspace */
-    size_t bytes_max;
+    struct scripting_key *first_key;
+    struct scripting_key *last_key;
+    size_t read_bytes;     /* of what the host has locked and fetched for it; the host keeps this up to date */
+    size_t changed_bytes;  /* of the values of all copies that it has changed */
+    size_t logged_bytes;   /* of the operations that changed them */
+    size_t idle_lua_bytes; /* before it began */
+    size_t operations;     /* on keys */
+    bool has_lua;          /* it is a script, or a batch that has reached one */
+    const struct front_call *unlocked_call; /* the present command, until all of its keys were asked for */
+    struct instant call_began;
     enum scripting_steps steps;
-    struct operation transfer; /* see scripting_transfer(); its kind is 0 if there is none */
-    struct buffer questions;   /* what the cluster must be asked, each sized */
-    struct buffer published;
-    struct buffer refusal; /* the error of the first limit that the run reached; empty: none */
+    struct operation
+        transfer; /* the write by a recipe that it has left to a transfer; its kind is 0 if there is none */
 };
 
-void scripting_release(struct shard *shard);
-/* Runs the message that the operation carries, and appends the reply. What it made of the copies, and what it
- * published, lies here until scripting_forget(). */
-enum scripting_end scripting_run(struct shard *shard, const struct operation *operation,
-                                 const struct script_message *message, struct scripting_key *keys, size_t key_count,
-                                 const struct scripting_chance *chance, struct buffer *reply);
-/* What its client watched is as it was: those of the watched keys that are at hand. */
-bool scripting_is_as_watched(const struct script_message *message, const struct scripting_key *keys, size_t key_count,
-                             struct wall_time now);
-/* What EXEC tells when it is not. */
-void scripting_write_null(const struct script_message *message, struct buffer *reply);
-/* Why the last run was refused: the text of an error. */
-struct view scripting_refusal(const struct shard *shard);
-/* The write by a recipe that the last run has left to a transfer, or NULL. */
-const struct operation *scripting_transfer(const struct shard *shard);
-/* Keys that the last run lacked, each sized, and what it asked the cluster: values of OPERATION_LIST. */
-struct view scripting_lacked(const struct shard *shard);
-struct view scripting_asked(const struct shard *shard);
-void scripting_forget(struct shard *shard);
+/* What one run at a time needs. All zeros is a valid one that has not run yet. */
+struct scripting {
+    struct shard *shard;
+    struct scripts *scripts;
+    struct front *front;     /* runs the commands, */
+    struct session *session; /* as this client's */
+    struct workspace workspace;
+    struct arena memory; /* for the run and its host, until scripting_forget() */
+    struct scripting_run run;
+    struct buffer reply;
+    struct buffer published; /* for scripting_publish() */
+    struct buffer refusal;   /* the text of an error */
+};
 
-/* What else the cluster can be asked, among the questions: an operation that reads. Without a deadline, which whoever
- * asks gives it. False: it is the value of an OPERATION_LIST. */
-void scripting_question_encode(struct buffer *buffer, const struct operation *question);
+void scripting_release(struct scripting *scripting);
+
+/* Discards the previous run, but not the copies that it has made. */
+void scripting_begin(struct shard *shard, struct scripting *scripting, const struct scripting_job *job);
+/* The host calls this once for each key, before the run uses it. */
+void scripting_add_key(struct scripting *scripting, struct scripting_key *key);
+/* An EXEC whose watched key has changed runs nothing, and replies with a null. */
+enum scripting_end scripting_run(struct scripting *scripting);
+/* The memory that counts against `script-memory-limit`. */
+size_t scripting_bytes(const struct scripting *scripting);
+/* Frees the copies. */
+void scripting_forget(struct scripting *scripting);
+
+/* A question to the cluster is the value of an OPERATION_LIST, or else an operation without a deadline that this
+ * decodes. */
 bool scripting_question_decode(struct view bytes, struct operation *ret_question);
-
-/* What the last run has published; and tells it, now or later. */
-struct view scripting_published(const struct shard *shard);
-void scripting_tell(struct shard *shard, struct view published);
-void scripting_publish(struct shard *shard);
+/* Sends the messages of a run whose writes have been committed. */
+void scripting_publish(struct shard *shard, struct view published);
 
 #endif

@@ -221,10 +221,10 @@ static void note_obstacle(struct shard *shard, const struct transaction_key *key
 
 /* Returns false if a tree node is not in memory. */
 static bool record_key(struct shard *shard, struct transaction_key *key, const struct object *before,
-                       const struct draft *after) {
+                       const struct draft *after, struct arena *arena) {
     struct transaction_commit *commit = &key->transaction->commit;
     struct object delta = after->object;
-    if (delta.collection != NULL && !part_delta(&after->object, after->trees, &shard->scratch, &delta)) {
+    if (delta.collection != NULL && !part_delta(&after->object, after->trees, arena, &delta)) {
         return false;
     }
     note_obstacle(shard, key, before, &after->object);
@@ -245,7 +245,7 @@ static bool record_key(struct shard *shard, struct transaction_key *key, const s
 }
 
 bool transaction_commit_prepare_key(struct shard *shard, struct transaction_key *key, const struct object *before,
-                                    const struct draft *after) {
+                                    const struct draft *after, struct arena *arena) {
     const struct transaction *transaction = key->transaction;
     if (!transaction_commit_has_record(transaction) || may_transfer(transaction)) {
         commit_order_note(key, before, &after->object);
@@ -254,7 +254,7 @@ bool transaction_commit_prepare_key(struct shard *shard, struct transaction_key 
     struct hybrid_time last = {after->stamp.time.value - 1};
     clock_observe(&shard->clock, shard_wall(shard), last);
     flush_sum_carried(shard, last);
-    return !transaction_commit_has_record(transaction) || record_key(shard, key, before, after);
+    return !transaction_commit_has_record(transaction) || record_key(shard, key, before, after, arena);
 }
 
 /* ---- without a record ---- */

@@ -36,9 +36,10 @@ void transaction_commit_note_lock(struct transaction_key *key, const struct held
                                   const struct result *result);
 void transaction_commit_plan(struct shard *shard, struct transaction *transaction);
 /* `before` is the object as it was read. Returns false if a tree node is not in memory, which is noted in the draft's
- * `trees` as for a command. The call can then be repeated. */
+ * `trees` as for a command. The call can then be repeated. The run may be suspended while it loads nodes, so the
+ * arena must outlast the step. */
 bool transaction_commit_prepare_key(struct shard *shard, struct transaction_key *key, const struct object *before,
-                                    const struct draft *after);
+                                    const struct draft *after, struct arena *arena);
 void transaction_commit_begin(struct shard *shard, struct transaction *transaction);
 enum commit_state transaction_commit_advance(struct shard *shard, struct transaction *transaction);
 /* Takes any answer that comes for one of its keys while the transaction is committing. */

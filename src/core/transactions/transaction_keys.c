@@ -1,18 +1,29 @@
 #include "transactions/transaction_keys.h"
 
 #include "coordinator/locks.h"
+#include "ring/database.h"
 #include "shared/shard_state.h"
+#include "version/object_codec.h"
 
-static bool has_key(const struct shard *shard, const struct transaction *transaction, bool is_question,
-                    struct view name, uint64_t hash) {
+bool transaction_decode_message(const struct operation *operation, struct arena *arena,
+                                struct script_message *ret_message) {
+    if ((operation->flags & OPERATION_BY_RECIPE) == 0) {
+        return script_message_decode(operation->value, arena, ret_message);
+    }
+    *ret_message = (struct script_message){.kind = SCRIPT_COMMAND, .keys = &operation->key, .key_count = 1};
+    return true;
+}
+
+static struct transaction_key *find_key(const struct shard *shard, const struct transaction *transaction,
+                                        bool is_question, struct view name, uint64_t hash) {
     for (struct map_node *node = map_first(&shard->transactions->names, hash); node != NULL; node = map_next(node)) {
-        const struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, by_name);
+        struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, by_name);
         if (key->transaction == transaction && key->is_question == is_question &&
             view_equal(blob_view(&key->name), name)) {
-            return true;
+            return key;
         }
     }
-    return false;
+    return NULL;
 }
 
 static void link_in_partition(struct shard *shard, struct transaction_key *key) {
@@ -32,13 +43,15 @@ static void link_in_partition(struct shard *shard, struct transaction_key *key) 
     key->first_in_partition->last_in_partition = key;
 }
 
-void transaction_keys_add(struct shard *shard, struct transaction *transaction, struct list *keys, struct view name) {
+struct transaction_key *transaction_keys_add(struct shard *shard, struct transaction *transaction, struct list *keys,
+                                             struct view name) {
     bool is_question = keys == &transaction->questions;
     uint64_t hash = hash64(name, transaction->chance.seed);
-    if (has_key(shard, transaction, is_question, name, hash)) {
-        return;
+    struct transaction_key *key = find_key(shard, transaction, is_question, name, hash);
+    if (key != NULL) {
+        return key;
     }
-    struct transaction_key *key = pool_take(&shard->transactions->key_pool);
+    key = pool_take(&shard->transactions->key_pool);
     key->id = shard->next_request++;
     key->transaction = transaction;
     key->is_question = is_question;
@@ -52,6 +65,7 @@ void transaction_keys_add(struct shard *shard, struct transaction *transaction, 
         transaction->unasked = transaction->unasked == NULL ? &key->link : transaction->unasked;
         transaction->key_count++;
     }
+    return key;
 }
 
 void transaction_key_keep_read(struct shard *shard, struct transaction_key *key, struct view bytes) {
@@ -64,17 +78,31 @@ void transaction_key_keep_read(struct shard *shard, struct transaction_key *key,
     }
 }
 
-void transaction_keys_add_all(struct shard *shard, struct transaction *transaction, struct list *keys,
-                              struct view names) {
-    struct reader reader = reader_of(arena_copy(&shard->scratch, names));
-    while (reader_left(&reader) > 0) {
-        transaction_keys_add(shard, transaction, keys, read_sized(&reader));
+size_t transaction_keys_add_declared(struct shard *shard, struct transaction *transaction,
+                                     const struct script_message *message, size_t first, size_t count) {
+    size_t at = first;
+    for (; at < first + count && at < message->key_count + message->watched_count; at++) {
+        struct view name = at < message->key_count
+                               ? database_stored(message->database, message->keys[at], &shard->scratch)
+                               : message->watched[at - message->key_count].key;
+        (void)transaction_keys_add(shard, transaction, &transaction->keys, name);
     }
+    return at - first;
 }
 
-void transaction_keys_free(struct shard *shard, struct list *keys) {
+struct held_message transaction_key_decode(const struct transaction_key *key, struct arena *arena,
+                                           struct object *ret_object) {
+    struct held_message held;
+    *ret_object = object_empty();
+    bool is_valid = held_message_decode(blob_view(&key->held), arena, &held) &&
+                    (held.object.size == 0 || object_decode(held.object, arena, ret_object));
+    ENSURE(is_valid);
+    return held;
+}
+
+bool transaction_keys_free(struct shard *shard, struct list *keys, size_t count) {
     struct list_node *node;
-    while ((node = list_take_first(keys)) != NULL) {
+    for (; count > 0 && (node = list_take_first(keys)) != NULL; count--) {
         struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
         map_remove(&shard->transactions->keys, &key->node);
         map_remove(&shard->transactions->names, &key->by_name);
@@ -84,9 +112,9 @@ void transaction_keys_free(struct shard *shard, struct list *keys) {
         blob_give(&shard->blobs, &key->name);
         blob_give(&shard->blobs, &key->held);
         buffer_release(&key->changes);
-        locked_nodes_release(&key->nodes);
         pool_give(&shard->transactions->key_pool, key);
     }
+    return list_empty(keys);
 }
 
 uint32_t transaction_left_ms(const struct shard *shard, const struct transaction *transaction) {

@@ -4,9 +4,10 @@
 
 #include "base/blobs.h"
 #include "transactions/commit_state.h"
-#include "transactions/locked_nodes.h"
-#include "transactions/scripting.h"
+#include "coordinator/apply.h"
 #include "transactions/transactions.h"
+#include "wire/group_message.h"
+#include "wire/script_message.h"
 
 enum key_state {
     KEY_FREE,
@@ -33,17 +34,47 @@ struct transaction_key {
     struct node_id holder;
     struct partition partition;
     struct buffer changes;
-    struct locked_nodes nodes;
     struct key_commit commit;
-    bool takes_away;  /* the first key of a partition only: from any of its keys */
-    bool adds;        /* the first key of a partition only: to any of its keys */
-    bool is_question; /* `name` is a question to the cluster, as for KEYS, and `held` is its answer */
+    struct used_key *used;   /* by the present run (transaction_run.c), or NULL */
+    uint32_t renewal_round;  /* the latest that has included it (lock_leases.h) */
+    uint32_t holder_attempt; /* the first key of a partition only: the attempt in which `partition_holder` was set */
+    struct node_id partition_holder; /* likewise: the holder of the partition's first lock */
+    bool takes_away;                 /* the first key of a partition only: from any of its keys */
+    bool adds;                       /* the first key of a partition only: to any of its keys */
+    bool is_question;                /* `name` is a question to the cluster, as for KEYS, and `held` is its answer */
 };
 
 enum transaction_phase {
     PHASE_LOCKING, /* and running */
     PHASE_TRANSFERRING,
     PHASE_COMMITTING,
+    PHASE_RESTARTING, /* it unlocks its keys, and may rest */
+    PHASE_ENDING,     /* it unlocks its keys */
+    PHASE_FREEING,    /* and then frees them, and answers */
+};
+
+struct transaction_chance {
+    struct wall_time wall; /* the time of its commands; a restart moves it on */
+    uint64_t seed;
+};
+
+/* The keys that the message names, while some of them have not been added. */
+struct declared_keys {
+    struct arena arena;
+    struct script_message message;
+    size_t added;
+};
+
+/* See lock_leases.h. */
+struct lock_leases {
+    struct alarm alarm;     /* continues a round */
+    struct instant until;   /* all locks last until then, once the round has ended; 0 before the first round */
+    struct list_node *next; /* the key at which the round continues; NULL: all were sent */
+    uint32_t round;
+    uint32_t awaited; /* answers */
+    uint32_t work;    /* since the last look at the deadline */
+    uint32_t extended_attempts;
+    bool is_long; /* this attempt has needed more time */
 };
 
 struct transaction {
@@ -57,22 +88,27 @@ struct transaction {
     struct list questions;     /* struct transaction_key */
     uint64_t number;           /* among this shard's transactions */
     uint32_t key_count;
-    uint32_t key_count_max;
-    size_t read_bytes; /* of the locked keys and of the cluster's answers */
-    uint32_t awaited;  /* answers */
-    uint32_t runs;
+    struct declared_keys declared;
+    size_t read_bytes;           /* of the locked keys and of the cluster's answers */
+    uint32_t awaited;            /* answers */
+    uint32_t attempt;            /* 1 until the first restart */
+    struct transaction_run *run; /* or NULL */
+    struct lock_leases leases;
+    struct list_node ready;      /* in transactions.ready, while it waits for its next time slice */
+    struct list_node *unlocking; /* RESTARTING, ENDING: the first key that may still be locked */
+    struct instant attempt_began;
     uint64_t age;
     struct instant until;
-    struct instant anew;  /* of the last restart */
     uint64_t flush_words; /* the shard's count of flush messages at the start or the last restart */
     struct alarm alarm;   /* ends a rest, or begins the next round of its transfer */
-    bool is_resting;
-    bool had_conflict; /* with another transaction */
-    bool waits_alone;  /* for `busy`, while it holds no lock */
-    uint32_t long_runs;
-    struct scripting_chance chance; /* of the next run */
-    struct transaction_key *busy;   /* another transaction has locked it */
-    struct transaction_key *paged;  /* only release 0.2.0 can use it (coordinator/old_formats.h) */
+    bool is_resting;      /* until its alarm */
+    bool must_rest;       /* RESTARTING: before it locks again */
+    bool is_advancing;    /* further up the stack */
+    bool had_conflict;    /* with another transaction */
+    bool waits_alone;     /* for `busy`, while it holds no lock */
+    struct transaction_chance chance;
+    struct transaction_key *busy;  /* another transaction has locked it */
+    struct transaction_key *paged; /* only release 0.2.0 can use it (coordinator/old_formats.h) */
     struct blob reply;
     struct blob published; /* by the run that is being written */
     bool is_asking;        /* answers that come now are looked at when all requests have been sent */
@@ -89,12 +125,21 @@ struct transaction {
     uint32_t transfers;                  /* how many it has begun */
 };
 
-/* `keys` is the transaction's list of keys or of questions. A name that is there already is not added again. */
-void transaction_keys_add(struct shard *shard, struct transaction *transaction, struct list *keys, struct view name);
-/* Adds each of the sized names. */
-void transaction_keys_add_all(struct shard *shard, struct transaction *transaction, struct list *keys,
-                              struct view names);
-void transaction_keys_free(struct shard *shard, struct list *keys);
+/* A transaction that is only a recipe counts as one command on its one key. */
+bool transaction_decode_message(const struct operation *operation, struct arena *arena,
+                                struct script_message *ret_message);
+/* `keys` is the transaction's list of keys or of questions. Returns the one with that name, which is added if it is
+ * new. */
+struct transaction_key *transaction_keys_add(struct shard *shard, struct transaction *transaction, struct list *keys,
+                                             struct view name);
+/* Adds up to `count` of the keys that the message names or watches, from the one at `first`. Returns their number. */
+size_t transaction_keys_add_declared(struct shard *shard, struct transaction *transaction,
+                                     const struct script_message *message, size_t first, size_t count);
+/* Frees up to `count` of them, and returns whether that was all. */
+bool transaction_keys_free(struct shard *shard, struct list *keys, size_t count);
+/* Decodes the lock holder's answer, which was checked when it came. */
+struct held_message transaction_key_decode(const struct transaction_key *key, struct arena *arena,
+                                           struct object *ret_object);
 /* Keeps what was read of a key, or drops it if `bytes` is empty. Past the budget nothing more is kept, and the
  * transaction is refused when its outstanding answers have come. */
 void transaction_key_keep_read(struct shard *shard, struct transaction_key *key, struct view bytes);

@@ -1,13 +1,15 @@
-/* Transactions: scripts of several keys, and EXEC. One runs where its first key is served, in one step, on copies of
- * all its keys; what it changed is written when it is over.
+/* Transactions: scripts of several keys, and EXEC. One runs where its first key is served, on copies of its keys. What
+ * it has changed is written when it is over.
  *
- *      HOLD all its keys ----> run ----> SETTLE what it changed, let go of the rest ----> answer
- *         ^    |                |                    |
- *         |    | another        | it uses a key      | a hold was over, and nothing
- *         |    | has one        | that is not held   | is written yet
- *         |    v                |                    |
- *         +--- let go of all    |                    |
- *         +---------------------+--------------------+
+ *          +--- restart: an older transaction has a key, or a lock has ended ---+
+ *          v                               |                                    |
+ *      lock the keys it knows of -------> run -----------------------> commit ------> unlock, and answer
+ *                                         | ^
+ *                                         v |
+ *                               suspended: for a key, a tree node, an answer of the cluster, or its next time slice
+ *
+ * Every phase works in time slices, so a transaction of any size lets other clients go on (transaction_run.h). One that
+ * keeps working gets more time than its deadline (lock_leases.h).
  *
  * No two transactions wait for each other: one that holds keys waits only for younger ones (key_lock.c). Of another
  * it is told at once, lets go, waits for that key with nothing in its hands, and begins again with its old age.
@@ -27,17 +29,11 @@
 #define GRAMME_CORE_TRANSACTIONS_TRANSACTIONS_H
 
 #include "base/figure.h"
-#include "base/limits.h"
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
 #include "shared/alarm.h"
 #include "shared/origin.h"
-
-enum {
-    TRANSACTION_KEYS_MOST = LIMIT_TRANSACTION_KEYS, /* of a script; of an EXEC, beyond those that its commands name */
-    TRANSACTION_RUNS_MOST = 1000,                   /* begun anew for keys that it did not name */
-};
 
 struct transactions {
     struct map keys;       /* struct transaction_key by id */
@@ -45,6 +41,8 @@ struct transactions {
     struct map partitions; /* by transaction and partition: the first key of each */
     struct list all;
     struct list with_transfers;
+    struct list ready; /* those that wait for their next time slice */
+    struct alarm turn; /* for them */
     struct pool pool;
     struct pool key_pool;
     uint64_t begun, begun_anew, transfers, node_requests;
@@ -53,10 +51,11 @@ struct transactions {
 void transactions_init(struct shard *shard);
 void transactions_release(struct shard *shard);
 
-/* Of an operation with SCRIPT. `more`: keys that it uses besides those that it names; `questions`: what it asks the
- * cluster (scripting.h). All are sized. */
-void transactions_begin(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                        struct view more, struct view questions);
+/* Of an operation with SCRIPT. */
+void transactions_begin(struct shard *shard, const struct operation *operation, const struct origin *origin);
+/* Likewise, if it is known to use these keys besides those that it names. */
+void transactions_begin_with(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                             const struct view *more_keys, size_t more_count);
 /* A holder has answered. */
 void transactions_answered(struct shard *shard, uint64_t key, const struct result *result);
 void transactions_transfer_answered(struct shard *shard, uint64_t token, const struct result *result);

@@ -38,8 +38,7 @@ void run_function_delete(struct call *call) {
     call_error(call, VIEW("ERR Library not found"));
 }
 
-/* Both SCRIPT KILL and FUNCTION KILL. */
-void run_script_kill(struct call *call) {
+void run_function_kill(struct call *call) {
     call_error(call, VIEW("NOTBUSY No scripts in execution right now."));
 }
 

@@ -233,7 +233,7 @@ void run_function_flush(struct call *call);
 void run_function_list(struct call *call);
 void run_function_stats(struct call *call);
 void run_function_delete(struct call *call);
-void run_script_kill(struct call *call);
+void run_function_kill(struct call *call);
 void run_no_scripting(struct call *call);
 
 /* scripts.c: whether the first line of the script that the call runs has the flag no-writes. */
@@ -258,6 +258,7 @@ void run_evalsha_ro(struct call *call);
 void run_script_load(struct call *call);
 void run_script_exists(struct call *call);
 void run_script_flush(struct call *call);
+void run_script_kill(struct call *call);
 
 /* transaction.c */
 void run_multi(struct call *call);

@@ -43,6 +43,10 @@ void run_config_get(struct call *call) {
         uint8_t text[1 + DECIMAL_BYTES_MOST];
         const uint8_t *end = decimal_store_signed(text, latency_get(front, i));
         emit_setting(&settings, view_of_string(latency_settings[i].name), view_of(text, (size_t)(end - text)));
+        if (latency_settings[i].other_name != NULL) {
+            emit_setting(&settings, view_of_string(latency_settings[i].other_name),
+                         view_of(text, (size_t)(end - text)));
+        }
     }
     emit_setting(&settings, events_setting, (struct view){0});
     /* Nobody knows a password that there is. */
@@ -59,10 +63,15 @@ void run_config_get(struct call *call) {
 
 static const struct pending_kind ok_kind = ASKS_THREADS(threads_finish_ok);
 
+static bool is_named(const struct latency_bounds *setting, struct view name) {
+    return view_equal_ignoring_case(view_of_string(setting->name), name) ||
+           (setting->other_name != NULL && view_equal_ignoring_case(view_of_string(setting->other_name), name));
+}
+
 /* LATENCY_SETTINGS: none has that name. */
 static unsigned find_live(struct view name) {
     unsigned i = 0;
-    while (i < LATENCY_SETTINGS && !view_equal_ignoring_case(view_of_string(latency_settings[i].name), name)) {
+    while (i < LATENCY_SETTINGS && !is_named(&latency_settings[i], name)) {
         i++;
     }
     return i;
@@ -193,6 +202,9 @@ void run_config_rewrite(struct call *call) {
     struct buffer *text = &front->encoding;
     buffer_clear(text);
     for (unsigned i = 0; i < LATENCY_SETTINGS; i++) {
+        if (i == LATENCY_SCRIPT_MS && !front->latency.script_ms_was_set) {
+            continue; /* release 0.2.0 does not know it, and would refuse the file after a downgrade */
+        }
         uint8_t number[1 + DECIMAL_BYTES_MOST];
         const uint8_t *end = decimal_store_signed(number, latency_get(front, i));
         buffer_append_view(text, view_of_string(latency_settings[i].name));

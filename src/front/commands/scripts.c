@@ -219,6 +219,24 @@ static void finish_exists(struct answer *answer) {
     }
 }
 
+static void finish_kill(struct answer *answer) {
+    struct reader threads = pending_pieces(answer->pending);
+    struct view of_thread;
+    bool has_killed = false;
+    if (!answer_all_good(answer)) {
+        return;
+    }
+    while (threads_read(&threads, &of_thread)) {
+        has_killed = has_killed || (of_thread.size > 0 && of_thread.data[0] != 0);
+    }
+    if (has_killed) {
+        resp_write_simple(answer->reply, VIEW("OK"));
+    } else {
+        answer_relay(answer, VIEW("-NOTBUSY No scripts in execution right now.\r\n"));
+    }
+}
+
+static const struct pending_kind kill_kind = ASKS_ALL_THREADS(finish_kill);
 static const struct pending_kind load_kind = ASKS_ALL_THREADS(finish_load);
 static const struct pending_kind flush_kind = ASKS_ALL_THREADS(threads_finish_ok);
 static const struct pending_kind exists_kind = ASKS_ALL_THREADS(finish_exists);
@@ -268,4 +286,9 @@ void run_script_flush(struct call *call) {
     if (accepts_flush(call, VIEW("ERR SCRIPT FLUSH only support SYNC|ASYNC option"))) {
         call_ask_all_threads(call, &flush_kind, 0, view_of(&question, 1));
     }
+}
+
+void run_script_kill(struct call *call) {
+    const uint8_t question = THREAD_KILL_SCRIPTS;
+    call_ask_all_threads(call, &kill_kind, 0, view_of(&question, 1));
 }

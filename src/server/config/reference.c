@@ -125,6 +125,13 @@ static const struct description resources[] = {
     {"memory-limit", .default_text = "three quarters of the machine's memory, or of the cgroup's limit",
      .text = "While the node's resident memory is above this limit, writes fail with `-BUSY`. Deletes still work. The "
              "node never evicts keys."},
+    {"script-memory-limit", .default_text = "a fifth of `memory-limit`, but at least 68 MiB and at most 1 GiB",
+     .text = "The memory that one script or transaction may use: the keys that it has locked, its changes, and its Lua "
+             "values. A key counts as about 2 KiB plus its value. Past the limit it fails and writes nothing."},
+    {"busy-reply-threshold",
+     .text = "How long one script or transaction may run, not counting the time in which it waits for keys or lets "
+             "other clients go first. Past the limit it fails and writes nothing. 0 turns the limit off. "
+             "`lua-time-limit` is another name for this setting."},
     {"object-buffer", .text = "The size of the cache of records in memory, for the whole node. The node uses at most "
                               "an eighth of `memory-limit` for it."},
     {"max-clients", .text = "How many clients may be connected at once. The node lowers the limit, and logs a warning, "

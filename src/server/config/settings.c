@@ -275,6 +275,8 @@ static const struct setting settings[] = {
     {"max-clients", NUMBER(config.max_clients, 1, 1000000, LIMIT_CLIENTS)},
     {"max-requests", NUMBER(config.max_requests, 1, 1000000, 4096)},
     {"memory-limit", SIZE(config.memory_limit_bytes, 64 << 20, 0)},
+    {"script-memory-limit", SIZE(config.script_memory_limit_bytes, 1 << 20, 0)},
+    {"busy-reply-threshold", TIME(config.script_time_limit_ms, UNIT_MS, 0, INT32_MAX, 5000), .is_live = true},
     {"background-latency-ms", TIME(config.background_latency_ms, UNIT_MS, 1, 60000, 50)},
     {"moved-port-offset", NUMBER(config.moved_port_offset, 0, 60000, 0)},
     {"answers-for", CHOICE(config.answers_for, answers_for_names, CONFIG_ANSWERS_FOR_NODE),
@@ -313,8 +315,13 @@ void settings_init(struct parser *parser) {
     }
 }
 
+struct view settings_main_name(struct view name) {
+    return word_is(name, "lua-time-limit") ? VIEW("busy-reply-threshold") : name;
+}
+
 static size_t place_of(struct view name) {
     size_t at = 0;
+    name = settings_main_name(name);
     while (at < SETTING_COUNT && !word_is(name, settings[at].name)) {
         at++;
     }

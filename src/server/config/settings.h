@@ -32,4 +32,7 @@ const char *settings_name_at(size_t index);
 /* `name` must be a setting. */
 struct setting_facts settings_facts(const char *name);
 
+/* The name itself, unless it is another name of a setting. */
+struct view settings_main_name(struct view name);
+
 #endif

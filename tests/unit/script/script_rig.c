@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/fiber.h"
 #include "wire/resp_writer.h"
 
 static void copy_text(char *to, struct view from) {
@@ -89,20 +90,27 @@ static enum script_permission check(void *self, const struct view *arguments, si
                                                    : SCRIPT_UNKNOWN_COMMAND;
 }
 
-static bool is_overdue(void *self) {
+static bool poll(void *self, const char **ret_error) {
     struct script_rig *rig = self;
-    return rig->asks_left >= 0 && rig->asks_left-- == 0;
+    if (rig->fiber != NULL) {
+        fiber_yield(rig->fiber);
+    }
+    if (++rig->polls <= rig->polls_max) {
+        return true;
+    }
+    *ret_error = rig->poll_error;
+    return false;
 }
 
 int rig_begin(void **state) {
     struct script_rig *rig = calloc(1, sizeof(*rig));
     assert_non_null(rig);
     rig->scripts = scripts_new();
-    rig->world =
-        (struct script_world){.self = rig, .call = call, .log = write_log, .check = check, .is_overdue = is_overdue};
+    rig->world = (struct script_world){.self = rig, .call = call, .log = write_log, .check = check, .poll = poll};
     rig->protocol = 2;
     rig->calls_left = -1;
-    rig->asks_left = -1;
+    rig->polls_max = RIG_POLLS_MAX;
+    rig->poll_error = "ERR overdue";
     *state = rig;
     return 0;
 }
@@ -136,7 +144,8 @@ static void show(struct script_rig *rig, struct view text, struct view reply) {
 const char *rig_run_bytes(struct script_rig *rig, struct view text) {
     const struct view keys[] = {VIEW("k1"), VIEW("k2")};
     const struct view arguments[] = {VIEW("a1"), VIEW("a2")};
-    struct script_run run = {text, keys, 2, arguments, 2, rig->protocol, rig->seed};
+    struct script_run run = {text, keys, 2, arguments, 2, rig->protocol, rig->seed, RIG_MEMORY_BYTES_MAX};
+    rig->polls = 0;
     struct buffer reply;
     buffer_init(&reply);
     bool has_ended = script_run(rig->scripts, &run, &rig->world, &reply) != SCRIPT_INTERRUPTED;

@@ -6,7 +6,7 @@
 
 #include "script/script.h"
 
-enum { RIG_KEYS_MOST = 8, RIG_TEXT_BYTES = 128 };
+enum { RIG_KEYS_MOST = 8, RIG_TEXT_BYTES = 128, RIG_POLLS_MAX = 20000, RIG_MEMORY_BYTES_MAX = 64 * 1024 * 1024 };
 
 struct script_rig {
     struct scripts *scripts;
@@ -15,7 +15,10 @@ struct script_rig {
     uint64_t seed;
     int calls;
     int calls_left; /* then a call ends the script; negative: never */
-    int asks_left;  /* then the script is overdue; negative: never */
+    int polls;      /* of the latest run */
+    int polls_max;  /* then the script ends with `poll_error` */
+    const char *poll_error;
+    struct fiber *fiber; /* on which the script runs, and is suspended at each poll; or NULL */
     struct {
         char key[RIG_TEXT_BYTES];
         char value[RIG_TEXT_BYTES];

@@ -9,47 +9,49 @@
 
 #include <stdio.h>
 
+#include "base/fiber.h"
 #include "script_rig.h"
+#include "wire/limit_errors.h"
 
-#define STEPS                                                                                                          \
-    "-ERR The script was stopped: it took more steps than the limit of 5 million Lua instructions; nothing was "       \
-    "written"
-#define MEMORY "-ERR The script was stopped: it needs more memory than the limit of 64 MiB; nothing was written"
-#define PLACE  " script: SHA, on @user_script:1."
+#define OVERDUE "-ERR overdue"
+#define MEMORY  "-" LIMIT_ERROR_TRANSACTION_MEMORY
+#define VALUE   "-" LIMIT_ERROR_LUA_VALUE
+#define PLACE   " script: SHA, on @user_script:1."
 
 static const struct {
     const char *text;
     const char *reply;
 } limits[] = {
     /* Whatever catches errors. */
-    {"while true do end", STEPS PLACE},
-    {"while true do pcall(function() while true do end end) end", STEPS PLACE},
-    {"local function f() pcall(f) f() end f()", STEPS PLACE},
-    {"while true do xpcall(function() while true do end end, function() while true do end end) end", STEPS PLACE},
-    {"xpcall(error, function() while true do end end)", STEPS PLACE},
-    {"while true do coroutine.wrap(function() while true do end end)() end", STEPS PLACE},
-    {"while true do coroutine.resume(coroutine.create(function() for i = 1, 150 do end end)) end", STEPS PLACE},
+    {"while true do end", OVERDUE PLACE},
+    {"while true do pcall(function() while true do end end) end", OVERDUE PLACE},
+    {"local function f() pcall(f) f() end f()", OVERDUE PLACE},
+    {"while true do xpcall(function() while true do end end, function() while true do end end) end", OVERDUE PLACE},
+    {"xpcall(error, function() while true do end end)", OVERDUE PLACE},
+    {"while true do coroutine.wrap(function() while true do end end)() end", OVERDUE PLACE},
+    {"while true do coroutine.resume(coroutine.create(function() for i = 1, 150 do end end)) end", OVERDUE PLACE},
     {"setmetatable({}, {__index = function() while true do end end}).x = nil return setmetatable({}, {__index = "
      "function() while true do end end}).x",
-     STEPS PLACE},
+     OVERDUE PLACE},
     /* Work in C. */
-    {"return ('a'):rep(40):find(('a*'):rep(12) .. 'b')", STEPS PLACE},
-    {"return ('('):rep(400000):find('%b()')", STEPS PLACE},
-    {"while true do ('x'):rep(100000):find('y') end", STEPS PLACE},
-    {"local t = {} for i = 1, 100000 do t[i] = i end while true do table.sort(t) end", STEPS PLACE},
-    {"local t = {} for i = 1, 100000 do t[i] = i end while true do table.insert(t, 1, 0) end", STEPS PLACE},
-    {"local t = {} for i = 1, 100000 do t[i] = i end while true do table.remove(t, 1) t[#t + 1] = 1 end", STEPS PLACE},
-    {"local t = {} for i = 1, 100000 do t[i] = i end while true do table.concat(t) end", STEPS PLACE},
-    {"local t = {} for i = 1, 100000 do t[i] = i end while true do table.foreach(t, type) end", STEPS PLACE},
-    {"local t = {} for i = 1, 100000 do t[i] = i end while true do cjson.encode(t) end", STEPS PLACE},
-    {"table.insert({}, -2147483648, 1)", STEPS PLACE},
-    {"local s = 'return ' .. ('x'):rep(500000) while true do loadstring(s) end", STEPS PLACE},
-    {"while true do redis.sha1hex(('x'):rep(100000)) end", STEPS PLACE},
-    {"while true do redis.pcall('echo', 'x') end", STEPS PLACE},
+    {"return ('a'):rep(40):find(('a*'):rep(12) .. 'b')", OVERDUE PLACE},
+    {"return ('('):rep(400000):find('%b()')", OVERDUE PLACE},
+    {"while true do ('x'):rep(100000):find('y') end", OVERDUE PLACE},
+    {"local t = {} for i = 1, 100000 do t[i] = i end while true do table.sort(t) end", OVERDUE PLACE},
+    {"local t = {} for i = 1, 100000 do t[i] = i end while true do table.insert(t, 1, 0) end", OVERDUE PLACE},
+    {"local t = {} for i = 1, 100000 do t[i] = i end while true do table.remove(t, 1) t[#t + 1] = 1 end",
+     OVERDUE PLACE},
+    {"local t = {} for i = 1, 100000 do t[i] = i end while true do table.concat(t) end", OVERDUE PLACE},
+    {"local t = {} for i = 1, 100000 do t[i] = i end while true do table.foreach(t, type) end", OVERDUE PLACE},
+    {"local t = {} for i = 1, 100000 do t[i] = i end while true do cjson.encode(t) end", OVERDUE PLACE},
+    {"table.insert({}, -2147483648, 1)", OVERDUE PLACE},
+    {"local s = 'return ' .. ('x'):rep(500000) while true do loadstring(s) end", OVERDUE PLACE},
+    {"while true do redis.sha1hex(('x'):rep(100000)) end", OVERDUE PLACE},
+    {"while true do redis.pcall('echo', 'x') end", OVERDUE PLACE},
     /* Memory. */
-    {"return ('x'):rep(70000000)", MEMORY PLACE},
-    {"return ('x'):rep(1e15)", MEMORY PLACE},
-    {"return pcall(string.rep, 'x', 1e9)", MEMORY PLACE},
+    {"return ('x'):rep(70000000)", VALUE PLACE},
+    {"return ('x'):rep(1e15)", VALUE PLACE},
+    {"return pcall(string.rep, 'x', 1e9)", VALUE PLACE},
     {"local s = 'x' while true do s = s .. s end", MEMORY},
     {"local s = 'x' while true do pcall(function() s = s .. s end) end", MEMORY},
     {"local s, t = ('x'):rep(5e6), {} for i = 1, 100 do t[i] = s .. i end", MEMORY},
@@ -71,6 +73,52 @@ static void test_limits(void **state) {
     }
     assert_string_equal(rig_run(*state, "local n = 0 for i = 1, 1e6 do n = n + 1 end return #('x'):rep(2e7)"),
                         ":20000000");
+}
+
+struct suspended {
+    struct script_rig *rig;
+    const char *text;
+    const char *reply;
+};
+
+static void run_suspended(void *argument) {
+    struct suspended *suspended = argument;
+    suspended->reply = rig_run(suspended->rig, suspended->text);
+}
+
+/* Two scripts take turns at every poll, at whatever depth of C and Lua calls that is. */
+static void test_scripts_on_fibers_end_as_they_do_alone(void **state) {
+    void *other_state;
+    assert_int_equal(rig_begin(&other_state), 0);
+    for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++) {
+        struct suspended both[] = {
+            {*state, limits[i].text, NULL},
+            {other_state, "local n = 0 for i = 1, 2000 do pcall(function() n = n + 1 error('x') end) end return n",
+             NULL},
+        };
+        both[0].rig->fiber = fiber_new(run_suspended, &both[0]);
+        both[1].rig->fiber = fiber_new(run_suspended, &both[1]);
+        both[0].rig->polls_max = strncmp(limits[i].reply, OVERDUE, strlen(OVERDUE)) == 0 ? 200 : RIG_POLLS_MAX;
+        for (bool has_ended[] = {false, false}; !has_ended[0] || !has_ended[1];) {
+            has_ended[0] = has_ended[0] || fiber_resume(both[0].rig->fiber);
+            has_ended[1] = has_ended[1] || fiber_resume(both[1].rig->fiber);
+        }
+        assert_string_equal(both[0].reply, limits[i].reply);
+        assert_string_equal(both[1].reply, ":2000");
+        fiber_free(both[0].rig->fiber);
+        fiber_free(both[1].rig->fiber);
+    }
+    assert_int_equal(rig_end(&other_state), 0);
+}
+
+/* An interruption can come from the hook or from the allocator, and leaves a state that runs the next script. */
+static void test_a_poll_without_an_error_interrupts(void **state) {
+    struct script_rig *rig = *state;
+    rig->poll_error = NULL;
+    for (rig->polls_max = 1; rig->polls_max < 40; rig->polls_max++) {
+        assert_null(rig_run(rig, "local t = {} for i = 1, 1e6 do pcall(function() t[i] = {'x' .. i} end) end"));
+        assert_string_equal(rig_run(rig, "return 1"), ":1");
+    }
 }
 
 /* What a script has let go does not count, even if it holds much. */
@@ -110,7 +158,7 @@ static unsigned hash_with(unsigned hash, uint8_t byte) {
     return hash ^ (hash * 32 + hash / 4 + byte);
 }
 
-/* No Lua instruction runs while the arguments are created, so only the allocator can end the script. */
+/* No Lua instruction runs while the arguments are created. */
 static void test_colliding_arguments_count_as_steps(void **state) {
     enum { COUNT = 3800, SIZE = 4, BUCKETS = 4096 };
     static uint8_t bytes[COUNT][SIZE];
@@ -126,29 +174,33 @@ static void test_colliding_arguments_count_as_steps(void **state) {
         arguments[found] = view_of(bytes[found], SIZE);
         found += hash % BUCKETS == 0 ? 1 : 0;
     }
-    struct script_run run = {
-        .text = VIEW("return #ARGV"), .arguments = arguments, .argument_count = COUNT, .protocol = 2};
+    struct script_run run = {.text = VIEW("return #ARGV"),
+                             .arguments = arguments,
+                             .argument_count = COUNT,
+                             .protocol = 2,
+                             .memory_bytes_max = RIG_MEMORY_BYTES_MAX};
+    rig->polls_max = 1000; /* distinct buckets would need a few dozen */
     struct buffer reply;
     buffer_init(&reply);
     (void)script_run(rig->scripts, &run, &rig->world, &reply);
-    assert_true(view_starts_with(buffer_view(&reply), VIEW(STEPS)));
+    assert_true(view_starts_with(buffer_view(&reply), VIEW(OVERDUE)));
     buffer_release(&reply);
 }
 
-/* One instruction may take long on large strings, and no count of them tells. */
-static void test_overdue(void **state) {
+/* One instruction may take long on a long string, so the polls must come closer together. */
+static void test_long_strings_bring_more_polls(void **state) {
     struct script_rig *rig = *state;
-    static const char *const texts[] = {
-        "local s = ('x'):rep(1e6) local t = s .. s while true do local u = s .. s end",
-        "local s = ('x'):rep(1e6) local a, b = s .. 'a', s .. 'a' while true do pcall(function() return a < b end) end",
-        "local s = ('1'):rep(1e5) while true do local n = s + 0 end",
-    };
-    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
-        rig->asks_left = 20;
-        assert_string_equal(rig_run(rig, texts[i]), "-ERR The script was stopped: it ran for too long (the limit is "
-                                                    "500 ms of CPU time); nothing was written" PLACE);
-        assert_int_equal(rig->asks_left, -1);
-    }
+    assert_string_equal(rig_run(rig, "local a, b = 'a', 'b' for i = 1, 100 do local c = a < b end"), "$-1");
+    assert_in_range(rig->polls, 0, 3);
+    assert_string_equal(rig_run(rig, "local s = ('x'):rep(1e3):rep(2e3) local a, b = s .. 'a', s .. 'b' "
+                                     "coroutine.wrap(function() redis.log(0, #a) end)()"),
+                        "$-1");
+    int polls = rig->polls;
+    assert_string_equal(
+        rig_run(rig, "local a, b local c = coroutine.wrap(function() for i = 1, 100 do local c = a < b end end) "
+                     "local s = ('x'):rep(1e3):rep(2e3) a, b = s .. 'a', s .. 'b' c()"),
+        "$-1");
+    assert_true(rig->polls > polls + 50);
 }
 
 /* A state that is used again and again does not grow. */
@@ -186,7 +238,9 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_similar_long_strings_are_cheap_and_stay_distinct, rig_begin, rig_end),
         cmocka_unit_test_setup_teardown(test_long_strings_survive_being_created_again, rig_begin, rig_end),
         cmocka_unit_test_setup_teardown(test_colliding_arguments_count_as_steps, rig_begin, rig_end),
-        cmocka_unit_test_setup_teardown(test_overdue, rig_begin, rig_end),
+        cmocka_unit_test_setup_teardown(test_long_strings_bring_more_polls, rig_begin, rig_end),
+        cmocka_unit_test_setup_teardown(test_scripts_on_fibers_end_as_they_do_alone, rig_begin, rig_end),
+        cmocka_unit_test_setup_teardown(test_a_poll_without_an_error_interrupts, rig_begin, rig_end),
         cmocka_unit_test_setup_teardown(test_many_runs, rig_begin, rig_end),
         cmocka_unit_test_setup_teardown(test_many_texts, rig_begin, rig_end),
     };

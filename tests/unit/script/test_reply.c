@@ -106,9 +106,7 @@ static void test_too_much_to_write(void **state) {
     /* In itself, in two at once, and one large text many times. */
     const char *deep = rig_run(*state, "local t = {} t[1] = t return t");
     assert_non_null(strstr(deep, "*1 *1 -ERR reached lua stack limit"));
-    assert_string_equal(rig_run(*state, "local t = {} for i = 1, 90 do t = {t, t} end return t"),
-                        "-ERR The script was stopped: it took more steps than the limit of 5 million Lua instructions; "
-                        "nothing was written");
+    assert_string_equal(rig_run(*state, "local t = {} for i = 1, 90 do t = {t, t} end return t"), "-ERR overdue");
     assert_string_equal(rig_run(*state, "local s, t = ('x'):rep(1e6), {} for i = 1, 100 do t[i] = s end return t"),
                         "-ERR the script's reply is too large: the limit is 64 MiB");
 }

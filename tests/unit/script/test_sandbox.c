@@ -124,8 +124,7 @@ static void test_bytecode(void **state) {
     assert_string_equal(rig_run_bytes(*state, view_of(code, sizeof(code) - 1)),
                         "-ERR Error compiling script (new function): user_script:1: unexpected symbol near 'char(27)'");
     assert_string_equal(rig_run(*state, "return {select(2, load(function() return '\\27Lua' end))}"),
-                        "-ERR The script was stopped: it took more steps than the limit of 5 million Lua instructions; "
-                        "nothing was written script: SHA, on @user_script:1.");
+                        "-ERR overdue script: SHA, on @user_script:1.");
     assert_string_equal(rig_run(*state,
                                 "local n = 0 return {select(2, load(function() n = n + 1 return n < 2 and '\\27LuaQ' "
                                 "or nil end))}"),

@@ -1,0 +1,203 @@
+#include "transactions/lock_leases.h"
+
+#include "coordinator/router.h"
+#include "links/lane.h"
+#include "shared/shard_state.h"
+#include "wire/transfer_message.h"
+
+enum {
+    WORK_PER_EXTENSION = 32,
+    /* A transaction that keeps losing its locks would otherwise never be answered. */
+    EXTENDED_ATTEMPTS_MAX = 8,
+    PERIODS_PER_LEASE = 4,
+    /* What is sent in one millisecond, in keys. A message costs as much as several, and a key that is skipped less. */
+    COST_PER_STEP = 2048,
+    COST_OF_MESSAGE = 8,
+    SKIPS_PER_COST = 8,
+    KEYS_PER_MESSAGE = 1024,
+};
+
+uint32_t lock_leases_period_ms(const struct shard *shard, const struct transaction *transaction) {
+    uint32_t own_ms = transaction->operation.deadline_ms;
+    return own_ms > shard->options.deadline_ms ? own_ms : shard->options.deadline_ms;
+}
+
+static uint32_t lease_ms(const struct shard *shard, const struct transaction *transaction) {
+    uint64_t ms = PERIODS_PER_LEASE * (uint64_t)lock_leases_period_ms(shard, transaction);
+    return ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
+}
+
+uint32_t lock_leases_of_new_lock_ms(const struct shard *shard, const struct transaction *transaction) {
+    return transaction->leases.until.ns != 0 ? lease_ms(shard, transaction) : 0;
+}
+
+/* ---- walking the keys ---- */
+
+/* Sends one message for the key and later keys of its partition, and returns how many it has included. */
+typedef uint32_t send_function(struct shard *shard, struct transaction_key *first);
+
+/* Returns the key at which the walk must continue in a later step, or NULL. */
+static struct list_node *walk(struct shard *shard, struct transaction *transaction, struct list_node *node,
+                              send_function *send) {
+    for (uint32_t cost = 0, visited = 0; node != NULL && cost + visited / SKIPS_PER_COST < COST_PER_STEP; visited++) {
+        uint32_t count = send(shard, CONTAINER_OF(node, struct transaction_key, link));
+        cost += count > 0 ? count + COST_OF_MESSAGE : 0;
+        node = list_next(&transaction->keys, node);
+    }
+    return node;
+}
+
+/* ---- renewing ---- */
+
+static bool needs_renewal(const struct transaction_key *key) {
+    return (key->state == KEY_HELD || key->state == KEY_FETCHING) &&
+           key->renewal_round != key->transaction->leases.round;
+}
+
+static uint32_t renew_from(struct shard *shard, struct transaction_key *first) {
+    struct transaction *transaction = first->transaction;
+    struct buffer ids = {0};
+    struct buffer encoded = {0};
+    uint32_t count = 0;
+    if (!needs_renewal(first)) {
+        return 0;
+    }
+    for (struct transaction_key *key = first; key != NULL && count < KEYS_PER_MESSAGE; key = key->next_in_partition) {
+        if (needs_renewal(key) && transaction_keys_share_holder(first, key)) {
+            key->renewal_round = transaction->leases.round;
+            write_varint(&ids, key->hold);
+            count++;
+        }
+    }
+    const struct transfer_step step = {.kind = TRANSFER_RENEW,
+                                       .renew = {lease_ms(shard, transaction), buffer_view(&ids)}};
+    transfer_step_encode(&encoded, &step);
+    const struct operation operation = {
+        .kind = OPERATION_INSPECT,
+        .flags = OPERATION_IN_STEPS,
+        .key = blob_view(&first->name),
+        .value = buffer_view(&encoded),
+        .deadline_ms = lock_leases_period_ms(shard, transaction),
+        .target = first->holder,
+    };
+    transaction->leases.awaited++;
+    router_route(shard, &operation,
+                 &(struct origin){.kind = ORIGIN_TRANSACTION, .token = first->id | RENEWAL_TOKEN_BIT});
+    buffer_release(&ids);
+    buffer_release(&encoded);
+    return count;
+}
+
+void lock_leases_continue(struct shard *shard, struct transaction *transaction) {
+    struct lock_leases *leases = &transaction->leases;
+    leases->next = walk(shard, transaction, leases->next, renew_from);
+    if (leases->next != NULL) {
+        leases->alarm.kind = ALARM_LOCK_LEASES;
+        timers_schedule(&shard->timers, &leases->alarm.timer, instant_after_ms(shard_now(shard), 1));
+    }
+}
+
+bool lock_leases_are_being_renewed(const struct transaction *transaction) {
+    return transaction->leases.next != NULL || transaction->leases.awaited > 0;
+}
+
+void lock_leases_answered(struct transaction *transaction, const struct result *result) {
+    transaction->leases.awaited--;
+    if (result->outcome != OUTCOME_DONE && transaction->phase == PHASE_LOCKING) {
+        transaction->must_restart = true;
+    }
+}
+
+/* A round begins while the present lease has a whole period to spare, so it has that long to finish. */
+static void renew_if_due(struct shard *shard, struct transaction *transaction) {
+    struct lock_leases *leases = &transaction->leases;
+    struct instant needed = instant_after_ms(transaction->until, lock_leases_period_ms(shard, transaction));
+    if (leases->until.ns >= needed.ns || lock_leases_are_being_renewed(transaction)) {
+        return;
+    }
+    leases->until = instant_after_ms(shard_now(shard), lease_ms(shard, transaction));
+    leases->round++;
+    leases->next = list_first(&transaction->keys);
+    lock_leases_continue(shard, transaction);
+}
+
+/* ---- extending ---- */
+
+/* If the forwarding node cannot be told, it may have answered its client already, so no commit may begin later. */
+static bool may_extend(const struct shard *shard, const struct transaction *transaction) {
+    return lanes_all_speak(shard, PROTOCOL_WITH_LONG_SCRIPTS) &&
+           (transaction->phase != PHASE_LOCKING || (transaction->leases.extended_attempts < EXTENDED_ATTEMPTS_MAX &&
+                                                    source_is_heard(&transaction->origin.source)));
+}
+
+void transaction_note_work(struct shard *shard, struct transaction *transaction, uint32_t units) {
+    struct lock_leases *leases = &transaction->leases;
+    leases->work += units;
+    if (leases->work < WORK_PER_EXTENSION) {
+        return;
+    }
+    uint32_t period_ms = lock_leases_period_ms(shard, transaction);
+    uint32_t left_ms = transaction_left_ms(shard, transaction);
+    leases->work = 0;
+    if (left_ms == 0 || left_ms > period_ms - period_ms / 4) {
+        return;
+    }
+    leases->is_long = true;
+    if (!may_extend(shard, transaction)) {
+        return;
+    }
+    transaction->until = instant_after_ms(shard_now(shard), period_ms);
+    router_send_still_working(shard, &transaction->origin);
+    if (transaction->phase == PHASE_LOCKING || transaction->phase == PHASE_COMMITTING) {
+        renew_if_due(shard, transaction);
+    }
+}
+
+void lock_leases_stop(struct shard *shard, struct transaction *transaction) {
+    transaction->leases.next = NULL;
+    timers_cancel(&shard->timers, &transaction->leases.alarm.timer);
+}
+
+void lock_leases_reset(struct transaction *transaction) {
+    struct lock_leases *leases = &transaction->leases;
+    leases->extended_attempts += leases->is_long ? 1 : 0;
+    leases->is_long = false;
+    leases->until = (struct instant){0};
+    leases->work = 0;
+}
+
+/* ---- unlocking ---- */
+
+static uint32_t unlock_from(struct shard *shard, struct transaction_key *first) {
+    struct buffer message = {0};
+    uint32_t count = 0;
+    if (first->state != KEY_HELD) {
+        return 0;
+    }
+    settle_begin(&message, first->transaction->chance.wall);
+    for (struct transaction_key *key = first; key != NULL && count < KEYS_PER_MESSAGE; key = key->next_in_partition) {
+        if (key->state == KEY_HELD && transaction_keys_share_holder(first, key)) {
+            key->state = KEY_FREE;
+            settle_add(&message, &(struct settle_part){.hold = key->hold, .key = blob_view(&key->name)});
+            count++;
+        }
+    }
+    const uint32_t time_ms = lease_ms(shard, first->transaction);
+    const struct operation operation = {
+        .kind = OPERATION_SETTLE,
+        .key = blob_view(&first->name),
+        .value = buffer_view(&message),
+        .deadline_ms = first->transaction->leases.until.ns != 0 ? time_ms : first->transaction->operation.deadline_ms,
+        .target = first->holder,
+    };
+    router_route(shard, &operation, &(struct origin){.kind = ORIGIN_NOBODY});
+    buffer_release(&message);
+    return count;
+}
+
+void lock_leases_give_up_some(struct shard *shard, struct transaction *transaction) {
+    transaction->unlocking = walk(shard, transaction, transaction->unlocking, unlock_from);
+    if (transaction->unlocking != NULL) {
+        transaction_note_work(shard, transaction, WORK_PER_EXTENSION);
+    }
+}

@@ -1,0 +1,42 @@
+/* Gives a transaction more time while it works, and keeps its locks for that long.
+ *
+ * A transaction starts with one deadline, and so does each of its locks. Whenever it has done a good deal of work and a
+ * quarter of that time has passed, it gets a whole deadline again. Waiting for a lock is no work, so a transaction that
+ * only waits ends by its deadline. A node that has forwarded the request is told each time to go on waiting.
+ *
+ * From the first extension on, locks have a lease of several deadlines. New locks get it when they are granted. The
+ * others get it in a *round* of renewals, which is repeated before the lease runs out.
+ *
+ * Invariant: unless a round is under way or has failed, every lock lasts until the transaction's `until`. */
+#ifndef GRAMME_CORE_TRANSACTIONS_LOCK_LEASES_H
+#define GRAMME_CORE_TRANSACTIONS_LOCK_LEASES_H
+
+#include "transactions/transaction_keys.h"
+
+/* One unit of work is a key or a request that is done, or this much time of a run. */
+enum { WORK_UNIT_NS = 30 * 1000 };
+
+/* Marks the token of a renewal, whose other bits are the id of one of its keys. */
+#define RENEWAL_TOKEN_BIT (UINT64_C(1) << 63)
+
+/* Extends the transaction's time if it has earned that. No lock may have been asked for and not yet answered. */
+void transaction_note_work(struct shard *shard, struct transaction *transaction, uint32_t units);
+
+/* The time that one extension gives. */
+uint32_t lock_leases_period_ms(const struct shard *shard, const struct transaction *transaction);
+/* The lease to ask for with a lock; 0: until the deadline. */
+uint32_t lock_leases_of_new_lock_ms(const struct shard *shard, const struct transaction *transaction);
+bool lock_leases_are_being_renewed(const struct transaction *transaction);
+/* At ALARM_LOCK_LEASES. */
+void lock_leases_continue(struct shard *shard, struct transaction *transaction);
+/* Sets `must_restart` if a lock has ended before the commit. */
+void lock_leases_answered(struct transaction *transaction, const struct result *result);
+/* The transaction is about to unlock its keys. */
+void lock_leases_stop(struct shard *shard, struct transaction *transaction);
+/* It is about to lock them again, and all renewals are answered. */
+void lock_leases_reset(struct transaction *transaction);
+
+/* Unlocks a bounded number of keys without a write, from the transaction's `unlocking` on, and moves that on. */
+void lock_leases_give_up_some(struct shard *shard, struct transaction *transaction);
+
+#endif

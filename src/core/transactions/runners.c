@@ -1,0 +1,192 @@
+#include "transactions/runners.h"
+
+#include "base/fiber.h"
+#include "front/front.h"
+#include "script/script.h"
+#include "shared/shard_state.h"
+#include "wire/limit_errors.h"
+
+enum {
+    BUSY_RUNNERS_MAX = 1024,
+    IDLE_RUNNERS_MAX = 64,
+    IDLE_BYTES_MAX = 32 * 1024 * 1024,
+    SMALL_JOB_BYTES = 4 * 1024 * 1024, /* is never refused because of other jobs */
+    SLICE_US = 2000,
+    VIRTUAL_READING_NS = 2500,
+    /* A slice that seems to take longer has most likely been interrupted, as by a pause of the process. */
+    SLICE_CHARGED_MS_MAX = 250,
+    /* SCRIPT KILL spares the ordinary scripts that happen to be suspended. */
+    KILLABLE_AFTER_MS = 10,
+};
+
+#define KILLED_ERROR "ERR Script killed by user with SCRIPT KILL..."
+#define CROWDED_ERROR                                                                                                  \
+    "BUSY the scripts and transactions that are running together need more memory than script-memory-limit allows; "   \
+    "nothing was written. Retry shortly"
+
+void runners_init(struct shard *shard) {
+    list_init(&shard->runners->idle);
+    list_init(&shard->runners->busy);
+    pool_init(&shard->runners->pool, sizeof(struct runner), 4);
+}
+
+static void count_bytes(struct runner *runner, size_t bytes) {
+    struct runners *runners = runner->shard->runners;
+    size_t *total = runner->state == RUNNER_IDLE ? &runners->idle_bytes : &runners->busy_bytes;
+    *total = *total - runner->bytes + bytes;
+    runner->bytes = bytes;
+}
+
+static void free_runner(struct runner *runner) {
+    runner->job = NULL;
+    bool has_returned = fiber_resume(runner->fiber);
+    ENSURE(has_returned);
+    fiber_free(runner->fiber);
+    scripting_release(&runner->scripting);
+    count_bytes(runner, 0);
+    pool_give(&runner->shard->runners->pool, runner);
+}
+
+void runners_release(struct shard *shard) {
+    struct list_node *node;
+    ENSURE(list_empty(&shard->runners->busy));
+    while ((node = list_take_first(&shard->runners->idle)) != NULL) {
+        free_runner(CONTAINER_OF(node, struct runner, link));
+    }
+    pool_release(&shard->runners->pool);
+    scripting_release(&shard->runners->lone);
+}
+
+/* ---- time ---- */
+
+uint64_t runners_clock(struct shard *shard) {
+    if (shard->options.driver.clock != NULL) {
+        return shard_clock(shard).ns;
+    }
+    shard->runners->virtual_ns += VIRTUAL_READING_NS;
+    return shard->runners->virtual_ns;
+}
+
+uint64_t runners_slice_ns(const struct shard *shard) {
+    return (shard->options.script_slice_us != 0 ? shard->options.script_slice_us : SLICE_US) * NS_PER_US;
+}
+
+bool runners_kill_scripts(struct shard *shard) {
+    const struct list *busy = &shard->runners->busy;
+    bool has_killed = false;
+    for (struct list_node *node = list_first(busy); node != NULL; node = list_next(busy, node)) {
+        struct runner *runner = CONTAINER_OF(node, struct runner, link);
+        if (runner->scripting.run.has_lua && runner->ran_ns >= KILLABLE_AFTER_MS * NS_PER_MS) {
+            runner->error = runner->error != NULL ? runner->error : KILLED_ERROR;
+            has_killed = true;
+        }
+    }
+    return has_killed;
+}
+
+/* ---- inside the fiber ---- */
+
+/* One fiber serves job after job, because starting a fiber costs more than resuming one. */
+static void serve_jobs(void *argument) {
+    struct runner *runner = argument;
+    while (runner->job != NULL) {
+        runner->job(runner->argument);
+        runner->state = RUNNER_FINISHED;
+        fiber_yield(runner->fiber);
+    }
+}
+
+bool runner_suspend(struct runner *runner) {
+    if (!runner->is_abandoned) {
+        runner->state = RUNNER_SUSPENDED;
+        fiber_yield(runner->fiber);
+    }
+    return !runner->is_abandoned && runner->error == NULL;
+}
+
+bool runner_poll(struct runner *runner) {
+    if (runners_clock(runner->shard) >= runner->slice_end_ns) {
+        return runner_suspend(runner);
+    }
+    return !runner->is_abandoned && runner->error == NULL;
+}
+
+/* ---- outside ---- */
+
+struct runner *runner_take(struct shard *shard, void (*job)(void *argument)) {
+    struct runners *runners = shard->runners;
+    struct list_node *node = list_take_first(&runners->idle);
+    struct runner *runner = NULL;
+    if (node != NULL) {
+        runner = CONTAINER_OF(node, struct runner, link);
+        runners->idle_count--;
+        count_bytes(runner, 0);
+    } else if (runners->pool.in_use < BUSY_RUNNERS_MAX) {
+        runner = pool_take(&runners->pool);
+        runner->shard = shard;
+        runner->fiber = fiber_new(serve_jobs, runner);
+    } else {
+        return NULL;
+    }
+    runner->state = RUNNER_SUSPENDED;
+    runner->job = job;
+    runner->is_abandoned = false;
+    runner->error = NULL;
+    runner->ran_ns = 0;
+    list_push_back(&runners->busy, &runner->link);
+    return runner;
+}
+
+static void check_limits(struct runner *runner) {
+    const struct shard *shard = runner->shard;
+    uint64_t limit_ms = front_script_time_limit_ms(shard->front);
+    size_t bytes_max = shard->load.budget.transaction_bytes;
+    count_bytes(runner, scripting_bytes(&runner->scripting));
+    if (runner->error != NULL) {
+        return;
+    }
+    if (limit_ms != 0 && runner->ran_ns > limit_ms * NS_PER_MS) {
+        runner->error = LIMIT_ERROR_TRANSACTION_TIME;
+    } else if (runner->bytes > SMALL_JOB_BYTES && shard->runners->busy_bytes > bytes_max) {
+        runner->error = runner->bytes > bytes_max ? LIMIT_ERROR_TRANSACTION_MEMORY : CROWDED_ERROR;
+    }
+}
+
+uint64_t runner_resume(struct runner *runner, uint64_t slice_end_ns) {
+    ENSURE(runner->state == RUNNER_SUSPENDED);
+    uint64_t began_ns = runners_clock(runner->shard);
+    runner->state = RUNNER_RUNNING;
+    runner->slice_end_ns = slice_end_ns;
+    (void)fiber_resume(runner->fiber);
+    uint64_t took_ns = runners_clock(runner->shard) - began_ns;
+    runner->ran_ns += took_ns < SLICE_CHARGED_MS_MAX * NS_PER_MS ? took_ns : SLICE_CHARGED_MS_MAX * NS_PER_MS;
+    if (runner->state == RUNNER_SUSPENDED) {
+        check_limits(runner);
+    }
+    return took_ns;
+}
+
+void runner_abandon(struct runner *runner) {
+    if (runner->state == RUNNER_SUSPENDED) {
+        runner->is_abandoned = true;
+        (void)runner_resume(runner, UINT64_MAX);
+    }
+}
+
+/* The runner that was used last is taken first, because it has most likely compiled the next script. */
+void runner_give(struct runner *runner) {
+    struct runners *runners = runner->shard->runners;
+    const struct scripts *scripts = runner->scripting.scripts;
+    ENSURE(runner->state == RUNNER_FINISHED);
+    list_remove(&runner->link);
+    scripting_forget(&runner->scripting);
+    count_bytes(runner, 0);
+    runner->state = RUNNER_IDLE;
+    count_bytes(runner, scripts != NULL ? scripts_bytes(scripts) : 0);
+    if (runners->idle_count == IDLE_RUNNERS_MAX || (runners->idle_count > 0 && runners->idle_bytes > IDLE_BYTES_MAX)) {
+        free_runner(runner);
+        return;
+    }
+    runners->idle_count++;
+    list_push_front(&runners->idle, &runner->link);
+}

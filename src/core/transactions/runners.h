@@ -1,0 +1,69 @@
+/* A runner is what one script or batch of a transaction needs in order to be suspended: a C stack (base/fiber.h), a Lua
+ * state, and a session for its commands. Runners are pooled, so the scripts that they have compiled are used again.
+ *
+ *     IDLE --runner_take()--> SUSPENDED <--runner_resume()--> RUNNING --its job returns--> FINISHED
+ *      ^                          |                                                            |
+ *      +--------------------------+------------------------runner_give()-----------------------+
+ *
+ * A runner also keeps the job's time. Only the time in which the job is RUNNING counts against `busy-reply-threshold`.
+ */
+#ifndef GRAMME_CORE_TRANSACTIONS_RUNNERS_H
+#define GRAMME_CORE_TRANSACTIONS_RUNNERS_H
+
+#include "base/list.h"
+#include "base/pool.h"
+#include "transactions/scripting.h"
+
+enum runner_state { RUNNER_IDLE, RUNNER_SUSPENDED, RUNNER_RUNNING, RUNNER_FINISHED };
+
+struct runner {
+    struct list_node link;
+    struct shard *shard;
+    struct fiber *fiber;
+    struct scripting scripting;
+    enum runner_state state;
+    void (*job)(void *argument); /* NULL tells the fiber to return */
+    void *argument;
+    bool is_abandoned; /* the job must return without being suspended again */
+    const char *error; /* the job must end with it; NULL: it may go on */
+    uint64_t ran_ns;
+    uint64_t slice_end_ns;
+    size_t bytes; /* its share of `busy_bytes` or `idle_bytes` */
+};
+
+struct runners {
+    struct scripting lone; /* for scripts on one key, which are never suspended (script.h) */
+    struct list idle;
+    struct list busy;
+    uint32_t idle_count;
+    struct pool pool;
+    size_t busy_bytes;
+    size_t idle_bytes;   /* of their Lua states */
+    uint64_t virtual_ns; /* see runners_clock() */
+};
+
+void runners_init(struct shard *shard);
+/* All runners must be idle. */
+void runners_release(struct shard *shard);
+
+/* Measures work within a step. In virtual time each reading stands for a few microseconds of work. */
+uint64_t runners_clock(struct shard *shard);
+/* How long a transaction works before other clients get a turn. */
+uint64_t runners_slice_ns(const struct shard *shard);
+/* Ends the scripts that have run for long, and returns whether there were any. */
+bool runners_kill_scripts(struct shard *shard);
+
+/* NULL if too many are busy. The job starts at the first runner_resume(). */
+struct runner *runner_take(struct shard *shard, void (*job)(void *argument));
+/* Runs the job until it is suspended or returns. Returns how long that took. */
+uint64_t runner_resume(struct runner *runner, uint64_t slice_end_ns);
+/* Makes a suspended job return. */
+void runner_abandon(struct runner *runner);
+/* Its job must have returned. */
+void runner_give(struct runner *runner);
+
+/* For the job. Both return false if the job must end: with `error`, or silently if it is abandoned. */
+bool runner_suspend(struct runner *runner);
+bool runner_poll(struct runner *runner); /* suspends it if its slice is over */
+
+#endif

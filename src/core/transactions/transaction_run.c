@@ -1,0 +1,280 @@
+#include "transactions/transaction_run.h"
+
+#include "coordinator/router.h"
+#include "replica/collections.h"
+#include "shared/shard_state.h"
+#include "transactions/lock_leases.h"
+#include "transactions/locked_nodes.h"
+#include "transactions/runners.h"
+#include "transactions/transaction_commit.h"
+
+enum { LOADS_PER_POLL = 16 };
+
+/* Everything here lives in the runner's memory. */
+struct used_key {
+    struct scripting_key key;
+    struct transaction_run *run;
+    struct transaction_key *locked;
+    struct part_env trees;
+    struct locked_nodes nodes;
+    bool is_damaged;
+    struct used_key *next_missing;
+};
+
+struct transaction_run {
+    struct shard *shard;
+    struct transaction *transaction;
+    struct runner *runner;
+    struct scripting_host host;
+    struct script_message message;
+    enum run_state state;
+    struct used_key *missing;         /* the keys whose nodes must be fetched */
+    struct transaction_key *question; /* that must be asked, or NULL */
+    size_t node_bytes;
+    uint32_t loads;
+    bool has_missed; /* a node, so that some key may have a list of wanted ones */
+};
+
+static struct used_key *used_key_of(struct scripting_key *key) {
+    return CONTAINER_OF(key, struct used_key, key);
+}
+
+/* ---- the host, on the runner's stack ---- */
+
+static enum forest_status load_node(void *self, uint64_t generation, struct tree_node_id id, struct view *ret_node) {
+    struct used_key *used = self;
+    struct arena *arena = workspace_arena(&used->run->runner->scripting.workspace);
+    ENSURE(generation == used->nodes.part->generation);
+    enum forest_status status = locked_nodes_load(used->run->shard, &used->nodes, id, arena, ret_node);
+    used->run->has_missed = used->run->has_missed || status == FOREST_WAITING;
+    return status;
+}
+
+/* A command on very many elements is suspended too. If the run must end, it does so after that command. */
+static void before_load(void *self) {
+    struct transaction_run *run = ((struct used_key *)self)->run;
+    if (++run->loads % LOADS_PER_POLL == 0) {
+        (void)runner_poll(run->runner);
+    }
+}
+
+static bool was_flushed(struct shard *shard, struct view key, const struct object *object) {
+    struct object left;
+    return !floor_leaves(shard, key, object, &left) || left.value_count < object->value_count ||
+           collections_have_flushed(shard, key, object);
+}
+
+static struct used_key *use_key(struct transaction_run *run, struct transaction_key *locked) {
+    struct shard *shard = run->shard;
+    struct scripting *scripting = &run->runner->scripting;
+    const struct view name = blob_view(&locked->name);
+    struct object object;
+    const struct held_message held = transaction_key_decode(locked, &scripting->memory, &object);
+    struct used_key *used = ARENA_ARRAY(&scripting->memory, struct used_key, 1);
+    *used = (struct used_key){
+        .key = {.key = name,
+                .copy = {.object = object,
+                         .stamp = held.stamp,
+                         .rule = keyspace_of_key(shard->options.keyspaces, name)->conflict,
+                         .trees = &used->trees},
+                .reserved = held.reserved,
+                .reserved_count = held.reserved_count,
+                .changes = &locked->changes},
+        .run = run,
+        .locked = locked,
+        .trees = {.load = load_node,
+                  .before_load = before_load,
+                  .self = used,
+                  .limits = shard->options.tree_limits,
+                  .floor = floor_of_key(&shard->floor, name),
+                  .step_bytes = shard->options.tree_step_bytes},
+        .nodes = {.key = name,
+                  .partition = locked->partition,
+                  .part = object.collection,
+                  .is_local = node_id_equal(locked->holder, ring_member(shard->ring, shard->self)->id) &&
+                              shard_of_partition(shard, locked->partition) == shard->options.shard_index},
+    };
+    scripting_add_key(scripting, &used->key);
+    run->state = was_flushed(shard, name, &object) ? RUN_MET_FLUSH : run->state;
+    return used;
+}
+
+static struct scripting_key *find_key(void *self, struct view name) {
+    struct transaction_run *run = self;
+    struct transaction_key *key = transaction_keys_add(run->shard, run->transaction, &run->transaction->keys, name);
+    if (key->state != KEY_HELD) {
+        return NULL;
+    }
+    key->used = key->used != NULL ? key->used : use_key(run, key);
+    return &key->used->key;
+}
+
+static bool find_answer(void *self, struct view name, struct view *ret_answer) {
+    struct transaction_run *run = self;
+    struct transaction_key *question =
+        transaction_keys_add(run->shard, run->transaction, &run->transaction->questions, name);
+    *ret_answer = blob_view(&question->held);
+    run->question = question->state == KEY_FREE ? question : NULL;
+    return question->state == KEY_HELD;
+}
+
+static void want_nodes(void *self, struct scripting_key *key, uint32_t attempts) {
+    struct transaction_run *run = self;
+    struct used_key *used = used_key_of(key);
+    used->is_damaged = orset_status(used->trees.failed) != FOREST_WAITING;
+    used->trees.failed = NULL;
+    locked_nodes_note_miss(&used->nodes, attempts);
+    used->next_missing = run->missing;
+    run->missing = used;
+}
+
+static bool wait_for_answers(void *self) {
+    struct transaction_run *run = self;
+    return runner_suspend(run->runner);
+}
+
+static bool poll(void *self, const char **ret_error) {
+    struct transaction_run *run = self;
+    bool goes_on = runner_poll(run->runner) && run->state == RUN_SUSPENDED;
+    *ret_error = run->runner->is_abandoned ? NULL : run->runner->error;
+    return goes_on;
+}
+
+/* Returns false if the run must end. */
+static bool prepare_key(struct transaction_run *run, struct used_key *used) {
+    const struct scripting_key *key = &used->key;
+    struct arena *arena = workspace_arena(&run->runner->scripting.workspace);
+    for (uint32_t attempts = 0;
+         !transaction_commit_prepare_key(run->shard, used->locked, &key->before.object, &key->copy, arena);
+         attempts++) {
+        want_nodes(run, &used->key, attempts);
+        if (!runner_suspend(run->runner)) {
+            return false;
+        }
+    }
+    return runner_poll(run->runner);
+}
+
+static bool prepare_commit(struct transaction_run *run) {
+    transaction_commit_plan(run->shard, run->transaction);
+    for (struct scripting_key *key = run->runner->scripting.run.first_key; key != NULL; key = key->next) {
+        if (buffer_size(key->changes) > 0 && !prepare_key(run, used_key_of(key))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void run_job(void *argument) {
+    struct transaction_run *run = argument;
+    bool is_done =
+        scripting_run(&run->runner->scripting) == SCRIPTING_DONE && run->state == RUN_SUSPENDED && prepare_commit(run);
+    if (run->state == RUN_SUSPENDED) {
+        run->state = is_done ? RUN_FINISHED : RUN_REFUSED;
+    }
+}
+
+/* ---- on the shard's stack ---- */
+
+bool transaction_run_begin(struct shard *shard, struct transaction *transaction) {
+    struct runner *runner = runner_take(shard, run_job);
+    if (runner == NULL) {
+        return false;
+    }
+    struct scripting *scripting = &runner->scripting;
+    struct transaction_run *run = ARENA_ARRAY(&scripting->memory, struct transaction_run, 1);
+    *run = (struct transaction_run){.shard = shard,
+                                    .transaction = transaction,
+                                    .runner = runner,
+                                    .host = {find_key, find_answer, want_nodes, wait_for_answers, poll}};
+    bool is_valid = transaction_decode_message(&transaction->operation, &scripting->memory, &run->message);
+    ENSURE(is_valid);
+    const struct scripting_job job = {.operation = &transaction->operation,
+                                      .message = &run->message,
+                                      .wall = transaction->chance.wall,
+                                      .seed = transaction->chance.seed,
+                                      .host = &run->host,
+                                      .self = run};
+    scripting_begin(shard, scripting, &job);
+    runner->argument = run;
+    transaction->run = run;
+    return true;
+}
+
+/* If the nodes do not fit their parents, the transaction restarts, and the lock holder looks for damage. */
+static void fetch_nodes(struct shard *shard, struct transaction *transaction, struct used_key *used) {
+    struct transaction_key *key = used->locked;
+    struct operation operation = locked_nodes_request(shard, &used->nodes, key->holder, used->is_damaged);
+    operation.deadline_ms = transaction_left_ms(shard, transaction);
+    if (used->is_damaged) {
+        transaction->must_restart = true;
+    } else {
+        key->state = KEY_FETCHING;
+        shard->transactions->node_requests++;
+        transaction->awaited++;
+    }
+    router_route(shard, &operation,
+                 &(struct origin){.kind = used->is_damaged ? ORIGIN_NOBODY : ORIGIN_TRANSACTION, .token = key->id});
+}
+
+static void ask_cluster(struct shard *shard, struct transaction *transaction, struct transaction_key *question) {
+    struct operation operation = {.kind = OPERATION_LIST, .value = blob_view(&question->name)};
+    (void)scripting_question_decode(blob_view(&question->name), &operation);
+    operation.deadline_ms = transaction_left_ms(shard, transaction);
+    question->state = KEY_ASKED;
+    transaction->awaited++;
+    router_route(shard, &operation, &(struct origin){.kind = ORIGIN_TRANSACTION, .token = question->id});
+}
+
+static void send_requests(struct shard *shard, struct transaction_run *run) {
+    for (; run->missing != NULL; run->missing = run->missing->next_missing) {
+        fetch_nodes(shard, run->transaction, run->missing);
+    }
+    if (run->question != NULL) {
+        ask_cluster(shard, run->transaction, run->question);
+        run->question = NULL;
+    }
+}
+
+enum run_state transaction_run_resume(struct shard *shard, struct transaction *transaction, uint64_t slice_end_ns) {
+    struct transaction_run *run = transaction->run;
+    struct runner *runner = run->runner;
+    struct scripting *scripting = &runner->scripting;
+    if (runner->state == RUNNER_SUSPENDED) {
+        scripting->run.read_bytes = transaction->read_bytes + run->node_bytes;
+        transaction->leases.work += (uint32_t)(runner_resume(runner, slice_end_ns) / WORK_UNIT_NS);
+    }
+    if (runner->state == RUNNER_SUSPENDED) {
+        send_requests(shard, run);
+        return RUN_SUSPENDED;
+    }
+    if (run->state != RUN_MET_FLUSH && runner->error != NULL && buffer_size(&scripting->refusal) == 0) {
+        buffer_append_view(&scripting->refusal, view_of_string(runner->error));
+        run->state = RUN_REFUSED;
+    }
+    return run->state;
+}
+
+const struct scripting *transaction_run_scripting(const struct transaction *transaction) {
+    return &transaction->run->runner->scripting;
+}
+
+void transaction_run_take_nodes(struct transaction_key *key, struct view answer) {
+    struct transaction_run *run = key->used->run;
+    locked_nodes_take(&key->used->nodes, answer, &run->runner->scripting.memory);
+    run->node_bytes += answer.size;
+}
+
+void transaction_run_end(struct transaction *transaction) {
+    struct transaction_run *run = transaction->run;
+    if (run == NULL) {
+        return;
+    }
+    struct runner *runner = run->runner;
+    runner_abandon(runner);
+    for (struct scripting_key *key = runner->scripting.run.first_key; run->has_missed && key != NULL; key = key->next) {
+        locked_nodes_release(&used_key_of(key)->nodes);
+    }
+    transaction->run = NULL;
+    runner_give(runner);
+}

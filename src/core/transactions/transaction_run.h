@@ -1,0 +1,31 @@
+/* One run of a transaction's script or batch, on a runner (runners.h). The run is suspended when it uses a key that is
+ * not locked yet, misses a tree node, asks the cluster something, or has used up its time slice. After its last command
+ * it prepares the commit of each changed key (transaction_commit.h).
+ *
+ * The run only notes what it lacks. Requests are sent from the shard's own stack, because an answer can come at once
+ * and start other scripts. */
+#ifndef GRAMME_CORE_TRANSACTIONS_TRANSACTION_RUN_H
+#define GRAMME_CORE_TRANSACTIONS_TRANSACTION_RUN_H
+
+#include "transactions/scripting.h"
+#include "transactions/transaction_keys.h"
+
+enum run_state {
+    RUN_SUSPENDED, /* it goes on when the transaction has locked all its keys, and awaits no answer */
+    RUN_FINISHED,
+    RUN_REFUSED,
+    RUN_MET_FLUSH, /* one of its keys was read before a flush */
+};
+
+/* Returns false if no runner is free. */
+bool transaction_run_begin(struct shard *shard, struct transaction *transaction);
+/* Once the run has ended, this only returns its state. */
+enum run_state transaction_run_resume(struct shard *shard, struct transaction *transaction, uint64_t slice_end_ns);
+/* Has the reply or the refusal of a run that has ended. */
+const struct scripting *transaction_run_scripting(const struct transaction *transaction);
+/* Takes the answer for a key that was KEY_FETCHING. */
+void transaction_run_take_nodes(struct transaction_key *key, struct view answer);
+/* Stops the run if there is one, and frees its copies. The transaction must await no answer for it. */
+void transaction_run_end(struct transaction *transaction);
+
+#endif

@@ -1,0 +1,126 @@
+#!/usr/bin/python3
+"""Scripts over very many keys, and scripts that run for long, on three nodes with default settings.
+
+`test_long_scripts.py --measure` prints instead what scripts over 10,000 and 100,000 keys cost, and how long another
+client waits meanwhile. It needs a quiet machine."""
+
+import os
+import sys
+import threading
+import time
+
+from harness import Cluster, ReplyError, encode, eventually, run_tests_on
+
+FOREVER = "redis.call('SET', KEYS[1], 'half') redis.call('SET', 'beside', 'half') while true do end"
+SCRIPTS = {
+    "declared keys": "for i, key in ipairs(KEYS) do redis.call('SET', key, i) end return #KEYS",
+    # Each key is known only once the one before it has been read.
+    "undeclared keys": "local n = 0 while redis.call('DEL', ARGV[2] .. n + 1) == 1 do n = n + 1 end return n",
+    "pops of one list": "local n = 0 while redis.call('LPOP', ARGV[2]) do n = n + 1 end return n",
+}
+
+
+def error_of(client):
+    reply = client.read_reply(errors_raise=False)
+    assert isinstance(reply, ReplyError), reply
+    return str(reply)
+
+
+def commands_over(count):
+    """Each of the scripts over that many keys or items, in an order in which each returns the count."""
+    prefix = f"of{count}:"
+    keys = [f"{prefix}{i}" for i in range(1, count + 1)]
+    return {name: ("EVAL", text, count, *keys) if name == "declared keys" else ("EVAL", text, 1, "first", count, prefix)
+            for name, text in SCRIPTS.items()}
+
+
+def fill_list(client, count):
+    for start in range(0, count, 1000):
+        client.command("RPUSH", f"of{count}:", *range(start, start + 1000))
+
+
+def test_scripts_over_many_keys_are_not_run_again(cluster):
+    count = 12000
+    with cluster.nodes[0].connect(120) as client:
+        fill_list(client, count)
+        for name, command in commands_over(count).items():
+            assert client.command(*command) == count, name
+        assert client.command("EXISTS", f"of{count}:", f"of{count}:1", f"of{count}:{count}") == 0
+
+
+def test_a_script_is_killed_through_any_node(cluster):
+    def kills():
+        other.send(encode("SCRIPT", "KILL"))
+        return other.read_reply(errors_raise=False) == "OK"
+
+    with cluster.nodes[0].connect() as client:
+        for node in cluster.nodes:
+            with node.connect() as other:
+                client.send(encode("EVAL", FOREVER, 1, "killed"))
+                eventually(kills, 10, "SCRIPT KILL finds the script")
+                assert error_of(client).startswith("ERR Script killed by user with SCRIPT KILL")
+                assert other.command("MGET", "killed", "beside") == [None, None]
+                assert not kills()
+
+
+def test_the_time_limit_can_be_set_under_both_names(cluster):
+    for node in cluster.nodes:
+        with node.connect() as client:
+            assert client.command("CONFIG", "GET", "lua-time-limit") == [b"lua-time-limit", b"5000"]
+            client.command("CONFIG", "SET", "lua-time-limit", 30)
+            assert client.command("CONFIG", "GET", "busy-reply-threshold") == [b"busy-reply-threshold", b"30"]
+    with cluster.nodes[0].connect() as client:
+        client.send(encode("EVAL", FOREVER, 1, "late"))
+        assert "busy-reply-threshold" in error_of(client)
+        assert client.command("MGET", "late", "beside") == [None, None]
+    for node in cluster.nodes:
+        with node.connect() as client:
+            client.command("CONFIG", "SET", "busy-reply-threshold", 5000)
+
+
+def cpu_seconds(cluster):
+    ticks = 0
+    for node in cluster.nodes:
+        with open(f"/proc/{node.process.pid}/stat", encoding="ascii") as file:
+            ticks += sum(map(int, file.read().rsplit(")", 1)[1].split()[11:13]))
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def measure_one(cluster, command):
+    """Returns the reply, the seconds, the nodes' CPU seconds, and another client's sorted waits."""
+    waits, over = [], threading.Event()
+
+    def neighbour():
+        with cluster.nodes[0].connect() as other:
+            while not over.wait(0.005):
+                began = time.monotonic()
+                other.command("SET", f"neighbour:{len(waits) % 100}", "x")
+                waits.append(time.monotonic() - began)
+
+    request = encode(*command)
+    thread = threading.Thread(target=neighbour)
+    with cluster.nodes[0].connect(600) as client:
+        thread.start()
+        began, cpu = time.monotonic(), cpu_seconds(cluster)
+        client.send(request)
+        reply = client.read_reply(errors_raise=False)
+        seconds, cpu = time.monotonic() - began, cpu_seconds(cluster) - cpu
+    over.set()
+    thread.join()
+    return reply, seconds, cpu, sorted(waits) or [0.0]
+
+
+def measure():
+    with Cluster() as cluster, cluster.nodes[0].connect() as client:
+        for count in (10000, 100000):
+            fill_list(client, count)
+            for name, command in commands_over(count).items():
+                reply, seconds, cpu, waits = measure_one(cluster, command)
+                print(f"{count} {name}: {seconds:.2f} s, {cpu:.2f} s of CPU; another client's p99 "
+                      f"{waits[len(waits) * 99 // 100] * 1000:.0f} ms, at most {waits[-1] * 1000:.0f} ms; "
+                      f"reply {reply}", flush=True)
+        print("restarts:", sum(int(node.info()["gramme_transactions_begun_anew"]) for node in cluster.nodes))
+
+
+if __name__ == "__main__":
+    sys.exit(measure() if sys.argv[1:] == ["--measure"] else run_tests_on(Cluster(), globals()))
