@@ -9,8 +9,11 @@ void draft_move(struct draft *copy, struct arena *to) {
     buffer_init(&bytes);
     object_encode(&bytes, &copy->object);
     const struct collection_part *part = copy->object.collection;
-    *copy =
-        (struct draft){.stamp = copy->stamp, .rule = copy->rule, .trees = copy->trees, .is_changed = copy->is_changed};
+    *copy = (struct draft){.stamp = copy->stamp,
+                           .rule = copy->rule,
+                           .trees = copy->trees,
+                           .is_changed = copy->is_changed,
+                           .has_changed_values = copy->has_changed_values};
     ENSURE(object_decode(arena_copy(to, buffer_view(&bytes)), to, &copy->object));
     if (part != NULL) {
         copy->object.collection = part_with_changes_of(copy->object.collection, part, to);
