@@ -136,6 +136,7 @@ static enum storage_status disk_write(void *self, enum storage_family family, st
         return store_node(disk, partition, key, record);
     }
     if (disk->has_stopped || disk->is_behind) {
+        disk_record(disk, key)->partition = partition;
         tell(disk, "refuses write", key, record);
         return STORAGE_ERROR;
     }

@@ -70,14 +70,16 @@ static struct kept_redo *add_record(struct shard *shard, const struct redo_heade
     return record;
 }
 
-/* Returns NULL if the piece does not fit the other pieces with its id. */
+static bool fits_other_pieces(const struct shard *shard, const struct redo_piece *piece, struct partition partition) {
+    const struct kept_redo *record = find(shard, piece->header.id);
+    return record == NULL ||
+           (record->piece_count == piece->header.piece_count && record->partition.value == partition.value);
+}
+
 static struct kept_redo *keep(struct shard *shard, const struct redo_piece *piece, struct view bytes,
                               struct partition partition) {
     struct kept_redo *record = find(shard, piece->header.id);
     record = record != NULL ? record : add_record(shard, &piece->header, partition);
-    if (record->piece_count != piece->header.piece_count || record->partition.value != partition.value) {
-        return NULL;
-    }
     if (pieces_of(record)[piece->index].size == 0) {
         pieces_of(record)[piece->index] = blob_copy(&shard->blobs, bytes);
         record->pieces_held++;
@@ -124,25 +126,31 @@ static bool takes_records(const struct shard *shard) {
            !shard->has_failed_store;
 }
 
+/* The successor of such a process does not hold back the record's epoch, which could then pass during a replay. */
+static bool sender_has_ended(const struct origin *origin) {
+    const struct lane *lane = origin->source.lane;
+    return lane != NULL && lane->link != NULL && lane->link->run != lane->peer->run;
+}
+
 static void store(struct shard *shard, const struct redo_piece *piece, struct view bytes, const struct origin *origin,
                   struct partition partition) {
     struct storage *storage = &shard->options.storage;
-    struct kept_redo *record = keep(shard, piece, bytes, partition);
-    if (record == NULL) {
+    /* A piece that is here already is written again. Writes become durable in order, so the answer covers them all. */
+    uint64_t token = write_token(WRITE_REDO, shard->next_request++);
+    enum storage_status status =
+        storage->write(storage->self, STORAGE_HINTS, storage_redo_of(partition),
+                       storage_key(shard, piece->header.id, piece->index), bytes, piece->header.durability, token);
+    if (status == STORAGE_ERROR) { /* kept only in memory, the piece would make its record look complete */
         origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS, "");
         return;
     }
+    struct kept_redo *record = keep(shard, piece, bytes, partition);
     record->sender = origin->source.lane != NULL ? origin->source.lane->peer->member : shard->self;
     postpone(shard, record);
     enum outcome outcome = is_complete(record) ? OUTCOME_DONE : OUTCOME_UNCHANGED;
     if (outcome == OUTCOME_DONE) {
         shard_trace_redo(shard, TRACE_REDO_STORED, record->id.run, record->id.number);
     }
-    /* A piece that is here already is written again. Writes become durable in order, so the answer covers them all. */
-    uint64_t token = write_token(WRITE_REDO, shard->next_request++);
-    enum storage_status status =
-        storage->write(storage->self, STORAGE_HINTS, storage_redo_of(partition),
-                       storage_key(shard, record->id, piece->index), bytes, record->durability, token);
     if (status == STORAGE_PENDING && !MUTANT(REDO_ACK_BEFORE_DURABLE)) {
         struct owed_answer *answer = pool_take(&shard->redo_log->answer_pool);
         answer->origin = *origin;
@@ -150,7 +158,7 @@ static void store(struct shard *shard, const struct redo_piece *piece, struct vi
         map_insert(&shard->redo_log->answers, &answer->node, token);
         return;
     }
-    origin_answer_outcome(shard, origin, status == STORAGE_ERROR ? OUTCOME_NOREPLICAS : outcome, "");
+    origin_answer_outcome(shard, origin, outcome, "");
 }
 
 void redo_log_serve(struct shard *shard, const struct operation *operation, const struct origin *origin,
@@ -164,7 +172,7 @@ void redo_log_serve(struct shard *shard, const struct operation *operation, cons
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, "ERR internal error: the redo record is malformed");
     } else if (label_refuses(shard, piece.header.label, false)) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, REDO_IS_STALE);
-    } else if (!takes_records(shard)) {
+    } else if (!takes_records(shard) || sender_has_ended(origin) || !fits_other_pieces(shard, &piece, partition)) {
         origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS, "");
     } else {
         store(shard, &piece, operation->value, origin, partition);
@@ -218,8 +226,10 @@ void redo_log_on_scanned(struct shard *shard, enum storage_status status, const 
     }
     for (uint32_t i = 0; i < count; i++) {
         struct redo_piece piece;
-        if (records[i].status != STORAGE_FOUND || !redo_piece_decode(records[i].record, &piece) ||
-            keep(shard, &piece, records[i].record, partition) == NULL) {
+        if (records[i].status == STORAGE_FOUND && redo_piece_decode(records[i].record, &piece) &&
+            fits_other_pieces(shard, &piece, partition)) {
+            (void)keep(shard, &piece, records[i].record, partition);
+        } else {
             damaged[damaged_count++] = arena_copy(&shard->scratch, records[i].key);
         }
     }

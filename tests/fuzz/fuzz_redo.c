@@ -1,0 +1,37 @@
+/* Arbitrary bytes as a piece of a redo record, or as its id. A piece that decodes must have at least one entry, and
+ * must stay the same when its entries and its header are encoded again. */
+#include "wire/redo_message.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void encode_again(struct redo_piece piece, struct buffer *bytes) {
+    struct buffer entries = {0};
+    struct reader reader = reader_of(piece.entries);
+    for (struct redo_entry entry; redo_entry_read(&reader, &entry);) {
+        redo_entry_add(&entries, &entry);
+    }
+    ENSURE(reader_finished(&reader) && buffer_size(&entries) > 0);
+    piece.entries = buffer_view(&entries);
+    redo_piece_encode(bytes, &piece);
+    buffer_release(&entries);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    struct buffer once = {0};
+    struct buffer twice = {0};
+    struct redo_piece piece;
+    struct redo_id id;
+    if (redo_id_decode(view_of(data, size), &id)) {
+        redo_id_encode(&once, id);
+        ENSURE(view_equal(buffer_view(&once), view_of(data, size)));
+    } else if (redo_piece_decode(view_of(data, size), &piece)) {
+        ENSURE(piece.index < piece.header.piece_count && piece.header.piece_count <= REDO_PIECES_MAX);
+        encode_again(piece, &once);
+        ENSURE(redo_piece_decode(buffer_view(&once), &piece));
+        encode_again(piece, &twice);
+        ENSURE(view_equal(buffer_view(&once), buffer_view(&twice)));
+    }
+    buffer_release(&once);
+    buffer_release(&twice);
+    return 0;
+}
