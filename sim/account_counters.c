@@ -160,19 +160,6 @@ static bool has_addition(struct account *account, const struct key_record *key, 
     return !account_value_is_below(account, name, id) && account_is_covered(account, name, id, object);
 }
 
-/* Within one slot only a lost record can tear a transaction: the one node that had it all has passed on a part. */
-static enum excuse excuse_for_half(const struct history *history, const struct op_record *operation) {
-    const struct key_record *pair = &history->keys[operation->key];
-    struct instant landed = excuse_lands_by(pair, operation);
-    if (pair->is_apart) {
-        return KNOWN_HALF_TRANSACTION;
-    }
-    enum excuse excuse = excuse_between(pair, EXCUSE_BIT(LOST_DATA), operation->start, landed);
-    return excuse != EXCUSE_NONE
-               ? excuse
-               : excuse_between(&history->keys[pair->twin], EXCUSE_BIT(LOST_DATA), operation->start, landed);
-}
-
 void account_adopt_pair(struct account *account, uint32_t first_key, const struct object *first,
                         const struct object *second) {
     struct history *history = account->history;
@@ -186,7 +173,7 @@ void account_adopt_pair(struct account *account, uint32_t first_key, const struc
         bool is_in_first = has_addition(account, pair, first, operation->value_id);
         bool is_half = is_in_first != has_addition(account, &history->keys[pair->twin], second, operation->value_id);
         if (is_half &&
-            (operation->is_half_done || excuse_grant(history, excuse_for_half(history, operation), operation))) {
+            (operation->is_half_done || excuse_grant(history, excuse_for_half_done(history, operation), operation))) {
             operation->is_half_done = true;
             pair->difference += is_in_first ? (int64_t)operation->value_id : -(int64_t)operation->value_id;
         }

@@ -7,13 +7,14 @@
 #include <stdlib.h>
 
 /* Scores are doubles, so all sums must stay below 2^53. */
-enum { AMOUNT_UNITS_MAX = 1 << 16, DELETED_REST_MS_MAX = 30000 };
+enum { AMOUNT_UNITS_MAX = 1 << 16, DELETED_REST_MS_MAX = 30000, FIELDS_PER_COMMAND = 5, OLD_DOUBTS_MAX = 10 };
 
 static const enum value_type account_types[BRANCH_ACCOUNTS] = {VALUE_FIELD, VALUE_SCORE,  VALUE_FIELD,
                                                                VALUE_SCORE, VALUE_STRING, VALUE_STRING};
 enum { ACCOUNTS_WITH_PAGES = 4 };
 
 void bank_init(struct bank *bank, struct history *history) {
+    const struct write_chain unwritten = {.latest = NO_OPERATION, .previous = NO_OPERATION, .pending = NO_OPERATION};
     *bank = (struct bank){.first_key = history->key_count};
     for (uint32_t account = 0; account < BANK_ACCOUNTS; account++) {
         struct key_record key = {
@@ -22,13 +23,18 @@ void bank_init(struct bank *bank, struct history *history) {
         history_add_key(history, &key);
     }
     for (uint32_t group = 0; group < MARKER_GROUPS; group++) {
-        bank->groups[group] =
-            (struct marker_group){.latest = NO_OPERATION, .previous = NO_OPERATION, .pending = NO_OPERATION};
+        bank->groups[group] = unwritten;
         for (uint32_t marker = 0; marker < GROUP_MARKERS; marker++) {
             struct key_record key = {.is_durable = true, .part = PART_MARKER, .type = VALUE_STRING};
             snprintf(key.name, sizeof(key.name), "marker:%u:%u", group, marker);
             history_add_key(history, &key);
         }
+    }
+    for (uint32_t at = 0; at < 2 * VAULTS; at++) {
+        struct key_record key = {.is_durable = true, .part = PART_ACCOUNT, .type = VALUE_FIELD};
+        snprintf(key.name, sizeof(key.name), "vault:%u:%u", at / 2, at % 2);
+        history_add_key(history, &key);
+        bank->vaults[at / 2].writes = unwritten;
     }
 }
 
@@ -47,6 +53,15 @@ uint32_t bank_marker_key(const struct bank *bank, uint32_t group, uint32_t marke
     return bank->first_key + BANK_ACCOUNTS + group * GROUP_MARKERS + marker;
 }
 
+uint32_t bank_vault_key(const struct bank *bank, uint32_t vault) {
+    return bank_marker_key(bank, MARKER_GROUPS, 0) + 2 * vault;
+}
+
+/* Whether such a hash counts as large depends on the size of a step, which the seed draws (sim/plan.h). */
+uint32_t vault_field_count(uint32_t vault) {
+    return vault % 2 == 0 ? FIELDS_PER_COMMAND : SCENARIO_COMMANDS_MAX * FIELDS_PER_COMMAND;
+}
+
 static uint32_t draw_below(struct client *client, uint32_t bound) {
     return (uint32_t)rng_below(&client->rng, bound);
 }
@@ -58,10 +73,12 @@ const struct bank_transfer *bank_add_transfer(struct bank *bank, struct bank_tra
     transfer.receipt = account->receipt_count++;
     transfer.legs[0].amount += INT64_C(1) << transfer.receipt % PAGE_RECEIPTS;
     transfer.legs[1].amount -= INT64_C(1) << transfer.receipt % PAGE_RECEIPTS;
-    int64_t *pages = realloc(account->pages, sizeof(*pages) * bank_page_count(account));
-    ENSURE(pages != NULL);
-    account->pages = pages;
-    pages[bank_page_count(account) - 1] = 0;
+    if (transfer.receipt % PAGE_RECEIPTS == 0) {
+        int64_t *pages = realloc(account->pages, sizeof(*pages) * bank_page_count(account));
+        ENSURE(pages != NULL);
+        account->pages = pages;
+        pages[bank_page_count(account) - 1] = 0;
+    }
     struct bank_transfer *transfers = realloc(bank->transfers, sizeof(transfer) * (bank->transfer_count + 1));
     ENSURE(transfers != NULL);
     bank->transfers = transfers;
@@ -179,6 +196,11 @@ void bank_take_balances(struct client *client, struct op_record *operation, cons
         client_violate(client->workload, "protocol", operation, "a transaction lacks the reply to a command");
         return;
     }
+    if (operation->key >= bank_vault_key(bank, 0)) {
+        const uint32_t at = operation->key - bank_vault_key(bank, 0);
+        bank->vaults[at / 2].balances[at % 2] = take_account(client, operation, replies, NULL);
+        return;
+    }
     if (operation->key_count == 1) {
         (void)take_account(client, operation, replies, &bank->accounts[operation->key - bank->first_key]);
         return;
@@ -196,25 +218,25 @@ void bank_take_balances(struct client *client, struct op_record *operation, cons
 
 /* ---- markers ---- */
 
-bool marker_group_settle(struct marker_group *group, const struct history *history) {
-    if (group->pending == NO_OPERATION) {
+bool write_chain_settle(struct write_chain *chain, const struct history *history) {
+    if (chain->pending == NO_OPERATION) {
         return true;
     }
-    const enum op_outcome outcome = history->operations[group->pending].outcome;
+    const enum op_outcome outcome = history->operations[chain->pending].outcome;
     if (outcome == OP_PENDING) {
         return false;
     }
     if (outcome != OP_FAILED) {
-        group->previous = group->latest;
-        group->latest = group->pending;
+        chain->previous = chain->latest;
+        chain->latest = chain->pending;
     }
-    group->pending = NO_OPERATION;
+    chain->pending = NO_OPERATION;
     return true;
 }
 
-static bool may_write(struct marker_group *group, const struct history *history, struct instant now) {
-    return marker_group_settle(group, history) && now.ns >= group->rests_until.ns &&
-           (group->latest == NO_OPERATION || history->operations[group->latest].outcome == OP_OK);
+static bool may_write(struct write_chain *chain, const struct history *history, struct instant now) {
+    return write_chain_settle(chain, history) && now.ns >= chain->rests_until.ns &&
+           (chain->latest == NO_OPERATION || history->operations[chain->latest].outcome == OP_OK);
 }
 
 static void request_mset(struct scenario_request *request, uint32_t first) {
@@ -236,7 +258,7 @@ static void request_del(struct scenario_request *request, uint32_t first) {
     }
 }
 
-static void send_marker_write(struct client *client, struct marker_group *group, uint32_t first) {
+static void send_marker_write(struct client *client, struct write_chain *group, uint32_t first) {
     const struct workload *workload = client->workload;
     const bool has_values = group->latest != NO_OPERATION && !workload->history->operations[group->latest].removes;
     const uint32_t choice = draw_below(client, has_values ? 5 : 4);
@@ -273,7 +295,7 @@ static void use_markers(struct client *client) {
     const struct workload *workload = client->workload;
     const struct instant now = workload->world->now;
     const uint32_t index = draw_below(client, MARKER_GROUPS);
-    struct marker_group *group = &workload->bank->groups[index];
+    struct write_chain *group = &workload->bank->groups[index];
     const uint32_t first = bank_marker_key(workload->bank, index, 0);
     if (!workload->is_quiet && now.ns >= workload->history->upgraded.ns && draw_below(client, 4) != 0 &&
         may_write(group, workload->history, now)) {
@@ -283,11 +305,65 @@ static void use_markers(struct client *client) {
     }
 }
 
+/* ---- vaults ---- */
+
+static void send_filling(struct client *client, uint32_t index) {
+    const uint32_t key = bank_vault_key(client->workload->bank, index);
+    struct scenario_request request;
+    scenario_request_init(&request, client, OP_SCENARIO_WRITE, key, "filling a vault");
+    client->workload->bank->vaults[index].filling = (uint32_t)client->operation;
+    for (uint32_t at = 0; at < vault_field_count(index) / FIELDS_PER_COMMAND; at++) {
+        scenario_request_command(&request, key, REPLY_IGNORED, "HSET %s a%u 1 b%u 1 c%u 1 d%u 1 e%u 1",
+                                 client->workload->history->keys[key].name, at, at, at, at, at);
+    }
+    scenario_request_send(&request);
+}
+
+/* A write's last key is where it leaves the hash. The command goes alone, as only then can it move a large one. */
+static void send_rename(struct client *client, uint32_t index, const struct op_record *latest) {
+    const struct key_record *keys = client->workload->history->keys;
+    const uint32_t first = bank_vault_key(client->workload->bank, index);
+    const uint32_t from = latest->keys[latest->key_count - 1];
+    const uint32_t to = from == first ? first + 1 : first;
+    struct scenario_request request;
+    scenario_request_init(&request, client, OP_SCENARIO_WRITE, from, "renaming a vault");
+    scenario_request_command(&request, to, REPLY_IGNORED, "RENAME %s %s", keys[from].name, keys[to].name);
+    scenario_request_send_alone(&request);
+}
+
+static void use_vault(struct client *client) {
+    const struct workload *workload = client->workload;
+    const uint32_t index = draw_below(client, VAULTS);
+    struct write_chain *writes = &workload->bank->vaults[index].writes;
+    if (workload->is_quiet || !may_write(writes, workload->history, workload->world->now)) {
+        bank_read(client, bank_vault_key(workload->bank, index));
+        return;
+    }
+    if (writes->latest == NO_OPERATION) {
+        send_filling(client, index);
+    } else {
+        send_rename(client, index, &workload->history->operations[writes->latest]);
+    }
+    writes->pending = (uint32_t)client->operation;
+}
+
+/* Until an upgrade has ended, any transfer in doubt may stay half done, and the checker must try every set of them. */
+static bool may_transfer(const struct workload *workload) {
+    const struct bank *bank = workload->bank;
+    uint32_t in_doubt = 0;
+    for (size_t at = 0; workload->world->now.ns < workload->history->upgraded.ns && at < bank->transfer_count; at++) {
+        in_doubt += workload->history->operations[bank->transfers[at].operation].outcome == OP_IN_DOUBT ? 1 : 0;
+    }
+    return in_doubt < OLD_DOUBTS_MAX;
+}
+
 void bank_begin(struct client *client) {
     const uint32_t choice = draw_below(client, 100);
     if (choice < 25) {
         use_markers(client);
-    } else if (choice < 35 || (client->workload->is_quiet && choice < 90)) {
+    } else if (choice < 35) {
+        use_vault(client);
+    } else if (choice < 45 || (client->workload->is_quiet && choice < 90) || !may_transfer(client->workload)) {
         send_reads(client, client->workload->bank->first_key + draw_below(client, BANK_BRANCHES) * BRANCH_ACCOUNTS,
                    BRANCH_ACCOUNTS, "an audit");
     } else {

@@ -8,7 +8,8 @@
  * sorted set, and the low bits of its amount are a single bit that no other receipt on that page has. A page's sum
  * therefore shows which transfers it contains, and so what every other balance must be.
  *
- * *Markers* are groups of three strings that MSET, a MULTI block of SETs, or DEL writes together. A group is not
+ * *Markers* are groups of three strings that MSET, a MULTI block of SETs, or DEL writes together. A *vault* is a hash
+ * that is filled once and then renamed back and forth between two keys, often as a large collection. Neither is
  * written again after a write in doubt, so that the last reads show what became of that write.
  *
  * sim/bank_check.h judges the result. */
@@ -28,6 +29,7 @@ enum {
     PAGE_RECEIPTS = 20,
     MARKER_GROUPS = 16,
     GROUP_MARKERS = 3,
+    VAULTS = 8,
 };
 
 #define NO_OPERATION UINT32_MAX
@@ -51,19 +53,27 @@ struct bank_account {
     int64_t rest;   /* the legs that are not receipts */
 };
 
-struct marker_group {
-    uint32_t latest;   /* the last operation that wrote the group and did not fail, or NO_OPERATION */
+/* The writes to a group of markers or to a vault. They run one after the other. */
+struct write_chain {
+    uint32_t latest;   /* the last one that did not fail, or NO_OPERATION */
     uint32_t previous; /* the one before it */
     uint32_t pending;  /* an operation whose outcome has not been looked at yet */
     struct instant rests_until;
 };
 
+struct vault {
+    struct write_chain writes;
+    uint32_t filling;    /* the operation that tried to fill it last */
+    int64_t balances[2]; /* the sums of the fields that the last reads found under its two keys */
+};
+
 struct bank {
-    uint32_t first_key; /* of the accounts; the markers follow them */
+    uint32_t first_key; /* of the accounts; the markers and then the vaults follow them */
     struct bank_transfer *transfers;
     size_t transfer_count;
     struct bank_account accounts[BANK_ACCOUNTS];
-    struct marker_group groups[MARKER_GROUPS];
+    struct write_chain groups[MARKER_GROUPS];
+    struct vault vaults[VAULTS];
 };
 
 /* Adds the bank's keys to the history. */
@@ -76,12 +86,14 @@ void bank_release(struct bank *bank);
 const struct bank_transfer *bank_add_transfer(struct bank *bank, struct bank_transfer transfer);
 uint32_t bank_page_count(const struct bank_account *account);
 uint32_t bank_marker_key(const struct bank *bank, uint32_t group, uint32_t marker);
-/* Takes note of how the group's pending operation has ended. Returns false while it is still under way. */
-bool marker_group_settle(struct marker_group *group, const struct history *history);
+uint32_t bank_vault_key(const struct bank *bank, uint32_t vault);
+uint32_t vault_field_count(uint32_t vault);
+/* Takes note of how the chain's pending operation has ended. Returns false while it is still under way. */
+bool write_chain_settle(struct write_chain *chain, const struct history *history);
 
 /* Sends the client's next operation. */
 void bank_begin(struct client *client);
-/* Sends a read of one account. */
+/* Sends a read of one account, or of one key of a vault. */
 void bank_read(struct client *client, uint32_t key);
 /* Takes the reply to an audit or to bank_read(). */
 void bank_take_balances(struct client *client, struct op_record *operation, const struct resp_reply *reply);

@@ -88,38 +88,39 @@ static int64_t error_if_torn(const struct bank *bank, const struct bank_transfer
     return has_receipt(bank, transfer) ? -amount_at(transfer, account) : amount_at(transfer, account);
 }
 
-/* Later audits of the branch find the money that the excused transfer has lost or made. */
-static bool excuse_transfer(struct check *check, const struct bank_transfer *transfer) {
-    struct history *history = check->history;
-    struct op_record *operation = &history->operations[transfer->operation];
-    const enum excuse excuse = excuse_for_half_done(history, operation);
-    if (!operation->is_half_done && !excuse_grant(history, excuse, operation)) {
-        return false;
-    }
-    operation->is_half_done = true;
+/* Later audits of the branch find the money that a half-done transfer has lost or made. */
+static void excuse_audits(struct history *history, const struct op_record *transfer, enum excuse excuse) {
     for (struct op_record *audit = history->operations; audit < history->operations + history->count; audit++) {
-        if (audit->name == OP_BALANCES && audit->suspect != NULL && audit->end.ns >= operation->start.ns &&
-            operation_is_on(history, audit, &history->keys[operation->key]) && excuse_grant(history, excuse, audit)) {
+        if (audit->name == OP_BALANCES && audit->suspect != NULL && audit->end.ns >= transfer->start.ns &&
+            operation_is_on(history, audit, &history->keys[transfer->key]) && excuse_grant(history, excuse, audit)) {
             audit->suspect = NULL;
         }
     }
-    return true;
 }
 
-enum { TORN_MAX = 6, CANDIDATES_MAX = 64 };
+enum { CANDIDATES_MAX = 20 };
 
-/* Excuses at most `depth` of the candidates, if their errors add up to `error`. The amounts are random, so a wrong
- * balance is hardly ever such a sum by chance. */
-// NOLINTNEXTLINE(misc-no-recursion): the depth is at most TORN_MAX
+/* Excuses a set of the candidates whose errors add up to `error`. The amounts are random, so a wrong balance is hardly
+ * ever such a sum by chance. */
 static bool explain(struct check *check, uint32_t account, int64_t error, const struct bank_transfer **candidates,
-                    uint32_t count, uint32_t depth) {
-    for (uint32_t at = 0; error != 0 && depth > 0 && at < count; at++) {
-        const int64_t rest = error - error_if_torn(check->bank, candidates[at], account);
-        if (explain(check, account, rest, candidates + at + 1, count - at - 1, depth - 1)) {
-            return excuse_transfer(check, candidates[at]);
+                    uint32_t count) {
+    for (uint32_t torn = 0; torn < 1u << count; torn++) {
+        int64_t sum = 0;
+        for (uint32_t at = 0; at < count; at++) {
+            sum += (torn >> at & 1) != 0 ? error_if_torn(check->bank, candidates[at], account) : 0;
+        }
+        for (uint32_t at = 0; sum == error && at < count; at++) {
+            struct op_record *operation = &check->history->operations[candidates[at]->operation];
+            if ((torn >> at & 1) != 0 && !operation->is_half_done) {
+                operation->is_half_done =
+                    excuse_grant(check->history, excuse_for_half_done(check->history, operation), operation);
+            }
+        }
+        if (sum == error) {
+            return true;
         }
     }
-    return error == 0;
+    return false;
 }
 
 static bool check_rest(struct check *check, uint32_t account) {
@@ -136,7 +137,7 @@ static bool check_rest(struct check *check, uint32_t account) {
             candidates[count++] = transfer;
         }
     }
-    if (explain(check, account, error, candidates, count, TORN_MAX)) {
+    if (explain(check, account, error, candidates, count)) {
         return true;
     }
     for (const struct bank_transfer *transfer = bank->transfers; transfer < end; transfer++) {
@@ -168,8 +169,8 @@ static bool last_read_shows(const struct history *history, uint32_t key, uint32_
 
 static bool check_group(struct check *check, uint32_t index) {
     struct history *history = check->history;
-    struct marker_group *group = &check->bank->groups[index];
-    if (!marker_group_settle(group, history) || group->latest == NO_OPERATION) {
+    struct write_chain *group = &check->bank->groups[index];
+    if (!write_chain_settle(group, history) || group->latest == NO_OPERATION) {
         return true;
     }
     struct op_record *write = &history->operations[group->latest];
@@ -191,6 +192,44 @@ static bool check_group(struct check *check, uint32_t index) {
                    GROUP_MARKERS);
 }
 
+/* ---- vaults ---- */
+
+/* A RENAME that has missed the previous one moves or deletes only a part. */
+static enum excuse excuse_for_vault(const struct history *history, uint32_t key, const struct op_record *latest) {
+    enum excuse excuse = excuse_for_half_done(history, latest);
+    for (const struct op_record *write = history->operations; excuse == EXCUSE_NONE && write <= latest; write++) {
+        if (write->name == OP_SCENARIO_WRITE && write->outcome != OP_FAILED &&
+            operation_is_on(history, write, &history->keys[key])) {
+            excuse = excuse_during(history, write, EXCUSES_OF_BLIND_WRITES);
+        }
+    }
+    return excuse;
+}
+
+static bool check_vault(struct check *check, uint32_t index) {
+    struct history *history = check->history;
+    struct vault *vault = &check->bank->vaults[index];
+    if (!write_chain_settle(&vault->writes, history) || vault->writes.latest == NO_OPERATION) {
+        return true;
+    }
+    struct op_record *latest = &history->operations[vault->writes.latest];
+    const uint32_t first = bank_vault_key(check->bank, index);
+    const uint32_t destination = latest->keys[latest->key_count - 1] - first;
+    const int64_t there = vault->balances[destination];
+    const int64_t left = vault->balances[1 - destination];
+    const int64_t full = vault_field_count(index);
+    const bool is_absent = latest->outcome == OP_IN_DOUBT && there == 0 && left == (latest->key_count == 1 ? 0 : full);
+    const bool is_flushed = there == 0 && left == 0 && may_be_flushed(history, &history->operations[vault->filling]);
+    if ((there == full && left == 0) || is_absent || is_flushed) {
+        return true;
+    }
+    return excuse_grant(history, excuse_for_vault(history, first, latest), latest) ||
+           violate(check, first + destination,
+                   "after write id %u of %.6f s it has %lld of the vault's %lld fields, and the other key has %lld",
+                   latest->value_id, (double)latest->start.ns / 1e9, (long long)there, (long long)full,
+                   (long long)left);
+}
+
 bool bank_check(struct bank *bank, struct history *history, char *violation, size_t violation_bytes) {
     struct check check = {bank, history, violation, violation_bytes};
     bool holds = true;
@@ -203,8 +242,19 @@ bool bank_check(struct bank *bank, struct history *history, char *violation, siz
     for (uint32_t account = 0; holds && account < BANK_ACCOUNTS; account++) {
         holds = check_rest(&check, account);
     }
+    for (size_t index = 0; holds && index < bank->transfer_count; index++) {
+        const struct op_record *transfer = &history->operations[bank->transfers[index].operation];
+        const enum excuse excuse = excuse_for_half_done(history, transfer);
+        /* After a flush the last reads cannot show whether the transfer was half done. */
+        if (transfer->is_half_done || (excuse != EXCUSE_NONE && may_be_flushed(history, transfer))) {
+            excuse_audits(history, transfer, excuse);
+        }
+    }
     for (uint32_t group = 0; holds && group < MARKER_GROUPS; group++) {
         holds = check_group(&check, group);
+    }
+    for (uint32_t vault = 0; holds && vault < VAULTS; vault++) {
+        holds = check_vault(&check, vault);
     }
     return holds;
 }

@@ -72,7 +72,7 @@ static void print_replay(const struct run_options *options) {
     printf(" --clients %u --rate %llu --time %llus", options->client_count,
            (unsigned long long)options->operations_per_s, (unsigned long long)(options->time_ns / 1000000000));
     print_workload(options);
-    printf("%s%s", options->is_quiet_network ? " --no-faults" : "", options->is_strict ? " --strict" : "");
+    printf("%s", options->is_quiet_network ? " --no-faults" : "");
     const char *before = " --faults ";
     for (int fault = 0; fault < FAULT_CLASSES; fault++) {
         if ((options->faults >> fault & 1) != 0) {
@@ -210,7 +210,6 @@ struct tally {
     double simulated_s;
     uint64_t operations;
     struct excuse_counts excuses;
-    uint64_t shown_by[EXCUSE_KINDS]; /* a seed that had each known failure */
     uint64_t seeds_with[FAULT_CLASSES];
     uint64_t strikes[FAULT_CLASSES];
 };
@@ -219,10 +218,6 @@ static void tally_job(struct tally *tally, const struct crew *crew, uint32_t pla
     const struct run_result *result = &crew->results[place];
     tally->simulated_s += (double)result->simulated_ns / 1e9;
     tally->operations += result->operations;
-    for (int known = KNOWN_FAILURES_FIRST; known < EXCUSE_KINDS; known++) {
-        tally->shown_by[known] =
-            tally->excuses.granted[known] == 0 ? crew->jobs[place].options.seed : tally->shown_by[known];
-    }
     excuse_counts_add(&tally->excuses, &result->excuses);
     for (int fault = 0; fault < FAULT_CLASSES; fault++) {
         tally->seeds_with[fault] += result->has_fault[fault] ? 1 : 0;
@@ -280,11 +275,6 @@ static void tell_tally(const struct campaign_options *options, const struct prog
     printf("%.0f simulated seconds, %llu operations in %.1f s: %.0f simulated seconds per second\n", tally->simulated_s,
            (unsigned long long)tally->operations, took_s, tally->simulated_s / took_s);
     tell_faults(tally);
-    for (int known = KNOWN_FAILURES_FIRST; known < EXCUSE_KINDS; known++) {
-        if (tally->excuses.granted[known] > 0) {
-            printf("seed %llu shows %s\n", (unsigned long long)tally->shown_by[known], excuse_name((enum excuse)known));
-        }
-    }
     excuse_counts_print(&tally->excuses, tally->operations);
     printf("%llu passed, %llu failed\n", (unsigned long long)tally->passed, (unsigned long long)tally->failed);
 }

@@ -159,22 +159,21 @@ static void gather_evidence(struct check *check, const struct key_facts *facts, 
     }
 }
 
-/* A move writes its destination first, so even half of one never leaves an element in neither key. */
 static enum excuse excuse_for_torn(const struct history *history, const struct op_record *read,
-                                   const struct op_record *writer, uint8_t evidence) {
+                                   struct op_record *writer, uint8_t evidence) {
     enum excuse excuse = isolation_excuse(history, read, read->start);
     if (excuse == EXCUSE_NONE) {
         excuse = excuse_during(history, writer, EXCUSES_OF_BLIND_WRITES);
     }
-    if (excuse != EXCUSE_NONE || writer->outcome != OP_IN_DOUBT) {
+    if (excuse != EXCUSE_NONE) {
         return excuse;
     }
-    for (uint32_t at = 0; excuse == EXCUSE_NONE && at < writer->key_count; at++) {
-        const struct key_record *key = &history->keys[writer->keys[at]];
-        excuse = excuse_between(key, EXCUSE_BIT(LOST_DATA), writer->start, excuse_lands_by(key, writer));
-    }
+    /* A move that commits slot by slot writes its destination first, so it never leaves an element in neither key. */
     bool is_in_neither = (evidence & (REMOVAL_SEEN | PUT_MISSED)) == (REMOVAL_SEEN | PUT_MISSED);
-    return history->keys[writer->key].is_apart && !is_in_neither ? KNOWN_HALF_TRANSACTION : excuse;
+    excuse = excuse_for_half_done(history, writer);
+    excuse = excuse == EXCUSE_OLD_PROTOCOL && is_in_neither ? EXCUSE_NONE : excuse;
+    writer->is_half_done = excuse != EXCUSE_NONE;
+    return excuse;
 }
 
 static bool check_snapshot(struct check *check, uint32_t index) {
@@ -196,7 +195,6 @@ static bool check_snapshot(struct check *check, uint32_t index) {
         struct op_record *writer = &history->operations[at];
         if (is_torn && writer->key_count > 1 && !writer->is_half_done) {
             enum excuse excuse = excuse_for_torn(history, read, writer, evidence);
-            writer->is_half_done = excuse == KNOWN_HALF_TRANSACTION;
             holds =
                 accept(check, &history->keys[read->key], read,
                        (struct finding){"G21", "it shows only a part of a transaction", 0, writer->value_id, excuse});

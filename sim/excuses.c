@@ -22,7 +22,6 @@ const char *excuse_name(enum excuse excuse) {
         [EXCUSE_PURGE_WAITS] = "purge-waits",
         [EXCUSE_STALE_USERS] = "stale-users",
         [EXCUSE_OLD_PROTOCOL] = "old-protocol",
-        [KNOWN_HALF_TRANSACTION] = "half-transaction",
     };
     return names[excuse];
 }
@@ -121,10 +120,6 @@ bool excuse_grant(struct history *history, enum excuse excuse, struct op_record 
     if (excuse == EXCUSE_NONE) {
         return false;
     }
-    if (excuse >= KNOWN_FAILURES_FIRST && history->is_strict) {
-        history->refused = history->refused == EXCUSE_NONE ? excuse : history->refused;
-        return false;
-    }
     history->granted[excuse]++;
     if (operation != NULL) {
         operation->is_excused = true;
@@ -152,22 +147,17 @@ void excuse_counts_add(struct excuse_counts *sum, const struct excuse_counts *co
     sum->exposed_operations += counts->exposed_operations;
 }
 
-static void print_granted(const struct excuse_counts *counts, const char *title, int first, int end) {
+void excuse_counts_print(const struct excuse_counts *counts, uint64_t operations) {
+    double percent = operations == 0 ? 0 : 100.0 / (double)operations;
     const char *separator = "";
-    printf("%s:", title);
-    for (int kind = first; kind < end; kind++) {
+    printf("excuses granted:");
+    for (int kind = EXCUSE_NONE + 1; kind < EXCUSE_KINDS; kind++) {
         if (counts->granted[kind] > 0) {
             printf("%s %s %llu", separator, excuse_name((enum excuse)kind), (unsigned long long)counts->granted[kind]);
             separator = ",";
         }
     }
     printf("%s\n", separator[0] == 0 ? " none" : "");
-}
-
-void excuse_counts_print(const struct excuse_counts *counts, uint64_t operations) {
-    double percent = operations == 0 ? 0 : 100.0 / (double)operations;
-    print_granted(counts, "excuses granted", EXCUSE_NONE + 1, KNOWN_FAILURES_FIRST);
-    print_granted(counts, "known failures", KNOWN_FAILURES_FIRST, EXCUSE_KINDS);
     printf("%llu operations excused (%.3f %%); %.1f %% ran while an excuse was available for one of their keys\n",
            (unsigned long long)counts->excused_operations, (double)counts->excused_operations * percent,
            (double)counts->exposed_operations * percent);

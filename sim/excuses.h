@@ -4,10 +4,7 @@
  * the one it found, so the counts say how many wrong results were accepted, and why.
  *
  * Most excuses hold for one key and for a limited time, a *window*. A fault opens the window, and sim/convergence.h
- * closes it when the key's replicas agree again.
- *
- * A *known failure* is a bug in Gramme that waits for a redesign. It is counted like an excuse, but `--strict` makes it
- * fail the run, and a test demands that it still occurs, so that its entry goes away together with the bug. */
+ * closes it when the key's replicas agree again. */
 #ifndef GRAMME_SIM_EXCUSES_H
 #define GRAMME_SIM_EXCUSES_H
 
@@ -37,11 +34,7 @@ enum excuse {
     EXCUSE_STALE_USERS,  /* a node has not heard of a change of users yet */
     EXCUSE_OLD_PROTOCOL, /* a transaction in doubt committed slot by slot, because a member ran release 0.2.0 */
 
-    /* Known failures. */
-    KNOWN_HALF_TRANSACTION, /* a transaction in doubt wrote only some of its slots */
-
     EXCUSE_KINDS,
-    KNOWN_FAILURES_FIRST = KNOWN_HALF_TRANSACTION,
 };
 
 /* A set of excuses has a bit for each. */
@@ -89,7 +82,7 @@ struct instant excuse_lands_by(const struct key_record *key, const struct op_rec
 enum excuse excuse_for_half_done(const struct history *history, const struct op_record *operation);
 
 /* Counts the excuse and returns true; `operation` is NULL if the check was not about an operation. Returns false for
- * EXCUSE_NONE, and for a known failure in a strict run: the caller must then report a violation. */
+ * EXCUSE_NONE: the caller must then report a violation. */
 bool excuse_grant(struct history *history, enum excuse excuse, struct op_record *operation);
 
 /* The counts of a run that is over. */

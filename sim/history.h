@@ -186,8 +186,6 @@ struct history {
     struct instant upgraded; /* since then all nodes know that all support the current protocol */
     uint64_t outcomes[OP_NAMES][4];
     uint64_t granted[EXCUSE_KINDS];
-    bool is_strict;      /* known failures are violations */
-    enum excuse refused; /* the first known failure of a strict run */
 };
 
 void history_init(struct history *history);

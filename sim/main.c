@@ -40,17 +40,16 @@ static const char *const usage_text =
     "  --hashes         use hashes, sets and sorted sets instead of strings and counters (1/4)\n"
     "  --transactions   add clients that run transactions and scripts (1/3)\n"
     "  --queues         add clients that push, pop and move list items instead (1/6)\n"
-    "  --bank           add clients that move money between slots, and aim faults at their commits\n"
+    "  --bank           add clients that move money between slots, and aim faults at their commits (1/4)\n"
     "  --scenarios A,B  add these scenarios: expiry, bundle, smove, rename, stream, idle (1/4 each), paged (1/5),\n"
     "                   growth (1/8), or all\n"
     "  --many-flushes   make one operation in fifty a flush (1/32)\n"
     "  --guests         create and delete users while clients log in as them (1/4)\n"
     "  --no-hashes, --no-guests, --no-transactions, --no-scenarios, --no-bank\n"
     "                   leave out that workload, whatever the seed chooses\n"
-    "  --basic          use fewer commands, and let the seed choose no scenarios, outage, upgrade, R=1 or N=1\n"
+    "  --basic          use fewer commands, and let the seed choose no scenarios, bank, outage, upgrade, R=1 or N=1\n"
     "\n"
     "Running:\n"
-    "  --strict         fail the run on a known failure, instead of only counting it\n"
     "  --trace FILE     write every event to FILE; - is standard output\n"
     "  --from N         first seed of --seeds or --for; default 1\n"
     "  --jobs N         number of seeds to run at a time; default one per core\n"
@@ -127,7 +126,6 @@ enum option_code {
     OPTION_MANY_FAULTS,
     OPTION_MANY_FLUSHES,
     OPTION_BASIC,
-    OPTION_STRICT,
     OPTION_TRACE,
     OPTION_MUTANT,
     OPTION_LIST,
@@ -168,7 +166,6 @@ static const struct option long_options[] = {
     {"no-scenarios", no_argument, NULL, OPTION_NO_SCENARIOS},
     {"faults", required_argument, NULL, OPTION_FAULTS},
     {"read-one", no_argument, NULL, OPTION_READ_ONE},
-    {"strict", no_argument, NULL, OPTION_STRICT},
     {"one-replica", no_argument, NULL, OPTION_ONE_REPLICA},
     {"scenarios", required_argument, NULL, OPTION_SCENARIOS},
     {"outage", no_argument, NULL, OPTION_OUTAGE},
@@ -306,9 +303,6 @@ static const char *take_option(struct command *command, int option, const char *
         return faults_parse(value, &run->faults) ? NULL : "--faults takes names such as wipe,partition";
     case OPTION_SCENARIOS:
         return scenarios_parse(value, &run->scenarios) ? NULL : "--scenarios takes all, or names such as expiry,bundle";
-    case OPTION_STRICT:
-        run->is_strict = true;
-        return NULL;
     case OPTION_TRACE:
         run->trace_path = value;
         return NULL;

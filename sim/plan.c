@@ -27,6 +27,7 @@ enum {
     DRAW_UPGRADE,
     DRAW_LONG_TASKS,
     DRAW_LONG_WRITE_ELEMENTS,
+    DRAW_BANK,
 };
 
 static uint64_t draw(uint64_t seed, uint64_t number, uint64_t bound) {
@@ -55,6 +56,7 @@ static void draw_beyond_basic(const struct run_options *options, struct run_plan
     }
     const bool draws_upgrade = !options->is_quiet_network && (options->scenarios & SCENARIO_BIT(PAGED)) == 0;
     plan->has_upgrade = plan->has_upgrade || (draws_upgrade && one_in(options, DRAW_UPGRADE, 5));
+    plan->has_bank = plan->has_bank || (options->bank == BANK_DRAWN && one_in(options, DRAW_BANK, 4));
     plan->changes_keyspaces = one_in(options, DRAW_KEYSPACES, 3);
     plan->has_outage = plan->has_outage || one_in(options, DRAW_OUTAGE, 2);
     plan->has_long_tasks = plan->has_long_tasks || one_in(options, DRAW_LONG_TASKS, 4);

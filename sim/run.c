@@ -598,7 +598,6 @@ static void run_init(struct run *run, const struct run_options *options) {
     world_init(&run->world);
     rng_init(&run->rng, options->seed);
     history_init(&run->history);
-    run->history.is_strict = options->is_strict;
     account_init(&run->account, &run->world, &run->history);
     init_cluster(run, options);
     init_faults(run, options);
@@ -754,11 +753,6 @@ static void collect(struct run *run, const struct run_options *options, struct r
     }
     if (!run->world.failed && !element_check(&run->history, result->violation, sizeof(result->violation))) {
         run->world.failed = true;
-    }
-    if (run->history.refused != EXCUSE_NONE) {
-        size_t length = strlen(result->violation);
-        snprintf(result->violation + length, sizeof(result->violation) - length, " (known failure %s)",
-                 excuse_name(run->history.refused));
     }
     result->excuses = excuse_counts_of(&run->history);
     result->passed = !run->world.failed;

@@ -19,7 +19,8 @@ enum run_queues { QUEUES_DRAWN, QUEUES_NONE, QUEUES_ALONE };
 /* Whether there are users who come and go (sim/guests.h). Drawn from the seed: in a quarter of them. */
 enum run_guests { GUESTS_DRAWN, GUESTS_NONE, GUESTS_SOME };
 
-/* Whether there is a bank (sim/bank.h), and faults are aimed at commits (sim/ambush.h). */
+/* Whether there is a bank (sim/bank.h), and faults are aimed at commits (sim/ambush.h). Drawn from the seed: in a
+ * quarter of them. */
 enum run_bank { BANK_DRAWN, BANK_NONE, BANK_SOME };
 
 struct run_options {
@@ -33,7 +34,6 @@ struct run_options {
     bool is_quiet_network;  /* no faults at all */
     uint32_t faults;        /* these classes and no others; 0: drawn */
     bool reads_one;         /* R is 1 and W is N: much ends within the step in which it began */
-    bool is_strict;         /* known failures fail the run (sim/excuses.h) */
     bool has_one_replica;   /* N is 1 */
     bool has_long_tasks;    /* ordinary writes of elements run as long tasks (replica/long_tasks.h) */
     bool has_outage;        /* sim/outage.h */
@@ -43,8 +43,8 @@ struct run_options {
     bool has_upgrade;   /* sim/upgrades.h */
     uint32_t scenarios; /* a set of those in sim/scenarios.h; 0: drawn */
     bool draws_no_scenarios;
-    /* The seed draws no scenarios, outage, upgrade, R=1 or N=1, and clients keep to their basic commands. Seeds that
-     * were recorded for a basic run reproduce their history only with this. */
+    /* The seed draws no scenarios, bank, outage, upgrade, R=1 or N=1, and clients keep to their basic commands. Seeds
+     * that were recorded for a basic run reproduce their history only with this. */
     bool is_basic;
     enum run_hashes hashes;
     enum run_transactions transactions;

@@ -153,6 +153,12 @@ void scenario_request_send(struct scenario_request *request) {
     (is_script ? send_script : send_inline)(request);
 }
 
+void scenario_request_send_alone(struct scenario_request *request) {
+    request->client->scenario.is_transaction = false;
+    world_trace(request->client->workload->world, "client %u sends %s", request->client->index, request->lines[0]);
+    send_inline(request);
+}
+
 /* ---- replies ---- */
 
 static struct sighted_element element_at(enum value_type type, const struct resp_reply *items) {

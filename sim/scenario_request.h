@@ -30,6 +30,8 @@ void scenario_request_read(struct scenario_request *request, uint32_t key);
 
 /* Several commands go as a transaction or as a script. A single command mostly goes alone. */
 void scenario_request_send(struct scenario_request *request);
+/* Sends a single command as it is. */
+void scenario_request_send_alone(struct scenario_request *request);
 
 /* Values are long enough for three of them to outgrow a small tree node. */
 #define SCENARIO_VALUE "id:%u:xxxxxxxxxxxx"

@@ -17,8 +17,8 @@ static int make_history(void **state) {
     struct history *history = malloc(sizeof(*history));
     assert_non_null(history);
     history_init(history);
-    history_add_key(history, &(struct key_record){.name = "first", .part = PART_SCENARIO, .is_apart = true});
-    history_add_key(history, &(struct key_record){.name = "second", .part = PART_SCENARIO, .is_apart = true});
+    history_add_key(history, &(struct key_record){.name = "first", .part = PART_SCENARIO, .partition = 1});
+    history_add_key(history, &(struct key_record){.name = "second", .part = PART_SCENARIO, .partition = 2});
     *state = history;
     return 0;
 }
@@ -150,16 +150,27 @@ static void an_element_must_not_be_lost_to_an_earlier_expiry(void **state) {
     assert_false(holds(history));
 }
 
-static void only_a_transaction_in_doubt_across_slots_may_stay_half_done(void **state) {
+static void a_transaction_across_slots_may_stay_half_done_only_before_an_upgrade_ends(void **state) {
     struct history *history = *state;
     change_keys(history, 2, 1, OP_IN_DOUBT, put(7));
     converge(history, 2);
     read_both(history, 3, 7, NOTHING);
-    history->keys[FIRST].is_apart = false;
     assert_false(holds(history));
-    history->keys[FIRST].is_apart = true;
+    history->upgraded = at(2);
     assert_true(holds(history));
-    assert_int_equal(history->granted[KNOWN_HALF_TRANSACTION], 1);
+    assert_int_equal(history->granted[EXCUSE_OLD_PROTOCOL], 1);
+}
+
+static void lost_data_excuses_half_a_transaction_only_within_one_partition(void **state) {
+    struct history *history = *state;
+    excuse_open(&history->keys[FIRST], EXCUSE_LOST_DATA, at(1));
+    change_keys(history, 2, 1, OP_IN_DOUBT, put(7));
+    converge(history, 2);
+    read_both(history, 3, 7, NOTHING);
+    assert_false(holds(history));
+    history->keys[SECOND].partition = history->keys[FIRST].partition;
+    assert_true(holds(history));
+    assert_int_equal(history->granted[EXCUSE_LOST_DATA], 1);
 }
 
 static void a_transaction_must_not_see_half_of_a_concurrent_one(void **state) {
@@ -183,7 +194,8 @@ int main(void) {
         WITH_HISTORY(a_failed_write_must_not_show),
         WITH_HISTORY(an_element_must_not_outlive_its_expiry),
         WITH_HISTORY(an_element_must_not_be_lost_to_an_earlier_expiry),
-        WITH_HISTORY(only_a_transaction_in_doubt_across_slots_may_stay_half_done),
+        WITH_HISTORY(a_transaction_across_slots_may_stay_half_done_only_before_an_upgrade_ends),
+        WITH_HISTORY(lost_data_excuses_half_a_transaction_only_within_one_partition),
         WITH_HISTORY(a_transaction_must_not_see_half_of_a_concurrent_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,14 +1,12 @@
-/* Seeds that once found a bug, and seeds that show the known failures. A change to the core can give a seed another
+/* Seeds that once found a bug. A change to the core can give a seed another
  * history, so most bugs that the simulator finds become planted bugs (base/mutant.h) instead. These runs take minutes
  * under sanitizers, so the `simulator` suite runs them without. */
 #include "lives.h"
-#include "sim/scenarios.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -53,53 +51,10 @@ static void seeds_that_found_bugs_in_collections_pass(void **state) {
     }
 }
 
-/* The search starts at a seed that showed the failure. A change to the core may spoil that seed, which only makes the
- * search longer. */
-static void find_known_failure(enum excuse known, struct run_options options) {
-    enum { SEEDS_MAX = 1000 };
-    const uint64_t first_seed = options.seed;
-    struct run_result result;
-    assert_int_not_equal(first_seed, 0);
-    while (live(&options).excuses.granted[known] == 0) {
-        if (++options.seed == first_seed + SEEDS_MAX) {
-            fail_msg("%d seeds did not show the known failure %s", SEEDS_MAX, excuse_name(known));
-        }
-    }
-    printf("seed %llu shows %s\n", (unsigned long long)options.seed, excuse_name(known));
-    options.is_strict = true;
-    run_seed(&options, &result);
-    assert_false(result.passed);
-    assert_non_null(strstr(result.violation, "known failure"));
-    assert_non_null(strstr(result.violation, excuse_name(known)));
-}
-
-/* Each known failure must still occur, and must fail a strict run. When one is fixed, this test fails: then remove it
- * from sim/excuses.h, so that it cannot come back unnoticed. */
-static void known_failures_still_occur(void **state) {
-    const struct run_options searches[EXCUSE_KINDS] = {
-        [KNOWN_HALF_TRANSACTION] = {.seed = 113,
-                                    .node_count = 4,
-                                    .shard_count = 1,
-                                    .client_count = 8,
-                                    .operations_per_s = 100,
-                                    .time_ns = TEN_SECONDS_NS,
-                                    .faults = FAULT_BIT(CRASH) | FAULT_BIT(LOSS),
-                                    .scenarios = SCENARIO_BIT(BUNDLE),
-                                    .is_basic = true,
-                                    .transactions = TRANSACTIONS_NONE,
-                                    .guests = GUESTS_NONE},
-    };
-    (void)state;
-    for (int known = KNOWN_FAILURES_FIRST; known < EXCUSE_KINDS; known++) {
-        find_known_failure((enum excuse)known, searches[known]);
-    }
-}
-
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(seeds_that_found_bugs_in_upgrades_pass),
         cmocka_unit_test(seeds_that_found_bugs_in_collections_pass),
-        cmocka_unit_test(known_failures_still_occur),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -69,7 +69,6 @@ static void scenarios_without_faults_need_no_excuse(void **state) {
                                         .operations_per_s = 50,
                                         .time_ns = TEN_SECONDS_NS / 2,
                                         .is_quiet_network = true,
-                                        .is_strict = true,
                                         .is_basic = true,
                                         .scenarios = SCENARIOS_ALL,
                                         .transactions = TRANSACTIONS_NONE};
