@@ -151,6 +151,30 @@ static void a_fallback_keeps_a_hint_and_brings_it_home(void **state) {
     rig_free(rig);
 }
 
+static void a_read_starts_again_when_its_hint_is_delivered(void **state) {
+    (void)state;
+    struct rig *rig = rig_of_five('D');
+    peer_dies(rig, 'B');
+    peer_hints(rig, 'A', "h", "b1=v", PUT_HINT, 'B');
+    disk_done(rig);
+    peer_dies(rig, 'A');
+    peer_dies(rig, 'C');
+    rig_forget(rig);
+    client(rig, "GET h");
+    says(rig, "E: read h...");
+    peer_returns(rig, 'B');
+    peer_dials(rig, 'B');
+    pass_ms(rig, 200);
+    says(rig, "B: read h...", "B: home h b1=v");
+    answer_nth(rig, 'B', 1, "stored");
+    assert_true(was_said(rig, "disk: remove h"));
+    rig_forget(rig);
+    answer(rig, 'E', "same");
+    assert_null(last_reply(rig, 0));
+    assert_true(was_said(rig, "B: read h"));
+    rig_free(rig);
+}
+
 static void a_hint_that_grew_on_its_way_stays(void **state) {
     (void)state;
     struct rig *rig = rig_of_five('D');
@@ -290,6 +314,7 @@ int main(void) {
         cmocka_unit_test(a_read_finds_what_a_fallback_holds),
         cmocka_unit_test(a_fallbacks_absence_counts_for_nothing),
         cmocka_unit_test(a_fallback_keeps_a_hint_and_brings_it_home),
+        cmocka_unit_test(a_read_starts_again_when_its_hint_is_delivered),
         cmocka_unit_test(a_hint_that_grew_on_its_way_stays),
         cmocka_unit_test(an_owner_that_refuses_is_left_in_peace_for_a_while),
         cmocka_unit_test(a_hint_for_two_owners_goes_to_both),

@@ -155,6 +155,8 @@ static void strike_off(struct shard *shard, const struct hint_delivery *delivery
     }
     replica_forget_parsed(shard, key);
     collections_note_dropped(shard, delivery->partition, &copy->object);
+    /* A read that this node coordinates keeps its answers in the hint, so it must start again. */
+    shard->replica->losses[delivery->partition.value]++;
     /* Unsynced: a hint that comes back after a crash is delivered once more. */
     enum storage_status status =
         storage->remove(storage->self, STORAGE_HINTS, delivery->partition, key, DURABILITY_INTERVAL, 0);
