@@ -12,6 +12,7 @@ enum {
     SEGMENT_BUCKETS = 4096,
     SEGMENTS_FIRST = 4,
     PARTITIONS_FIRST = 16,
+    RANGE_PARTITIONS = (UINT16_MAX + 1) / 64,
     SORTED_FIRST = 16,
 };
 
@@ -238,6 +239,7 @@ static struct memory_partition *partition_for_put(struct memory_table *table, si
     }
     struct memory_partition *partition = &table->partitions[number];
     if (partition->bucket_count == 0) {
+        table->used_ranges |= UINT64_C(1) << number / RANGE_PARTITIONS;
         add_buckets(table, partition);
     }
     return partition;
@@ -454,6 +456,10 @@ static void scan_places(const struct memory_table *table, struct table_scan *sca
         last = place_of(table, *scan->to);
     }
     for (size_t i = first.partition; i < table->partition_count && i <= last.partition; i++) {
+        if ((table->used_ranges >> i / RANGE_PARTITIONS & 1) == 0) {
+            i |= RANGE_PARTITIONS - 1;
+            continue;
+        }
         const struct memory_partition *partition = partition_at(table, i);
         if (partition != NULL && !scan_partition(scan, partition, i == first.partition ? first.order : 0,
                                                  i == last.partition ? last.order : UINT64_MAX)) {

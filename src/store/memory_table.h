@@ -19,10 +19,12 @@ enum memory_table_keys { MEMORY_TABLE_PLACES, MEMORY_TABLE_NAMES };
 
 struct memory_table {
     struct memory_partition *partitions; /* by number; names have one */
-    size_t partition_count;              /* more than the greatest number that ever had a record */
-    size_t bucket_count;                 /* of all partitions */
-    size_t size;                         /* records */
-    size_t bytes;                        /* of their memory, buckets and the allocator's rounding aside */
+    /* A bit for every 1,024 partitions, set once one of them has had a record. Their numbers lie far apart. */
+    uint64_t used_ranges;
+    size_t partition_count; /* more than the greatest number that ever had a record */
+    size_t bucket_count;    /* of all partitions */
+    size_t size;            /* records */
+    size_t bytes;           /* of their memory, buckets and the allocator's rounding aside */
     enum memory_table_keys keys;
     struct memory_record *const *expected; /* the bucket of the key that was expected last, */
     uint64_t expected_hash;
