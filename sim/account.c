@@ -343,6 +343,32 @@ static void replaces_what_was_read(struct account_key *key, struct stamp_record 
     }
 }
 
+/* Of the keys in this account, only counters are written by transactions that have a redo record. */
+static void on_merging(struct account *account, struct account_key *key, uint32_t node, const struct object *delta) {
+    for (const struct value *value = delta->values; value < delta->values + delta->value_count; value++) {
+        if (key->described->is_counter && stamp_find(key, value->dot) == NULL) {
+            struct stamp_record *stamp = stamp_add(key, value->dot, value, account->world->now);
+            stamp->made_by = node;
+            stamp->is_only_merged = true;
+            counter_recorded(account, key, stamp, delta);
+            account->latest = value->time.value > account->latest.value ? value->time : account->latest;
+        }
+    }
+}
+
+/* A lock holder may write what a replay has merged elsewhere already. hold() checks that the value is the same. */
+static void on_stamped_again(struct account *account, struct account_key *key, uint32_t node, uint32_t shard,
+                             const struct trace_record *record) {
+    struct stamp_record *stamp = stamp_find(key, record->dot);
+    if (!stamp->is_only_merged) {
+        account_violate(account, "a dot was used twice", "G4", key, record->dot, stamp->value_id);
+        return;
+    }
+    stamp->is_only_merged = false;
+    hold(account, key, place_of(node, record->is_hint), record->object,
+         floors_of_key(&account->floor_of[node][shard], record->key).value);
+}
+
 static void on_stamped(struct account *account, struct account_key *key, uint32_t node, uint32_t shard,
                        struct wall_time wall, const struct trace_record *record) {
     const struct value *value = object_find(record->object, record->dot);
@@ -352,7 +378,7 @@ static void on_stamped(struct account *account, struct account_key *key, uint32_
         return;
     }
     if (stamp_find(key, record->dot) != NULL) {
-        account_violate(account, "a dot was used twice", "G4", key, record->dot, value_id_of(value->bytes));
+        on_stamped_again(account, key, node, shard, record);
         return;
     }
     check_time(account, key, node, shard, wall, record->dot, value);
@@ -599,6 +625,8 @@ void account_watch(struct account *account, uint32_t node, uint32_t shard, struc
                    const struct trace_record *record) {
     if (record->kind == TRACE_STAMPED) {
         on_stamped(account, account_key_of(account, record->key), node, shard, wall, record);
+    } else if (record->kind == TRACE_REDO_MERGE) {
+        on_merging(account, account_key_of(account, record->key), node, record->object);
     } else if (record->kind == TRACE_STORED) {
         struct account_key *key = account_key_of(account, record->key);
         hold(account, key, place_of(node, record->is_hint), record->object,

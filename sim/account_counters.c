@@ -64,6 +64,15 @@ void counter_stamped(struct account *account, struct account_key *key, struct st
     additions_reset(key, stamp, object);
 }
 
+void counter_recorded(struct account *account, struct account_key *key, struct stamp_record *stamp,
+                      const struct object *delta) {
+    const struct stamp_record *before = addition_before(key, stamp->dot);
+    counter_stamped(account, key, stamp, delta);
+    if (before != NULL) {
+        stamp_replaces(stamp, before->index);
+    }
+}
+
 /* The sum that its actor had made: it counts from there on. */
 void addition_replaces(struct account_key *key, struct stamp_record *stamp, const struct held *own,
                        const struct object *object) {

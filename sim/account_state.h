@@ -24,8 +24,9 @@ struct stamp_record {
     bool is_pruned;  /* its actor's entry went from some vector: from then on no context tells that it was seen */
     bool is_reached; /* check_final */
     bool is_addition;
-    uint64_t sum;     /* of an addition: all that its actor had added by then */
-    uint32_t *resets; /* additions that its writer had seen, and replaced; by index */
+    bool is_only_merged; /* from a redo record; its lock holder may yet write it too */
+    uint64_t sum;        /* of an addition: all that its actor had added by then */
+    uint32_t *resets;    /* additions that its writer had seen, and replaced; by index */
     uint32_t reset_count;
 };
 
@@ -62,6 +63,9 @@ void counter_stamped(struct account *account, struct account_key *key, struct st
                      const struct object *object);
 void addition_replaces(struct account_key *key, struct stamp_record *stamp, const struct held *own,
                        const struct object *object);
+/* The delta of a redo record is being merged. Its lock holder may never have assigned its dot. */
+void counter_recorded(struct account *account, struct account_key *key, struct stamp_record *stamp,
+                      const struct object *delta);
 void counter_check_final(struct account *account, struct account_key *key, const struct object *object);
 
 #endif

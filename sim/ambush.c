@@ -2,7 +2,9 @@
 
 enum { WAIT_MS = 400, DELAY_US_MAX = 6000 };
 
-static const enum trace_kind steps[] = {TRACE_STAMPED};
+static const enum trace_kind steps[] = {TRACE_REDO_SENT,    TRACE_REDO_STORED,   TRACE_REDO_DECIDED,
+                                        TRACE_REDO_DECIDED, TRACE_STAMPED,       TRACE_STAMPED,
+                                        TRACE_REDO_DROPPED, TRACE_REDO_REPLAYED, TRACE_REDO_MERGE};
 
 static struct world *world_of(const struct ambush *ambush) {
     return ambush->nemesis->world;
@@ -52,6 +54,9 @@ static bool strike_with(struct ambush *ambush, enum fault_class fault, struct no
         return crash_all(ambush);
     case FAULT_WIPE:
         return nemesis_wipe(ambush->nemesis, node);
+    case FAULT_CORRUPT:
+        return nemesis_damage_redo_records(ambush->nemesis, node) &&
+               nemesis_crash(ambush->nemesis, node, draw_outage_ms_max(ambush));
     case FAULT_PAUSE:
         return nemesis_pause(ambush->nemesis, node, draw_outage_ms_max(ambush));
     case FAULT_STOP:
@@ -63,8 +68,9 @@ static bool strike_with(struct ambush *ambush, enum fault_class fault, struct no
 }
 
 static void strike(struct ambush *ambush) {
-    static const enum fault_class faults[] = {FAULT_CRASH, FAULT_CRASH, FAULT_CRASH,     FAULT_CRASH_ALL, FAULT_WIPE,
-                                              FAULT_PAUSE, FAULT_PAUSE, FAULT_PARTITION, FAULT_PARTITION, FAULT_STOP};
+    static const enum fault_class faults[] = {FAULT_CRASH,     FAULT_CRASH, FAULT_CRASH,  FAULT_CRASH_ALL,
+                                              FAULT_WIPE,      FAULT_PAUSE, FAULT_PAUSE,  FAULT_PARTITION,
+                                              FAULT_PARTITION, FAULT_STOP,  FAULT_CORRUPT};
     enum { FAULTS = sizeof(faults) / sizeof(faults[0]) };
     struct nemesis *nemesis = ambush->nemesis;
     struct cluster *cluster = nemesis->cluster;

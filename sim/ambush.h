@@ -1,7 +1,7 @@
 /* Faults aimed at commits. A commit takes a few milliseconds, so a fault at a random time seldom hits one, and hardly
- * ever a particular step. An ambush draws a step of a commit, waits until some node traces it, and then crashes, wipes,
- * pauses or isolates that node or another one. It uses only the classes of fault that the run has enabled, and wipes
- * only the nemesis' victim. */
+ * ever a particular step. An ambush draws a step of a commit, waits until some node traces it, and then crashes, stops,
+ * pauses or isolates that node or another one, or destroys its disk or its redo records. It uses only the classes of
+ * fault that the run has enabled, and destroys data only at the nemesis' victim. */
 #ifndef GRAMME_SIM_AMBUSH_H
 #define GRAMME_SIM_AMBUSH_H
 

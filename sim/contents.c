@@ -3,6 +3,7 @@
 #include "orset/client_context.h"
 #include "orset/seen.h"
 #include "sim/history.h"
+#include "orset/update.h"
 #include "sim/parts.h"
 #include "tree/cursor.h"
 #include "version/counter.h"
@@ -29,7 +30,13 @@ static void add(struct contents *contents, struct held_version version, struct a
 struct contents contents_of_header(const struct object *object, struct arena *arena) {
     struct contents contents = {.object = *object, .value_dots = dot_set_of_context(&object->context, arena)};
     struct orset_header header;
-    if (object->collection != NULL) {
+    struct update update;
+    if (object->collection != NULL && object->collection->form == PART_UPDATE) {
+        bool is_update = update_decode(object->collection->bytes, arena, &update);
+        ENSURE(is_update);
+        contents.part_dots = dot_set_union(update.state.context, update.applied, arena);
+        contents.partial = update.state.partial;
+    } else if (object->collection != NULL) {
         bool is_header = orset_header_decode(object->collection->bytes, arena, &header);
         ENSURE(is_header);
         contents.part_dots = header.state.context;

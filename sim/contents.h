@@ -27,7 +27,7 @@ struct contents {
 /* Reads the trees as the node has written them. Returns false if it lacks a tree node; the sets of dots are valid all
  * the same. The result lives in scratch memory. */
 bool contents_read(const struct node *node, struct view key, const struct object *object, struct contents *ret);
-/* Only the sets of dots. */
+/* Only the sets of dots. The object may also be a delta. */
 struct contents contents_of_header(const struct object *object, struct arena *arena);
 /* Drops the versions that a flush at that time has deleted. */
 void contents_flush(struct contents *contents, struct hybrid_time floor);

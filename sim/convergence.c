@@ -2,28 +2,43 @@
 
 #include "members/roster.h"
 #include "sim/final.h"
+#include "sim/redo_check.h"
 #include "sim/solo.h"
 
 enum { LOOK_MS = 250 };
 
 #define CLOSED_HERE (~EXCUSE_BIT(COORDINATOR_CHANGE))
 
-/* A paused node, or a message that waits behind a network partition, can hold a write for any length of time. */
+/* A paused node, or a message that waits behind a network partition, can hold a write for any length of time. So can a
+ * node that is finishing a commit. */
 static bool is_stalled(const struct cluster *cluster) {
     bool is_stalled = instant_after_ms(cluster->network.last_wait, LOOK_MS).ns >= cluster->world->now.ns;
     for (uint32_t index = 0; index < cluster->node_count; index++) {
         is_stalled = is_stalled || (cluster->nodes[index].is_up && cluster->nodes[index].is_paused);
     }
-    return is_stalled;
+    return is_stalled || redo_is_finishing(cluster);
+}
+
+static void extend_landing_time(struct key_record *key, struct instant now) {
+    if (key->may_land_until.ns >= now.ns) {
+        history_note_landing(key, instant_after_ms(now, LANDING_MS));
+    }
+}
+
+/* A write in doubt may be replayed for as long as a disk has its redo record. */
+static void note_recorded(void *self, struct view name) {
+    const struct convergence *convergence = self;
+    extend_landing_time(history_find_key(convergence->history, name), convergence->cluster->world->now);
 }
 
 static void extend_landing_times(struct convergence *convergence) {
-    struct instant now = convergence->cluster->world->now;
+    struct cluster *cluster = convergence->cluster;
+    if (!is_stalled(cluster)) {
+        redo_each_key(cluster, note_recorded, convergence);
+        return;
+    }
     for (uint32_t index = 0; index < convergence->history->key_count; index++) {
-        struct key_record *key = &convergence->history->keys[index];
-        if (key->may_land_until.ns >= now.ns) {
-            history_note_landing(key, instant_after_ms(now, LANDING_MS));
-        }
+        extend_landing_time(&convergence->history->keys[index], cluster->world->now);
     }
 }
 
@@ -118,9 +133,7 @@ static void close_windows(struct convergence *convergence) {
 
 static void look(struct world *world, struct world_event *event) {
     struct convergence *convergence = CONTAINER_OF(event, struct convergence, look);
-    if (is_stalled(convergence->cluster)) {
-        extend_landing_times(convergence);
-    }
+    extend_landing_times(convergence);
     if (members_are_at_rest(convergence->cluster)) {
         close_windows(convergence);
     }

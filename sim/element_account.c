@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* A write in doubt is not applied later than this after it began. */
+/* No client waits longer than this for a reply. */
 enum { UNDER_WAY_S_MAX = 20 };
 
 void element_account_init(struct element_account *elements, struct account *account, struct cluster *cluster) {
@@ -78,11 +78,12 @@ struct causes causes_find(const struct element_account *elements, const struct e
                           bool includes_increments) {
     const struct history *history = elements->account->history;
     const struct element_log *log = &key->described->log;
+    const bool has_doubts = (key->described->windows.open & EXCUSE_BIT(IN_DOUBT)) != 0;
     struct causes causes = {0};
     for (size_t index = log->change_count; index-- > 0;) {
         const struct change *change = &log->changes[index];
         const struct op_record *operation = &history->operations[change->operation];
-        if (operation->start.ns + UNDER_WAY_S_MAX * NS_PER_S < elements->account->world->now.ns) {
+        if (!has_doubts && operation->start.ns + UNDER_WAY_S_MAX * NS_PER_S < elements->account->world->now.ns) {
             break;
         }
         const bool is_under_way = operation->outcome == OP_PENDING ||
@@ -240,10 +241,11 @@ static struct write_record *find_write(struct element_account *elements, const s
     if (fresh.count == 0) {
         return NULL;
     }
-    for (uint32_t i = 0; i < fresh.count; i++) {
-        if (actor_run_tag(fresh.runs[i].actor) != lanes_run_tag(change->node->run)) {
+    const struct dot_set own = dot_set_minus(fresh, key->recorded, scratch);
+    for (uint32_t i = 0; i < own.count; i++) {
+        if (actor_run_tag(own.runs[i].actor) != lanes_run_tag(change->node->run)) {
             account_report(elements->account, "a context has a dot that no coordinator assigned", "G4",
-                           key->described->name, (struct dot){fresh.runs[i].actor, fresh.runs[i].last}, 0);
+                           key->described->name, (struct dot){own.runs[i].actor, own.runs[i].last}, 0);
         }
     }
     struct write_record *write = ARENA_ARRAY(&elements->memory, struct write_record, 1);
@@ -476,13 +478,31 @@ static void note_proposal(struct element_account *elements, struct element_key *
     key->latest[node->index] = key->proposed[node->index] = change.write;
 }
 
+static void note_merging(struct element_account *elements, struct element_key *key, const struct object *delta) {
+    struct arena *scratch = scratch_of(elements);
+    const struct contents contents = contents_of_header(delta, scratch);
+    const struct dot_set fresh = dot_set_minus(contents_dots(&contents, scratch), key->assigned, scratch);
+    if (fresh.count > 0) {
+        key->recorded = element_keep_dots(elements, dot_set_union(key->recorded, fresh, scratch));
+    }
+}
+
+/* A lock holder may write what a replay has merged elsewhere already. */
+static bool was_recorded(const struct element_key *key, const struct trace_record *record) {
+    bool was_recorded = dot_set_has(key->recorded, record->dot);
+    for (uint32_t i = 0; record->elements != NULL && i < record->elements->count; i++) {
+        was_recorded = was_recorded || dot_set_has(key->recorded, record->elements->changes[i].dot);
+    }
+    return was_recorded;
+}
+
 static void note_stamped(struct element_account *elements, struct element_key *key, const struct node *node,
                          const struct trace_record *record) {
     if (record->is_proposed) {
         note_proposal(elements, key, node, record->object);
     }
     const struct write_record *write = key->latest[node->index];
-    if (write == NULL && (record->elements != NULL || record->dot.n != 0)) {
+    if (write == NULL && (record->elements != NULL || record->dot.n != 0) && !was_recorded(key, record)) {
         account_report(elements->account, "a dot was assigned twice", "G4", key->described->name, record->dot, 0);
     } else if (write != NULL && key->described->collection != COLLECTION_NONE) {
         increments_note_command(elements, key, write, record);
@@ -543,6 +563,8 @@ void element_account_watch(struct element_account *elements, const struct node *
     struct write_record *proposal = key->proposed[node->index];
     if (record->kind == TRACE_STAMPED && !key->is_unfollowed) {
         note_stamped(elements, key, node, record);
+    } else if (record->kind == TRACE_REDO_MERGE) {
+        note_merging(elements, key, record->object);
     } else if (record->kind == TRACE_UNSTAMPED && proposal != NULL) {
         proposal->is_withdrawn = true;
         key->assigned = element_keep_dots(elements, dot_set_minus(key->assigned, proposal->dots, scratch_of(elements)));

@@ -1,6 +1,7 @@
 /* The account of every key that can hold elements, and of the scenarios' strings. It reads each record that a node
  * writes, with its trees, and follows every version from the write that made it to the writes that removed it. A record
- * with dots that no record had before is a coordinator's write. Any other record is a merge.
+ * with dots that no record had before is a coordinator's write, or the first merge of a redo record's delta. Any
+ * other record is a merge.
  *
  *   G1      A write removes only what a command under way may remove, and a merge only what a write has removed. At the
  *           end, an acknowledged version is there unless a write that survived has removed it. Each acknowledged

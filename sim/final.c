@@ -5,6 +5,7 @@
 #include "replica/tree_nodes.h"
 #include "ring/page.h"
 #include "sim/parts.h"
+#include "sim/redo_check.h"
 #include "sim/solo.h"
 #include "store/object_buffer.h"
 #include "store/seal.h"
@@ -39,7 +40,7 @@ static bool visit_record(void *self, struct view key, struct view value) {
     struct visit *visit = self;
     struct record record;
     struct object object;
-    if (parts_is_node_record(key) || !open_record(visit->family, key, value, &record)) {
+    if (parts_is_node_record(key) || redo_is_piece(key) || !open_record(visit->family, key, value, &record)) {
         return true;
     }
     bool opens = object_decode(record.object_bytes, visit->arena, &object);
@@ -338,7 +339,7 @@ struct survey {
 static bool survey_record(void *self, struct view leaf_key, struct view value) {
     struct survey *survey = self;
     struct view name = view_slice(leaf_key, LEAF_KEY_PREFIX_BYTES, leaf_key.size - LEAF_KEY_PREFIX_BYTES);
-    if (parts_is_node_record(leaf_key)) {
+    if (parts_is_node_record(leaf_key) || redo_is_piece(leaf_key)) {
         return true;
     }
     size_t key = (size_t)(history_find_key(survey->history, name) - survey->history->keys);

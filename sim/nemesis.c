@@ -3,6 +3,7 @@
 #include "base/codec.h"
 #include "sim/final.h"
 #include "sim/parts.h"
+#include "sim/redo_check.h"
 #include "store/object_buffer.h"
 
 enum { LEAVE_POLL_MS = 5 };
@@ -295,6 +296,30 @@ static bool lose_records(struct nemesis *nemesis, enum fault_class fault) {
     }
     buffer_release(&losing.places);
     return is_any;
+}
+
+static bool choose_piece(void *self, struct view key, struct view value) {
+    (void)value;
+    if (redo_is_piece(key)) {
+        write_sized(self, key);
+    }
+    return true;
+}
+
+bool nemesis_damage_redo_records(struct nemesis *nemesis, struct node *node) {
+    struct buffer pieces = {0};
+    if (nemesis->victim == NULL || nemesis->victim == node) {
+        memory_leaf_each(node->leaf, LEAF_HINTS, choose_piece, &pieces);
+    }
+    const bool has_pieces = buffer_size(&pieces) > 0;
+    for (struct reader places = reader_of(buffer_view(&pieces)); reader_left(&places) > 0;) {
+        world_trace(nemesis->world, "node %u: a redo record turns bad", node->index);
+        memory_leaf_corrupt(node->leaf, LEAF_HINTS, read_sized(&places), rng_next(&nemesis->rng));
+        nemesis->victim = node;
+        nemesis->last_loss = nemesis->world->now;
+    }
+    buffer_release(&pieces);
+    return has_pieces;
 }
 
 static void stop_now(struct nemesis *nemesis, struct node *node) {

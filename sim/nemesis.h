@@ -94,11 +94,12 @@ void nemesis_release(struct nemesis *nemesis);
 void nemesis_init(struct nemesis *nemesis, struct world *world, struct cluster *cluster, uint32_t faults,
                   struct rng rng);
 void nemesis_start(struct nemesis *nemesis);
-/* These three return false if the node is not in a state to be hit. A crash or a pause ends within that time. */
+/* These four return false if the node is not in a state to be hit. A crash or a pause ends within that time. */
 bool nemesis_crash(struct nemesis *nemesis, struct node *node, uint64_t down_ms_max);
 bool nemesis_pause(struct nemesis *nemesis, struct node *node, uint64_t pause_ms_max);
-/* The node becomes the victim if there is none yet. Another node's disk is never wiped. */
+/* With these two the node becomes the victim if there is none yet. They do nothing to any other node. */
 bool nemesis_wipe(struct nemesis *nemesis, struct node *node);
+bool nemesis_damage_redo_records(struct nemesis *nemesis, struct node *node);
 /* Stops the node cleanly, and starts it again a little later. Returns false if it is down, paused or stopping. */
 bool nemesis_restart(struct nemesis *nemesis, struct node *node);
 /* No more faults, everything mended, every node up. */

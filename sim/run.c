@@ -21,6 +21,7 @@
 #include "sim/parts.h"
 #include "sim/plan.h"
 #include "sim/queues.h"
+#include "sim/redo_check.h"
 #include "sim/trace_line.h"
 #include "sim/upgrades.h"
 #include "types/collection.h"
@@ -48,6 +49,7 @@ struct run {
     struct upgrades upgrades;
     struct bank bank;
     struct ambush ambush;
+    struct redo_check redo_check;
     struct rng rng;
     uint64_t second_rounds;
     uint64_t repairs;
@@ -224,6 +226,12 @@ static void note_given_up(struct run *run, struct view key) {
     excuse_open(history_find_key(&run->history, key), EXCUSE_LOST_DATA, run->world.now);
 }
 
+static void check_redo(struct run *run, const char *problem) {
+    if (problem != NULL) {
+        report(run, "G21: %s", problem);
+    }
+}
+
 static void watch(void *watcher, struct sim_shard *shard, const struct trace_record *record) {
     struct run *run = watcher;
     struct node *node = shard->node;
@@ -236,6 +244,7 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
     }
     isolation_watch(&run->isolation, record);
     ambush_watch(&run->ambush, node, record);
+    check_redo(run, redo_check_watch(&run->redo_check, record));
     if (shard->index == 0) {
         guests_watch(&run->guests, node, record);
     }
@@ -277,7 +286,7 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
     }
     /* What a rolled-back store holds is nobody's business: all that counts is that nobody takes it. */
     bool is_on_trial = nemesis_tries(&run->nemesis, node);
-    if (is_on_trial && record->kind != TRACE_STAMPED) {
+    if (is_on_trial && record->kind != TRACE_STAMPED && record->kind != TRACE_REDO_MERGE) {
         return;
     }
     account_watch(&run->account, node->index, shard->index, node_wall(node), record);
@@ -330,8 +339,11 @@ static void check_groups(struct run *run, const struct node *node, uint64_t just
                             view_of_string(history->keys[pair->twin].name), operation->value_id)) {
             continue;
         }
-        enum excuse excuse =
-            node == run->nemesis.victim ? excuse_during(history, operation, EXCUSE_BIT(LOST_DATA)) : EXCUSE_NONE;
+        enum excuse excuse = EXCUSE_NONE;
+        for (uint32_t at = 0; node == run->nemesis.victim && excuse == EXCUSE_NONE && at < operation->key_count; at++) {
+            excuse = excuse_between(&history->keys[operation->keys[at]], EXCUSE_BIT(LOST_DATA), operation->start,
+                                    run->world.now);
+        }
         excuse = was_short || was_just_mended(run, pair) ? EXCUSE_KEY_BY_KEY : excuse;
         if (!excuse_grant(history, excuse, operation)) {
             report(run,
@@ -601,6 +613,7 @@ static void run_init(struct run *run, const struct run_options *options) {
     account_init(&run->account, &run->world, &run->history);
     init_cluster(run, options);
     init_faults(run, options);
+    redo_check_init(&run->redo_check, &run->nemesis, &run->history);
     guests_init(&run->guests, &run->world, &run->cluster, &run->nemesis, options->seed);
     run->guests.history = &run->history;
     init_workload(run, options);
@@ -611,6 +624,7 @@ static void run_release(struct run *run) {
     ambush_stop(&run->ambush);
     nemesis_release(&run->nemesis);
     bank_release(&run->bank);
+    redo_check_release(&run->redo_check);
     convergence_release(&run->convergence);
     if (run->isolation.cluster != NULL) {
         isolation_release(&run->isolation);
@@ -840,6 +854,7 @@ static void converge(struct run *run, struct run_result *result) {
         (void)guests_are_settled(&run->guests);
     }
     wait_for_words_under_way(run);
+    check_redo(run, redo_check_final(&run->cluster));
     final_check(&run->cluster, &run->history, &run->elements, result->violation, sizeof(result->violation));
     if (!run->world.failed) {
         account_check_pairs(&run->account);

@@ -136,6 +136,9 @@ void trace_line(struct world *world, uint32_t node, const struct trace_record *r
     if (record->object != NULL) {
         add_part(&line, record->object->collection, &world->scratch);
     }
+    if (record->kind >= TRACE_REDO_SENT && record->kind <= TRACE_REDO_DROPPED) {
+        add(&line, "#%04x.%llu", (unsigned)(record->dot.actor & 0xffff), (unsigned long long)record->dot.n);
+    }
     if (record->text != NULL) {
         add(&line, " %s", record->text);
     }
