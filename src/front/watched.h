@@ -1,4 +1,4 @@
-/* Keys that a session watches, each with a print of what it held (version/print.h). */
+/* Keys that a session watches, each with a print of what it held (orset/print.h). */
 #ifndef GRAMME_FRONT_WATCHED_H
 #define GRAMME_FRONT_WATCHED_H
 

@@ -3,8 +3,18 @@
 #include "orset/keys.h"
 
 /* registers = u64 greatest, u8 (flags | added kind), [varint (greatest - added)], [varint (greatest - TTL stamp)],
- *             [varint at, varint (cutoff - at)], [varint expired before, dot set], [dot set closed] */
-enum { KIND_MASK = 0x0f, HAS_STAMP = 0x10, HAS_DEADLINE = 0x20, HAS_EXPIRED = 0x40, HAS_CLOSED = 0x80 };
+ *             [varint at, varint (cutoff - at)], [varint expired before, dot set], [dot set closed],
+ *             [u64 state hash, u64 print] */
+enum {
+    KIND_MASK = 0x07,
+    HAS_REPEAT = 0x08,
+    HAS_STAMP = 0x10,
+    HAS_DEADLINE = 0x20,
+    HAS_EXPIRED = 0x40,
+    HAS_CLOSED = 0x80,
+};
+
+_Static_assert((int)KIND_LAST <= (int)KIND_MASK, "a kind shares its byte with the flags");
 
 static bool ttl_wins(const struct ttl *a, const struct ttl *b) {
     if (a->stamp.value != b->stamp.value) {
@@ -14,6 +24,14 @@ static bool ttl_wins(const struct ttl *a, const struct ttl *b) {
         return a->at.ms == 0; /* a flush removes a TTL under the same stamp */
     }
     return a->at.ms != b->at.ms ? a->at.ms > b->at.ms : a->cutoff.ms > b->cutoff.ms;
+}
+
+static bool repeat_wins(const struct registers *a, const struct registers *b) {
+    if (a->greatest.value != b->greatest.value) {
+        return a->greatest.value > b->greatest.value;
+    }
+    return a->repeat.state_hash != b->repeat.state_hash ? a->repeat.state_hash > b->repeat.state_hash
+                                                        : a->repeat.print > b->repeat.print;
 }
 
 struct registers registers_merge(const struct registers *a, const struct registers *b, struct arena *arena) {
@@ -27,6 +45,7 @@ struct registers registers_merge(const struct registers *a, const struct registe
         .expired = dot_set_union(a->expired, b->expired, arena),
         .expired_before = a->expired_before.ms > b->expired_before.ms ? a->expired_before : b->expired_before,
         .closed = dot_set_union(a->closed, b->closed, arena),
+        .repeat = repeat_wins(a, b) ? a->repeat : b->repeat,
     };
 }
 
@@ -39,7 +58,8 @@ void registers_write(struct buffer *buffer, const struct registers *registers) {
     const struct ttl *ttl = &registers->ttl;
     uint8_t flags = (ttl->stamp.value != 0 ? HAS_STAMP : 0) | (ttl->at.ms != 0 ? HAS_DEADLINE : 0) |
                     (registers->expired_before.ms != 0 ? HAS_EXPIRED : 0) |
-                    (registers->closed.count > 0 ? HAS_CLOSED : 0);
+                    (registers->closed.count > 0 ? HAS_CLOSED : 0) |
+                    (registers->repeat.state_hash != 0 ? HAS_REPEAT : 0);
     write_u64(buffer, registers->greatest.value);
     write_u8(buffer, flags | (uint8_t)registers->added_kind);
     if (registers->added_kind != 0) {
@@ -58,6 +78,10 @@ void registers_write(struct buffer *buffer, const struct registers *registers) {
     }
     if ((flags & HAS_CLOSED) != 0) {
         dot_set_write(buffer, registers->closed);
+    }
+    if ((flags & HAS_REPEAT) != 0) {
+        write_u64(buffer, registers->repeat.state_hash);
+        write_u64(buffer, registers->repeat.print);
     }
 }
 
@@ -96,6 +120,11 @@ struct registers registers_read(struct reader *reader, struct arena *arena) {
     if ((flags & HAS_CLOSED) != 0) {
         registers.closed = dot_set_read(reader, arena);
         is_valid = is_valid && registers.closed.count > 0;
+    }
+    if ((flags & HAS_REPEAT) != 0) {
+        registers.repeat.state_hash = read_u64(reader);
+        registers.repeat.print = read_u64(reader);
+        is_valid = is_valid && registers.repeat.state_hash != 0;
     }
     reader->failed = reader->failed || !is_valid;
     return registers;

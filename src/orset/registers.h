@@ -20,6 +20,13 @@ struct ttl {
     struct wall_time cutoff;
 };
 
+/* A write that adds the members again which a set already has takes dots like any other, so that it wins over a
+ * concurrent removal. WATCH must not see it, so it records what the collection's print was before (orset/print.h). */
+struct repeat {
+    uint64_t state_hash; /* of the state that the write left; the print holds only for that state. 0: none */
+    uint64_t print;
+};
+
 struct registers {
     struct hybrid_time greatest; /* the next write must be later */
     /* The latest write that added an element. Its kind is the key's type when concurrent writes left several. */
@@ -30,6 +37,7 @@ struct registers {
     struct wall_time expired_before;
     /* All dots of the writers that will never write again, and whose writes every replica has (orset/upkeep.h). */
     struct dot_set closed;
+    struct repeat repeat; /* of the write at `greatest` */
 };
 
 struct registers registers_merge(const struct registers *a, const struct registers *b, struct arena *arena);

@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "base/sort.h"
+#include "orset/print.h"
 #include "orset/scores.h"
 #include "orset/seen.h"
 #include "tree/cursor.h"
@@ -21,6 +22,7 @@ struct orset_write orset_write_begin(struct orset *set, struct dot first, struct
         .first = first.n,
         .next = first.n,
         .now = now,
+        .before = *state,
     };
 }
 
@@ -28,6 +30,7 @@ void orset_command_begin(struct orset_write *write, struct hybrid_time time) {
     struct registers *registers = &write->set->header.state.registers;
     ENSURE(time.value > registers->greatest.value && hybrid_time_wall(time).ms >= write->now.ms);
     registers->greatest = time;
+    registers->repeat = (struct repeat){0};
     write->time = time;
     write->has_removed = false;
     /* A replica that has not heard of the flush yet must not apply an older TTL to this write. */
@@ -83,6 +86,9 @@ struct update orset_write_end(struct orset_write *write) {
         own = dot_set_of_run((struct dot_run){write->writer.actor, write->first, write->next - 1}, set->arena);
     }
     seen_promote(set, own);
+    if ((write->repeats > 0 || write->repeats_persist) && write->repeats == write->next - write->first) {
+        print_carry_over(&write->before, &set->header.state);
+    }
     struct key_range *touched = ARENA_ARRAY(set->arena, struct key_range, write->touched_count);
     for (uint32_t i = 0; i < write->touched_count; i++) {
         touched[i] = write->touched[i];
@@ -126,6 +132,7 @@ void orset_set_ttl(struct orset_write *write, struct wall_time at) {
                                 ? header->born_max
                                 : registers->expired_before;
     bool has_seen_later = at.ms != 0 && seen.ms >= at.ms && !MUTANT(TTL_IGNORES_FAST_CLOCKS);
+    write->repeats_persist = at.ms == 0 && write->before.registers.ttl.at.ms == 0;
     registers->ttl = (struct ttl){write->time, at, {has_seen_later ? seen.ms + 1 : at.ms}};
 }
 
@@ -165,11 +172,20 @@ static struct view begin_adding(struct orset_write *write, enum value_type kind,
     return touch_element(write, kind, name);
 }
 
+/* As in Redis, setting a field or an item counts as a change even if the value is the same. */
+static bool is_repeat(const struct orset_write *write, enum value_type kind, struct view name, struct cell before,
+                      struct view bytes) {
+    struct shown_element shown;
+    return (kind == VALUE_MEMBER || kind == VALUE_SCORE) && !write->has_removed &&
+           cell_show(before, kind, name, write->set->arena, &shown) && view_equal(shown.bytes, bytes);
+}
+
 struct dot orset_set(struct orset_write *write, enum value_type kind, struct view name, struct view bytes) {
     struct view key = begin_adding(write, kind, name);
     struct cell before = orset_get_cell(write->set, key);
     struct version version = new_version(write, VERSION_VALUE);
     version.bytes = bytes;
+    write->repeats += is_repeat(write, kind, name, before, bytes) ? 1 : 0;
     orset_put_cell(write->set, key, before, cell_replace(before, version, write->writer, write->set->arena));
     return version.dot;
 }
@@ -197,6 +213,8 @@ struct dot orset_increment(struct orset_write *write, enum value_type kind, stru
     struct cell before = orset_get_cell(write->set, key);
     struct version version = new_version(write, VERSION_TOTAL);
     version.amount = addend;
+    bool adds_nothing = kind == VALUE_SCORE && addend.whole == 0 && addend.parts == 0;
+    write->repeats += adds_nothing && !write->has_removed && cell_is_visible(before) ? 1 : 0;
     orset_put_cell(write->set, key, before, cell_increment(before, version, write->writer, write->set->arena));
     return version.dot;
 }

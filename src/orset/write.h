@@ -21,6 +21,9 @@ struct orset_write {
     bool has_removed; /* in the current command */
     struct key_range *touched;
     uint32_t touched_count;
+    struct orset_state before;
+    uint64_t repeats;     /* dots that left a member or a score as it was */
+    bool repeats_persist; /* it has removed a TTL that was not there */
 };
 
 /* orset_prepare() must have succeeded at `now`. The dot follows the writer's last one without a gap. */

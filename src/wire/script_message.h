@@ -6,7 +6,7 @@
 #include "base/arena.h"
 #include "base/codec.h"
 
-/* A key that must be as it was: a print of what it held (version/print.h). */
+/* A key that must be as it was: a print of what it held (orset/print.h). */
 struct watched_key {
     struct view key; /* its stored name (ring/database.h) */
     uint64_t print;

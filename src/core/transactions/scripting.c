@@ -11,7 +11,7 @@
 #include "transactions/transfer_sources.h"
 #include "types/element_cost.h"
 #include "version/object_codec.h"
-#include "version/print.h"
+#include "orset/print.h"
 #include "wire/group_message.h"
 #include "wire/limit_errors.h"
 #include "wire/resp_writer.h"

@@ -3,7 +3,7 @@
 #include "front/commands/commands.h"
 #include "front/watched.h"
 #include "version/object_codec.h"
-#include "version/print.h"
+#include "orset/print.h"
 #include "wire/message.h"
 
 static void gather_watch(struct answer *answer) {

@@ -1,5 +1,7 @@
-#include "version/print.h"
+#include "orset/print.h"
 
+#include "orset/part.h"
+#include "orset_rig.h"
 #include "version/counter.h"
 #include "version/element.h"
 #include "version/shown.h"
@@ -182,6 +184,50 @@ static void is_another_once_a_value_is_hidden(void **state) {
     assert_int_not_equal(object_print(&hidden, later), object_print(&value, later));
 }
 
+static uint64_t print_of(const struct replica *replica) {
+    const struct collection_part part = {
+        .form = PART_HEADER, .kind = VALUE_MEMBER, .added = {1}, .bytes = buffer_view(&replica->header)};
+    return object_print(&(struct object){.collection = &part}, now);
+}
+
+static void a_repeated_addition_keeps_the_print_and_beats_a_concurrent_removal(void **state) {
+    (void)state;
+    struct replica *adder = replica_new(1);
+    replica_set(adder, VALUE_MEMBER, VIEW("a"), VIEW(""));
+    replica_set(adder, VALUE_MEMBER, VIEW("b"), VIEW(""));
+    struct replica *follower = replica_copy(adder, 2);
+    struct replica *remover = replica_copy(adder, 3);
+    const uint64_t print = print_of(adder);
+    replica_remove(remover, VALUE_MEMBER, VIEW("a"));
+    assert_int_not_equal(print_of(remover), print);
+    for (int turn = 0; turn < 2; turn++) {
+        replica_set(adder, VALUE_MEMBER, VIEW("a"), VIEW(""));
+        replica_receive(follower, adder);
+        assert_int_equal(print_of(adder), print);
+        assert_int_equal(print_of(follower), print);
+    }
+    replica_receive(adder, remover);
+    assert_int_equal(replica_count(adder), 2);
+    replica_set(follower, VALUE_MEMBER, VIEW("c"), VIEW(""));
+    assert_int_not_equal(print_of(follower), print);
+}
+
+static void a_repeated_addition_does_not_hide_an_earlier_concurrent_change(void **state) {
+    (void)state;
+    struct replica *adder = replica_new(1);
+    replica_set(adder, VALUE_MEMBER, VIEW("a"), VIEW(""));
+    struct replica *other = replica_copy(adder, 2);
+    const uint64_t print = print_of(adder);
+    replica_set(other, VALUE_MEMBER, VIEW("b"), VIEW(""));
+    replica_set(adder, VALUE_MEMBER, VIEW("a"), VIEW(""));
+    replica_set(adder, VALUE_MEMBER, VIEW("a"), VIEW(""));
+    replica_receive(adder, other);
+    assert_int_not_equal(print_of(adder), print);
+    (void)replica_catch_up(other, adder);
+    assert_replicas_equal(adder, other);
+    assert_int_equal(print_of(other), print_of(adder));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(is_nothing_where_nothing_is_there, setup, teardown),
@@ -190,6 +236,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(is_another_after_each_write_of_an_element, setup, teardown),
         cmocka_unit_test_setup_teardown(is_another_once_a_value_has_expired, setup, teardown),
         cmocka_unit_test_setup_teardown(is_another_once_a_value_is_hidden, setup, teardown),
+        cmocka_unit_test_teardown(a_repeated_addition_keeps_the_print_and_beats_a_concurrent_removal, rig_teardown),
+        cmocka_unit_test_teardown(a_repeated_addition_does_not_hide_an_earlier_concurrent_change, rig_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

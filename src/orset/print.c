@@ -1,0 +1,48 @@
+#include "orset/print.h"
+
+static uint64_t state_hash(const struct orset_state *state) {
+    struct orset_state without_repeat = *state;
+    struct buffer bytes = {0};
+    without_repeat.registers.repeat = (struct repeat){0};
+    orset_state_write(&bytes, &without_repeat);
+    uint64_t hash = hash64(buffer_view(&bytes), 0) | 1;
+    buffer_release(&bytes);
+    return hash;
+}
+
+static uint64_t state_print(const struct orset_state *state) {
+    uint64_t hash = state_hash(state);
+    return hash == state->registers.repeat.state_hash ? state->registers.repeat.print : hash;
+}
+
+void print_carry_over(const struct orset_state *before, struct orset_state *after) {
+    after->registers.repeat = (struct repeat){.state_hash = state_hash(after), .print = state_print(before)};
+}
+
+static uint64_t part_print(const struct collection_part *part) {
+    struct arena arena = {0};
+    struct orset_header header;
+    uint64_t print = orset_header_decode(part->bytes, &arena, &header) ? state_print(&header.state) : part->fingerprint;
+    arena_release(&arena);
+    return print;
+}
+
+uint64_t object_print(const struct object *object, struct wall_time now) {
+    struct expiry hour = object_hour(object);
+    uint64_t print = 0;
+    bool has_live = false;
+    for (uint32_t i = 0; i < object->value_count; i++) {
+        const struct value *value = &object->values[i];
+        bool is_live = value_is_live_in(value, hour, now);
+        const uint64_t parts[] = {value->dot.actor, value->dot.n, value_expiry(value, hour).at.ms, is_live ? 1 : 0};
+        print = hash64(view_of(parts, sizeof(parts)), print);
+        has_live = has_live || is_live;
+    }
+    struct value collection;
+    if (object_collection_value(object, &collection) && value_is_live(&collection, now)) {
+        /* A dead value hides no elements, and any write to the collection may drop it. */
+        uint64_t of_part = part_print(object->collection);
+        return hash64(view_of(&of_part, sizeof(of_part)), has_live ? print : 0) | 1;
+    }
+    return has_live ? print : 0;
+}
