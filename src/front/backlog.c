@@ -45,7 +45,8 @@ static void count(struct front *front, struct session *session, size_t bytes) {
 }
 
 static size_t session_bytes(const struct session *session) {
-    size_t queued = session->batch != NULL ? buffer_size(&session->batch->commands) : 0;
+    const struct batch *batch = session->batch;
+    size_t queued = batch != NULL ? buffer_size(&batch->commands) + buffer_size(&batch->segment.replies) : 0;
     return session_unread(session) + buffer_size(&session->input) + queued;
 }
 

@@ -4,120 +4,50 @@
 #include "front/commands/commands.h"
 #include "front/lookup.h"
 #include "front/reports.h"
+#include "front/rights.h"
 #include "front/scripted.h"
-#include "front/users.h"
 #include "front/watched.h"
 #include "ring/database.h"
 #include "ring/page.h"
 #include "ring/slot.h"
+#include "types/type_call.h"
+#include "wire/limit_errors.h"
 #include "wire/message.h"
+#include "wire/old_format_errors.h"
 
-/* What was found out so far. */
-struct look {
-    bool can_run_on_copies; /* all of them */
+/* A batch with more keys is taken for a pipeline that a client library has wrapped in MULTI. */
+enum { SHORT_KEYS_MAX = 128 };
+/* Beyond these, a pipeline is not worth forwarding, or is no transaction while a member runs release 0.2.0. */
+enum { READING_KEYS_MAX = 65536, ONE_SLOT_ARGUMENTS_MAX = 65536, SLOTS_ARGUMENTS_MAX = 16384 };
+/* With more keys, BUSY probably means that the locks do not fit into the coordinators' memory. */
+enum { MANY_LOCKS = 1024 };
+
+/* What is known about the segment's commands so far. */
+struct survey {
+    bool is_upgraded; /* all members can commit across slots atomically */
     bool only_sets_and_reads;
+    bool may_skip_read;
     bool is_in_one_slot;
     bool has_several_keys;
     bool reads_several_keys;
     bool has_invalid_key;
-    size_t command_count;
+    bool has_script;
+    bool has_select;
+    bool counts_listeners;
+    bool has_session_command; /* one that release 0.2.0 cannot run in a transaction */
+    uint8_t first_database;
+    size_t command_count; /* in the transaction */
     size_t argument_count;
     size_t key_count;       /* each mention counts */
-    struct view first;      /* as its client named it */
+    struct view first;      /* these two are stored names */
     struct view first_read; /* NULL data: none yet */
-    struct buffer keys;     /* sized */
+    struct slot first_slot;
+    struct view *declared; /* the keys for the message */
+    size_t declared_count;
     struct buffer entries;
     struct view unknown[LOOKUP_MOST]; /* names of scripts whose texts are not here */
     size_t unknown_count;
 };
-
-static bool is_named(const struct command *command, struct view name) {
-    return command->parent == NULL && view_equal(view_of_string(command->name), name);
-}
-
-/* It looks at nothing before it writes: SET with no option but a time. */
-static bool is_plain_set(const struct command *command, const struct view *arguments, size_t count) {
-    bool has_time = count == 5 && arguments[3].size > 0 &&
-                    (arguments[3].data[0] == 'E' || arguments[3].data[0] == 'e' || arguments[3].data[0] == 'P' ||
-                     arguments[3].data[0] == 'p');
-    return (is_named(command, VIEW("set")) && (count == 3 || has_time)) || is_named(command, VIEW("mset")) ||
-           is_named(command, VIEW("setex")) || is_named(command, VIEW("psetex"));
-}
-
-static void add_key(struct look *look, struct view key, bool is_read) {
-    if (is_read && look->first_read.data == NULL) {
-        look->first_read = key;
-    }
-    look->reads_several_keys = look->reads_several_keys || (is_read && !view_equal(key, look->first_read));
-    look->has_invalid_key = look->has_invalid_key || key.size > LIMIT_KEY_BYTES - DATABASE_MARK_BYTES ||
-                            page_has_mark(key) || database_of_key(key) != 0;
-    if (look->key_count == 0) {
-        look->first = key;
-    }
-    look->has_several_keys = look->has_several_keys || !view_equal(key, look->first);
-    look->is_in_one_slot = look->is_in_one_slot && slot_of_key(key).value == slot_of_key(look->first).value;
-    look->key_count++;
-    write_sized(&look->keys, key);
-}
-
-static void note_name(const struct call *exec, const struct command *command, const struct view *arguments,
-                      struct look *look) {
-    bool has_name = view_starts_with(view_of_string(command->name), VIEW("evalsha"));
-    if (has_name && look->unknown_count < LOOKUP_MOST && texts_find(&exec->front->texts, arguments[1]).data == NULL) {
-        look->unknown[look->unknown_count++] = arguments[1];
-    }
-}
-
-/* True, and its place among the replies is an error, when its user may not run it any more. */
-static bool is_denied(struct call *exec, const struct command *command, const struct view *arguments, size_t count,
-                      struct look *look) {
-    struct call call = *exec;
-    struct buffer told;
-    if (!exec->session->is_restricted) {
-        return false;
-    }
-    buffer_init(&told);
-    call.command = command;
-    call.arguments = arguments;
-    call.count = count;
-    call.reply = &told;
-    bool is_allowed = call_is_still_allowed(&call);
-    if (!is_allowed) {
-        batch_add_bytes(&look->entries, BATCH_REPLY, buffer_view(&told));
-        look->command_count++;
-    }
-    buffer_release(&told);
-    return !is_allowed;
-}
-
-static void look_at_command(struct call *exec, const struct view *arguments, size_t count, struct look *look) {
-    const struct command *command = command_named(exec->front, arguments, count);
-    if (command == NULL || (!command_runs_script(command) && !command_runs_on_copies(command))) {
-        look->can_run_on_copies = false;
-        return;
-    }
-    if (is_denied(exec, command, arguments, count, look)) {
-        return;
-    }
-    bool is_read = (command->flags & COMMAND_READONLY) != 0 && !command_runs_script(command);
-    look->only_sets_and_reads = look->only_sets_and_reads && (is_read || is_plain_set(command, arguments, count));
-    for (size_t key = command_next_key(command, arguments, count, 0); key != 0;
-         key = command_next_key(command, arguments, count, key)) {
-        add_key(look, arguments[key], is_read);
-    }
-    if (command_runs_script(command)) {
-        note_name(exec, command, arguments, look);
-        struct call call = *exec;
-        call.command = command;
-        call.arguments = arguments;
-        call.count = count;
-        script_add_to_batch(&call, &look->entries);
-    } else {
-        batch_add_command(&look->entries, arguments, count);
-    }
-    look->argument_count += count;
-    look->command_count++;
-}
 
 size_t batch_read_queued(struct reader *commands, struct arena *arena, struct view **ret_arguments) {
     size_t count = (size_t)read_varint(commands);
@@ -130,94 +60,321 @@ size_t batch_read_queued(struct reader *commands, struct arena *arena, struct vi
     return count;
 }
 
-static void look_at_all(struct call *exec, struct look *look) {
-    struct reader reader = reader_of(buffer_view(&exec->session->batch->commands));
-    while (reader_left(&reader) > 0) {
-        struct view *arguments;
-        size_t count = batch_read_queued(&reader, exec->turn->arena, &arguments);
-        look_at_command(exec, arguments, count, look);
+bool batch_exceeds_limits(const struct result *result, size_t key_count) {
+    if (result->outcome != OUTCOME_REFUSED) {
+        return result->outcome == OUTCOME_BUSY && key_count > MANY_LOCKS;
     }
+    return limit_error_in(result->detail) || view_equal(result->detail, VIEW(OLD_FORMAT_AWAITS_UPGRADE)) ||
+           view_equal(result->detail, VIEW(OLD_FORMAT_BEING_CONVERTED));
 }
 
-/* Plain SETs in several slots go to their coordinators in parallel, and need no quorum for reading. */
-static bool gains(const struct look *look) {
-    return look->command_count > 1 && look->key_count > 0 && (look->is_in_one_slot || !look->only_sets_and_reads);
+/* ---- single commands ---- */
+
+/* A SET with no option but a time to live, or an MSET. It reads nothing before it writes. */
+static bool is_plain_set(const struct call *call) {
+    command_handler *run = call->command->run;
+    bool has_time = call->count == 5 && call->arguments[3].size > 0 &&
+                    ((call->arguments[3].data[0] | 0x20) == 'e' || (call->arguments[3].data[0] | 0x20) == 'p');
+    return (run == run_set && (call->count == 3 || has_time)) || run == run_mset || run == run_setex ||
+           run == run_psetex;
 }
 
-/* Many commands on few keys are faster in one piece, because each key is read and written once. */
-static bool is_long_on_few_keys(const struct call *exec, const struct look *look) {
-    size_t arguments_max = look->is_in_one_slot ? BATCH_ONE_SLOT_ARGUMENTS_MAX : BATCH_SLOTS_ARGUMENTS_MAX;
-    if (look->argument_count > arguments_max || look->has_invalid_key) {
+/* Whether the command would run on its own even if fewer than R copies can be read (coordinator/read.c). */
+static bool may_skip_read(const struct call *call) {
+    const struct type_command *on_collection = type_command_of(call->command);
+    if (on_collection != NULL) {
+        return on_collection->route == ROUTE_KEY &&
+               (on_collection->use == TYPE_ADDS || on_collection->use == TYPE_SETS);
+    }
+    return call->command->keys.first == 0 || is_plain_set(call);
+}
+
+static bool is_barrier(const struct command *command) {
+    const struct view name = view_of_string(command->parent != NULL ? command->parent : command->name);
+    return (command->flags & (COMMAND_WRITE | COMMAND_READONLY)) != 0 || command->group == GROUP_SCRIPTING ||
+           command->run == run_hello || command->run == run_auth || view_equal(name, VIEW("acl")) ||
+           view_starts_with(name, VIEW("gramme."));
+}
+
+/* A command that the user may no longer run goes to the session, which denies it and records that. */
+static bool is_denied(const struct call *call) {
+    struct view object;
+    return call->session->is_restricted &&
+           rights_check(call->session->user, call->command, call->arguments, call->count, &object) != DENIED_NOTHING;
+}
+
+/* Any other SELECT fails or changes nothing, which the session can report. */
+static bool selects_database(const struct call *call, uint8_t *ret_database) {
+    int64_t database;
+    if (call->command->run != run_select || call->session->redirects || !view_to_int64(call->arguments[1], &database) ||
+        database < 0 || database >= DATABASE_COUNT) {
         return false;
     }
-    struct name_index distinct = name_index_new(BATCH_KEYS_MOST + 1, exec->turn->wall.ms, exec->turn->arena);
-    struct reader keys = reader_of(buffer_view(&look->keys));
-    while (reader_left(&keys) > 0 && distinct.count <= BATCH_KEYS_MOST) {
-        (void)name_index_add(&distinct, read_sized(&keys));
-    }
-    return distinct.count <= BATCH_KEYS_MOST;
+    *ret_database = (uint8_t)database;
+    return true;
 }
 
-static void encode(struct call *exec, const struct look *look, struct batch_plan *plan) {
-    const struct session *session = exec->session;
-    struct view *keys = ARENA_ARRAY(exec->turn->arena, struct view, look->key_count);
-    struct reader reader = reader_of(buffer_view(&look->keys));
-    for (size_t i = 0; i < look->key_count; i++) {
-        keys[i] = read_sized(&reader);
+/* The message names keys as a client of its own database would, which covers all databases only if that is 0. The
+ * transaction finds an undeclared key when a command uses it. */
+static void add_key(const struct call *call, struct survey *survey, struct view name, bool is_read) {
+    const uint8_t database = call->session->database;
+    const struct view key = database_stored(database, name, call->turn->arena);
+    if (name.size > LIMIT_KEY_BYTES - DATABASE_MARK_BYTES || page_has_mark(name) || database_of_key(name) != 0) {
+        survey->has_invalid_key = true;
+        if (key.size > LIMIT_KEY_BYTES || (database == 0 && (page_has_mark(key) || database_of_key(key) != 0))) {
+            return; /* its command will fail */
+        }
     }
+    if (is_read && survey->first_read.data == NULL) {
+        survey->first_read = key;
+    }
+    if (survey->key_count++ == 0) {
+        survey->first = key;
+        survey->first_slot = slot_of_key(key);
+    }
+    survey->reads_several_keys = survey->reads_several_keys || (is_read && !view_equal(key, survey->first_read));
+    survey->has_several_keys = survey->has_several_keys || !view_equal(key, survey->first);
+    survey->is_in_one_slot = survey->is_in_one_slot && slot_of_key(key).value == survey->first_slot.value;
+    if (database == survey->first_database || survey->first_database == 0) {
+        survey->declared = arena_grow(call->turn->arena, survey->declared, survey->declared_count, sizeof(key));
+        survey->declared[survey->declared_count++] = database == survey->first_database ? name : key;
+    }
+}
+
+static void add_script(struct call *call, struct survey *survey) {
+    bool has_name = view_starts_with(view_of_string(call->command->name), VIEW("evalsha"));
+    if (has_name && survey->unknown_count < LOOKUP_MOST &&
+        texts_find(&call->front->texts, call->arguments[1]).data == NULL) {
+        survey->unknown[survey->unknown_count++] = call->arguments[1];
+    }
+    survey->has_script = true;
+    survey->counts_listeners = survey->counts_listeners || script_counts_listeners(call);
+    script_add_to_batch(call, &survey->entries);
+}
+
+static void add_command(struct call *call, struct survey *survey) {
+    const struct command *command = call->command;
+    bool is_read = (command->flags & COMMAND_READONLY) != 0 && !command_runs_script(command);
+    survey->only_sets_and_reads = survey->only_sets_and_reads && (is_read || is_plain_set(call));
+    survey->may_skip_read = survey->may_skip_read && may_skip_read(call);
+    for (size_t key = command_next_key(command, call->arguments, call->count, 0); key != 0;
+         key = command_next_key(command, call->arguments, call->count, key)) {
+        add_key(call, survey, call->arguments[key], is_read);
+    }
+    if (command_runs_script(command)) {
+        add_script(call, survey);
+    } else {
+        batch_add_command(&survey->entries, call->arguments, call->count);
+    }
+    survey->counts_listeners = survey->counts_listeners ||
+                               (command->group == GROUP_PUBSUB && subscriptions_exist(&call->front->subscriptions));
+    survey->argument_count += call->count;
+    survey->command_count++;
+}
+
+/* ---- segments ---- */
+
+/* Returns false for a barrier. */
+static bool survey_command(struct call *call, struct survey *survey, struct segment *segment) {
+    const struct command *command = call->command;
+    uint8_t database = call->session->database;
+    bool runs_anywhere = command_runs_script(command) || command_runs_on_copies(command);
+    bool joins = runs_anywhere || command_blocks_on_keys(command) || selects_database(call, &database);
+    if (!joins && survey->is_upgraded && is_barrier(command)) {
+        return false;
+    }
+    survey->has_session_command = survey->has_session_command || !runs_anywhere;
+    joins = joins && !is_denied(call);
+    buffer_append_byte(&segment->places, joins ? PLACE_TRANSACTION : PLACE_SESSION);
+    if (joins) {
+        add_command(call, survey);
+        survey->has_select = survey->has_select || command->run == run_select;
+        call->session->database = database;
+    }
+    return true;
+}
+
+/* The session's database follows the segment's SELECTs meanwhile. */
+static void survey_segment(struct call *exec, struct survey *survey, struct segment *segment) {
+    struct reader reader = reader_of(buffer_view(&exec->session->batch->commands));
+    struct call call = *exec;
+    buffer_clear(&segment->places);
+    for (bool goes_on = true; goes_on && reader_left(&reader) > 0;) {
+        struct view *arguments;
+        call.count = batch_read_queued(&reader, exec->turn->arena, &arguments);
+        call.arguments = arguments;
+        call.command = command_named(exec->front, arguments, call.count);
+        goes_on = survey_command(&call, survey, segment);
+        if (!goes_on && buffer_size(&segment->places) == 0) {
+            buffer_append_byte(&segment->places, PLACE_SESSION);
+        }
+    }
+    segment->database = exec->session->database;
+    exec->session->database = survey->first_database;
+}
+
+void segment_run_one_by_one(struct segment *segment) {
+    size_t count = buffer_size(&segment->places);
+    if (count > 0) {
+        memset(segment->places.data + segment->places.begin, PLACE_SESSION, count);
+    }
+}
+
+/* ---- routes ---- */
+
+/* Clients send such a batch for the sake of isolation, and not merely to save round trips. */
+static bool looks_like_transaction(const struct survey *survey) {
+    return survey->command_count > 1 && survey->key_count > 0 && !survey->has_session_command &&
+           (survey->is_in_one_slot || !survey->only_sets_and_reads);
+}
+
+static bool is_long_on_few_keys(const struct call *exec, const struct survey *survey) {
+    size_t arguments_max = survey->is_in_one_slot ? ONE_SLOT_ARGUMENTS_MAX : SLOTS_ARGUMENTS_MAX;
+    if (!looks_like_transaction(survey) || survey->argument_count > arguments_max || survey->has_invalid_key) {
+        return false;
+    }
+    struct name_index distinct = name_index_new(SHORT_KEYS_MAX + 1, exec->turn->wall.ms, exec->turn->arena);
+    for (size_t i = 0; i < survey->declared_count && distinct.count <= SHORT_KEYS_MAX; i++) {
+        (void)name_index_add(&distinct, survey->declared[i]);
+    }
+    return distinct.count <= SHORT_KEYS_MAX;
+}
+
+static bool fits_message(const struct batch_plan *plan) {
+    return buffer_size(&plan->encoded) <= LIMIT_VALUE_BYTES;
+}
+
+static enum batch_route route_before_upgrade(const struct call *exec, const struct survey *survey, bool is_pipeline) {
+    if (survey->has_session_command || !exec->front->port.all_speak(exec->front->port.self, PROTOCOL_WITH_GROUPS)) {
+        return BATCH_ONE_BY_ONE;
+    }
+    if (is_pipeline && survey->reads_several_keys) {
+        return survey->key_count <= READING_KEYS_MAX && !survey->has_invalid_key ? BATCH_HERE : BATCH_ONE_BY_ONE;
+    }
+    return !is_pipeline || is_long_on_few_keys(exec, survey) ? BATCH_FORWARDED : BATCH_ONE_BY_ONE;
+}
+
+static bool watches_other_slot(const struct call *exec, const struct survey *survey) {
+    size_t count;
+    const struct watched_key *watched = watched_keys(exec->session, exec->turn->arena, &count);
+    for (size_t i = 0; i < count; i++) {
+        if (slot_of_key(watched[i].key).value !=
+            slot_of_key(survey->key_count > 0 ? survey->first : watched[0].key).value) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A batch in one slot is cheapest at that slot's coordinator. Any other runs here, where the failure of another node
+ * cannot leave it in doubt. A single write is atomic by itself. */
+static enum batch_route route_of(const struct call *exec, const struct survey *survey, bool is_pipeline) {
+    bool watches = exec->session->watched_count > 0;
+    if (!watches && (survey->key_count == 0 || (survey->command_count == 1 && !survey->reads_several_keys))) {
+        return BATCH_ONE_BY_ONE;
+    }
+    if (survey->counts_listeners || survey->has_select) {
+        return BATCH_HERE;
+    }
+    if (watches || survey->has_script) {
+        return is_pipeline || !survey->is_in_one_slot || watches_other_slot(exec, survey) ? BATCH_HERE
+                                                                                          : BATCH_FORWARDED;
+    }
+    bool is_short = !is_pipeline || (!survey->reads_several_keys && is_long_on_few_keys(exec, survey));
+    return survey->is_in_one_slot && is_short ? BATCH_FORWARDED : BATCH_QUEUED;
+}
+
+static void encode(struct call *exec, const struct survey *survey, struct batch_plan *plan) {
+    const struct session *session = exec->session;
     struct script_message message = {
-        .text = buffer_view(&look->entries),
-        .keys = keys,
-        .key_count = look->key_count,
+        .text = buffer_view(&survey->entries),
+        .keys = survey->declared,
+        .key_count = survey->declared_count,
         .protocol = (uint8_t)session->protocol,
         .database = session->database,
         .kind = SCRIPT_BATCH,
         .reporting = report_wanted(exec->front),
     };
     message.watched = watched_keys(session, exec->turn->arena, &message.watched_count);
-    buffer_init(&plan->encoded);
+    buffer_clear(&plan->encoded);
     script_message_encode(&plan->encoded, &message);
-    struct view first = look->key_count > 0 ? database_stored(session->database, look->first, exec->turn->arena)
-                                            : message.watched[0].key;
-    plan->first_key = arena_copy(exec->turn->arena, first); /* the batch ends before the operation is submitted */
-    plan->has_several_keys = look->has_several_keys;
+    /* The batch may end before the operation is submitted. */
+    struct view first = arena_copy(exec->turn->arena, survey->key_count > 0 ? survey->first : message.watched[0].key);
+    bool has_several_keys = survey->has_several_keys;
     for (size_t i = 0; i < message.watched_count; i++) {
-        plan->has_several_keys = plan->has_several_keys || !view_equal(message.watched[i].key, plan->first_key);
+        has_several_keys = has_several_keys || !view_equal(message.watched[i].key, first);
     }
+    bool skips_read = survey->is_upgraded && survey->may_skip_read && message.watched_count == 0;
+    plan->operation = (struct operation){
+        .kind = OPERATION_PUT,
+        .flags =
+            OPERATION_SCRIPT | (has_several_keys ? OPERATION_ON_KEYS : 0) | (skips_read ? OPERATION_MAY_SKIP_READ : 0),
+        .key = first,
+        .value = buffer_view(&plan->encoded),
+    };
 }
 
-static void plan_of(struct call *exec, struct look *look, struct batch_plan *ret_plan) {
-    struct front *front = exec->front;
+static void plan_segment(struct call *exec, const struct survey *survey, struct batch_plan *plan) {
+    struct batch *batch = exec->session->batch;
+    struct segment *segment = &batch->segment;
     bool watches = exec->session->watched_count > 0;
-    *ret_plan = (struct batch_plan){0};
-    bool is_needed = watches || (gains(look) && look->key_count <= BATCH_KEYS_MOST);
-    ret_plan->reads_several_keys = look->reads_several_keys;
-    ret_plan->may_fall_back =
-        !is_needed && (look->reads_several_keys ? look->key_count <= BATCH_READING_KEYS_MAX && !look->has_invalid_key
-                                                : gains(look) && is_long_on_few_keys(exec, look));
-    if (look->can_run_on_copies && (is_needed || ret_plan->may_fall_back) &&
-        front->port.all_speak(front->port.self, PROTOCOL_WITH_GROUPS)) {
-        encode(exec, look, ret_plan);
-        ret_plan->is_in_one_piece = buffer_size(&ret_plan->encoded) <= LIMIT_VALUE_BYTES;
+    bool is_pipeline = !watches && !(looks_like_transaction(survey) && survey->key_count <= SHORT_KEYS_MAX);
+    plan->route =
+        survey->is_upgraded ? route_of(exec, survey, is_pipeline) : route_before_upgrade(exec, survey, is_pipeline);
+    if (plan->route != BATCH_ONE_BY_ONE) {
+        encode(exec, survey, plan);
     }
-    buffer_release(&look->keys);
-    buffer_release(&look->entries);
+    if (!fits_message(plan) && !survey->is_upgraded) {
+        plan->route = BATCH_ONE_BY_ONE;
+    } else if (!fits_message(plan)) {
+        plan->route = plan->route == BATCH_FORWARDED ? BATCH_HERE : plan->route;
+        is_pipeline = !watches;
+    }
+    if (plan->route == BATCH_HERE || plan->route == BATCH_QUEUED) {
+        plan->operation.flags |= OPERATION_ON_KEYS | (is_pipeline ? OPERATION_MAY_FALL_BACK : OPERATION_IN_STEPS);
+    }
+    /* A lock normally needs a write quorum. A batch that only reads must stay available with just a read quorum. */
+    plan->operation.write_quorum = is_pipeline && !batch->has_writes ? 1 : 0;
+    segment->fallback = !is_pipeline                                ? FALLBACK_NEVER
+                        : survey->is_upgraded || !batch->has_writes ? FALLBACK_PAST_LIMITS
+                                                                    : FALLBACK_WITHOUT_QUORUM;
+    segment->key_count = survey->key_count;
+    segment->reads_several_keys = survey->reads_several_keys;
+    segment->is_whole_batch = !batch->is_running && survey->command_count == batch->count;
 }
 
-bool batch_plan(struct call *call, struct batch_plan *ret_plan) {
-    struct look look = {.can_run_on_copies = true, .only_sets_and_reads = true, .is_in_one_slot = true};
-    *ret_plan = (struct batch_plan){0};
-    look_at_all(call, &look);
-    if (look.unknown_count > 0 && !lookup_texts(call, look.unknown, look.unknown_count)) {
-        buffer_release(&look.keys);
-        buffer_release(&look.entries);
-        return false;
-    }
-    plan_of(call, &look, ret_plan);
-    return true;
+/* A transaction without commands, which only compares the watched keys. */
+static void plan_check(struct call *exec, struct batch_plan *plan) {
+    struct segment *segment = &exec->session->batch->segment;
+    encode(exec, &(struct survey){0}, plan);
+    plan->route = BATCH_FORWARDED;
+    segment->is_whole_batch = false;
 }
 
-void batch_plan_check(struct call *call, struct batch_plan *ret_plan) {
-    struct look look = {.can_run_on_copies = true};
-    plan_of(call, &look, ret_plan);
+bool batch_plan(struct call *exec, struct batch_plan *ret_plan) {
+    struct front *front = exec->front;
+    struct session *session = exec->session;
+    struct segment *segment = &session->batch->segment;
+    struct survey survey = {
+        .is_upgraded = front->port.all_speak(front->port.self, PROTOCOL_WITH_REDO),
+        .only_sets_and_reads = true,
+        .may_skip_read = true,
+        .is_in_one_slot = true,
+        .first_database = session->database,
+    };
+    *ret_plan = (struct batch_plan){0};
+    survey_segment(exec, &survey, segment);
+    bool has_texts = survey.unknown_count == 0 || lookup_texts(exec, survey.unknown, survey.unknown_count);
+    if (has_texts) {
+        plan_segment(exec, &survey, ret_plan);
+    }
+    buffer_release(&survey.entries);
+    if (has_texts && ret_plan->route == BATCH_ONE_BY_ONE) {
+        segment_run_one_by_one(segment);
+        segment->database = session->database;
+        if (session->watched_count > 0) {
+            plan_check(exec, ret_plan);
+        }
+    }
+    return has_texts;
 }

@@ -5,6 +5,7 @@
 #include "front/joint.h"
 #include "front/monitors.h"
 #include "front/reports.h"
+#include "front/scripted.h"
 #include "front/secrets.h"
 #include "front/text.h"
 #include "front/users.h"
@@ -542,6 +543,19 @@ bool call_run(struct front *front, struct session *session, const struct view *a
         monitors_show(&call, arguments);
     }
     return true;
+}
+
+void call_replay(struct front *front, struct session *session, const struct view *arguments, size_t count,
+                 struct view reply, const struct turn *turn) {
+    enum reply_mode mode_before;
+    struct call call = call_begin(front, session, turn, &mode_before);
+    resp_write_raw(call.reply, reply.size > 0 ? reply : VIEW("-ERR internal error: the command has no reply\r\n"));
+    settle_reply(&call);
+    if (front->monitoring != 0) {
+        call.command = command_named(front, arguments, count);
+        call.count = count;
+        monitors_show(&call, arguments);
+    }
 }
 
 void call_refuse_unread(struct front *front, struct session *session, struct view problem, const struct turn *turn) {

@@ -14,16 +14,19 @@ struct call {
     size_t count;
     const struct turn *turn;
     struct buffer *reply;
-    bool did_run;      /* it was neither refused nor queued */
-    bool has_to_wait;  /* nothing was begun: the command is to be run again when the session's key is free */
-    bool is_tentative; /* its rights may be checked again, so a denial is not recorded yet */
-    bool was_shown;    /* to monitors */
-    bool is_message;   /* what was written is no reply, and CLIENT REPLY does not hide it */
+    bool did_run;     /* it was neither refused nor queued */
+    bool has_to_wait; /* nothing was begun: the command is to be run again when the session's key is free */
+    bool was_shown;   /* to monitors */
+    bool is_message;  /* what was written is no reply, and CLIENT REPLY does not hide it */
 };
 
 /* Finds the command and runs it, queues it, or refuses it. False when it has to wait, with nothing done. */
 bool call_run(struct front *front, struct session *session, const struct view *arguments, size_t count,
               const struct turn *turn);
+
+/* Puts the reply of a queued command that has run in a transaction in its place. */
+void call_replay(struct front *front, struct session *session, const struct view *arguments, size_t count,
+                 struct view reply, const struct turn *turn);
 
 /* The error of a command that was too large to be kept: in its place among the replies, and in a batch. */
 void call_refuse_unread(struct front *front, struct session *session, struct view problem, const struct turn *turn);

@@ -1,9 +1,7 @@
 #include "front/denials.h"
 
-#include "front/batches.h"
 #include "front/clients.h"
 #include "front/reports.h"
-#include "front/scripted.h"
 #include "front/users.h"
 
 enum { SAME_MS = 60 * 1000, OBJECT_BYTES_MOST = 128 };
@@ -111,9 +109,6 @@ void denials_add(const struct call *call, enum denial denial, struct view object
     struct front *front = call->front;
     const struct session *session = call->session;
     char name[COMMAND_NAME_BYTES];
-    if (call->is_tentative) {
-        return;
-    }
     front->statistics.denied_commands += denial == DENIED_COMMAND ? 1 : 0;
     front->statistics.denied_keys += denial == DENIED_KEY ? 1 : 0;
     front->statistics.denied_channels += denial == DENIED_CHANNEL ? 1 : 0;
@@ -128,21 +123,6 @@ void denials_add(const struct call *call, enum denial denial, struct view object
         report_add(front, REPORT_DENIAL, (uint8_t)denial, entry.object);
     } else {
         add(front, &entry, session);
-    }
-}
-
-void denials_add_of_batch(const struct call *exec) {
-    struct reader reader = reader_of(buffer_view(&exec->session->batch->commands));
-    struct call queued = *exec;
-    while (exec->session->is_restricted && reader_left(&reader) > 0) {
-        struct view *arguments;
-        size_t count = batch_read_queued(&reader, exec->turn->arena, &arguments);
-        struct view object = {0};
-        queued.command = command_named(exec->front, arguments, count);
-        enum denial denial = rights_check(exec->session->user, queued.command, arguments, count, &object);
-        if (denial != DENIED_NOTHING) {
-            denials_add(&queued, denial, object);
-        }
     }
 }
 

@@ -24,8 +24,6 @@ void denials_init(struct front *front);
 void denials_release(struct front *front);
 /* `object`: the key or channel. */
 void denials_add(const struct call *call, enum denial denial, struct view object);
-/* Records the queued commands that the user may no longer run, once EXEC has decided to run them as one operation. */
-void denials_add_of_batch(const struct call *exec);
 /* A script of the session was refused something, and its report says so. `denial` is an enum denial, not yet checked.
  */
 void denials_add_from_script(struct front *front, const struct session *session, struct wall_time wall, uint8_t denial,

@@ -160,7 +160,8 @@ struct front_call {
  * returns. */
 void front_call(struct front *front, struct session *session, const struct front_call *called, struct arena *arena,
                 struct buffer *reply);
-/* Lets a front for such commands answer INFO and CLUSTER as `of_clients` does. Both ports must have the same `self`. */
+/* Lets a front for such commands answer INFO, CLUSTER and PUBLISH as `of_clients` does. Both ports must have the same
+ * `self`. */
 void front_describe_node_as(struct front *front, const struct front *of_clients);
 /* The report of one run of a script or batch (wire/script_report.h), in a front for such commands. */
 void front_report_begin(struct front *front, enum script_reporting reporting);

@@ -1,6 +1,7 @@
 #include "front/joint.h"
 
 #include "ring/database.h"
+#include "ring/slot.h"
 #include "wire/limit_errors.h"
 #include "wire/message.h"
 #include "wire/script_message.h"
@@ -53,6 +54,15 @@ static bool find_keys(const struct call *call, struct view *keys, size_t *ret_co
     return count > 1 || goes_elsewhere(call);
 }
 
+bool joint_runs_here(const struct front *front, const struct view *keys, size_t count) {
+    for (size_t i = 1; i < count; i++) {
+        if (slot_of_key(keys[i]).value != slot_of_key(keys[0]).value) {
+            return front->port.all_speak(front->port.self, PROTOCOL_WITH_REDO);
+        }
+    }
+    return false;
+}
+
 bool joint_run(struct call *call) {
     struct front_port *port = &call->front->port;
     struct session *session = call->session;
@@ -70,6 +80,7 @@ bool joint_run(struct call *call) {
         return true;
     }
     const uint32_t on_keys = message.key_count > 1 || goes_elsewhere(call) ? OPERATION_ON_KEYS : 0;
+    const uint32_t in_steps = joint_runs_here(call->front, keys, message.key_count) ? OPERATION_IN_STEPS : 0;
     struct buffer entry;
     struct buffer *encoded = &call->front->encoding;
     buffer_init(&entry);
@@ -81,7 +92,7 @@ bool joint_run(struct call *call) {
     call_submit_with(call, &joint_kind, call->command->group != GROUP_STRING ? buffer_view(encoded) : (struct view){0},
                      &(struct operation){
                          .kind = OPERATION_PUT,
-                         .flags = OPERATION_SCRIPT | on_keys,
+                         .flags = OPERATION_SCRIPT | on_keys | in_steps,
                          .key = database_stored(session->database, keys[0], call->turn->arena),
                          .value = buffer_view(encoded),
                      });

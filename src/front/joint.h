@@ -11,4 +11,8 @@
 /* True: it is one of them, and was begun, or has to wait. The arguments are as they were typed. */
 bool joint_run(struct call *call);
 
+/* Whether a transaction on these keys runs in its client's shard. In one slot it is cheaper at the coordinator. Across
+ * slots it is not, and if it were forwarded, the death of that node would leave it in doubt. */
+bool joint_runs_here(const struct front *front, const struct view *keys, size_t count);
+
 #endif

@@ -35,7 +35,7 @@
 #define SETS_WITH_TTL "Behaves like `SET` with `EX` or `PX`."
 #define DELETES                                                                                                        \
     "Reads each key to count it, then writes a tombstone. The tombstone is purged only after every replica has it, "   \
-    "so a deleted key does not come back. Several keys are not deleted atomically."
+    "so a deleted key does not come back. Several keys are deleted in one transaction."
 #define RENAMES                                                                                                        \
     NOTE_ATOMIC " After a failure both keys may exist, but never neither. A value written concurrently to the old "    \
                 "key stays there. Siblings move with the key, and a counter becomes a plain number."
@@ -168,9 +168,7 @@ static const struct command_note table[] = {
     {"getrange", BYTES, READS_VALUE},
     {"substr", BYTES, READS_VALUE},
     {"mget", KEYS, NOTE_READS_SEPARATELY " If one key cannot be read, the whole command fails."},
-    {"mset", KEYS,
-     "Each key is written separately, so other clients can see some keys change before the rest. If only some keys are "
-     "written, or one write is in doubt, the reply is `-INDOUBT`."},
+    {"mset", KEYS, NOTE_ATOMIC},
     {"msetnx", KEYS, NOTE_ATOMIC},
     {"lcs", "O(N*M/64) for values of N and M bytes", "The product of the two lengths can be at most 134,217,728."},
 
@@ -237,9 +235,8 @@ static const struct command_note table[] = {
 
     {"multi", ONE, NOTE_NONE},
     {"exec", "The sum of the queued commands",
-     "Locks the keys as a script does, and writes the keys of each slot atomically. Some transactions run as a plain "
-     "pipeline instead, without isolation: for example, one that contains `KEYS`, or one without `WATCH` that only has "
-     "plain `SET`s in several slots."},
+     "Runs the commands on keys as one transaction, even if the keys are on different nodes. A command on the whole "
+     "database, such as `KEYS` or `FLUSHDB`, splits it in two."},
     {"discard", ONE, NOTE_NONE},
     {"watch", KEYS, "The keys can be on different nodes."},
     {"unwatch", ONE, NOTE_NONE},

@@ -122,7 +122,11 @@ void pending_submit(struct front *front, struct pending *pending, uint32_t part,
     ENSURE(pending->submitted < pending->parts);
     pending->submitted++;
     uint64_t token = flight_begin(&front->flights, pending, part);
-    front->port.submit(front->port.self, &submitted, token);
+    if (pending->uses_queue) {
+        transaction_queue_submit(front, &submitted, token);
+    } else {
+        front->port.submit(front->port.self, &submitted, token);
+    }
     struct flight *flight = flight_find(&front->flights, token);
     if (flight != NULL) {
         flight->use = operation_key_use(operation);

@@ -73,6 +73,7 @@ struct pending {
     bool is_blocked; /* it waits for others, or has done so (commands/blocking.h): among front.blocked */
     bool is_asleep;  /* nothing is in flight, and something else lets it go on */
     bool is_muted;   /* its reply is dropped (CLIENT REPLY) */
+    bool uses_queue; /* its operation goes through transaction_queue.h */
     int protocol;    /* of the session when the command came */
     struct tally tally;
     struct blob detail; /* of the worst failure, when that is REFUSED */

@@ -6,21 +6,16 @@
 #include "front/users.h"
 #include "ring/database.h"
 
-static bool is_one_of(const struct command *command, const char *const *names, size_t count) {
-    bool is_one = false;
-    for (size_t i = 0; i < count; i++) {
-        is_one = is_one || view_equal(view_of_string(command->name), view_of_string(names[i]));
-    }
-    return is_one;
-}
-
 /* Commands on keys, and those few others that neither ask the cluster nor change the session. */
 bool command_runs_on_copies(const struct command *command) {
-    static const char *const without_keys[] = {"ping", "echo", "time", "publish", "spublish"};
-    const uint32_t never = COMMAND_NOSCRIPT | COMMAND_AT_ONCE;
-    bool is_known = is_one_of(command, without_keys, sizeof(without_keys) / sizeof(without_keys[0]));
-    bool is_own = view_starts_with(view_of_string(command->name), VIEW("gramme."));
-    return (command->flags & never) == 0 && !is_own && (command->keys.first != 0 || is_known);
+    command_handler *run = command->run;
+    if ((command->flags & (COMMAND_NOSCRIPT | COMMAND_AT_ONCE)) != 0) {
+        return false;
+    }
+    if (command->keys.first != 0) {
+        return command->name[0] != 'g' || !view_starts_with(view_of_string(command->name), VIEW("gramme."));
+    }
+    return run == run_ping || run == run_echo || run == run_time || run == run_publish || run == run_spublish;
 }
 
 /* A script may also choose a database, and run commands that only describe the keys, the node or the cluster. It may
@@ -59,7 +54,9 @@ static bool script_may_call(const struct command *command) {
 }
 
 static const char *problem_of_command(const struct command *command, const struct front_call *called) {
-    if (!command_runs_on_copies(command) && !(called->is_of_script && script_may_call(command))) {
+    if (!command_runs_on_copies(command) &&
+        !(called->is_of_script ? script_may_call(command)
+                               : command->run == run_select || command_blocks_on_keys(command))) {
         return "ERR This Redis command is not allowed from script";
     }
     bool writes = command_counts_as_write(command);
@@ -78,6 +75,7 @@ const struct command *command_named(const struct front *front, const struct view
 
 void front_describe_node_as(struct front *front, const struct front *of_clients) {
     ENSURE(front->port.self == of_clients->port.self);
+    front->client_subscriptions = &of_clients->subscriptions;
     front->port.information = of_clients->port.information;
     front->port.cluster_command = of_clients->port.cluster_command;
     front->options.shard_index = of_clients->options.shard_index;

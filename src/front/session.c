@@ -9,9 +9,7 @@
  * session that may go on after one is woken, and its driver calls front_resume(). */
 #include "front/session.h"
 
-#include "front/batches.h"
-#include "front/call.h"
-#include "front/monitors.h"
+#include "front/commands/commands.h"
 #include "front/users.h"
 #include "front/watched.h"
 
@@ -86,6 +84,8 @@ static bool session_has_work(const struct session *session, struct view input) {
 void session_end_batch(struct front *front, struct session *session) {
     if (session->batch != NULL) {
         buffer_release(&session->batch->commands);
+        buffer_release(&session->batch->segment.places);
+        buffer_release(&session->batch->segment.replies);
         pool_give(&front->batch_pool, session->batch);
         session->batch = NULL;
     }
@@ -97,28 +97,6 @@ void session_keep(struct front *front, struct blob *text, struct view value) {
 }
 
 /* ---- running ---- */
-
-/* False when the next command has to wait. */
-static bool batch_run_next(struct front *front, struct session *session, const struct turn *turn) {
-    struct batch *batch = session->batch;
-    struct reader reader = reader_of(buffer_view(&batch->commands));
-    struct view *arguments;
-    size_t count = batch_read_queued(&reader, turn->arena, &arguments);
-    ENSURE(batch->left > 0);
-    if (!call_run(front, session, arguments, count, turn)) {
-        return false;
-    }
-    batch->left--;
-    buffer_consume(&batch->commands, reader.position);
-    if (batch->left == 0) {
-        if (front->monitoring != 0) {
-            monitors_show_exec(front, session, turn);
-        }
-        session_end_batch(front, session);
-        session->replies = session->replies == REPLIES_SKIP ? REPLIES_ON : session->replies;
-    }
-    return true;
-}
 
 static void session_protocol_error(struct front *front, struct session *session) {
     latency_error(front, VIEW("ERR"));
@@ -206,7 +184,7 @@ static void session_run(struct front *front, struct session *session, struct vie
             scatter_continue(front, session);
             step = session->scatter == NULL ? INPUT_USED : INPUT_WAITS;
         } else if (batch_is_running(session)) {
-            step = batch_run_next(front, session, turn) ? INPUT_USED : INPUT_WAITS;
+            step = exec_continue(front, session, turn) ? INPUT_USED : INPUT_WAITS;
         } else {
             step = input_run_next(front, session, input, &expected, turn);
         }
@@ -425,6 +403,7 @@ void front_beat(struct front *front, struct instant now) {
     if (front->holds_sessions && !front_is_paused(front)) {
         front_wake_paused(front);
     }
+    transaction_queue_tick(front);
     strangers_look(front);
     backlogs_look_at_limit(front);
     if (backlogs_need_care(front)) {

@@ -21,6 +21,7 @@
 #include "front/latency.h"
 #include "front/subscriptions.h"
 #include "front/texts.h"
+#include "front/transaction_queue.h"
 #include "wire/resp.h"
 
 enum {
@@ -113,8 +114,29 @@ void flight_end(struct flights *flights, struct flight *flight);
 
 /* ---- MULTI ---- */
 
+/* Where a queued command runs (batches.h). */
+enum command_place { PLACE_SESSION, PLACE_TRANSACTION };
+
+/* When the commands of a transaction that has written nothing run one by one instead. */
+enum segment_fallback {
+    FALLBACK_NEVER,
+    FALLBACK_PAST_LIMITS,
+    FALLBACK_WITHOUT_QUORUM, /* also then, because the locks of release 0.2.0 always need a read quorum */
+};
+
+struct segment {
+    struct buffer places;  /* a byte for each command that has not been answered; empty: not planned yet */
+    struct buffer replies; /* of those commands that ran in the transaction */
+    enum segment_fallback fallback;
+    size_t key_count;
+    uint8_t database;    /* after the transaction */
+    bool is_whole_batch; /* the transaction's reply is that of EXEC */
+    bool reads_several_keys;
+};
+
 struct batch {
     struct buffer commands; /* count, then sized arguments, of each */
+    struct segment segment;
     uint32_t count;
     uint32_t left;     /* running: commands still to begin */
     bool has_writes;   /* among its commands */
@@ -228,7 +250,10 @@ struct front {
     struct flights flights;
     struct busy_keys busy_keys;
     struct map blocked; /* struct pending by the id of its session */
+    struct transaction_queue transaction_queue;
     struct subscriptions subscriptions;
+    /* In a front for the commands of scripts: those of the thread's clients, which PUBLISH counts. Otherwise NULL. */
+    const struct subscriptions *client_subscriptions;
     struct texts texts;      /* of scripts */
     struct scripts *scripts; /* to see whether a text compiles; NULL until one is loaded */
     uint64_t monitoring;     /* a bit for each thread of the node that has a monitor (monitors.h) */

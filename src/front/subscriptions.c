@@ -279,6 +279,17 @@ uint32_t subscriptions_deliver(struct front *front, bool is_sharded, struct view
     return count;
 }
 
+uint32_t subscriptions_count(const struct subscriptions *subscriptions, bool is_sharded, struct view channel) {
+    const struct channel *listened = channel_find(subscriptions, is_sharded ? CHANNEL_SHARDED : CHANNEL_PLAIN, channel);
+    uint32_t count = listened == NULL ? 0 : listened->count;
+    for (struct list_node *node = list_first(&subscriptions->patterns); !is_sharded && node != NULL;
+         node = list_next(&subscriptions->patterns, node)) {
+        const struct channel *pattern = CONTAINER_OF(node, struct channel, pattern);
+        count += pattern_matches(blob_view(&pattern->name), channel, CASE_COUNTS) ? pattern->count : 0;
+    }
+    return count;
+}
+
 uint32_t subscriptions_show(struct front *front, struct view line) {
     const struct channel *monitors = channel_find(&front->subscriptions, CHANNEL_MONITOR, (struct view){0});
     return monitors == NULL ? 0 : tell(front, monitors, (struct told){.payload = line});

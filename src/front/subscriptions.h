@@ -79,6 +79,14 @@ const struct channel *subscription_first(const struct session *session, enum cha
 /* To all who listen at this front; how many times it was told. */
 uint32_t subscriptions_deliver(struct front *front, bool is_sharded, struct view channel, struct view payload);
 
+/* How many listeners a message would reach. */
+uint32_t subscriptions_count(const struct subscriptions *subscriptions, bool is_sharded, struct view channel);
+
+static inline bool subscriptions_exist(const struct subscriptions *subscriptions) {
+    const uint32_t *counts = subscriptions->counts;
+    return counts[CHANNEL_PLAIN] + counts[CHANNEL_PATTERN] + counts[CHANNEL_SHARDED] > 0;
+}
+
 /* A whole reply, to all monitors of this front; how many there are. */
 uint32_t subscriptions_show(struct front *front, struct view line);
 

@@ -318,7 +318,7 @@ static void refuse_queued(struct call *call, enum denial denial) {
                                  : VIEW("no permission to access one of the channels used as arguments"));
 }
 
-static bool is_allowed(struct call *call, bool was_queued) {
+bool call_is_allowed(struct call *call) {
     const struct session *session = call->session;
     struct view object = {0};
     if (session->user == NULL) {
@@ -335,18 +335,10 @@ static bool is_allowed(struct call *call, bool was_queued) {
     denials_add(call, denial, object);
     if (session->is_script) {
         refuse_script(call, denial);
-    } else if (was_queued) {
+    } else if (session->batch != NULL && session->batch->is_running) {
         refuse_queued(call, denial);
     } else {
         refuse_denied(call, denial);
     }
     return false;
-}
-
-bool call_is_allowed(struct call *call) {
-    return is_allowed(call, call->session->batch != NULL && call->session->batch->is_running);
-}
-
-bool call_is_still_allowed(struct call *call) {
-    return is_allowed(call, true);
 }

@@ -41,7 +41,5 @@ void session_take_rights(struct front *front, struct session *session, struct vi
 
 /* False, with an error written: the session's user may not run this command. Ask only if it is restricted. */
 bool call_is_allowed(struct call *call);
-/* The same when EXEC looks at a command that was queued when it was allowed. */
-bool call_is_still_allowed(struct call *call);
 
 #endif

@@ -61,6 +61,9 @@ enum operation_flag {
     /* With WAITS: the client will move the item to another list. PUT: a step of a woken client, which the reply to a
      * push is waiting for. See queues/held_replies.h. From PROTOCOL_WITH_MOVE_WAITS on. */
     OPERATION_FOR_MOVE = 1 << 23,
+    /* With SCRIPT or HOLD: the transaction only adds or replaces values. Like a plain SET, it goes on if fewer than R
+     * copies can be read. Only an INSPECT has ON_CLOCK, so the two share a bit. From PROTOCOL_WITH_REDO on. */
+    OPERATION_MAY_SKIP_READ = OPERATION_ON_CLOCK,
     /* With ON_KEYS: an EXEC that its session can also run command by command (front/batches.h). It runs in the
      * session's own shard, so it is never sent anywhere, and no lost message leaves a read in doubt. */
     OPERATION_MAY_FALL_BACK = 1 << 24,

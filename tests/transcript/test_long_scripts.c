@@ -66,6 +66,7 @@ static void a_forwarded_script_outlasts_its_deadline(void **state) {
 static void a_script_past_the_time_limit_writes_nothing(void **state) {
     (void)state;
     struct group *group = three_nodes(0);
+    expect(group, 'A', "CONFIG SET lua-time-limit 20", "OK"); /* a script across slots runs at its client's node */
     expect(group, 'B', "CONFIG SET lua-time-limit 20", "OK");
     assert_contains(group_ask(group, 'A', "EVAL " SET_BOTH FOREVER " 2 i j"), LIMIT_ERROR_TRANSACTION_TIME);
     assert_contains(group_ask(group, 'A', "EVAL redis.call('set',KEYS[1],'v')" FOREVER " 1 i"),

@@ -354,21 +354,21 @@ static void reads_are_locked_without_a_write_quorum(void **state) {
     assert_true(was_said(rig, "gramme_transactions_unisolated:0"));
     rig_forget(rig);
     client_executes(rig, "MGET k j", "SET j z");
-    /* With a write, the transaction asks for its locks until its time is up, and only then falls back. */
+    /* With a write, the transaction asks for its locks until its time is up, and then writes nothing. */
     for (int turn = 0; turn < 100 && !was_said(rig, "client: "); turn++) {
         pass_ms(rig, rig->shard->options.deadline_ms / 4);
     }
-    says(rig, "client: [[x, y], -NOREPLICAS...");
+    says(rig, "client: -NOREPLICAS...");
     rig_free(rig);
 }
 
-static void sets_among_reads_are_done_without_a_read_quorum(void **state) {
+static void only_sets_are_done_without_a_read_quorum(void **state) {
     (void)state;
     struct rig *rig = alone_with_quorums(2, 1);
     client_executes(rig, "MGET k j", "SET j z");
-    assert_true(was_said(rig, "disk: write j") && was_said(rig, "client: [-NO") && was_said(rig, ", OK]"));
-    client(rig, "INFO all");
-    assert_true(was_said(rig, "gramme_transactions_unisolated:1"));
+    says(rig, "client: -NOQUORUM...");
+    client_executes(rig, "SET k w", "SET j z");
+    assert_true(was_said(rig, "disk: write k") && was_said(rig, "disk: write j") && was_said(rig, "client: [OK, OK]"));
     rig_forget(rig);
     rig_free(rig);
 }
@@ -975,7 +975,7 @@ int main(void) {
         cmocka_unit_test(what_a_holder_was_told_when_it_was_lost_is_in_doubt),
         cmocka_unit_test(a_key_whose_holder_is_lost_before_is_held_at_the_next),
         cmocka_unit_test(reads_are_locked_without_a_write_quorum),
-        cmocka_unit_test(sets_among_reads_are_done_without_a_read_quorum),
+        cmocka_unit_test(only_sets_are_done_without_a_read_quorum),
         cmocka_unit_test(a_fallback_takes_the_group_of_whom_it_stands_for),
         cmocka_unit_test(a_group_is_taken_as_a_whole_when_all_its_keys_are_at_hand),
         cmocka_unit_test(a_held_key_keeps_writes_waiting_and_no_reads),

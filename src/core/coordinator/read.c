@@ -214,6 +214,8 @@ static void use_merged_copy(struct shard *shard, struct request *request, struct
     }
     if (request->operation.kind == OPERATION_READ) {
         answer_read(shard, request, copy);
+    } else if (request_has(request, OPERATION_MAY_SKIP_READ) && !participants_suffice_to_write(shard, request)) {
+        request_finish_with(shard, request, OUTCOME_NOREPLICAS, ""); /* at once, as for a plain SET */
     } else if (request_has(request, OPERATION_HOLD)) {
         locks_grant(shard, request, copy);
     } else {
@@ -221,9 +223,12 @@ static void use_merged_copy(struct shard *shard, struct request *request, struct
     }
 }
 
-/* Two kinds of write stay available when R copies cannot be read. A DEL reads only to avoid writing a tombstone for an
- * absent key. An addition to a collection is right whatever else the collection holds. */
+/* Some writes stay available when R copies cannot be read. A DEL reads only to avoid writing a tombstone for an absent
+ * key. An addition to a collection is right whatever else the collection holds, and so is a transaction of SETs. */
 static bool may_write_unread(const struct request *request) {
+    if (request_has(request, OPERATION_MAY_SKIP_READ)) {
+        return true;
+    }
     if (request_has(request, OPERATION_ON_TYPE)) {
         const struct type_command *command = type_command_find(type_arguments_name(request->operation.value));
         return request->operation.kind == OPERATION_PUT && command != NULL &&
@@ -235,11 +240,17 @@ static bool may_write_unread(const struct request *request) {
     return request->write.round == 0 && (request->operation.flags & (del | needs_key)) == del;
 }
 
+static void end_phase(struct shard *shard, struct request *request);
+
 /* Every reachable node has answered, and that is not enough. A late one may still answer before the deadline. */
 static void give_up(struct shard *shard, struct request *request) {
     timers_cancel(&shard->timers, &request->hedge.timer);
     if (may_write_unread(request)) {
         request_trace(shard, request, (struct trace_record){.kind = TRACE_UNREAD});
+        if (request_has(request, OPERATION_MAY_SKIP_READ)) {
+            end_phase(shard, request);
+            return;
+        }
         request->write.mode = request->write.mode == WRITE_SHARED ? WRITE_SHARED : WRITE_UNREAD;
         batch_begin(shard, request);
     } else if (quorum_outstanding(&request->quorum).late == 0) {

@@ -38,7 +38,8 @@ static bool has_room(const struct shard *shard, const struct operation *operatio
 static bool brings_values(const struct operation *operation) {
     const uint32_t may_not = OPERATION_TOMBSTONE | OPERATION_ON_TYPE | OPERATION_SCRIPT | OPERATION_HOLD;
     return operation->kind == OPERATION_RESTORE ||
-           (operation->kind == OPERATION_PUT && (operation->flags & may_not) == 0);
+           (operation->kind == OPERATION_PUT &&
+            ((operation->flags & may_not) == 0 || (operation->flags & OPERATION_MAY_SKIP_READ) != 0));
 }
 
 /* What threads keep in memory, and answer at once. */

@@ -79,7 +79,7 @@ static void ask(struct shard *shard, struct transaction_key *key, bool may_wait)
     transaction->awaited++;
     const struct operation operation = {
         .kind = OPERATION_PUT,
-        .flags = OPERATION_HOLD,
+        .flags = OPERATION_HOLD | (key->transaction->operation.flags & OPERATION_MAY_SKIP_READ),
         .write_quorum = transaction->operation.write_quorum,
         .key = blob_view(&key->name),
         .deadline_ms = left < period ? left : period,

@@ -251,6 +251,8 @@ void run_client_getredir(struct call *call);
 void run_client_caching(struct call *call);
 
 /* scripts.c */
+/* Whether the script may publish while this thread has listeners. It must then run here to count them. */
+bool script_counts_listeners(const struct call *call);
 void run_eval(struct call *call);
 void run_eval_ro(struct call *call);
 void run_evalsha(struct call *call);
@@ -263,6 +265,8 @@ void run_script_kill(struct call *call);
 /* transaction.c */
 void run_multi(struct call *call);
 void run_exec(struct call *call);
+/* Takes the next step of a batch that is running. Returns false if the session has to wait. */
+bool exec_continue(struct front *front, struct session *session, const struct turn *turn);
 void run_discard(struct call *call);
 
 /* information.c */

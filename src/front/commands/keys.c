@@ -1,4 +1,5 @@
 /* Commands on keys whatever they hold: deleting, counting, expiry. As in Redis 7.0. */
+#include "front/atomic_writes.h"
 #include "front/commands/commands.h"
 #include "types/type_call.h"
 
@@ -18,7 +19,9 @@ static const struct pending_kind del_kind = {
 };
 
 void run_del(struct call *call) {
-    call_scatter(call, &del_kind, false);
+    if (!atomic_write_run(call, ATOMIC_DEL)) {
+        call_scatter(call, &del_kind, false);
+    }
 }
 
 static void gather_exists(struct answer *answer) {

@@ -122,7 +122,10 @@ static void publish(struct call *call, bool is_sharded) {
     if (!call_key_fits(call, channel) || !call_value_fits(call, payload)) {
         return;
     }
-    uint32_t count = subscriptions_deliver(call->front, is_sharded, channel, payload);
+    /* A script or a transaction only counts the listeners. They get the message when it has committed. */
+    const struct subscriptions *of_clients = call->front->client_subscriptions;
+    uint32_t count = of_clients != NULL ? subscriptions_count(of_clients, is_sharded, channel)
+                                        : subscriptions_deliver(call->front, is_sharded, channel, payload);
     if (call->front->port.publish != NULL) {
         call->front->port.publish(call->front->port.self, is_sharded, channel, payload);
     }

@@ -1,6 +1,7 @@
 /* EVAL and its like. A script travels to the first owner in reach of its key, which holds the key, runs it on a copy
  * and writes what became of that (transactions/script.h). */
 #include "front/commands/commands.h"
+#include "front/joint.h"
 #include "front/latency.h"
 #include "front/lookup.h"
 #include "front/monitors.h"
@@ -71,6 +72,43 @@ static bool read_script(struct call *call, struct view text, bool is_read_only, 
     return true;
 }
 
+/* Searches for the word's rarest letter, because this reads every script that is called. */
+static bool mentions_publish(struct view text) {
+    const struct view word = VIEW("publish");
+    for (const char *letter = "bB"; *letter != '\0'; letter++) {
+        for (struct view rest = text; rest.size >= word.size; rest = view_slice(rest, 1, rest.size - 1)) {
+            size_t start = view_find(view_slice(rest, 2, rest.size - 2), (uint8_t)*letter);
+            rest = view_slice(rest, start, rest.size - start);
+            if (rest.size >= word.size && view_equal_ignoring_case(view_slice(rest, 0, word.size), word)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool calls_by_name(const struct call *call) {
+    return view_starts_with(view_of_string(call->command->name), VIEW("evalsha"));
+}
+
+/* The data is NULL if the call names a script that this thread does not have. */
+static struct view text_of(const struct call *call) {
+    return calls_by_name(call) ? texts_find(&call->front->texts, call->arguments[1]) : call->arguments[1];
+}
+
+/* Some libraries pass the name of the command as an argument. */
+bool script_counts_listeners(const struct call *call) {
+    struct front *front = call->front;
+    if (!subscriptions_exist(&front->subscriptions)) {
+        return false;
+    }
+    bool may_publish = mentions_publish(text_of(call));
+    for (size_t i = 3; i < call->count && !may_publish; i++) {
+        may_publish = call_is(call, i, VIEW("publish")) || call_is(call, i, VIEW("spublish"));
+    }
+    return may_publish && front->port.all_speak(front->port.self, PROTOCOL_WITH_REDO);
+}
+
 /* A script without keys runs where those of the empty key do. */
 static void eval(struct call *call, struct view text, bool is_read_only) {
     struct script_message message;
@@ -82,6 +120,7 @@ static void eval(struct call *call, struct view text, bool is_read_only) {
     struct front_port *port = &call->front->port;
     bool has_several =
         message.key_count > 1 || (message.key_count == 0 && port->all_speak(port->self, PROTOCOL_WITH_GROUPS));
+    bool runs_here = joint_runs_here(call->front, message.keys, message.key_count) || script_counts_listeners(call);
     message.keys = plain_keys(call, message.key_count);
     message.reporting = report_wanted(call->front);
     monitors_show_early(call);
@@ -91,7 +130,8 @@ static void eval(struct call *call, struct view text, bool is_read_only) {
     call_submit(call, &eval_kind, 0,
                 &(struct operation){
                     .kind = OPERATION_PUT,
-                    .flags = OPERATION_SCRIPT | (has_several ? OPERATION_ON_KEYS : 0),
+                    .flags = OPERATION_SCRIPT | (has_several || runs_here ? OPERATION_ON_KEYS : 0) |
+                             (runs_here ? OPERATION_IN_STEPS : 0),
                     .key = message.key_count > 0 ? call->arguments[3] : none,
                     .value = buffer_view(encoded),
                 });
@@ -139,15 +179,6 @@ void run_evalsha(struct call *call) {
 
 void run_evalsha_ro(struct call *call) {
     eval_name(call, true);
-}
-
-static bool calls_by_name(const struct call *call) {
-    return view_starts_with(view_of_string(call->command->name), VIEW("evalsha"));
-}
-
-/* The data is NULL if the call names a script that this thread does not have. */
-static struct view text_of(const struct call *call) {
-    return calls_by_name(call) ? texts_find(&call->front->texts, call->arguments[1]) : call->arguments[1];
 }
 
 bool script_declares_no_writes(const struct call *call) {

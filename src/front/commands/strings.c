@@ -1,5 +1,6 @@
 /* Commands on values, as in Redis 7.0. A plain command shows the latest of a key's values and replaces all of them. */
 #include "base/float_text.h"
+#include "front/atomic_writes.h"
 #include "front/commands/commands.h"
 #include "wire/edit.h"
 
@@ -495,7 +496,7 @@ static const struct pending_kind mset_kind = {
 void run_mset(struct call *call) {
     if (call->count % 2 == 0) {
         call_wrong_arity(call, call->command);
-    } else {
+    } else if (!atomic_write_run(call, ATOMIC_MSET)) {
         call_scatter(call, &mset_kind, false);
     }
 }

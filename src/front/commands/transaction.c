@@ -1,13 +1,10 @@
-/* MULTI and EXEC. Commands whose keys can be held together run in one piece (front/batches.h); others, those on the
- * cluster and on many keys at a time, run in order and are answered together, and nothing isolates them. */
+/* MULTI and EXEC. front/batches.h explains how the queued commands are divided between transactions and the session. */
 #include "front/batches.h"
 #include "front/commands/commands.h"
-#include "front/denials.h"
 #include "front/monitors.h"
+#include "front/replies.h"
 #include "front/reports.h"
 #include "front/watched.h"
-#include "wire/limit_errors.h"
-#include "wire/old_format_errors.h"
 
 void run_multi(struct call *call) {
     struct session *session = call->session;
@@ -30,11 +27,14 @@ void run_discard(struct call *call) {
     call_ok(call);
 }
 
-/* ---- one by one ---- */
+/* ---- the result of a segment's transaction ---- */
 
 /* The header of EXEC's array is a reply of its own; the replies of the commands, which follow in order, fill it. */
 static void begin_batch(struct front *front, struct session *session, struct buffer *reply) {
     struct batch *batch = session->batch;
+    if (batch->is_running) {
+        return;
+    }
     resp_write_array(reply, batch->count);
     batch->left = batch->count;
     batch->is_running = true;
@@ -43,30 +43,6 @@ static void begin_batch(struct front *front, struct session *session, struct buf
         session_end_batch(front, session);
     }
 }
-
-/* Messages were kept back while the batch might still have begun. The session delivers them when it resumes. */
-static void end_submitted_batch(struct front *front, struct session *session) {
-    session_end_batch(front, session);
-    session->has_more = session->has_more || buffer_size(&session->told) > 0;
-}
-
-/* What was watched was looked at: as it was, or the reply says that it was not. */
-static void finish_check(struct answer *answer) {
-    struct session *session = answer->pending->session;
-    bool is_as_watched = answer_is_good(answer) && view_equal(answer->result->object, VIEW("*0\r\n"));
-    if (is_as_watched) {
-        begin_batch(answer->front, session, answer->reply);
-        return;
-    }
-    if (answer->result->outcome == OUTCOME_DONE) {
-        answer_relay(answer, answer->result->object);
-    }
-    end_submitted_batch(answer->front, session);
-}
-
-static const struct pending_kind check_kind = {.finish = finish_check, .is_alone = true};
-
-/* ---- in one piece ---- */
 
 static void finish_exec(struct answer *answer) {
     if (answer_is_good(answer)) {
@@ -77,85 +53,148 @@ static void finish_exec(struct answer *answer) {
 static const struct pending_kind exec_kind = {
     .gather = report_deliver, .finish = finish_exec, .is_alone = true, .outlives_session = true};
 
-/* The session has kept its commands for this. The option is 1 if they read several keys. */
-static void finish_or_fall_back(struct answer *answer) {
+static bool falls_back(const struct segment *segment, const struct result *result) {
+    bool lacks_quorum = result->outcome == OUTCOME_NOQUORUM || result->outcome == OUTCOME_NOREPLICAS;
+    return (segment->fallback != FALLBACK_NEVER && batch_exceeds_limits(result, segment->key_count)) ||
+           (segment->fallback == FALLBACK_WITHOUT_QUORUM && lacks_quorum);
+}
+
+/* EXEC's array has begun, so the transaction's error becomes the reply of each of its commands. */
+static void keep_error(struct answer *answer, struct segment *segment) {
+    struct answer failed = *answer;
+    struct buffer error = {0};
+    struct view places = buffer_view(&segment->places);
+    failed.reply = &error;
+    finish_exec(&failed);
+    for (size_t i = 0; i < places.size; i++) {
+        if (places.data[i] == PLACE_TRANSACTION) {
+            buffer_append_view(&segment->replies, buffer_view(&error));
+        }
+    }
+    buffer_release(&error);
+}
+
+static void finish_segment(struct answer *answer) {
     struct session *session = answer->pending->session;
-    enum outcome outcome = answer->result->outcome;
-    bool hit_limit = outcome == OUTCOME_REFUSED && limit_error_in(answer->result->detail);
-    /* Locks need a quorum for reading. The writes may not, and must stay available without one. */
-    bool writes_lack_quorum =
-        session->batch->has_writes && (outcome == OUTCOME_NOQUORUM || outcome == OUTCOME_NOREPLICAS);
-    bool needs_old_node =
-        outcome == OUTCOME_REFUSED && view_equal(answer->result->detail, VIEW(OLD_FORMAT_AWAITS_UPGRADE));
-    if (hit_limit || writes_lack_quorum || needs_old_node) {
-        answer->front->statistics.unisolated_reads += answer->pending->option;
+    struct segment *segment = &session->batch->segment;
+    if (falls_back(segment, answer->result)) {
+        answer->front->statistics.unisolated_reads += segment->reads_several_keys ? 1 : 0;
+        segment_run_one_by_one(segment);
         begin_batch(answer->front, session, answer->reply);
         return;
     }
-    end_submitted_batch(answer->front, session);
-    finish_exec(answer);
-}
-
-static const struct pending_kind fallible_exec_kind = {
-    .gather = report_deliver, .finish = finish_or_fall_back, .is_alone = true, .outlives_session = true};
-
-static void submit(struct call *call, const struct pending_kind *kind, struct batch_plan *plan) {
-    struct session *session = call->session;
-    /* A lock normally needs a write quorum. A batch that only reads must stay available with just a read quorum. */
-    bool only_reads = plan->may_fall_back && !session->batch->has_writes;
-    if (session->batch != NULL) {
-        session->batch->is_submitted = true;
-    }
-    bool runs_here = plan->may_fall_back && plan->reads_several_keys;
-    call_submit(call, kind, plan->reads_several_keys ? 1 : 0,
-                &(struct operation){
-                    .kind = OPERATION_PUT,
-                    .flags = OPERATION_SCRIPT | (plan->has_several_keys ? OPERATION_ON_KEYS : 0) |
-                             (runs_here ? OPERATION_MAY_FALL_BACK : 0),
-                    .write_quorum = only_reads ? 1 : 0,
-                    .key = plan->first_key,
-                    .value = buffer_view(&plan->encoded),
-                });
-    buffer_release(&plan->encoded);
-    if (session->in_flight == 0 && session->batch != NULL && !session->batch->is_running) {
-        session_end_batch(call->front, session); /* it was refused before it began */
+    struct view reply = answer->result->outcome == OUTCOME_DONE ? report_strip(answer) : (struct view){0};
+    bool has_run = view_starts_with(reply, VIEW("*")) && !view_starts_with(reply, VIEW("*-1"));
+    session->database = has_run ? segment->database : session->database;
+    if (has_run && !segment->is_whole_batch) {
+        buffer_append_view(&segment->replies, replies_of_array(reply));
+        begin_batch(answer->front, session, answer->reply);
+    } else if (session->batch->is_running) {
+        keep_error(answer, segment);
+    } else {
+        /* Messages were kept back while the batch might still have begun. The session delivers them when it resumes. */
+        session_end_batch(answer->front, session);
+        session->has_more = session->has_more || buffer_size(&session->told) > 0;
+        finish_exec(answer);
     }
 }
 
-/* ---- EXEC ---- */
+static const struct pending_kind segment_kind = {
+    .gather = report_deliver, .finish = finish_segment, .is_alone = true, .outlives_session = true};
 
-static void run_batch(struct call *call) {
+/* ---- beginning a segment ---- */
+
+/* The session keeps its batch only if the result may leave something to do. */
+static void submit(struct call *call, const struct batch_plan *plan) {
+    struct front *front = call->front;
     struct session *session = call->session;
+    struct batch *batch = session->batch;
+    const struct segment *segment = &batch->segment;
+    bool keeps_batch =
+        !segment->is_whole_batch || segment->fallback != FALLBACK_NEVER || segment->database != session->database;
+    struct pending *pending = pending_begin(front, session, keeps_batch ? &segment_kind : &exec_kind, 1);
+    pending->command = batch->is_running ? NULL : pending->command; /* EXEC is counted once */
+    pending->uses_queue = plan->route == BATCH_QUEUED;
+    if (segment->is_whole_batch) {
+        monitors_show_batch(call);
+    } else {
+        call->was_shown = true; /* after its commands */
+    }
+    batch->is_submitted = true;
+    if (!keeps_batch) {
+        session_end_batch(front, session);
+    }
+    watched_clear(session);
+    pending_submit(front, pending, 0, &plan->operation);
+}
+
+/* Sets `has_to_wait` if nothing has begun. */
+static void begin_segment(struct call *call) {
+    struct front *front = call->front;
+    struct session *session = call->session;
+    struct segment *segment = &session->batch->segment;
     struct batch_plan plan;
-    call->is_tentative = true;
-    bool is_planned = batch_plan(call, &plan);
-    call->is_tentative = false;
-    if (!is_planned) {
-        return;
-    }
-    if ((plan.is_in_one_piece || session->watched_count > 0) && call_must_wait_alone(call)) {
+    if (!batch_plan(call, &plan) || (plan.route != BATCH_ONE_BY_ONE && call_must_wait_alone(call))) {
+        buffer_clear(&segment->places);
         buffer_release(&plan.encoded);
         return;
     }
-    if (plan.is_in_one_piece) {
-        denials_add_of_batch(call);
-        monitors_show_batch(call);
-        if (!plan.may_fall_back) {
-            session_end_batch(call->front, session);
-        }
-        submit(call, plan.may_fall_back ? &fallible_exec_kind : &exec_kind, &plan);
+    bool has_commands = view_find(buffer_view(&segment->places), PLACE_TRANSACTION) < buffer_size(&segment->places);
+    front->statistics.unisolated_reads += segment->reads_several_keys && !has_commands ? 1 : 0;
+    if (plan.route == BATCH_ONE_BY_ONE) {
+        begin_batch(front, session, call->reply);
+    } else if (!session->batch->is_running && backlogs_are_full(front, session->backlog.counted_bytes)) {
+        session_end_batch(front, session);
         watched_clear(session);
-        return;
+        call_error(call, VIEW(BACKLOG_FULL_ERROR)); /* its reply may be long, and cannot be dropped */
+    } else {
+        submit(call, &plan);
     }
     buffer_release(&plan.encoded);
-    call->front->statistics.unisolated_reads += plan.reads_several_keys ? 1 : 0;
-    if (session->watched_count == 0) {
-        begin_batch(call->front, session, call->reply);
-        return;
+}
+
+/* ---- running ---- */
+
+static bool run_next_command(struct front *front, struct session *session, const struct turn *turn) {
+    struct batch *batch = session->batch;
+    struct segment *segment = &batch->segment;
+    struct reader reader = reader_of(buffer_view(&batch->commands));
+    struct view *arguments;
+    size_t count = batch_read_queued(&reader, turn->arena, &arguments);
+    if (buffer_view(&segment->places).data[0] == PLACE_TRANSACTION) {
+        struct view replies = buffer_view(&segment->replies);
+        struct view reply = replies_take(&replies, 1);
+        call_replay(front, session, arguments, count, reply, turn);
+        buffer_consume(&segment->replies, reply.size);
+    } else if (!call_run(front, session, arguments, count, turn)) {
+        return false;
     }
-    batch_plan_check(call, &plan);
-    submit(call, &check_kind, &plan);
-    watched_clear(session);
+    batch->left--;
+    buffer_consume(&segment->places, 1);
+    buffer_consume(&batch->commands, reader.position);
+    return true;
+}
+
+bool exec_continue(struct front *front, struct session *session, const struct turn *turn) {
+    struct batch *batch = session->batch;
+    ENSURE(batch->left > 0);
+    if (buffer_size(&batch->segment.places) == 0) {
+        struct call call = {.front = front, .session = session, .turn = turn};
+        begin_segment(&call);
+        session->has_looked_up = session->has_looked_up && call.has_to_wait;
+        return !call.has_to_wait;
+    }
+    if (!run_next_command(front, session, turn)) {
+        return false;
+    }
+    if (batch->left == 0) {
+        if (front->monitoring != 0) {
+            monitors_show_exec(front, session, turn);
+        }
+        session_end_batch(front, session);
+        session->replies = session->replies == REPLIES_SKIP ? REPLIES_ON : session->replies;
+    }
+    return true;
 }
 
 void run_exec(struct call *call) {
@@ -175,5 +214,5 @@ void run_exec(struct call *call) {
         call_wait_for_pause(call);
         return;
     }
-    run_batch(call);
+    begin_segment(call);
 }

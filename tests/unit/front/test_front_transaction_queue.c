@@ -1,0 +1,199 @@
+/* MSET, DEL and pipelines in MULTI once all members are upgraded: what is submitted, and what clients are told. */
+#include "front_world.h"
+
+#include "wire/limit_errors.h"
+#include "wire/message.h"
+
+static int upgraded(void **state) {
+    int status = world_setup(state);
+    struct world *world = *state;
+    world->protocol = PROTOCOL_VERSION;
+    world->holds = true;
+    return status;
+}
+
+static struct session *client_sends(struct world *world, const char *text) {
+    struct session *session = world_open(world);
+    world_send_to(world, session, view_of_string(text));
+    return session;
+}
+
+/* The arguments of a held transaction's commands, as "set a 1;set b 2;". */
+static void assert_held(struct world *world, size_t index, const char *commands) {
+    struct operation operation;
+    struct script_message message;
+    struct batch_entry entry;
+    struct buffer text = {0};
+    assert_true(index < world->held_count);
+    struct reader reader = reader_of(buffer_view(&world->held[index].bytes));
+    assert_true(operation_decode(&reader, &operation));
+    assert_true(script_message_decode(operation.value, &world->arena, &message));
+    for (reader = reader_of(message.text); batch_read(&reader, &world->arena, &entry);) {
+        for (size_t i = 0; i < entry.count; i++) {
+            buffer_append_view(&text, entry.arguments[i]);
+            buffer_append_byte(&text, i + 1 < entry.count ? ' ' : ';');
+        }
+    }
+    buffer_append_byte(&text, 0);
+    assert_string_equal((const char *)buffer_view(&text).data, commands);
+    buffer_release(&text);
+}
+
+static void succeed(struct world *world, const char *reply) {
+    world->script_reply = reply;
+    world_release(world, 0);
+}
+
+static void fail_first(struct world *world, enum outcome outcome, const char *detail) {
+    world->outcome = outcome;
+    world->detail = detail;
+    world_release(world, 0);
+    world->outcome = OUTCOME_DONE;
+}
+
+static void assert_error(struct session *session, const char *code) {
+    assert_true(view_starts_with(buffer_view(session_output(session)), view_of_string(code)));
+}
+
+static void commands_that_waited_for_a_key_run_as_one_transaction(void **state) {
+    struct world *world = *state;
+    world_send(world, "MSET a 1 b 1\r\n");
+    struct session *second = client_sends(world, "MSET b 2 c 2\r\n");
+    struct session *third = client_sends(world, "DEL c d\r\n"); /* it must not pass the second */
+    (void)client_sends(world, "MSET x 1 y 1\r\n");
+    assert_int_equal(world->held_count, 2);
+    assert_held(world, 1, "mset x 1 y 1;");
+    succeed(world, "+OK\r\n");
+    expect(world, "+OK\r\n");
+    succeed(world, "+OK\r\n");
+    assert_held(world, 0, "mset b 2 c 2;del c d;");
+    assert_false(world->last.flags & OPERATION_MAY_SKIP_READ);
+    succeed(world, "+OK\r\n:1\r\n");
+    expect_from(world, second, "+OK\r\n");
+    expect_from(world, third, ":1\r\n");
+}
+
+static void each_exec_of_a_group_gets_its_own_replies(void **state) {
+    struct world *world = *state;
+    world_send(world, "MSET a 1 b 1\r\n");
+    struct session *second = client_sends(world, "MULTI\r\nGET a\r\nLRANGE b 0 1\r\nEXEC\r\n");
+    struct session *third = client_sends(world, "MULTI\r\nINCR a\r\nGET b\r\nGET c\r\nEXEC\r\n");
+    succeed(world, "+OK\r\n");
+    succeed(world, "*5\r\n$4\r\n*1\r\n\r\n*2\r\n$1\r\nx\r\n$-1\r\n:2\r\n-ERR no\r\n$-1\r\n");
+    expect_from(world, second, "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n$4\r\n*1\r\n\r\n*2\r\n$1\r\nx\r\n$-1\r\n");
+    expect_from(world, third, "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*3\r\n:2\r\n-ERR no\r\n$-1\r\n");
+}
+
+static void members_of_a_failed_group_run_alone_unless_it_is_in_doubt(void **state) {
+    struct world *world = *state;
+    world_send(world, "MSET a 1 b 1\r\n");
+    struct session *second = client_sends(world, "MSET a 2 c 2\r\n");
+    struct session *third = client_sends(world, "MSET a 3 d 3\r\n");
+    succeed(world, "+OK\r\n");
+    struct session *fourth = client_sends(world, "MSET a 4 e 4\r\n");
+    struct session *fifth = client_sends(world, "MSET a 5 e 5\r\n");
+    fail_first(world, OUTCOME_NOREPLICAS, "");
+    assert_held(world, 0, "mset a 2 c 2;");
+    assert_held(world, 1, "mset a 3 d 3;");
+    fail_first(world, OUTCOME_NOREPLICAS, "");
+    succeed(world, "+OK\r\n");
+    assert_error(second, "-NOREPLICAS");
+    expect_from(world, third, "+OK\r\n");
+    fail_first(world, OUTCOME_INDOUBT, "");
+    assert_error(fourth, "-INDOUBT");
+    assert_error(fifth, "-INDOUBT");
+    assert_int_equal(world->held_count, 0);
+}
+
+static void a_slow_transaction_stops_holding_others_back(void **state) {
+    struct world *world = *state;
+    world_send(world, "MSET a 1 b 1\r\n");
+    front_close(world->front, client_sends(world, "MSET a 2 c 2\r\n"));
+    front_beat(world->front, instant_after_ms(world->now, 999));
+    assert_int_equal(world->held_count, 1);
+    front_beat(world->front, instant_after_ms(world->now, 1000));
+    assert_held(world, 1, "mset a 2 c 2;");
+    world->script_reply = "+OK\r\n";
+    world_release_all(world);
+    expect(world, "+OK\r\n");
+}
+
+static void only_commands_on_the_same_keys_wait_behind_an_mset(void **state) {
+    struct world *world = *state;
+    world_send(world, "MSET a 1 b 1\r\nGET b\r\nGET c\r\nMSET d 1 e 1\r\n");
+    assert_int_equal(world->held_count, 3);
+    succeed(world, "+OK\r\n");
+    assert_int_equal(world->held_count, 3);
+    world_release_all(world);
+    expect(world, "+OK\r\n$-1\r\n$-1\r\n+OK\r\n");
+}
+
+static void a_command_past_a_limit_is_written_in_pieces(void **state) {
+    struct world *world = *state;
+    world_send(world, "DEL a b c d e\r\n");
+    fail_first(world, OUTCOME_REFUSED, LIMIT_ERROR_TRANSACTION_MEMORY);
+    assert_held(world, 0, "del a b;");
+    succeed(world, ":2\r\n");
+    assert_held(world, 0, "del c d e;");
+    fail_first(world, OUTCOME_REFUSED, LIMIT_ERROR_TRANSACTION_MEMORY);
+    assert_true(world->last.flags & OPERATION_TOMBSTONE);
+    world_release(world, 0);
+    assert_held(world, 0, "del d e;");
+    succeed(world, ":1\r\n");
+    expect(world, ":3\r\n");
+
+    world_send(world, "MSET a 1 b 1 c 1 d 1\r\n");
+    fail_first(world, OUTCOME_REFUSED, LIMIT_ERROR_TRANSACTION_MEMORY);
+    succeed(world, "+OK\r\n");
+    fail_first(world, OUTCOME_NOREPLICAS, "");
+    expect(world, "-INDOUBT some of the keys were written and others were not\r\n");
+}
+
+static void a_deletion_without_a_read_quorum_writes_every_tombstone(void **state) {
+    struct world *world = *state;
+    world_send(world, "UNLINK a b\r\n");
+    fail_first(world, OUTCOME_NOQUORUM, "");
+    assert_held(world, 0, "mset a  b ;del a b;");
+    assert_true(world->last.flags & OPERATION_MAY_SKIP_READ);
+    succeed(world, "+OK\r\n:2\r\n");
+    expect(world, ":2\r\n");
+}
+
+static void a_barrier_splits_a_batch_and_other_commands_do_not(void **state) {
+    struct world *world = *state;
+    world_send(world, "MULTI\r\nINCR a\r\nCLIENT GETNAME\r\nBLPOP b 0\r\nDBSIZE\r\nINCR c\r\nINCR d\r\nEXEC\r\n");
+    (void)world_take(world);
+    assert_held(world, 0, "INCR a;BLPOP b 0;");
+    succeed(world, "*2\r\n:1\r\n*-1\r\n");
+    world_resume(world);
+    world_release(world, 0);
+    world_resume(world);
+    assert_held(world, 0, "INCR c;INCR d;");
+    fail_first(world, OUTCOME_REFUSED, "ERR no");
+    world_resume(world);
+    expect(world, "*6\r\n:1\r\n$-1\r\n*-1\r\n:0\r\n-ERR no\r\n-ERR no\r\n");
+}
+
+static void keys_are_written_separately_until_all_members_are_upgraded(void **state) {
+    struct world *world = *state;
+    world->protocol = PROTOCOL_WITH_REDO - 1;
+    world_send(world, "MSET a 1 b 1\r\nMULTI\r\nSET c 1\r\nSET d 1\r\nEXEC\r\nDEL e f\r\n");
+    assert_int_equal(world->held_count, 6);
+    world_release_all(world);
+}
+
+int main(void) {
+#define TEST(name) cmocka_unit_test_setup_teardown(name, upgraded, world_teardown)
+    const struct CMUnitTest tests[] = {
+        TEST(commands_that_waited_for_a_key_run_as_one_transaction),
+        TEST(each_exec_of_a_group_gets_its_own_replies),
+        TEST(members_of_a_failed_group_run_alone_unless_it_is_in_doubt),
+        TEST(a_slow_transaction_stops_holding_others_back),
+        TEST(only_commands_on_the_same_keys_wait_behind_an_mset),
+        TEST(a_command_past_a_limit_is_written_in_pieces),
+        TEST(a_deletion_without_a_read_quorum_writes_every_tombstone),
+        TEST(a_barrier_splits_a_batch_and_other_commands_do_not),
+        TEST(keys_are_written_separately_until_all_members_are_upgraded),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
