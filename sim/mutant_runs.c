@@ -14,6 +14,7 @@ enum trait {
     MANY_FLUSHES = 1 << 3,
     CALM = 1 << 4,
     LONG_TASKS = 1 << 5,
+    UPGRADE = 1 << 6,
 };
 
 #define MISSED_WRITES (FAULT_BIT(LOSS) | FAULT_BIT(PARTITION) | FAULT_BIT(CRASH))
@@ -55,7 +56,7 @@ static const struct mutant_run {
     [MUTANT_GROUP_IN_PIECES] = {1, TRANSACTIONS, 0, 0, 0},
     [MUTANT_HOLD_OUTLIVES_ITSELF] = {8, TRANSACTIONS, FAULT_BIT(STOP) | FAULT_BIT(SLOW), 3, 0},
     [MUTANT_RIDERS_TOLD_EARLY] = {8, ELEMENTS, FAULT_BIT(SLOW) | FAULT_BIT(LOSS), 3, MANY_FAULTS},
-    [MUTANT_MOVE_TAKES_FIRST] = {4, QUEUES, 0, 0, 0},
+    [MUTANT_MOVE_TAKES_FIRST] = {1, QUEUES, FAULT_BIT(LOSS) | FAULT_BIT(CRASH), 4, UPGRADE | MANY_FAULTS},
     [MUTANT_LIST_ANYWHERE] = {8, QUEUES, FAULT_BIT(SLOW), 3, STRICT},
     [MUTANT_TREES_KEPT_STALE] = {1, STRINGS, FAULT_BIT(STOP) | FAULT_BIT(CRASH), 3, 0},
     [MUTANT_TREES_KEPT_FROZEN] = {2, STRINGS, FAULT_BIT(STOP) | FAULT_BIT(CRASH), 3, 0},
@@ -112,7 +113,7 @@ static const struct mutant_run {
     [MUTANT_REDO_REUSES_DOTS] = {1, BANK, FAULT_BIT(PARTITION) | FAULT_BIT(PAUSE), 4, CALM},
     [MUTANT_REDO_RESTARTS] = {1, BANK, FAULT_BIT(STOP) | FAULT_BIT(PAUSE), 4, CALM},
     [MUTANT_REDO_IGNORES_CONDITION] = {1, BANK, FAULT_BIT(CRASH), 4, STRICT | CALM},
-    [MUTANT_FENCE_IGNORES_REDO] = {1, BANK, FAULT_BIT(LOSS) | FAULT_BIT(MEMORY), 4, CALM},
+    [MUTANT_FENCE_IGNORES_REDO] = {1, BANK, FAULT_BIT(CRASH) | FAULT_BIT(PAUSE), 4, CALM},
     [MUTANT_REPAIR_OVERWRITES] = {1, STRINGS, MISSED_WRITES, 3, 0},
 };
 
@@ -135,7 +136,7 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.draws_no_scenarios = true;
     run.has_outage = workload == OUTAGE;
     run.has_long_tasks = (row->traits & LONG_TASKS) != 0;
-    run.has_upgrade = workload == OLD_ELEMENTS;
+    run.has_upgrade = workload == OLD_ELEMENTS || (row->traits & UPGRADE) != 0;
     run.hashes = workload == ELEMENTS || workload == OLD_ELEMENTS ? HASHES_ALONE : HASHES_NONE;
     run.transactions = workload == TRANSACTIONS || workload == QUEUES ? TRANSACTIONS_SOME : TRANSACTIONS_NONE;
     run.queues = workload == QUEUES ? QUEUES_ALONE : QUEUES_NONE;

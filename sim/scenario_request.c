@@ -145,8 +145,6 @@ static void send_inline(struct scenario_request *request) {
 void scenario_request_send(struct scenario_request *request) {
     struct client *client = request->client;
     bool is_script = rng_chance(&client->rng, client->scenario.command_count > 1 ? 500000 : 100000);
-    /* Outside a script, MSET, DEL and a MULTI block of SETs are pipelines. */
-    is_script = is_script || history_of(request)->keys[client->scenario.commands[0].key].part == PART_MARKER;
     client->scenario.is_transaction = is_script || client->scenario.command_count > 1;
     for (uint32_t at = 0; at < client->scenario.command_count; at++) {
         world_trace(client->workload->world, "client %u sends %s%s", client->index, request->lines[at],

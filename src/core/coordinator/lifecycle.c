@@ -175,6 +175,20 @@ void request_start_passing_reads(struct shard *shard, struct view key) {
     }
 }
 
+void request_inspect(struct shard *shard, struct request *request) {
+    struct copy copy;
+    enum storage_status status = replica_load(shard, request->partition, request->operation.key, &copy);
+    request->state = REQUEST_APPLYING;
+    if (status == STORAGE_PENDING) {
+        request_await_disk(shard, request, WAIT_DISK);
+    } else if (status == STORAGE_FOUND || status == STORAGE_ABSENT) {
+        struct view object = status == STORAGE_FOUND ? copy.record.object_bytes : (struct view){0};
+        request_finish(shard, request, &(struct result){.outcome = OUTCOME_DONE, .object = object});
+    } else {
+        request_refuse(shard, request, VIEW("IOERR this node cannot read its copy of the key"));
+    }
+}
+
 void request_continue(struct shard *shard, struct request *request) {
     enum request_wait wait = request->wait;
     ENSURE(wait != WAIT_NONE);
@@ -189,6 +203,8 @@ void request_continue(struct shard *shard, struct request *request) {
         batch_continue_long(shard, request);
     } else if (wait == WAIT_DISK_FOR_HINTS) {
         commit_replace_missing(shard, request);
+    } else if (request->operation.kind == OPERATION_INSPECT) {
+        request_inspect(shard, request);
     } else if (request->operation.kind == OPERATION_MERGE) {
         merge_write_begin(shard, request);
     } else if (request->origin.kind == ORIGIN_ATOMIC_BATCH) {

@@ -16,6 +16,8 @@ void request_start_deferred(struct shard *shard);
 void request_start_passing_reads(struct shard *shard, struct view key);
 /* Continues a request whose `wait` is over. */
 void request_continue(struct shard *shard, struct request *request);
+/* Answers an OPERATION_INSPECT with this node's copy of the key, after waiting for the disk if necessary. */
+void request_inspect(struct shard *shard, struct request *request);
 /* Whether the client's own node coordinates. No other node has then been promised a time by which the request ends. */
 bool request_is_local(const struct request *request);
 

@@ -1,6 +1,7 @@
 #include "coordinator/router.h"
 
 #include "coordinator/coordinator.h"
+#include "coordinator/lifecycle.h"
 #include "coordinator/old_formats.h"
 #include "coordinator/router_choice.h"
 #include "front/front.h"
@@ -553,6 +554,8 @@ static void route_to_target(struct shard *shard, const struct operation *operati
         redo_log_serve(shard, operation, origin, partition);
     } else if (member_index_equal(target, shard->self) && node_reads_are_needed(operation)) {
         node_reads_answer(shard, operation, origin);
+    } else if (member_index_equal(target, shard->self) && (operation->flags & OPERATION_ON_CLOCK) == 0) {
+        request_inspect(shard, request_new(shard, operation, origin, partition));
     } else if (member_index_equal(target, shard->self)) {
         coordinator_inspect(shard, operation, origin, partition);
     } else if (hopped) {
