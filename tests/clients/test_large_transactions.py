@@ -116,7 +116,8 @@ def test_a_script_is_not_rerun_for_each_tree_node_of_another_coordinator():
         for kind, script in scripts.items():
             first = next(key for key in map(str, range(100)) if coordinator(key) is not coordinator(kind))
             before = int(coordinator(first).info()["gramme_collection_node_requests"])
-            assert same(pair, 0, [["EVAL", f"local last {script} return last", "2", first, kind]]) is not None
+            call = ["EVAL", f"local last {script} return last", "2", first, kind]
+            assert same(pair, coordinator(first).index, [call]) is not None
             assert 0 < int(coordinator(first).info()["gramme_collection_node_requests"]) - before < 100
 
 

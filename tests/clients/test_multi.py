@@ -84,7 +84,7 @@ def test_any_command_in_a_transaction(pair):
 
 def test_publish_counts_listeners(pair):
     publishers = [[["EVAL", "return redis.call('publish', 'news', 'x')", "0"]],
-                  [["EVAL", "redis.call('incr', KEYS[1]) return redis.call(ARGV[1], 'news', 'x')", "1", "n", "PUBLISH"]],
+                  [["EVAL", "redis.call('incr',KEYS[1]) return redis.call(ARGV[1], 'news', 'x')", "1", "n", "PUBLISH"]],
                   words("MULTI; INCR n; PUBLISH news x; PUBLISH nothing x; EXEC"),
                   [["MULTI"], ["EVAL", "return redis.call('PUBLISH', 'news', 'x')", "1", "n"], ["GET", "n"], ["EXEC"]]]
 
