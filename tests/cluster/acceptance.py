@@ -10,6 +10,8 @@ PAIRS (5) how often `slow_owner` compares, MOVES (100) how many `moves_killed` m
 KEYS how many keys `deletes` (100,000), `million_keys` and `ring_changes` (1,000,000), `wiped` (100,000) and
 `moves_killed` (20,000) have, RATE the operations a second of the two that change the members, JOBS (1,000,000) how long
 the queue of `backlog` is, KILLS (100) how often `all_killed` kills.
+FAULTS (200) is the number of faults in `bank`, which draws them from SEED. JOBS also replaces the number of jobs in
+`bullmq` (30,000), and in `sidekiq`, `rq` and `celery` (50,000).
 """
 
 import collections
@@ -25,6 +27,7 @@ import time
 
 from all_killed import all_killed
 from backlog import backlog
+from bank import bank
 from counters import counters
 from growing import growing
 from harness import ROOT, Cluster, ReplyError, encode, eventually, pipelined, replies, run_each
@@ -34,6 +37,9 @@ from links import LinkedCluster
 from test_always_on import have_one_entry_each
 from test_edited_disk import PERIOD_S, key, load, met_all, one_key_changed_and_one_removed, value
 from test_partitions import check, errors_of, figures, settle
+
+sys.path.append(os.path.join(ROOT, "tests", "clients"))
+import job_libraries  # noqa: E402
 
 
 def number_of(name, otherwise):
@@ -408,10 +414,43 @@ def all_killed_at_once():
     all_killed(number_of("KILLS", 100), number_of("SEED", 1))
 
 
+# --- transactions -----------------------------------------------------------------------------------------------------
+
+def bank_under_faults():
+    """Scripts and MULTI move money between slots while five nodes are killed, paused and restarted: the books agree."""
+    bank(number_of("FAULTS", 200), number_of("SEED", 1))
+
+
+def run_job_library(library, default_jobs):
+    jobs = number_of("JOBS", default_jobs)
+    job_libraries.run_library(library, jobs, emptied_jobs=jobs)
+
+
+def bullmq():
+    """BullMQ runs 30,000 jobs with 5 kB results while a node is killed, then drains and obliterates a full queue."""
+    run_job_library(job_libraries.BULLMQ, 30_000)
+
+
+def sidekiq():
+    """Sidekiq runs 50,000 jobs while a node is killed, then clears a queue of 50,000."""
+    run_job_library(job_libraries.SIDEKIQ, 50_000)
+
+
+def rq():
+    """RQ runs 50,000 jobs while a node is killed, then empties a queue of 50,000."""
+    run_job_library(job_libraries.RQ, 50_000)
+
+
+def celery():
+    """Celery runs 50,000 jobs while a node is killed, then purges a queue of 50,000."""
+    run_job_library(job_libraries.CELERY, 50_000)
+
+
 RUNS = {"availability": availability_under_faults, "deletes": deletes, "stopped_coordinator": stopped_coordinator,
         "million_keys": million_keys, "wiped": wiped, "slow_owner": slow_owner,
         "ring_changes": ring_changes, "moves_killed": moves_killed,
-        "counters": counters_under_faults, "backlog": long_queue, "all_killed": all_killed_at_once}
+        "counters": counters_under_faults, "backlog": long_queue, "all_killed": all_killed_at_once,
+        "bank": bank_under_faults, "bullmq": bullmq, "sidekiq": sidekiq, "rq": rq, "celery": celery}
 
 
 def main():
