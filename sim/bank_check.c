@@ -61,7 +61,8 @@ static bool check_pages(struct check *check, uint32_t index) {
     const struct bank_account *account = &bank->accounts[index];
     for (uint32_t page = 0; page < bank_page_count(account); page++) {
         int64_t sum = 0;
-        for (const struct bank_transfer *at = bank->transfers; at < bank->transfers + bank->transfer_count; at++) {
+        for (size_t nth = 0; nth < bank->transfer_count; nth++) {
+            const struct bank_transfer *at = &bank->transfers[nth];
             const bool is_on_page = at->legs[0].account == index && at->receipt / PAGE_RECEIPTS == page;
             sum += is_on_page && has_receipt(bank, at) ? at->legs[0].amount : 0;
         }
@@ -126,11 +127,11 @@ static bool explain(struct check *check, uint32_t account, int64_t error, const 
 static bool check_rest(struct check *check, uint32_t account) {
     const struct bank *bank = check->bank;
     const struct history *history = check->history;
-    const struct bank_transfer *end = bank->transfers + bank->transfer_count;
     const struct bank_transfer *candidates[CANDIDATES_MAX];
     uint32_t count = 0;
     int64_t error = bank->accounts[account].rest;
-    for (const struct bank_transfer *transfer = bank->transfers; transfer < end; transfer++) {
+    for (size_t i = 0; i < bank->transfer_count; i++) {
+        const struct bank_transfer *transfer = &bank->transfers[i];
         error -= has_receipt(bank, transfer) ? amount_at(transfer, account) : 0;
         if (amount_at(transfer, account) != 0 && count < CANDIDATES_MAX &&
             excuse_for_half_done(history, &history->operations[transfer->operation]) != EXCUSE_NONE) {
@@ -140,7 +141,8 @@ static bool check_rest(struct check *check, uint32_t account) {
     if (explain(check, account, error, candidates, count)) {
         return true;
     }
-    for (const struct bank_transfer *transfer = bank->transfers; transfer < end; transfer++) {
+    for (size_t i = 0; i < bank->transfer_count; i++) {
+        const struct bank_transfer *transfer = &bank->transfers[i];
         const struct op_record *operation = &history->operations[transfer->operation];
         if (error_if_torn(bank, transfer, account) == error) {
             return violate(check, bank->first_key + account, "transfer id %u of %.6f s is half done: this account %s",

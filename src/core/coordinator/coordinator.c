@@ -1,5 +1,6 @@
 #include "coordinator/coordinator.h"
 
+#include "coordinator/batch.h"
 #include "coordinator/commit.h"
 #include "coordinator/delegation.h"
 #include "coordinator/key_lock.h"
@@ -141,6 +142,32 @@ void coordinator_on_put_answer(struct shard *shard, const struct source *source,
 
 void coordinator_on_read_answer(struct shard *shard, const struct source *source, struct view body) {
     read_on_answer(shard, source, body);
+}
+
+/* The disk has read the key, or a version can be assigned now. */
+static void request_continue(struct shard *shard, struct request *request) {
+    enum request_wait wait = request->wait;
+    ENSURE(wait != WAIT_NONE);
+    request->wait = WAIT_NONE;
+    if (request->state == REQUEST_READING) {
+        read_continue(shard, request);
+    } else if (request->state == REQUEST_LOCKING) {
+        read_begin(shard, request);
+    } else if (request->state == REQUEST_PROPOSED) {
+        optimistic_confirm(shard, request);
+    } else if (request->write.length == WRITE_LONG_IN_TASK) {
+        batch_continue_long(shard, request);
+    } else if (wait == WAIT_DISK_FOR_HINTS) {
+        commit_replace_missing(shard, request);
+    } else if (request->operation.kind == OPERATION_INSPECT) {
+        request_inspect(shard, request);
+    } else if (request->operation.kind == OPERATION_MERGE) {
+        merge_write_begin(shard, request);
+    } else if (request->origin.kind == ORIGIN_ATOMIC_BATCH) {
+        shard->up.atomic_batch_continues(shard, request->origin.token, false);
+    } else {
+        batch_begin(shard, request);
+    }
 }
 
 void coordinator_on_loaded(struct shard *shard, uint64_t id) {

@@ -2,10 +2,8 @@
 
 #include "base/mutant.h"
 #include "coordinator/batch.h"
-#include "coordinator/commit.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/locks.h"
-#include "coordinator/merge_write.h"
 #include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
@@ -186,31 +184,6 @@ void request_inspect(struct shard *shard, struct request *request) {
         request_finish(shard, request, &(struct result){.outcome = OUTCOME_DONE, .object = object});
     } else {
         request_refuse(shard, request, VIEW("IOERR this node cannot read its copy of the key"));
-    }
-}
-
-void request_continue(struct shard *shard, struct request *request) {
-    enum request_wait wait = request->wait;
-    ENSURE(wait != WAIT_NONE);
-    request->wait = WAIT_NONE;
-    if (request->state == REQUEST_READING) {
-        read_continue(shard, request);
-    } else if (request->state == REQUEST_LOCKING) {
-        read_begin(shard, request);
-    } else if (request->state == REQUEST_PROPOSED) {
-        optimistic_confirm(shard, request);
-    } else if (request->write.length == WRITE_LONG_IN_TASK) {
-        batch_continue_long(shard, request);
-    } else if (wait == WAIT_DISK_FOR_HINTS) {
-        commit_replace_missing(shard, request);
-    } else if (request->operation.kind == OPERATION_INSPECT) {
-        request_inspect(shard, request);
-    } else if (request->operation.kind == OPERATION_MERGE) {
-        merge_write_begin(shard, request);
-    } else if (request->origin.kind == ORIGIN_ATOMIC_BATCH) {
-        shard->up.atomic_batch_continues(shard, request->origin.token, false);
-    } else {
-        batch_begin(shard, request);
     }
 }
 

@@ -14,8 +14,6 @@ void request_enter(struct shard *shard, struct request *request);
 void request_start_deferred(struct shard *shard);
 /* A transaction has locked the key. Starts the queued reads, which need not wait for it. */
 void request_start_passing_reads(struct shard *shard, struct view key);
-/* Continues a request whose `wait` is over. */
-void request_continue(struct shard *shard, struct request *request);
 /* Answers an OPERATION_INSPECT with this node's copy of the key, after waiting for the disk if necessary. */
 void request_inspect(struct shard *shard, struct request *request);
 /* Whether the client's own node coordinates. No other node has then been promised a time by which the request ends. */

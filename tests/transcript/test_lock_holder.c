@@ -1,0 +1,369 @@
+/* A coordinator locks keys for the transaction of another node, writes them, and ends the locks
+ * (coordinator/locks.h, transactions/atomic_batch.h). */
+#include "core_harness.h"
+
+#include "coordinator/coordinator.h"
+#include "links/lane.h"
+#include "shared/shard_state.h"
+#include "wire/group_message.h"
+
+static struct rig *with_two_keys(struct rig_options options) {
+    struct rig *rig = rig_new(options);
+    rig_key_beside(rig, "j", "k");
+    return rig;
+}
+
+/* ---- holding ---- */
+
+static void a_held_key_keeps_writes_waiting_and_no_reads(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    disk_holds(rig, "k", "b1=x");
+    peer_holds(rig, 'B', "k", 1);
+    says(rig, "B: read k");
+    answer(rig, 'B', "same");
+    says(rig, "B: held b1=x, next a1");
+    client(rig, "SET k v");
+    says_nothing(rig);
+    client_of(rig, 1, "GET k");
+    says(rig, "B: read k");
+    answer(rig, 'B', "same");
+    says(rig, "client 1: x");
+    peer_settles(rig, 'B', "leave k");
+    says(rig, "disk: write k aa1=v over b1", "B: put k aa1=v over b1, name what you keep", "B: result done",
+         "C: put k aa1=v over b1, name what you keep");
+    rig_free(rig);
+}
+
+static void settle_writes_with_the_stamp_that_hold_was_told(void **state) {
+    (void)state;
+    struct rig *rig = with_two_keys((struct rig_options){0});
+    peer_holds(rig, 'B', "k", 1);
+    answer(rig, 'B', "absent");
+    peer_holds(rig, 'B', "j", 1);
+    answer(rig, 'B', "absent");
+    says(rig, "B: read k", "B: held absent, next a1", "B: read j", "B: held absent, next aa1");
+    pass_ms(rig, 50);
+    peer_puts(rig, 'C', "k", "c1=later", 0); /* through another owner: as if it came behind the transaction */
+    disk_done(rig);
+    rig_forget(rig);
+    peer_settles(rig, 'B', "set k v", "leave j");
+    says(rig, "disk: write k a1=v & c1=later", "B: put k a1=v & c1=later", "C: put k a1=v & c1=later");
+    disk_done(rig);
+    answer(rig, 'B', "stored");
+    says(rig, "B: result done");
+    client(rig, "GET k");
+    answer(rig, 'B', "same");
+    says(rig, "B: read k", "client: later");
+    rig_free(rig);
+}
+
+static void settle_writes_several_keys_as_one(void **state) {
+    (void)state;
+    struct rig *rig = with_two_keys((struct rig_options){0});
+    peer_holds(rig, 'B', "k", 1);
+    answer(rig, 'B', "absent");
+    peer_holds(rig, 'B', "j", 1);
+    answer(rig, 'B', "absent");
+    rig_forget(rig);
+    pass_ms(rig, 50);
+    peer_settles(rig, 'B', "set k v", "set j w");
+    assert_int_equal(rig->last_time.value, rig->holds[1].stamp.time.value); /* not the present */
+    says(rig, "disk: write k a1=v", "disk: write j aa1=w", "B: group of put k a1=v and put j aa1=w",
+         "C: group of put k a1=v and put j aa1=w");
+    disk_done(rig);
+    answer(rig, 'C', "stored");
+    says_nothing(rig);
+    answer(rig, 'B', "stored");
+    says_nothing(rig);
+    answer(rig, 'B', "stored");
+    says(rig, "B: result done");
+    rig_free(rig);
+}
+
+static void settle_waits_until_all_keys_are_at_hand(void **state) {
+    (void)state;
+    struct rig *rig = with_two_keys((struct rig_options){0});
+    peer_holds(rig, 'B', "k", 1);
+    answer(rig, 'B', "absent");
+    peer_holds(rig, 'B', "j", 1);
+    answer(rig, 'B', "absent");
+    rig_forget(rig);
+    disk_slow(rig, "j");
+    peer_settles(rig, 'B', "set k v", "set j w");
+    says(rig, "disk: read j");
+    disk_found(rig, "j");
+    says(rig, "disk: write k a1=v", "disk: write j aa1=w", "B: group of put k a1=v and put j aa1=w",
+         "C: group of put k a1=v and put j aa1=w");
+    rig_free(rig);
+}
+
+/* C was asked when the keys were read, and never answered. */
+static void settle_that_waits_goes_on_without_an_owner_that_is_lost(void **state) {
+    (void)state;
+    struct rig *rig = with_two_keys((struct rig_options){0});
+    peer_holds(rig, 'B', "k", 1);
+    peer_holds(rig, 'B', "j", 1);
+    pass_ms(rig, 3);
+    says(rig, "B: read k", "B: read j", "C: read k", "C: read j");
+    answer(rig, 'B', "absent");
+    answer(rig, 'B', "absent");
+    disk_slow(rig, "j");
+    peer_settles(rig, 'B', "set k v", "set j w");
+    rig_forget(rig);
+    peer_dies(rig, 'C');
+    says_nothing(rig);
+    disk_found(rig, "j");
+    says(rig, "disk: write k a1=v", "disk: write j aa1=w", "B: group of put k a1=v and put j aa1=w");
+    disk_done(rig);
+    answer(rig, 'B', "stored");
+    answer(rig, 'B', "stored");
+    says(rig, "B: result done");
+    rig_free(rig);
+}
+
+static void settle_that_waits_too_long_writes_nothing(void **state) {
+    (void)state;
+    struct rig *rig = with_two_keys((struct rig_options){0});
+    peer_holds(rig, 'B', "k", 1);
+    answer(rig, 'B', "absent");
+    peer_holds(rig, 'B', "j", 1);
+    answer(rig, 'B', "absent");
+    disk_slow(rig, "j");
+    peer_settles(rig, 'B', "set k v", "set j w");
+    rig_forget(rig);
+    pass_ms(rig, 999);
+    says_nothing(rig);
+    pass_ms(rig, 1);
+    says(rig, "B: result noreplicas");
+    disk_found(rig, "j");
+    says_nothing(rig);
+    rig_free(rig);
+}
+
+/* ---- the end of a hold ---- */
+
+/* B holds k. */
+static struct rig *with_hold(struct rig_options options) {
+    struct rig *rig = rig_new(options);
+    peer_holds(rig, 'B', "k", 1);
+    answer(rig, 'B', "absent");
+    says(rig, "B: read k", "B: held absent, next a1");
+    return rig;
+}
+
+static void a_hold_ends_with_its_askers_link(void **state) {
+    (void)state;
+    struct rig *rig = with_hold((struct rig_options){0});
+    client(rig, "SET k v");
+    says_nothing(rig);
+    peer_dies(rig, 'B');
+    says_nothing(rig); /* a keeper may yet send the transaction's delta */
+    pass_ms(rig, 300);
+    says(rig, "disk: write k aa1=v", "C: put k aa1=v, name what you keep");
+    peer_returns(rig, 'B');
+    pass_ms(rig, 100);
+    rig_forget(rig);
+    peer_settles(rig, 'B', "set k w");
+    says(rig, "B: result unchanged");
+    rig_free(rig);
+}
+
+/* It would keep everybody waiting for nobody. */
+static void a_key_is_not_held_for_who_is_gone(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    peer_holds(rig, 'C', "k", 1);
+    says(rig, "B: read k");
+    client(rig, "SET k v");
+    peer_dies(rig, 'C');
+    says_nothing(rig);
+    answer(rig, 'B', "absent");
+    says(rig, "disk: write k a1=v", "B: put k a1=v, name what you keep");
+    rig_free(rig);
+}
+
+static void a_hold_ends_at_its_deadline(void **state) {
+    (void)state;
+    struct rig *rig = with_hold((struct rig_options){0});
+    pass_ms(rig, 999);
+    client(rig, "SET k v");
+    says_nothing(rig);
+    pass_ms(rig, 1);
+    says(rig, "disk: write k aa1=v", "B: put k aa1=v, name what you keep", "C: put k aa1=v, name what you keep");
+    peer_settles(rig, 'B', "set k w");
+    says(rig, "B: result unchanged");
+    rig_free(rig);
+}
+
+static void nothing_is_written_after_a_flush(void **state) {
+    (void)state;
+    struct rig *rig = with_hold((struct rig_options){0});
+    peer_questions(rig, 'C', QUESTION_FLUSH_DO, 0);
+    rig_forget(rig);
+    peer_settles(rig, 'B', "set k w");
+    says(rig, "B: result unchanged");
+    rig_free(rig);
+}
+
+/* B holds k, a flush is held, and B holds j too: their stamps lie on both sides of the floor. */
+static void a_flush_does_not_part_what_is_written_together(void **state) {
+    (void)state;
+    struct rig *rig = with_two_keys((struct rig_options){0});
+    peer_holds(rig, 'B', "k", 1);
+    answer(rig, 'B', "absent");
+    peer_questions(rig, 'C', QUESTION_FLUSH_ASK, 0);
+    peer_questions(rig, 'C', QUESTION_FLUSH_HOLD, 0);
+    peer_holds(rig, 'B', "j", 1);
+    answer(rig, 'B', "absent");
+    rig_forget(rig);
+    peer_settles(rig, 'B', "set k v", "set j w");
+    says(rig, "B: result unchanged");
+
+    peer_holds(rig, 'B', "k", 1); /* anew: both are later than the floor */
+    answer(rig, 'B', "absent");
+    peer_holds(rig, 'B', "j", 1);
+    answer(rig, 'B', "absent");
+    rig_forget(rig);
+    peer_settles(rig, 'B', "set k v", "set j w");
+    says(rig, "disk: write k aaa1=v", "disk: write j aaaa1=w", "B: group of put k aaa1=v and put j aaaa1=w",
+         "C: group of put k aaa1=v and put j aaaa1=w");
+    rig_free(rig);
+}
+
+/* Both were held before the flush: the transaction was, too. */
+static void what_lies_below_a_floor_as_a_whole_is_written(void **state) {
+    (void)state;
+    struct rig *rig = with_two_keys((struct rig_options){0});
+    peer_holds(rig, 'B', "k", 1);
+    answer(rig, 'B', "absent");
+    peer_holds(rig, 'B', "j", 1);
+    answer(rig, 'B', "absent");
+    pass_ms(rig, 1);
+    peer_questions(rig, 'C', QUESTION_FLUSH_ASK, 0);
+    rig_forget(rig);
+    peer_settles(rig, 'B', "set k v", "set j w");
+    says_nothing(rig); /* where the floor will lie is not known yet */
+    peer_questions(rig, 'C', QUESTION_FLUSH_HOLD, 0);
+    says(rig, "disk: write k a1=v", "disk: write j aa1=w", "B: group of put k a1=v and put j aa1=w",
+         "C: group of put k a1=v and put j aa1=w", "C: reply to flush hold +0");
+    rig_free(rig);
+}
+
+/* The transaction has seen its first stamp, and the second would stand over what was made of that. */
+static void nothing_is_written_once_a_set_has_stamped_again(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    disk_holds(rig, "k", "c1=x");
+    peer_holds(rig, 'B', "k", 1);
+    answer(rig, 'B', "same");
+    says(rig, "B: read k", "B: held c1=x, next a1");
+    peer_puts(rig, 'C', "k", "c2=x over b1", 0);
+    disk_done(rig);
+    rig_forget(rig);
+    peer_settles(rig, 'B', "append k y");
+    says(rig, "B: result unchanged");
+    rig_free(rig);
+}
+
+/* Others may have taken it for dead, and held the key since. */
+static void nothing_is_written_after_the_holder_stood_still(void **state) {
+    (void)state;
+    struct rig *rig = with_hold((struct rig_options){0});
+    pause_ms(rig, 300);
+    peer_settles(rig, 'B', "set k w");
+    says(rig, "B: result unchanged");
+    rig_free(rig);
+
+    rig = with_hold((struct rig_options){0});
+    pause_ms(rig, 300);
+    pass_ms(rig, 0);
+    rig_forget(rig);
+    peer_settles(rig, 'B', "set k w"); /* it runs again, and has slept all the same */
+    says(rig, "B: result unchanged");
+    rig_free(rig);
+}
+
+static void nothing_is_written_once_the_first_owner_is_back(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){.self = 1});
+    peer_dies(rig, 'A');
+    peer_holds(rig, 'C', "k", 1);
+    answer(rig, 'C', "absent");
+    says(rig, "C: read k", "C: held absent, next a1");
+    rig->is_away[0] = false;
+    peer_dials(rig, 'A');
+    rig_forget(rig);
+    peer_settles(rig, 'C', "set k w");
+    says(rig, "C: result unchanged");
+    rig_free(rig);
+}
+
+/* ---- who waits ---- */
+
+static void only_who_is_older_waits_or_who_holds_nothing_else(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    peer_holds(rig, 'B', "k", 50);
+    answer(rig, 'B', "absent");
+    rig_forget(rig);
+    peer_holds(rig, 'C', "k", 51);
+    says(rig, "C: result unchanged");
+    peer_holds(rig, 'C', "k", 50);
+    says(rig, "C: result unchanged"); /* neither is older */
+    peer_holds(rig, 'C', "k", 49);
+    says_nothing(rig);
+    peer_holds_alone(rig, 'C', "k", 99);
+    says_nothing(rig);
+    peer_settles(rig, 'B', "leave k");
+    says(rig, "B: read k", "B: result done");
+    answer(rig, 'B', "absent");
+    says(rig, "C: held absent, next aa1");
+    peer_settles(rig, 'C', "leave k");
+    says(rig, "B: read k", "C: result done");
+    answer(rig, 'B', "absent");
+    says(rig, "C: held absent, next aaa1");
+    rig_free(rig);
+}
+
+static void a_hold_waits_for_a_set_that_is_between_its_stamps(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    client(rig, "SET k v");
+    rig_forget(rig);
+    peer_holds(rig, 'B', "k", 1);
+    says(rig, "B: read k");
+    answer_nth(rig, 'B', 1, "same");
+    says_nothing(rig);
+    answer_nth(rig, 'B', 0, "stored, keeps b1");
+    says(rig, "disk: write k a2=v over b1", "B: put k a2=v over b1", "C: put k a2=v over b1");
+    disk_done(rig);
+    answer(rig, 'B', "stored");
+    says(rig, "B: read k", "client: OK");
+    answer(rig, 'B', "same");
+    says(rig, "B: held a2=v over b1, next a3");
+    rig_free(rig);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_held_key_keeps_writes_waiting_and_no_reads),
+        cmocka_unit_test(settle_writes_with_the_stamp_that_hold_was_told),
+        cmocka_unit_test(settle_writes_several_keys_as_one),
+        cmocka_unit_test(settle_waits_until_all_keys_are_at_hand),
+        cmocka_unit_test(settle_that_waits_goes_on_without_an_owner_that_is_lost),
+        cmocka_unit_test(settle_that_waits_too_long_writes_nothing),
+        cmocka_unit_test(a_hold_ends_with_its_askers_link),
+        cmocka_unit_test(a_key_is_not_held_for_who_is_gone),
+        cmocka_unit_test(a_hold_ends_at_its_deadline),
+        cmocka_unit_test(nothing_is_written_after_a_flush),
+        cmocka_unit_test(a_flush_does_not_part_what_is_written_together),
+        cmocka_unit_test(what_lies_below_a_floor_as_a_whole_is_written),
+        cmocka_unit_test(nothing_is_written_once_a_set_has_stamped_again),
+        cmocka_unit_test(nothing_is_written_after_the_holder_stood_still),
+        cmocka_unit_test(nothing_is_written_once_the_first_owner_is_back),
+        cmocka_unit_test(only_who_is_older_waits_or_who_holds_nothing_else),
+        cmocka_unit_test(a_hold_waits_for_a_set_that_is_between_its_stamps),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
