@@ -48,15 +48,12 @@ void locked_nodes_take(struct locked_nodes *nodes, struct view answer, struct ar
     struct reader reader = reader_of(arena_copy(arena, answer));
     struct fetched_node node = {0};
     nodes->bytes += answer.size;
-    nodes->last_count = 0;
-    nodes->used_count = 0;
     while (node_answer_next(&reader, &node.id, &node.bytes)) {
         if (2 * nodes->count >= nodes->slot_count) {
             grow(nodes, arena);
         }
         *slot_of(nodes, node.id) = node;
         nodes->count++;
-        nodes->last_count++;
         nodes->largest_bytes = node.bytes.size > nodes->largest_bytes ? node.bytes.size : nodes->largest_bytes;
     }
 }
@@ -105,11 +102,16 @@ static void write_neighbours(struct buffer *request, const struct locked_nodes *
     }
 }
 
-void locked_nodes_note_miss(struct locked_nodes *nodes, uint32_t attempts) {
-    enum { USEFUL_SHARE = 4 };
-    if (attempts == 0 && nodes->used_count * USEFUL_SHARE < nodes->last_count) {
-        nodes->requests = 0;
-    }
+/* An operation that keeps missing is applied again each time, so it reads ahead whether that has helped or not.
+ * Otherwise a run fetches at most a few nodes for each that it uses, which keeps its cost linear. */
+static size_t count_ahead(const struct locked_nodes *nodes) {
+    enum { FETCHED_PER_USED = 8 };
+    size_t for_operation = tree_nodes_read_ahead(nodes->attempts, nodes->largest_bytes);
+    size_t for_run = tree_nodes_read_ahead(nodes->requests, nodes->largest_bytes);
+    size_t earned = nodes->used_count * FETCHED_PER_USED;
+    size_t left = earned > nodes->count ? earned - nodes->count : 0;
+    for_run = for_run < left ? for_run : left;
+    return for_operation > for_run ? for_operation : for_run;
 }
 
 static void write_ids(struct shard *shard, struct locked_nodes *nodes, struct buffer *request) {
@@ -120,7 +122,8 @@ static void write_ids(struct shard *shard, struct locked_nodes *nodes, struct bu
             node_request_add(request, ids[i]);
         }
     }
-    size_t ahead = tree_nodes_read_ahead(nodes->requests++, nodes->largest_bytes);
+    size_t ahead = count_ahead(nodes);
+    nodes->requests++;
     struct orset_header header;
     if (ahead > 0 && count > 0 && nodes->bytes < shard->load.budget.transaction_bytes / 4 &&
         orset_header_decode(nodes->part->bytes, &shard->scratch, &header)) {

@@ -3,8 +3,8 @@
  * it wants, and is applied again when the lock holder has sent them.
  *
  * A script that pops one item after the other needs one leaf after the other. So later requests also ask for more and
- * more nodes with neighbouring ids, for as long as the script uses them. Those are the next leaves of a list or a
- * stream.
+ * more nodes with neighbouring ids, in proportion to the nodes that the script has used. Those are the next leaves
+ * of a list or a stream.
  *
  * Repair can change the tree under the lock. A node then no longer matches its parent, and the transaction restarts. */
 #ifndef GRAMME_CORE_TRANSACTIONS_LOCKED_NODES_H
@@ -29,9 +29,9 @@ struct locked_nodes {
     size_t count;
     size_t bytes;
     size_t largest_bytes;
-    uint32_t last_count;  /* nodes in the latest answer */
-    uint32_t used_count;  /* nodes that were used for the first time since that answer */
-    uint32_t requests;    /* since reading ahead was last of no use */
+    size_t used_count; /* of the fetched nodes */
+    uint32_t requests;
+    uint32_t attempts;    /* earlier misses of the present operation; the run sets this */
     struct buffer wanted; /* uint64_t ids of the nodes that were missed */
 };
 
@@ -40,8 +40,6 @@ void locked_nodes_release(struct locked_nodes *nodes);
 /* The store lends a node only until the end of the step, so a node from there is copied to the arena. */
 enum forest_status locked_nodes_load(struct shard *shard, struct locked_nodes *nodes, struct tree_node_id id,
                                      struct arena *arena, struct view *ret_node);
-/* An operation has missed nodes, after `attempts` earlier misses. */
-void locked_nodes_note_miss(struct locked_nodes *nodes, uint32_t attempts);
 /* The request for the missed nodes, in scratch memory. If the run has found damage instead, the request has no ids, and
  * asks the lock holder to look for it. */
 struct operation locked_nodes_request(struct shard *shard, struct locked_nodes *nodes, struct node_id holder,

@@ -123,7 +123,7 @@ static void want_nodes(void *self, struct scripting_key *key, uint32_t attempts)
     struct used_key *used = used_key_of(key);
     used->is_damaged = orset_status(used->trees.failed) != FOREST_WAITING;
     used->trees.failed = NULL;
-    locked_nodes_note_miss(&used->nodes, attempts);
+    used->nodes.attempts = attempts;
     used->next_missing = run->missing;
     run->missing = used;
 }
