@@ -98,9 +98,6 @@ static const char *apply_fields(struct reader steps, struct view before, struct 
     while (read_step(&steps, &step)) {
         run_step(&step, ret_value->data, blob_view(ret_value), told);
     }
-    if (size > 0 && view_equal(blob_view(ret_value), before)) {
-        blob_give(blobs, ret_value);
-    }
     return NULL;
 }
 

@@ -126,7 +126,10 @@ static enum merge_progress progress_of(const struct orset *set, const struct obj
     const struct orset_state *own = &set->header.state;
     bool is_paused = result->paused_at.size > 0;
     if (incoming->collection != NULL && incoming->collection->form == PART_UPDATE) {
-        return is_paused ? MERGE_BEHIND : MERGE_COMPLETE;
+        /* A redo record sends its delta until it is acknowledged, and the merge would pause at the same key each time.
+         */
+        bool has_it = is_paused && update->applied.count > 0 && dot_set_covers(own->context, update->applied);
+        return is_paused && !has_it ? MERGE_BEHIND : MERGE_COMPLETE;
     }
     if (!orset_has_applied(set, &update->state) && !MUTANT(HEADER_IS_COLLECTION)) {
         return MERGE_BEHIND;

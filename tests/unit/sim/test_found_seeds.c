@@ -51,10 +51,25 @@ static void seeds_that_found_bugs_in_collections_pass(void **state) {
     }
 }
 
+/* A replica refused a replayed delta that it had already, because merging it took more than one step. */
+static void seeds_that_found_bugs_in_commits_pass(void **state) {
+    static const uint64_t found[] = {81000053};
+    (void)state;
+    for (size_t index = 0; index < sizeof(found) / sizeof(found[0]); index++) {
+        const struct run_options options = {.seed = found[index],
+                                            .client_count = 8,
+                                            .operations_per_s = 100,
+                                            .time_ns = 2 * TEN_SECONDS_NS,
+                                            .bank = BANK_SOME};
+        assert_true(live(&options).passed);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(seeds_that_found_bugs_in_upgrades_pass),
         cmocka_unit_test(seeds_that_found_bugs_in_collections_pass),
+        cmocka_unit_test(seeds_that_found_bugs_in_commits_pass),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
