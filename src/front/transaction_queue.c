@@ -12,6 +12,7 @@ enum {
     RUNNING_WEIGHT_MAX = 4 * GROUP_WEIGHT_MAX,
     CROWDED_BYTES = 1024 * 1024,
     KEYS_PER_DEADLINE = 8192, /* a group holds others back for one deadline, and another for so many keys */
+    WAITING_DEADLINES_MAX = 2,
 };
 
 /* Keys with equal hashes count as one, which at worst delays a transaction. */
@@ -32,6 +33,7 @@ struct transaction_class {
 struct queued_transaction {
     struct list_node link;
     uint64_t token;
+    struct instant waits_until; /* for other users of its keys */
     struct transaction_class class;
     struct blob operation; /* encoded; empty unless it may have to be submitted later */
     struct blob keys;      /* pointers to struct queue_key */
@@ -303,8 +305,8 @@ static void start_group(struct front *front, struct group *group) {
 
 /* ---- waiting ---- */
 
-static bool may_start(const struct queued_transaction *transaction, uint64_t scan) {
-    for (uint32_t i = 0; i < transaction->key_count; i++) {
+static bool may_start(const struct queued_transaction *transaction, uint64_t scan, struct instant now) {
+    for (uint32_t i = 0; i < transaction->key_count && now.ns < transaction->waits_until.ns; i++) {
         const struct queue_key *key = keys_of(transaction)[i];
         if (key->running_users > 0 || key->mark == scan) {
             return false;
@@ -322,14 +324,14 @@ static bool may_join(const struct group *group, const struct queued_transaction 
 }
 
 /* Takes the first transaction that can start, and all that can join it. Returns NULL if there is none. */
-static struct group *take_next_group(struct transaction_queue *queue) {
+static struct group *take_next_group(struct transaction_queue *queue, struct instant now) {
     const uint64_t scan = ++queue->next_mark;
     struct group *group = NULL;
     struct list_node *next;
     for (struct list_node *node = list_first(&queue->waiting); node != NULL; node = next) {
         struct queued_transaction *transaction = transaction_of(node);
         next = list_next(&queue->waiting, node);
-        if ((group == NULL || may_join(group, transaction)) && may_start(transaction, scan)) {
+        if ((group == NULL || may_join(group, transaction)) && may_start(transaction, scan, now)) {
             group = group != NULL ? group : group_new(queue);
             list_remove(node);
             queue->waiting_bytes -= transaction->operation.size;
@@ -357,7 +359,7 @@ static void start_waiting(struct front *front) {
             group = group_new(queue);
             group_add(group, transaction_of(retry));
         } else {
-            group = queue->running_weight < RUNNING_WEIGHT_MAX ? take_next_group(queue) : NULL;
+            group = queue->running_weight < RUNNING_WEIGHT_MAX ? take_next_group(queue, front->now) : NULL;
             queue->needs_scan = group != NULL;
         }
         if (group != NULL) {
@@ -385,6 +387,8 @@ void transaction_queue_submit(struct front *front, const struct operation *opera
     operation_encode(&encoded, operation);
     transaction->operation = blob_copy(&front->blobs, buffer_view(&encoded));
     buffer_release(&encoded);
+    transaction->waits_until =
+        instant_after_ms(front->now, WAITING_DEADLINES_MAX * (uint64_t)front->options.deadline_ms);
     queue->waiting_bytes += transaction->operation.size;
     list_push_back(&queue->waiting, &transaction->link);
 }

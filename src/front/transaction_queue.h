@@ -12,7 +12,8 @@
  *
  * Invariants:
  * - A transaction gets the result that it could have had alone. Only INDOUBT is shared with the rest of its group.
- * - No transaction passes an earlier one with a common key, so none starves.
+ * - No transaction passes an earlier one with a common key, so none starves. After two deadlines it stops waiting for
+ *   those, so a key that stays locked does not make its clients time out one after the other.
  * - Isolation does not depend on this queue. A group that takes too long simply stops holding others back. */
 #ifndef GRAMME_FRONT_TRANSACTION_QUEUE_H
 #define GRAMME_FRONT_TRANSACTION_QUEUE_H

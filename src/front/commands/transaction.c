@@ -85,7 +85,8 @@ static void finish_segment(struct answer *answer) {
     }
     struct view reply = answer->result->outcome == OUTCOME_DONE ? report_strip(answer) : (struct view){0};
     bool has_run = view_starts_with(reply, VIEW("*")) && !view_starts_with(reply, VIEW("*-1"));
-    session->database = has_run ? segment->database : session->database;
+    /* If the batch goes on, its later commands are meant for the selected database even though this segment failed. */
+    session->database = has_run || session->batch->is_running ? segment->database : session->database;
     if (has_run && !segment->is_whole_batch) {
         buffer_append_view(&segment->replies, replies_of_array(reply));
         begin_batch(answer->front, session, answer->reply);

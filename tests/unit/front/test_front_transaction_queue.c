@@ -1,6 +1,7 @@
 /* MSET, DEL and pipelines in MULTI once all members are upgraded: what is submitted, and what clients are told. */
 #include "front_world.h"
 
+#include "ring/database.h"
 #include "wire/limit_errors.h"
 #include "wire/message.h"
 
@@ -182,6 +183,41 @@ static void keys_are_written_separately_until_all_members_are_upgraded(void **st
     world_release_all(world);
 }
 
+static void a_failed_segment_still_selects_its_database(void **state) {
+    struct world *world = *state;
+    world_send(world, "MULTI\r\nDBSIZE\r\nSELECT 1\r\nSET a 1\r\nDBSIZE\r\nDEL b\r\nEXEC\r\n");
+    world_resume(world);
+    world_release(world, 0);
+    world_resume(world);
+    assert_held(world, 0, "SELECT 1;SET a 1;");
+    fail_first(world, OUTCOME_BUSY, "");
+    world_resume(world);
+    world_release(world, 0);
+    world_resume(world);
+    struct reader reader = reader_of(buffer_view(&world->held[0].bytes));
+    struct operation deletion;
+    assert_true(operation_decode(&reader, &deletion));
+    assert_int_equal(database_of_key(deletion.key), 1);
+    world_release_all(world);
+}
+
+/* An MSET and an EXEC cannot share a group, so each of these would wait one deadline longer than the one before. */
+static void no_transaction_waits_for_more_than_two_deadlines(void **state) {
+    struct world *world = *state;
+    for (int i = 0; i < 5; i++) {
+        (void)client_sends(world, "MSET a 1 b 1\r\n");
+        (void)client_sends(world, "MULTI\r\nINCR a\r\nINCR b\r\nEXEC\r\n");
+    }
+    const struct instant began = world->now;
+    front_beat(world->front, instant_after_ms(began, 1000));
+    assert_int_equal(world->held_count, 2);
+    front_beat(world->front, instant_after_ms(began, 2000));
+    assert_held(world, 2, "mset a 1 b 1;mset a 1 b 1;mset a 1 b 1;mset a 1 b 1;");
+    assert_int_equal(world->held_count, 4);
+    world->outcome = OUTCOME_INDOUBT;
+    world_release_all(world);
+}
+
 int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, upgraded, world_teardown)
     const struct CMUnitTest tests[] = {
@@ -194,6 +230,8 @@ int main(void) {
         TEST(a_deletion_without_a_read_quorum_writes_every_tombstone),
         TEST(a_barrier_splits_a_batch_and_other_commands_do_not),
         TEST(keys_are_written_separately_until_all_members_are_upgraded),
+        TEST(a_failed_segment_still_selects_its_database),
+        TEST(no_transaction_waits_for_more_than_two_deadlines),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
