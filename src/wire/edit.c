@@ -221,6 +221,10 @@ uint16_t edit_protocol(struct view edit) {
     return is_later ? PROTOCOL_WITH_ELEMENTS : PROTOCOL_WITH_EDITS;
 }
 
+bool edit_is_of_bits(struct view edit) {
+    return edit.size > 0 && edit.data[0] == EDIT_FIELDS;
+}
+
 const char *edit_apply(struct view edit, const struct view *before, struct blobs *blobs, struct blob *ret_value,
                        struct buffer *told) {
     struct reader reader = reader_of(edit);

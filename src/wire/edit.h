@@ -35,6 +35,8 @@ void edit_write_log(struct buffer *edit, const struct hyperloglog *log);
 
 /* What all members must speak before it is sent: who speaks less does not know its kind. */
 uint16_t edit_protocol(struct view edit);
+/* Whether the edit is a SETBIT or a BITFIELD. */
+bool edit_is_of_bits(struct view edit);
 
 /* Makes the new value, and appends what is told of it. `before` is NULL where there is no value. Returns NULL, or the
  * whole error line why nothing was made. No value is made, and `ret_value` is empty, where there is nothing to change.

@@ -50,6 +50,10 @@ struct redo_entry {
     struct view delta;            /* an encoded object that any replica can merge */
 };
 
+static inline uint64_t redo_id_hash(struct redo_id id) {
+    return hash64(view_of(&id, sizeof(id)), 0);
+}
+
 static inline bool redo_id_equal(struct redo_id a, struct redo_id b) {
     return a.run == b.run && a.number == b.number;
 }

@@ -11,6 +11,7 @@
 #include "version/object_codec.h"
 #include "wire/exchange_message.h"
 #include "wire/fence_message.h"
+#include "wire/edit.h"
 #include "wire/group_message.h"
 #include "wire/missed_message.h"
 #include "wire/moving_message.h"
@@ -594,6 +595,7 @@ static const struct {
     {"set", OPERATION_PUT, OPERATION_PLAIN},
     {"append", OPERATION_PUT, OPERATION_SPLICE},
     {"setnx", OPERATION_PUT, OPERATION_PLAIN | OPERATION_IF_ABSENT | OPERATION_RETURN_OLD},
+    {"set-bit-1", OPERATION_PUT, OPERATION_EDIT},
     {"put", OPERATION_PUT, 0},
     {"del", OPERATION_PUT, OPERATION_PLAIN | OPERATION_TOMBSTONE | OPERATION_IF_PRESENT},
     {"expire", OPERATION_EXPIRE, 0},
@@ -617,6 +619,13 @@ static struct operation operation_of(struct rig *rig, const char *text) {
         operation.offset = (operation.flags & OPERATION_SPLICE) != 0 ? OPERATION_AT_END : 0;
         if (operation.kind == OPERATION_PUT && words == 3) {
             operation.value = expand_bytes(&rig->notation.arena, view_of_string(argument));
+        } else if (operation.flags == OPERATION_EDIT) {
+            struct buffer edit = {0};
+            edit_write_fields(&edit);
+            edit_write_step(&edit,
+                            &(struct field_step){.verb = FIELD_SET, .field = {.offset = 1, .width = 1}, .number = 1});
+            operation.value = arena_copy(&rig->notation.arena, buffer_view(&edit));
+            buffer_release(&edit);
         } else if (operation.kind == OPERATION_RESTORE) {
             operation.value = notation_object_bytes(&rig->notation, text + rest);
         } else if (operation.kind == OPERATION_EXPIRE) {

@@ -123,6 +123,30 @@ static void a_transaction_that_is_in_doubt_is_still_finished(void **state) {
     rig_free(rig);
 }
 
+static void a_failed_settle_does_not_wait_for_slower_ones(void **state) {
+    (void)state;
+    struct rig *rig = with_record_sent();
+    disk_done(rig);
+    answer(rig, 'B', "done");
+    answer(rig, 'B', "stored");
+    rig_forget(rig);
+    answer(rig, 'B', "unchanged"); /* k is still waiting for the disk */
+    says(rig, "B: operation merge j, hopped");
+    rig_free(rig);
+}
+
+static void no_record_is_stored_when_the_locks_are_about_to_expire(void **state) {
+    (void)state;
+    struct rig *rig = with_two_partitions();
+    client(rig, "EVAL return(redis.call('append',KEYS[1],'y')+redis.call('append',KEYS[2],'w')) 2 k j");
+    answer(rig, 'B', "absent");
+    pass_ms(rig, 3950);
+    rig_forget(rig);
+    answer(rig, 'B', "held b1=v, next b2");
+    says(rig, "B: operation settle j as it is, hopped", "client: -BUSY timed out...");
+    rig_free(rig);
+}
+
 /* ---- a keeper ---- */
 
 static void send_operation(struct rig *rig, struct fake_link *link, const struct operation *operation) {
@@ -511,6 +535,8 @@ int main(void) {
         cmocka_unit_test(a_merge_leaves_the_lock_of_a_batch_that_waits_for_the_disk),
         cmocka_unit_test(a_replay_keeps_the_source_if_the_destination_was_never_written),
         cmocka_unit_test(a_replay_deletes_the_source_if_the_destination_was_written),
+        cmocka_unit_test(a_failed_settle_does_not_wait_for_slower_ones),
+        cmocka_unit_test(no_record_is_stored_when_the_locks_are_about_to_expire),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -163,6 +163,11 @@ static struct result evaluate_put(const struct object *object, const struct oper
     if (has(operation, OPERATION_EDIT)) {
         const char *error =
             edit_apply(bytes, shown == NULL ? NULL : &shown->bytes, env->blobs, &effect->computed, env->reply);
+        /* Release 0.2.0 writes bits that were set already, and its transactions expect their lock holders to. */
+        if (error == NULL && shown != NULL && !env->is_replay && edit_is_of_bits(bytes) &&
+            view_equal(blob_view(&effect->computed), shown->bytes)) {
+            blob_give(env->blobs, &effect->computed);
+        }
         if (error != NULL || effect->computed.data == NULL) {
             return error != NULL ? refused(error) : replied(env);
         }
@@ -247,7 +252,7 @@ static struct result evaluate_command(const struct object *object, const struct 
     }
     bool is_for_part = writes && collection_takes_changes(object, env);
     effect->is_conditional = call.is_conditional;
-    if (writes && !is_for_part && !env->ignores_size_limit && !collection_fits(call.collection)) {
+    if (writes && !is_for_part && !env->is_replay && !collection_fits(call.collection)) {
         return refused(COLLECTION_TOO_LARGE);
     }
     effect->leases = call.reserves;

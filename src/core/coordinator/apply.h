@@ -37,7 +37,8 @@ struct apply_env {
     struct part_env *trees;
     /* False while a member may run a release before 0.3.0. Elements are then values of the object, up to a limit. */
     bool uses_trees;
-    bool ignores_size_limit; /* the node that ran the transaction has checked it */
+    /* A lock holder repeats what a transaction has done. That has checked the size limit, and has decided to write. */
+    bool is_replay;
     /* A command that may change more elements of a collection part only sets `is_long` in its effect; 0: no limit. */
     uint32_t short_changes_max;
     size_t whole_bytes_max; /* for OPERATION_WHOLE */

@@ -7,6 +7,8 @@
 #include "base/pool.h"
 #include "shared/alarm.h"
 
+enum { UNLOCKED_WRITE_BUCKETS = 1024 };
+
 struct coordinator {
     struct map requests; /* by id */
     struct pool request_pool;
@@ -35,6 +37,9 @@ struct coordinator {
 
     uint64_t reads, puts, followers, second_rounds, repairs, hedges, outlines, fetches;
     uint64_t no_replicas, in_doubt, no_quorum, locks_granted;
+
+    /* Counts the requests that write without their key's lock, by partition. Most searches for one end here. */
+    uint32_t unlocked_writes[UNLOCKED_WRITE_BUCKETS];
 };
 
 #endif

@@ -102,7 +102,7 @@ void locks_grant(struct shard *shard, struct request *request, const struct copy
         return;
     }
     request->state = REQUEST_LOCKING;
-    if (is_being_written(shard, request->operation.key)) {
+    if (request_may_meet_unlocked_write(shard, request) && is_being_written(shard, request->operation.key)) {
         list_push_back(&shard->coordinator->behind_puts, &request->waiting);
         return;
     }

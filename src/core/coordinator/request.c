@@ -47,6 +47,18 @@ void request_schedule_progress_check(struct shard *shard, struct request *reques
     timers_schedule(&shard->timers, &request->deadline.timer, instant_after_ms(shard_now(shard), PROGRESS_LOOK_MS));
 }
 
+static uint32_t *unlocked_writes_near(const struct shard *shard, const struct request *request) {
+    return &shard->coordinator->unlocked_writes[request->partition.value % UNLOCKED_WRITE_BUCKETS];
+}
+
+static bool writes_unlocked(const struct request *request) {
+    return request->operation.kind != OPERATION_READ && !request_reads_before_writing(request);
+}
+
+bool request_may_meet_unlocked_write(const struct shard *shard, const struct request *request) {
+    return *unlocked_writes_near(shard, request) > 0;
+}
+
 struct request *request_new(struct shard *shard, const struct operation *operation, const struct origin *origin,
                             struct partition partition) {
     struct coordinator *coordinator = shard->coordinator;
@@ -63,6 +75,9 @@ struct request *request_new(struct shard *shard, const struct operation *operati
     list_init(&request->write.followers);
     copy_operation(shard, request, operation);
     use_ring(request, shard->ring);
+    if (writes_unlocked(request)) {
+        ++*unlocked_writes_near(shard, request);
+    }
     load_began(shard, request->bytes.size);
     map_insert(&coordinator->requests, &request->node, request->id);
     list_push_back(&coordinator->active, &request->active);
@@ -82,6 +97,9 @@ void request_free(struct shard *shard, struct request *request) {
     }
     timers_cancel(&shard->timers, &request->deadline.timer);
     timers_cancel(&shard->timers, &request->hedge.timer);
+    if (writes_unlocked(request)) {
+        --*unlocked_writes_near(shard, request);
+    }
     load_ended(shard, request->bytes.size);
     coordinator->large_bytes -= request->large_bytes;
     blob_give(&shard->blobs, &request->read.own_object);

@@ -175,6 +175,8 @@ struct request *request_new(struct shard *shard, const struct operation *operati
 void request_free(struct shard *shard, struct request *request);
 /* NULL if the request has ended. */
 struct request *request_find(const struct shard *shard, uint64_t id);
+/* False if no request is writing its key without the key's lock, as a plain SET does. */
+bool request_may_meet_unlocked_write(const struct shard *shard, const struct request *request);
 /* Restarts the request's time, with these limits. `version_ms` 0: until the deadline. */
 void request_set_deadline(struct shard *shard, struct request *request, uint32_t deadline_ms, uint32_t version_ms);
 /* Makes the deadline's alarm ring soon, to see whether the request is still making progress. */

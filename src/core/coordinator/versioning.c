@@ -205,7 +205,7 @@ void versioning_commit(struct shard *shard, struct request *request, struct copy
         flush_sum_carried(shard, last);
     }
     bool replaces = effect != NULL && effect->kind == EFFECT_VALUE && !request_has(request, OPERATION_GIVES_WAY);
-    if (!replaces && draft->rule == CONFLICT_LWW) {
+    if (!replaces && draft->rule == CONFLICT_LWW && request_may_meet_unlocked_write(shard, request)) {
         count_additions(shard, request, first.actor, dots);
     }
     version->after.n = draft->stamp.dot.n - 1;

@@ -16,10 +16,6 @@ struct owed_answer {
     enum outcome outcome;
 };
 
-static uint64_t hash_of(struct redo_id id) {
-    return hash64(view_of(&id, sizeof(id)), 0);
-}
-
 static struct blob *pieces_of(const struct kept_redo *record) {
     return (struct blob *)(void *)record->pieces.data;
 }
@@ -28,8 +24,9 @@ static bool is_complete(const struct kept_redo *record) {
     return record->pieces_held == record->piece_count;
 }
 
-static struct kept_redo *find(const struct shard *shard, struct redo_id id) {
-    for (struct map_node *node = map_first(&shard->redo_log->by_id, hash_of(id)); node != NULL; node = map_next(node)) {
+struct kept_redo *redo_log_find(const struct shard *shard, struct redo_id id) {
+    for (struct map_node *node = map_first(&shard->redo_log->by_id, redo_id_hash(id)); node != NULL;
+         node = map_next(node)) {
         struct kept_redo *record = CONTAINER_OF(node, struct kept_redo, node);
         if (redo_id_equal(record->id, id)) {
             return record;
@@ -63,7 +60,7 @@ static struct kept_redo *add_record(struct shard *shard, const struct redo_heade
     record->pieces = blob_take(&shard->blobs, header->piece_count * sizeof(struct blob));
     memset(record->pieces.data, 0, record->pieces.size);
     record->sender = shard->self;
-    map_insert(&log->by_id, &record->node, hash_of(header->id));
+    map_insert(&log->by_id, &record->node, redo_id_hash(header->id));
     list_push_back(&log->records, &record->link);
     /* A flush must remove all of the record's writes or none, even if the transaction's node has lost its clock. */
     clock_observe(&shard->clock, shard_wall(shard), header->latest);
@@ -71,14 +68,14 @@ static struct kept_redo *add_record(struct shard *shard, const struct redo_heade
 }
 
 static bool fits_other_pieces(const struct shard *shard, const struct redo_piece *piece, struct partition partition) {
-    const struct kept_redo *record = find(shard, piece->header.id);
+    const struct kept_redo *record = redo_log_find(shard, piece->header.id);
     return record == NULL ||
            (record->piece_count == piece->header.piece_count && record->partition.value == partition.value);
 }
 
 static struct kept_redo *keep(struct shard *shard, const struct redo_piece *piece, struct view bytes,
                               struct partition partition) {
-    struct kept_redo *record = find(shard, piece->header.id);
+    struct kept_redo *record = redo_log_find(shard, piece->header.id);
     record = record != NULL ? record : add_record(shard, &piece->header, partition);
     if (pieces_of(record)[piece->index].size == 0) {
         pieces_of(record)[piece->index] = blob_copy(&shard->blobs, bytes);
@@ -111,7 +108,7 @@ static void drop(struct shard *shard, struct kept_redo *record) {
 }
 
 void redo_log_drop(struct shard *shard, struct redo_id id) {
-    struct kept_redo *record = find(shard, id);
+    struct kept_redo *record = redo_log_find(shard, id);
     if (record != NULL) {
         drop(shard, record);
     }
@@ -254,9 +251,11 @@ void redo_log_peer_lost(struct shard *shard, struct member_index member) {
     }
 }
 
-const struct kept_redo *redo_log_take_due(struct shard *shard) {
+const struct redo_id *redo_log_take_due(struct shard *shard, size_t *ret_count) {
     struct redo_log *log = shard->redo_log;
+    struct redo_id *due = ARENA_ARRAY(&shard->scratch, struct redo_id, log->by_id.size);
     struct list_node *next;
+    *ret_count = 0;
     for (struct list_node *node = list_first(&log->records); node != NULL; node = next) {
         struct kept_redo *record = CONTAINER_OF(node, struct kept_redo, link);
         next = list_next(&log->records, node);
@@ -265,13 +264,13 @@ const struct kept_redo *redo_log_take_due(struct shard *shard) {
         }
         if (is_complete(record) && !MUTANT(REDO_NEVER_REPLAYED)) {
             postpone(shard, record);
-            return record;
-        }
-        if (record->partition.value < log->scanned_partitions) { /* otherwise the scan may find the other pieces */
+            due[(*ret_count)++] = record->id;
+        } else if (record->partition.value <
+                   log->scanned_partitions) { /* otherwise the scan may find the other pieces */
             drop(shard, record);
         }
     }
-    return NULL;
+    return due;
 }
 
 struct redo_piece redo_log_piece(const struct kept_redo *record, uint32_t index) {

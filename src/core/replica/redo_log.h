@@ -62,8 +62,10 @@ void redo_log_on_scanned(struct shard *shard, enum storage_status status, const 
 /* Makes the records due that the member has stored here, if it is unreachable. */
 void redo_log_peer_lost(struct shard *shard, struct member_index member);
 
-/* Returns a complete record that is due, or NULL. That record is not due again for a while. */
-const struct kept_redo *redo_log_take_due(struct shard *shard);
+/* Returns the ids of the complete records that are due, in scratch memory. They are not due again for a while. */
+const struct redo_id *redo_log_take_due(struct shard *shard, size_t *ret_count);
+/* NULL if this shard does not keep the record. */
+struct kept_redo *redo_log_find(const struct shard *shard, struct redo_id id);
 struct redo_piece redo_log_piece(const struct kept_redo *record, uint32_t index);
 
 /* The oldest epoch of a record, or UINT64_MAX if there is none. It is 0 until the scan after a start has ended. */

@@ -5,9 +5,9 @@
 #include "base/identity.h"
 #include "base/list.h"
 #include "coordinator/write_obstacle.h"
+#include "transactions/redo.h"
 #include "version/clock.h"
 
-struct redo;
 struct transaction_key;
 
 enum commit_stage {
@@ -33,7 +33,7 @@ struct transaction_commit {
 struct key_commit {
     enum write_obstacle obstacle;        /* as its lock holder has reported */
     struct hybrid_time locked_at;        /* the timestamp that its lock was granted with */
-    uint32_t entry;                      /* in the redo record */
+    struct redo_place entry;             /* in the redo record */
     uint64_t fingerprint;                /* of the result that the transaction has computed */
     const struct transaction_key *batch; /* the first key of the SETTLE that it was sent in */
 };

@@ -45,6 +45,7 @@ struct round {
 
 struct redo {
     struct map_node node;
+    struct map_node by_id; /* once it is no longer BUILDING */
     struct list_node link;
     uint64_t serial;
     enum redo_state state;
@@ -115,6 +116,9 @@ struct redo *redo_new(struct shard *shard, uint64_t label, uint8_t write_quorum)
 static void redo_free(struct shard *shard, struct redo *redo) {
     shard->redos->unfinished_bytes -= redo->counted_bytes;
     map_remove(&shard->redos->by_serial, &redo->node);
+    if (redo->state != STATE_BUILDING) {
+        map_remove(&shard->redos->by_id, &redo->by_id);
+    }
     list_remove(&redo->link);
     blob_give(&shard->blobs, &redo->condition_key);
     buffer_release(&redo->entries);
@@ -137,10 +141,11 @@ static void begin_piece(struct redo *redo) {
     redo->header.piece_count++;
 }
 
-static uint32_t append_entry(struct redo *redo, const struct redo_entry *entry) {
+static struct redo_place append_entry(struct redo *redo, const struct redo_entry *entry) {
+    const struct redo_place place = {redo->unwritten++, buffer_size(&redo->entries)};
     redo_entry_add(&redo->entries, entry);
     buffer_append_byte(&redo->is_written, 0);
-    return redo->unwritten++;
+    return place;
 }
 
 /* The record must be as safe as the safest of its keys. */
@@ -153,8 +158,8 @@ static void raise_safety(const struct shard *shard, struct redo *redo, struct vi
     header->durability = keyspace->durability < header->durability ? keyspace->durability : header->durability;
 }
 
-uint32_t redo_add(struct shard *shard, struct redo *redo, const struct redo_entry *entry, uint64_t label,
-                  struct hybrid_time latest) {
+struct redo_place redo_add(struct shard *shard, struct redo *redo, const struct redo_entry *entry, uint64_t label,
+                           struct hybrid_time latest) {
     struct redo_header *header = &redo->header;
     size_t in_piece = buffer_size(&redo->entries) - piece_start(redo, header->piece_count - 1);
     if (in_piece > 0 && in_piece + entry->delta.size > PIECE_BYTES) {
@@ -407,11 +412,29 @@ static enum progress_made advance_checking(struct shard *shard, struct redo *red
     return MUST_WAIT;
 }
 
+static struct reader entries_from(const struct redo *redo, size_t offset) {
+    return reader_of(view_slice(buffer_view(&redo->entries), offset, buffer_size(&redo->entries) - offset));
+}
+
+static void send_merge(struct shard *shard, const struct redo *redo, const struct redo_entry *entry,
+                       const struct origin *origin) {
+    const uint64_t label = htole64(redo->header.label);
+    const struct operation operation = {
+        .kind = OPERATION_MERGE,
+        .write_quorum = redo->client_write_quorum,
+        .key = entry->key,
+        .value = entry->delta,
+        .context = view_of(&label, sizeof(label)),
+        .addend = (int64_t)entry->locked_at.value,
+        .deadline_ms = shard->options.deadline_ms,
+    };
+    shard->redos->merged++;
+    router_route(shard, &operation, origin);
+}
+
 static void send_merges(struct shard *shard, struct redo *redo) {
     struct round *round = &redo->round;
-    const struct view all = buffer_view(&redo->entries);
-    struct reader reader = reader_of(view_slice(all, round->offset, all.size - round->offset));
-    const uint64_t label = htole64(redo->header.label);
+    struct reader reader = entries_from(redo, round->offset);
     struct redo_entry entry;
     size_t bytes = 0;
     while (round->awaited < MERGE_WINDOW && bytes < MERGE_WINDOW_BYTES && redo_entry_read(&reader, &entry)) {
@@ -419,21 +442,11 @@ static void send_merges(struct shard *shard, struct redo *redo) {
         if (redo->is_written.data[round->entry++] != 0) {
             continue;
         }
-        const struct operation operation = {
-            .kind = OPERATION_MERGE,
-            .write_quorum = redo->client_write_quorum,
-            .key = entry.key,
-            .value = entry.delta,
-            .context = view_of(&label, sizeof(label)),
-            .addend = (int64_t)entry.locked_at.value,
-            .deadline_ms = shard->options.deadline_ms,
-        };
         bytes += entry.delta.size;
         round->awaited++;
-        shard->redos->merged++;
-        router_route(shard, &operation, &origin);
+        send_merge(shard, redo, &entry, &origin);
     }
-    round->offset = all.size - reader_left(&reader);
+    round->offset = buffer_size(&redo->entries) - reader_left(&reader);
 }
 
 static enum progress_made advance_merging(struct shard *shard, struct redo *redo) {
@@ -519,6 +532,7 @@ void redos_answered(struct shard *shard, uint64_t token, const struct result *re
 
 static void begin_storing(struct shard *shard, struct redo *redo) {
     redo->begun = shard_now(shard);
+    map_insert(&shard->redos->by_id, &redo->by_id, redo_id_hash(redo->header.id));
     enter(shard, redo, STATE_STORING);
     advance(shard, redo);
 }
@@ -543,6 +557,14 @@ void redo_pause(struct shard *shard, struct redo *redo, const struct origin *ori
     ENSURE(redo->state == STATE_DECIDED);
     redo->waiter = *origin;
     timers_schedule(&shard->timers, &shard->redos->next_step.timer, instant_after_ns(shard_now(shard), 1));
+}
+
+void redo_merge_early(struct shard *shard, const struct redo *redo, struct redo_place place) {
+    struct reader reader = entries_from(redo, place.offset);
+    struct redo_entry entry;
+    bool is_valid = redo_entry_read(&reader, &entry);
+    ENSURE(is_valid && redo->state == STATE_DECIDED);
+    send_merge(shard, redo, &entry, &nobody);
 }
 
 void redo_finish(struct shard *shard, struct redo *redo, const struct origin *origin, struct instant until) {
@@ -573,9 +595,9 @@ void redo_cancel(struct shard *shard, struct redo *redo) {
 /* ---- replays ---- */
 
 static bool is_under_way(const struct shard *shard, struct redo_id id) {
-    const struct list *all = &shard->redos->all;
-    for (const struct list_node *node = list_first(all); node != NULL; node = list_next(all, node)) {
-        if (redo_id_equal(CONTAINER_OF(node, struct redo, link)->header.id, id)) {
+    for (struct map_node *node = map_first(&shard->redos->by_id, redo_id_hash(id)); node != NULL;
+         node = map_next(node)) {
+        if (redo_id_equal(CONTAINER_OF(node, struct redo, by_id)->header.id, id)) {
             return true;
         }
     }
@@ -620,9 +642,10 @@ void redos_tick(struct shard *shard) {
             advance(shard, redo);
         }
     }
-    const struct kept_redo *kept;
-    while ((kept = redo_log_take_due(shard)) != NULL) {
-        if (!is_under_way(shard, kept->id)) {
+    const struct redo_id *due = redo_log_take_due(shard, &count);
+    for (size_t i = 0; i < count; i++) {
+        const struct kept_redo *kept = redo_log_find(shard, due[i]);
+        if (kept != NULL && !is_under_way(shard, due[i])) {
             replay(shard, kept);
         }
     }
@@ -641,6 +664,7 @@ uint64_t redos_oldest_label(const struct shard *shard) {
 void redos_init(struct shard *shard) {
     struct redos *redos = shard->redos;
     map_init(&redos->by_serial, 64);
+    map_init(&redos->by_id, 64);
     list_init(&redos->all);
     pool_init(&redos->pool, sizeof(struct redo), 16);
     redos->next_step.kind = ALARM_REDO;
@@ -652,6 +676,7 @@ void redos_release(struct shard *shard) {
         redo_free(shard, CONTAINER_OF(node, struct redo, link));
     }
     map_release(&shard->redos->by_serial);
+    map_release(&shard->redos->by_id);
     pool_release(&shard->redos->pool);
 }
 

@@ -31,8 +31,15 @@
 
 struct redo;
 
+/* Where an entry is in its record. */
+struct redo_place {
+    uint32_t number;
+    size_t offset;
+};
+
 struct redos {
     struct map by_serial;
+    struct map by_id;
     struct list all;
     struct pool pool;
     struct alarm next_step;
@@ -54,9 +61,9 @@ void redos_figures(const struct shard *shard, const struct figure_list *list);
 
 /* `write_quorum` is the client's, or 0 for that of each key's keyspace. */
 struct redo *redo_new(struct shard *shard, uint64_t label, uint8_t write_quorum);
-/* Returns the entry's number. `label` is the epoch in which the key was read, and `latest` the time of its writes. */
-uint32_t redo_add(struct shard *shard, struct redo *redo, const struct redo_entry *entry, uint64_t label,
-                  struct hybrid_time latest);
+/* `label` is the epoch in which the key was read, and `latest` the time of its writes. */
+struct redo_place redo_add(struct shard *shard, struct redo *redo, const struct redo_entry *entry, uint64_t label,
+                           struct hybrid_time latest);
 void redo_set_condition(struct shard *shard, struct redo *redo, struct redo_condition condition);
 
 enum redo_obstacle { REDO_NO_OBSTACLE, REDO_TOO_FEW_KEEPERS, REDO_EPOCH_IS_OVER, REDO_BACKLOG };
@@ -69,6 +76,8 @@ enum redo_obstacle redo_obstacle(const struct shard *shard, const struct redo *r
 void redo_store(struct shard *shard, struct redo *redo, const struct origin *origin, struct instant until);
 void redo_pause(struct shard *shard, struct redo *redo, const struct origin *origin);
 void redo_finish(struct shard *shard, struct redo *redo, const struct origin *origin, struct instant until);
+/* Sends the entry's delta without waiting for an answer. The entry stays unwritten for redo_finish(). */
+void redo_merge_early(struct shard *shard, const struct redo *redo, struct redo_place place);
 /* The entry's key was written through its lock, and is durable on W nodes. */
 void redo_mark_written(struct redo *redo, uint32_t entry);
 

@@ -21,6 +21,9 @@ enum { SETTLE_BYTES_MAX = LIMIT_MESSAGE_BYTES - 1024 * 1024 };
 /* A batch is written in one step, so a larger one would keep other clients waiting. A commit sends about this much at
  * a time, too. */
 enum { BATCH_KEYS_MAX = 1024, BATCH_BYTES_MAX = 8 * 1024 * 1024 };
+/* A commit with a record cannot be aborted, so its locks must not expire under it. It begins only while this fraction
+ * of the transaction's time is left. */
+enum { COMMIT_TIME_DIVISOR = 8 };
 
 static struct transaction_key *key_of(const struct list_node *node) {
     return node == NULL ? NULL : CONTAINER_OF(node, struct transaction_key, link);
@@ -349,6 +352,8 @@ static void check_before_deciding(struct shard *shard, struct transaction *trans
     } else if (commit->obstacle == OBSTACLE_QUORUM || obstacle != REDO_NO_OBSTACLE ||
                flush_was_under_way(shard, transaction->flush_words) || may_have_lost_locks(shard, transaction)) {
         transaction->must_restart = true;
+    } else if (transaction_left_ms(shard, transaction) < transaction->operation.deadline_ms / COMMIT_TIME_DIVISOR) {
+        refuse(shard, transaction, OUTCOME_REFUSED, LOCK_TIMEOUT_ERROR);
     }
 }
 
@@ -477,6 +482,20 @@ static void take_unrecorded(struct shard *shard, struct transaction *transaction
     }
 }
 
+/* The locks of a batch that has failed linger only briefly, so its deltas cannot wait for the other batches. */
+static void merge_batch_early(struct shard *shard, const struct transaction_key *first) {
+    struct transaction *transaction = first->transaction;
+    const bool was_asking = transaction->is_asking;
+    transaction->is_asking = true;
+    for (const struct transaction_key *key = first; key != NULL && key->commit.batch == first;
+         key = key->next_in_partition) {
+        if (is_changed(key)) {
+            redo_merge_early(shard, transaction->commit.redo, key->commit.entry);
+        }
+    }
+    transaction->is_asking = was_asking;
+}
+
 void transaction_commit_answered(struct shard *shard, struct transaction_key *first, const struct result *result) {
     struct transaction *transaction = first->transaction;
     const enum commit_stage stage = transaction->commit.stage;
@@ -490,8 +509,12 @@ void transaction_commit_answered(struct shard *shard, struct transaction_key *fi
     for (struct transaction_key *key = first; key != NULL && key->commit.batch == first; key = key->next_in_partition) {
         key->state = keeps_locks ? KEY_HELD : KEY_FREE;
         if (is_in_record && result->outcome == OUTCOME_DONE && is_changed(key)) {
-            redo_mark_written(transaction->commit.redo, key->commit.entry);
+            redo_mark_written(transaction->commit.redo, key->commit.entry.number);
         }
+    }
+    if (is_in_record && result->outcome != OUTCOME_DONE &&
+        (transaction->awaited > 0 || transaction->commit.next != NULL)) {
+        merge_batch_early(shard, first);
     }
     if (!is_in_record || (MUTANT(REDO_RESTARTS) && result->outcome == OUTCOME_UNCHANGED)) {
         take_unrecorded(shard, transaction, result);

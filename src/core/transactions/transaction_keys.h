@@ -9,6 +9,9 @@
 #include "wire/group_message.h"
 #include "wire/script_message.h"
 
+#define LOCK_TIMEOUT_ERROR                                                                                             \
+    "BUSY timed out waiting for keys that other requests have locked; nothing was written. Retry shortly"
+
 enum key_state {
     KEY_FREE,
     KEY_ASKED, /* its lock was requested */

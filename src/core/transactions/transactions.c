@@ -331,6 +331,7 @@ static void finish_run(struct shard *shard, struct transaction *transaction) {
         begin_transfer(shard, transaction, &scripting->run.transfer);
         return;
     }
+    drop_transfer(transaction); /* of an earlier attempt, when the source was larger */
     transaction->published = blob_copy(&shard->blobs, buffer_view(&scripting->published));
     if (scripting->run.logged_bytes == 0) {
         end_done(shard, transaction);
@@ -381,10 +382,7 @@ static bool check_limits(struct shard *shard, struct transaction *transaction) {
     } else if (transaction->failure != OUTCOME_DONE) {
         begin_ending(shard, transaction);
     } else if (is_late) {
-        end_with(
-            shard, transaction, OUTCOME_REFUSED,
-            VIEW(
-                "BUSY timed out waiting for keys that other requests have locked; nothing was written. Retry shortly"));
+        end_with(shard, transaction, OUTCOME_REFUSED, VIEW(LOCK_TIMEOUT_ERROR));
     }
     return transaction->phase == PHASE_LOCKING;
 }
