@@ -311,6 +311,8 @@ static void on_deadline(struct shard *shard, struct request *request) {
         if (long_write_is_at_work(shard, request)) {
             shard->up.still_working(shard, &request->origin);
             locks_attend_queue(shard, request);
+        } else if (request->state == REQUEST_READING && request->wait == WAIT_NONE) {
+            read_on_hedge(shard, request); /* a replica may have become reachable since the last hedge */
         }
     } else if (key_lock_holder_is_idle(request) || request->state == REQUEST_DEFERRED) {
         request_finish_with(shard, request, OUTCOME_BUSY, "");

@@ -65,11 +65,34 @@ static void seeds_that_found_bugs_in_commits_pass(void **state) {
     }
 }
 
+/* A read whose message was lost did not ask the replicas that became reachable while it waited. */
+static void the_seed_that_found_a_stuck_read_passes(void **state) {
+    (void)state;
+    const struct run_options options = {.seed = 105,
+                                        .node_count = 4,
+                                        .shard_count = 1,
+                                        .client_count = 8,
+                                        .operations_per_s = 300,
+                                        .time_ns = TEN_SECONDS_NS,
+                                        .faults = FAULT_BIT(LOSS) | FAULT_BIT(CRASH),
+                                        .has_frequent_faults = true,
+                                        .has_upgrade = true,
+                                        .is_basic = true,
+                                        .draws_no_scenarios = true,
+                                        .hashes = HASHES_NONE,
+                                        .transactions = TRANSACTIONS_SOME,
+                                        .queues = QUEUES_ALONE,
+                                        .bank = BANK_NONE,
+                                        .guests = GUESTS_NONE};
+    assert_true(live(&options).passed);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(seeds_that_found_bugs_in_upgrades_pass),
         cmocka_unit_test(seeds_that_found_bugs_in_collections_pass),
         cmocka_unit_test(seeds_that_found_bugs_in_commits_pass),
+        cmocka_unit_test(the_seed_that_found_a_stuck_read_passes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
