@@ -43,9 +43,8 @@ class Library(NamedTuple):
 BULLMQ = Library(["node", "bullmq_app.js"], ["node", "bullmq_app.js", "work"], 1, "bull:jobs:wait", "bull:jobs:[0-9]*")
 SIDEKIQ = Library(["ruby", "sidekiq_app.rb"], ["sidekiq", "--require", "./sidekiq_app.rb"], 1, "queue:default",
                   "queue:*")
-# RQ's default worker forks for each job, which takes most of its time. SimpleWorker runs the job in its own process.
-RQ = Library([sys.executable, "rq_app.py"], [sys.executable, "-m", "rq.cli", "worker", "-w", "rq.SimpleWorker"], 3,
-             "rq:queue:default", "rq:job:*")
+RQ = Library([sys.executable, "rq_app.py"], [sys.executable, "-m", "rq.cli", "worker"], 3, "rq:queue:default",
+             "rq:job:*")
 CELERY = Library([sys.executable, "celery_app.py"], [sys.executable, "-m", "celery", "-A", "celery_app", "worker"], 1,
                  "celery", "celery*")
 
