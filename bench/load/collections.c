@@ -108,6 +108,7 @@ void collections_write(struct octets *output, const struct operation *operation,
     case COMMAND_LOCK:
     case COMMAND_UNLOCK:
     case COMMAND_LIMIT:
+    case COMMAND_TRANSACTION:
         return;
     }
 }

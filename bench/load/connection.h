@@ -33,6 +33,7 @@ enum command {
     COMMAND_LOCK,
     COMMAND_UNLOCK,
     COMMAND_LIMIT,
+    COMMAND_TRANSACTION,
 };
 
 static inline bool command_writes(enum command command) {
@@ -47,7 +48,7 @@ struct operation {
     uint64_t value_id; /* of a SET: names the value written */
     uint32_t client;
     enum command command;
-    unsigned answers_due; /* two for a write followed by WAIT */
+    unsigned answers_due; /* one for each of its commands, WAIT included */
     bool is_miss;         /* answered with null */
     char failure[TALLY_PREFIX_BYTES];
 };

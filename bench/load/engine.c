@@ -112,7 +112,7 @@ static enum next_kind fill_one(struct engine *engine, struct connection *connect
     if (kind == NEXT_COMMAND) {
         if (command_writes(operation.command) && engine->settings.wait_replicas > 0) {
             append_wait(&connection->output, engine->settings.wait_replicas);
-            operation.answers_due = 2;
+            operation.answers_due++;
         }
         *connection_push(connection) = operation;
         engine->waiting++;

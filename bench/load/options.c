@@ -27,7 +27,10 @@ static const char usage[] =
     "                           push: LPUSH; list: LPUSH and RPOP in turns;\n"
     "                           queue: half of the connections LPUSH to one list, the others BRPOP;\n"
     "                           lock: each connection takes a lock and gives it back by a script;\n"
-    "                           limit: a script counts a key up and lets it expire\n"
+    "                           limit: a script counts a key up and lets it expire;\n"
+    "                           transfer: DECRBY and INCRBY of two keys in MULTI; transfer-script: in a script;\n"
+    "                           mset: MSET of as many keys as --elements; multi-set: as many SETs in MULTI\n"
+    "      --one-slot           the two keys of a transfer share a hash tag\n"
     "      --rate 0             operations a second on a fixed schedule (open loop): latency counts from when an\n"
     "                           operation was due, however late it was sent; 0: each connection sends when its\n"
     "                           answers came (closed loop)\n"
@@ -124,12 +127,27 @@ static void read_mix(struct options *options, const char *text) {
         const char *name;
         enum mix mix;
         double read_share;
-    } mixes[] = {{"set", MIX_STRINGS, 0.0},   {"get", MIX_STRINGS, 1.0},   {"hset", MIX_HSET, 0.0},
-                 {"hget", MIX_HGET, 1.0},     {"sadd", MIX_SADD, 0.0},     {"zadd", MIX_ZADD, 0.0},
-                 {"zrank", MIX_ZRANK, 1.0},   {"zrange", MIX_ZRANGE, 1.0}, {"xadd", MIX_XADD, 0.0},
-                 {"push", MIX_PUSH, 0.0},     {"list", MIX_LIST, 0.0},     {"queue", MIX_QUEUE, 0.0},
-                 {"lock", MIX_LOCK, 0.0},     {"limit", MIX_LIMIT, 0.0},   {"turns", MIX_TURNS, 0.0},
-                 {"reread", MIX_REREAD, 0.0}, {"incr", MIX_INCR, 0.0}};
+    } mixes[] = {{"set", MIX_STRINGS, 0.0},
+                 {"get", MIX_STRINGS, 1.0},
+                 {"hset", MIX_HSET, 0.0},
+                 {"hget", MIX_HGET, 1.0},
+                 {"sadd", MIX_SADD, 0.0},
+                 {"zadd", MIX_ZADD, 0.0},
+                 {"zrank", MIX_ZRANK, 1.0},
+                 {"zrange", MIX_ZRANGE, 1.0},
+                 {"xadd", MIX_XADD, 0.0},
+                 {"push", MIX_PUSH, 0.0},
+                 {"list", MIX_LIST, 0.0},
+                 {"queue", MIX_QUEUE, 0.0},
+                 {"lock", MIX_LOCK, 0.0},
+                 {"limit", MIX_LIMIT, 0.0},
+                 {"turns", MIX_TURNS, 0.0},
+                 {"reread", MIX_REREAD, 0.0},
+                 {"incr", MIX_INCR, 0.0},
+                 {"transfer", MIX_TRANSFER, 0.0},
+                 {"transfer-script", MIX_TRANSFER_SCRIPT, 0.0},
+                 {"mset", MIX_MSET, 0.0},
+                 {"multi-set", MIX_MULTI_SET, 0.0}};
     for (size_t i = 0; i < sizeof mixes / sizeof mixes[0]; i++) {
         if (strcmp(text, mixes[i].name) == 0) {
             options->mix = mixes[i].mix;
@@ -138,10 +156,7 @@ static void read_mix(struct options *options, const char *text) {
         }
     }
     if (strncmp(text, "mixed:", 6) != 0) {
-        refuse("--mix %s: set, get, mixed:SHARE, turns, reread, incr, hset, hget, sadd, zadd, zrank, zrange, xadd, "
-               "push, list, "
-               "queue, lock or limit is needed",
-               text);
+        refuse("--mix %s is unknown; --help lists the workloads", text);
     }
     options->mix = MIX_STRINGS;
     options->read_share = fraction_option("mix", text + 6, 1.0);
@@ -163,6 +178,7 @@ static const struct option names[] = {
     {"wait", required_argument, NULL, 'w'},
     {"json", no_argument, NULL, 'j'},
     {"in-order", no_argument, NULL, 'i'},
+    {"one-slot", no_argument, NULL, 'o'},
     {"seed", required_argument, NULL, 'S'},
     {"timeout-ms", required_argument, NULL, 'T'},
     {"give-up-ms", required_argument, NULL, 'g'},
@@ -245,6 +261,9 @@ static void read_other(struct options *options, int letter) {
         return;
     case 'i':
         options->in_order = true;
+        return;
+    case 'o':
+        options->in_one_slot = true;
         return;
     case 'h':
         fputs(usage, stdout);

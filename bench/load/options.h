@@ -26,13 +26,17 @@ enum mix {
     MIX_SADD, /* half of them SREM */
     MIX_ZADD,
     MIX_ZRANK,
-    MIX_ZRANGE, /* the ten highest scores */
-    MIX_XADD,   /* with a MAXLEN that keeps the number of entries */
-    MIX_PUSH,   /* LPUSH */
-    MIX_LIST,   /* LPUSH and RPOP in turns */
-    MIX_QUEUE,  /* LPUSH by half of the connections, BRPOP by the others */
-    MIX_LOCK,   /* each connection takes a lock of its own by SET NX, and gives it back by a script */
-    MIX_LIMIT,  /* a script that counts a key up, and lets it expire */
+    MIX_ZRANGE,   /* the ten highest scores */
+    MIX_XADD,     /* with a MAXLEN that keeps the number of entries */
+    MIX_PUSH,     /* LPUSH */
+    MIX_LIST,     /* LPUSH and RPOP in turns */
+    MIX_QUEUE,    /* LPUSH by half of the connections, BRPOP by the others */
+    MIX_LOCK,     /* each connection takes a lock of its own by SET NX, and gives it back by a script */
+    MIX_LIMIT,    /* a script that counts a key up, and lets it expire */
+    MIX_TRANSFER, /* MULTI, DECRBY, INCRBY, EXEC */
+    MIX_TRANSFER_SCRIPT,
+    MIX_MSET,
+    MIX_MULTI_SET, /* a pipeline of SETs in MULTI */
 };
 
 struct options {
@@ -52,7 +56,8 @@ struct options {
     uint64_t operations; /* 0: no limit */
     unsigned wait_replicas;
     uint64_t seed;
-    bool in_order; /* keys 0, 1, 2, ... instead of at random */
+    bool in_order;    /* keys 0, 1, 2, ... instead of at random */
+    bool in_one_slot; /* the two keys of a transfer */
     bool json;
     uint64_t timeout_ms;
     uint64_t give_up_ms;

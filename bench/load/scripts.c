@@ -58,6 +58,7 @@ void scripts_write(struct octets *output, const struct operation *operation) {
     case COMMAND_BRPOP:
     case COMMAND_PUSH:
     case COMMAND_POP:
+    case COMMAND_TRANSACTION:
         return;
     }
 }

@@ -6,6 +6,7 @@
 #include "load/history.h"
 #include "load/report.h"
 #include "load/scripts.h"
+#include "load/transactions.h"
 #include "load/value.h"
 
 #include <inttypes.h>
@@ -73,13 +74,18 @@ static enum command choose_command(struct workload *workload, uint32_t client, u
         return workload->in_turn[client] ? COMMAND_LOCK : COMMAND_UNLOCK;
     case MIX_LIMIT:
         return COMMAND_LIMIT;
+    case MIX_TRANSFER:
+    case MIX_TRANSFER_SCRIPT:
+    case MIX_MSET:
+    case MIX_MULTI_SET:
+        return COMMAND_TRANSACTION;
     case MIX_STRINGS:
         break;
     }
     return (draw & 0xffffffffULL) < workload->read_threshold ? COMMAND_GET : COMMAND_SET;
 }
 
-static void write_command(struct workload *workload, const struct operation *operation, struct octets *output) {
+static void write_command(struct workload *workload, struct operation *operation, struct octets *output) {
     char key[KEY_BYTES];
     key_write(key, operation->key);
     if (operation->command == COMMAND_GET) {
@@ -100,6 +106,10 @@ static void write_command(struct workload *workload, const struct operation *ope
     value_write(workload->value, value_bytes, operation->value_id);
     if (workload->options->mix == MIX_LOCK || workload->options->mix == MIX_LIMIT) {
         scripts_write(output, operation);
+        return;
+    }
+    if (operation->command == COMMAND_TRANSACTION) {
+        operation->answers_due = transactions_write(output, workload->options, operation->key, workload->value);
         return;
     }
     if (operation->command != COMMAND_SET) {

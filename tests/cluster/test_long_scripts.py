@@ -1,13 +1,7 @@
 #!/usr/bin/python3
-"""Scripts over very many keys, and scripts that run for long, on three nodes with default settings.
+"""Scripts over very many keys, and scripts that run for long, on three nodes with default settings."""
 
-`test_long_scripts.py --measure` prints instead what scripts over 10,000 and 100,000 keys cost, and how long another
-client waits meanwhile. It needs a quiet machine."""
-
-import os
 import sys
-import threading
-import time
 
 from harness import Cluster, ReplyError, encode, eventually, run_tests_on
 
@@ -78,49 +72,5 @@ def test_the_time_limit_can_be_set_under_both_names(cluster):
             client.command("CONFIG", "SET", "busy-reply-threshold", 5000)
 
 
-def cpu_seconds(cluster):
-    ticks = 0
-    for node in cluster.nodes:
-        with open(f"/proc/{node.process.pid}/stat", encoding="ascii") as file:
-            ticks += sum(map(int, file.read().rsplit(")", 1)[1].split()[11:13]))
-    return ticks / os.sysconf("SC_CLK_TCK")
-
-
-def measure_one(cluster, command):
-    """Returns the reply, the seconds, the nodes' CPU seconds, and another client's sorted waits."""
-    waits, over = [], threading.Event()
-
-    def neighbour():
-        with cluster.nodes[0].connect() as other:
-            while not over.wait(0.005):
-                began = time.monotonic()
-                other.command("SET", f"neighbour:{len(waits) % 100}", "x")
-                waits.append(time.monotonic() - began)
-
-    request = encode(*command)
-    thread = threading.Thread(target=neighbour)
-    with cluster.nodes[0].connect(600) as client:
-        thread.start()
-        began, cpu = time.monotonic(), cpu_seconds(cluster)
-        client.send(request)
-        reply = client.read_reply(errors_raise=False)
-        seconds, cpu = time.monotonic() - began, cpu_seconds(cluster) - cpu
-    over.set()
-    thread.join()
-    return reply, seconds, cpu, sorted(waits) or [0.0]
-
-
-def measure():
-    with Cluster() as cluster, cluster.nodes[0].connect() as client:
-        for count in (10000, 100000):
-            fill_list(client, count)
-            for name, command in commands_over(count).items():
-                reply, seconds, cpu, waits = measure_one(cluster, command)
-                print(f"{count} {name}: {seconds:.2f} s, {cpu:.2f} s of CPU; another client's p99 "
-                      f"{waits[len(waits) * 99 // 100] * 1000:.0f} ms, at most {waits[-1] * 1000:.0f} ms; "
-                      f"reply {reply}", flush=True)
-        print("restarts:", sum(int(node.info()["gramme_transactions_begun_anew"]) for node in cluster.nodes))
-
-
 if __name__ == "__main__":
-    sys.exit(measure() if sys.argv[1:] == ["--measure"] else run_tests_on(Cluster(), globals()))
+    sys.exit(run_tests_on(Cluster(), globals()))
