@@ -1,4 +1,4 @@
-/* Transactions: scripts of several keys, and EXEC. One runs where its first key is served, on copies of its keys. What
+/* Transactions: scripts of several keys, and EXEC. One shard runs the whole transaction, on copies of its keys. What
  * it has changed is written when it is over.
  *
  *          +--- restart: an older transaction has a key, or a lock has ended ---+
@@ -14,8 +14,8 @@
  * No two transactions wait for each other: one that holds keys waits only for younger ones (key_lock.c). Of another
  * it is told at once, lets go, waits for that key with nothing in its hands, and begins again with its old age.
  *
- * Keys of one partition are written as one (atomic_batch.h). Of several, those that lose nothing go first and those
- * that gain nothing go last, so that a value on its way from one key to another may be in both, and never in neither.
+ * The keys of one partition are written as an atomic batch, and a redo record makes several batches atomic
+ * (transaction_commit.h).
  *
  * A command that runs alone and writes a large collection has a transfer (transfer.h) between its run and its SETTLE.
  *
