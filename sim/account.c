@@ -1,6 +1,7 @@
 #include "sim/account_state.h"
 
 #include "sim/network.h"
+#include "version/counter.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -44,6 +45,7 @@ void account_release(struct account *account) {
             free(key->held[index].stamps);
         }
         free(key->stamps);
+        buffer_release(&key->drafts);
         map_release(&key->by_dot);
         free(key);
     }
@@ -82,7 +84,7 @@ static uint64_t dot_hash(struct dot dot) {
     return dot.actor * UINT64_C(0x9e3779b97f4a7c15) + dot.n;
 }
 
-static struct stamp_record *stamp_find(const struct account_key *key, struct dot dot) {
+struct stamp_record *stamp_find(const struct account_key *key, struct dot dot) {
     for (struct map_node *node = map_first(&key->by_dot, dot_hash(dot)); node != NULL; node = map_next(node)) {
         struct stamp_record *stamp = CONTAINER_OF(node, struct stamp_record, node);
         if (dot_equal(stamp->dot, dot)) {
@@ -92,8 +94,7 @@ static struct stamp_record *stamp_find(const struct account_key *key, struct dot
     return NULL;
 }
 
-static struct stamp_record *stamp_add(struct account_key *key, struct dot dot, const struct value *value,
-                                      struct instant now) {
+struct stamp_record *stamp_add(struct account_key *key, struct dot dot, const struct value *value, struct instant now) {
     struct stamp_record *stamp = calloc(1, sizeof(*stamp));
     ENSURE(stamp != NULL);
     stamp->dot = dot;
@@ -347,6 +348,7 @@ static void replaces_what_was_read(struct account_key *key, struct stamp_record 
 static void on_merging(struct account *account, struct account_key *key, uint32_t node, const struct object *delta) {
     for (const struct value *value = delta->values; value < delta->values + delta->value_count; value++) {
         if (key->described->is_counter && stamp_find(key, value->dot) == NULL) {
+            (void)counter_add_group(account, key, node, value->dot);
             struct stamp_record *stamp = stamp_add(key, value->dot, value, account->world->now);
             stamp->made_by = node;
             stamp->is_only_merged = true;
@@ -421,6 +423,21 @@ static void on_stamped(struct account *account, struct account_key *key, uint32_
     hold(account, key, place_of(node, record->is_hint), record->object,
          floors_of_key(&account->floor_of[node][shard], record->key).value);
     check_context(account, key, record->object);
+}
+
+/* The record has the first dot of a write. If a group of transactions has raised a pair, its sum has the last. */
+static void on_written(struct account *account, struct account_key *key, uint32_t node, uint32_t shard,
+                       struct wall_time wall, struct trace_record record) {
+    const struct value *sum = object_counter_of(record.object, record.dot.actor);
+    const struct stamp_record *before = NULL;
+    if (key->described->part == PART_PAIR && sum != NULL && sum->dot.n > record.dot.n) {
+        record.dot = sum->dot;
+        before = counter_add_group(account, key, node, sum->dot);
+    }
+    on_stamped(account, key, node, shard, wall, &record);
+    if (before != NULL) {
+        stamp_replaces(stamp_find(key, record.dot), before->index);
+    }
 }
 
 /* Under `lww` a value is done when a later one has won over it. */
@@ -624,7 +641,9 @@ bool account_value_is_flushed(const struct account *account, struct view name, u
 void account_watch(struct account *account, uint32_t node, uint32_t shard, struct wall_time wall,
                    const struct trace_record *record) {
     if (record->kind == TRACE_STAMPED) {
-        on_stamped(account, account_key_of(account, record->key), node, shard, wall, record);
+        on_written(account, account_key_of(account, record->key), node, shard, wall, *record);
+    } else if (record->kind == TRACE_DRAFTED) {
+        counter_drafted(account_key_of(account, record->key), record->dot, record->object);
     } else if (record->kind == TRACE_REDO_MERGE) {
         on_merging(account, account_key_of(account, record->key), node, record->object);
     } else if (record->kind == TRACE_STORED) {

@@ -19,11 +19,11 @@ static struct stamp_record *addition_before(const struct account_key *key, struc
 }
 
 static void addition_stamped(struct account *account, struct account_key *key, struct stamp_record *stamp,
-                             const struct value *value) {
+                             uint64_t sum) {
     const struct history *history = account->history;
     const struct stamp_record *before = addition_before(key, stamp->dot);
     stamp->is_addition = true;
-    stamp->sum = counter_sum(value);
+    stamp->sum = sum;
     uint64_t id = stamp->sum - (before == NULL ? 0 : before->sum);
     bool is_somebodys = id > 0 && id <= history->value_count;
     const struct op_record *operation = is_somebodys ? &history->operations[history->writer_of[id]] : NULL;
@@ -57,7 +57,7 @@ void counter_stamped(struct account *account, struct account_key *key, struct st
     const struct value *value = object_find(object, stamp->dot);
     uint64_t number;
     if (value->type == VALUE_COUNTER) {
-        addition_stamped(account, key, stamp, value);
+        addition_stamped(account, key, stamp, counter_sum(value));
         return;
     }
     stamp->value_id = view_to_uint64(value->bytes, &number) ? (uint32_t)number : 0;
@@ -71,6 +71,51 @@ void counter_recorded(struct account *account, struct account_key *key, struct s
     if (before != NULL) {
         stamp_replaces(stamp, before->index);
     }
+}
+
+struct drafted_sum {
+    struct dot dot;
+    struct hybrid_time time;
+    uint64_t sum;
+};
+
+void counter_drafted(struct account_key *key, struct dot dot, const struct object *object) {
+    const struct value *value = object_find(object, dot);
+    if (value != NULL && value->type == VALUE_COUNTER) {
+        const struct drafted_sum drafted = {dot, value->time, counter_sum(value)};
+        buffer_append(&key->drafts, &drafted, sizeof(drafted));
+    }
+}
+
+/* An attempt that was abandoned may have drafted the same dot earlier. */
+static const struct drafted_sum *unstamped_draft(const struct account_key *key, struct dot dot) {
+    const struct drafted_sum *drafts = (const void *)key->drafts.data;
+    for (size_t i = stamp_find(key, dot) == NULL ? buffer_size(&key->drafts) / sizeof(*drafts) : 0; i-- > 0;) {
+        if (dot_equal(drafts[i].dot, dot)) {
+            return &drafts[i];
+        }
+    }
+    return NULL;
+}
+
+const struct stamp_record *counter_add_group(struct account *account, struct account_key *key, uint32_t node,
+                                             struct dot last) {
+    struct stamp_record *stamp = NULL;
+    struct dot dot = last;
+    while (unstamped_draft(key, (struct dot){dot.actor, dot.n - 1}) != NULL) {
+        dot.n--;
+    }
+    for (; dot.n < last.n; dot.n++) {
+        const struct drafted_sum *drafted = unstamped_draft(key, dot);
+        const struct stamp_record *before = addition_before(key, dot);
+        stamp = stamp_add(key, dot, &(struct value){.time = drafted->time}, account->world->now);
+        stamp->made_by = node;
+        addition_stamped(account, key, stamp, drafted->sum);
+        if (before != NULL) {
+            stamp_replaces(stamp, before->index);
+        }
+    }
+    return stamp;
 }
 
 /* The sum that its actor had made: it counts from there on. */

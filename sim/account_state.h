@@ -43,6 +43,7 @@ struct account_key {
     size_t count;
     size_t capacity;
     struct held held[2 * SIM_NODES_MOST]; /* by place: of each node its own copy, and its hint */
+    struct buffer drafts;                 /* struct drafted_sum, the latest last */
     uint64_t additions;                   /* at the end: what those that count come to */
     bool is_forgotten[SIM_NODES_MOST]; /* its record vanished there once: what it holds is not surely what it wrote */
     const struct key_record *described;
@@ -52,6 +53,8 @@ void account_violate(struct account *account, const char *format, const char *pr
                      struct dot dot, uint32_t value_id);
 struct account_key *account_key_of(struct account *account, struct view name); /* which is added if it isn't there */
 struct account_key *account_key_find(const struct account *account, struct view name);
+struct stamp_record *stamp_find(const struct account_key *key, struct dot dot);
+struct stamp_record *stamp_add(struct account_key *key, struct dot dot, const struct value *value, struct instant now);
 /* That one rightly takes the place of the other. */
 void stamp_replaces(struct stamp_record *stamp, uint32_t other);
 
@@ -66,6 +69,12 @@ void addition_replaces(struct account_key *key, struct stamp_record *stamp, cons
 /* The delta of a redo record is being merged. Its lock holder may never have assigned its dot. */
 void counter_recorded(struct account *account, struct account_key *key, struct stamp_record *stamp,
                       const struct object *delta);
+/* Transactions that commit as a group write only the last of their sums. The account learns the others from drafts. */
+void counter_drafted(struct account_key *key, struct dot dot, const struct object *object);
+/* Adds the increments of the group that ends with `last`, except that one. Returns the latest, or NULL if none is new.
+ */
+const struct stamp_record *counter_add_group(struct account *account, struct account_key *key, uint32_t node,
+                                             struct dot last);
 void counter_check_final(struct account *account, struct account_key *key, const struct object *object);
 
 #endif

@@ -48,6 +48,7 @@ static const char *const kind_texts[] = {
     [TRACE_REDO_DROPPED] = "drops a redo record",
     [TRACE_REDO_DELTA] = "records a delta",
     [TRACE_REDO_MERGE] = "merges a delta",
+    [TRACE_DRAFTED] = "drafts",
 };
 
 /* What does not fit is left out. */

@@ -48,6 +48,7 @@ enum trace_kind {
     TRACE_REDO_DROPPED,  /* by a keeper */
     TRACE_REDO_DELTA,    /* a transaction adds a delta to a record that it may yet discard: key, object */
     TRACE_REDO_MERGE,    /* a coordinator is about to merge a delta: key, object */
+    TRACE_DRAFTED,       /* a transaction has incremented its copy of a counter: key, object, dot */
 };
 
 struct trace_record {

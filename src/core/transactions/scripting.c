@@ -156,11 +156,17 @@ static struct result apply_to_copy(struct scripting *scripting, struct scripting
     struct rng rng;
     rng_init(&rng, seed);
     const struct apply_env env = env_of(scripting, key, &rng);
+    const struct dot dot = key->copy.stamp.dot;
     bool was_changed = key->copy.is_changed;
     key->copy.is_changed = false;
     struct result result = apply(&key->copy, operation, &env);
     if (key->copy.is_changed) {
         record_change(&scripting->run, key, operation, seed);
+    }
+    if (key->copy.is_changed && (operation->flags & OPERATION_ADD) != 0 && shard_traces_keys(scripting->shard)) {
+        shard_trace(
+            scripting->shard,
+            &(struct trace_record){.kind = TRACE_DRAFTED, .key = key->key, .dot = dot, .object = &key->copy.object});
     }
     key->copy.is_changed = key->copy.is_changed || was_changed;
     key->copy.has_delta = false; /* it would describe only this operation */

@@ -51,15 +51,20 @@ static void seeds_that_found_bugs_in_collections_pass(void **state) {
     }
 }
 
-/* A replica refused a replayed delta that it had already, because merging it took more than one step. */
 static void seeds_that_found_bugs_in_commits_pass(void **state) {
-    static const uint64_t found[] = {81000053};
+    static const struct {
+        uint64_t seed;
+        uint64_t time_ns;
+    } found[] = {
+        {81000053, 2 * TEN_SECONDS_NS}, /* a replica refused a replayed delta that it had already */
+        {82000057, TEN_SECONDS_NS},     /* the account could not follow two transactions that commit together */
+    };
     (void)state;
     for (size_t index = 0; index < sizeof(found) / sizeof(found[0]); index++) {
-        const struct run_options options = {.seed = found[index],
+        const struct run_options options = {.seed = found[index].seed,
                                             .client_count = 8,
                                             .operations_per_s = 100,
-                                            .time_ns = 2 * TEN_SECONDS_NS,
+                                            .time_ns = found[index].time_ns,
                                             .bank = BANK_SOME};
         assert_true(live(&options).passed);
     }
