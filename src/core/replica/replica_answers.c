@@ -554,14 +554,10 @@ void replica_on_read(struct shard *shard, const struct source *source, struct vi
 
 void replica_expect(struct shard *shard, const struct frame *frame) {
     struct storage *storage = &shard->options.storage;
-    struct message_operation forwarded;
     struct message_read read = {0};
     struct message_put put = {0};
     if (frame->kind == MESSAGE_READ && message_decode_read(frame->body, &read)) {
         put = (struct message_put){.partition = read.partition, .key = read.key};
-    } else if (frame->kind == MESSAGE_OPERATION && message_decode_operation(frame->body, &forwarded)) {
-        put.key = forwarded.operation.key;
-        put.partition = ring_partition_of_key(shard->ring, put.key);
     } else if (frame->kind != MESSAGE_PUT || !message_decode_put(frame->body, &put)) {
         return;
     }
