@@ -67,8 +67,12 @@ void merge_write_begin(struct shard *shard, struct request *request) {
     if (!reader_finished(&reader) || !object_decode(request->operation.value, &shard->scratch, &sent) ||
         object_is_absent(&sent) || !object_is_whole(&sent)) {
         request_refuse(shard, request, VIEW("ERR internal error: the redo record is malformed"));
-    } else if (label_refuses(shard, label, false) || !floor_leaves(shard, request->operation.key, &sent, &delta)) {
-        /* The transaction ended before an epoch that has passed, or a flush has removed it. */
+    } else if (label_refuses(shard, label, false)) {
+        /* The transaction ended before an epoch that has passed. */
+        request_finish_with(shard, request, OUTCOME_DONE, "");
+    } else if (!floor_leaves(shard, request->operation.key, &sent, &delta)) {
+        /* The delta counts as written, and as removed by the flush. */
+        request_trace(shard, request, (struct trace_record){.kind = TRACE_REDO_MERGE, .object = &sent});
         request_finish_with(shard, request, OUTCOME_DONE, "");
     } else if (label_refuses(shard, label, is_hint) || !label_is_learnt(shard) ||
                !participants_suffice_to_write(shard, request)) {
