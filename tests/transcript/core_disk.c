@@ -205,11 +205,12 @@ bool disk_take_scan(struct disk *disk, struct disk_scan *ret_scan, struct storag
     *ret_count = 0;
     for (size_t i = 0; i < disk->record_count; i++) {
         const struct disk_record *record = &disk->records[i];
-        if (record->family == ret_scan->family && record->partition.value == ret_scan->partition.value &&
-            buffer_size(&record->bytes) > 0) {
+        uint64_t hash = hash64(buffer_view(&record->key), 0); /* the rig's place seed */
+        if (hash >= ret_scan->hash_from && hash <= ret_scan->hash_last && record->family == ret_scan->family &&
+            record->partition.value == ret_scan->partition.value && buffer_size(&record->bytes) > 0) {
             found[(*ret_count)++] =
                 (struct storage_scanned){.key = buffer_view(&record->key),
-                                         .hash = hash64(buffer_view(&record->key), 0), /* the rig's place seed */
+                                         .hash = hash,
                                          .status = record->is_damaged ? STORAGE_DAMAGED : STORAGE_FOUND,
                                          .record = buffer_view(&record->bytes)};
         }

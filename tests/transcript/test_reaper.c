@@ -6,6 +6,7 @@
 #include "replica/due.h"
 #include "replica/hint_count.h"
 #include "replica/label.h"
+#include "replica/trees.h"
 #include "shared/shard_state.h"
 #include "wire/fence_message.h"
 
@@ -48,6 +49,26 @@ static void a_tombstone_goes_when_all_hold_it_and_two_fences_have_passed(void **
     rig_free(rig);
 }
 
+static void one_deletion_makes_the_reaper_scan_only_its_segment(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    const uint32_t segment = hash_tree_segment(trees_place(rig->shard, rig_key_name(rig, "k")));
+    uint64_t first;
+    uint64_t last;
+    pass_ms(rig, 5000);
+    assert_int_equal(due_partitions(rig->shard), 0);
+    peer_puts(rig, 'B', "k", "b1=(deleted)", 0);
+    disk_done(rig);
+    rig_forget(rig);
+    pass_ms(rig, DUE_TOMBSTONES_MS + 200);
+    says(rig, "B: prove k, fence 1", "C: prove k, fence 1");
+    assert_true(due_next_range(rig->shard, 0, &first, &last));
+    assert_int_equal(first, hash_tree_first_place(segment));
+    assert_int_equal(rig->shard->reaper->last_hash, hash_tree_last_place(segment));
+    assert_false(due_next_range(rig->shard, segment + 1, &first, &last));
+    rig_free(rig);
+}
+
 static void how_old_a_tombstone_is_shows_even_while_a_member_is_away(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
@@ -56,7 +77,8 @@ static void how_old_a_tombstone_is_shows_even_while_a_member_is_away(void **stat
     disk_done(rig);
     rig_forget(rig);
     assert_int_equal(due_oldest_ms(rig->shard), 5000);
-    rig->shard->due->oldest_ms[rig_partition(rig, "k").value] = 0; /* as after a start, which looks through all */
+    rig->shard->due->partitions[rig_partition(rig, "k").value].earliest.oldest_ms =
+        0; /* as after a start, which looks through all */
     due_look_again(rig->shard, rig_partition(rig, "k"));
     pass_ms(rig, 1000);
     says_nothing(rig);
@@ -635,6 +657,7 @@ int main(void) {
         cmocka_unit_test(an_entry_goes_when_all_cover_it_and_two_fences_have_passed),
         cmocka_unit_test(an_owner_prunes_what_it_covers_and_does_not_bear),
         cmocka_unit_test(an_owner_proves_nothing_of_its_own_actor),
+        cmocka_unit_test(one_deletion_makes_the_reaper_scan_only_its_segment),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -403,6 +403,15 @@ void reaper_receive(struct shard *shard, const struct source *source, uint8_t ki
 
 /* ---- the sweep ---- */
 
+/* How many segments cost about as much to read as it costs to start a scan. */
+static uint32_t segments_per_scan(const struct shard *shard, struct partition partition) {
+    uint64_t keys = 1;
+    for (uint32_t database = 0; database < DATABASE_COUNT; database++) {
+        keys += trees_known(shard, partition)->counts[database].keys;
+    }
+    return (uint32_t)((uint64_t)shard->options.scan_records * HASH_TREE_SEGMENTS / 2 / keys);
+}
+
 /* While a member is away nothing can be reaped: a look at each partition only tells what there is. One of which some
  * is on its way out waits until that is over, and one whose tree is in doubt until that has been read. */
 static bool choose_partition(struct shard *shard) {
@@ -414,8 +423,9 @@ static bool choose_partition(struct shard *shard) {
         if (due_is_due(shard->due, partition, until_ms) && reaper->under_way[partition.value] == 0 &&
             trees_known(shard, partition) != NULL) {
             due_begin_pass(shard, DUE_REAPER, partition);
-            reaper->next_hash = 0;
-            reaper->is_midway = true;
+            due_narrow_pass(shard, until_ms, segments_per_scan(shard, partition));
+            reaper->is_midway = due_next_range(shard, 0, &reaper->next_hash, &reaper->last_hash);
+            ENSURE(reaper->is_midway);
             return true;
         }
     }
@@ -430,7 +440,7 @@ static void scan_on(struct shard *shard) {
     }
     enum storage_status status =
         storage->scan(storage->self, STORAGE_OBJECTS, shard->due->passes[DUE_REAPER].partition, reaper->next_hash,
-                      UINT64_MAX, shard->options.scan_records, REAPER_SCAN_BYTES, scan_token(SCAN_REAPER, 0));
+                      reaper->last_hash, shard->options.scan_records, REAPER_SCAN_BYTES, scan_token(SCAN_REAPER, 0));
     reaper->is_scanning = status == STORAGE_PENDING;
 }
 
@@ -512,7 +522,7 @@ static void take_record(struct shard *shard, struct partition partition, const s
     bool forgets =
         due_part_may_forget(&object) && stable_point_forget(shard, partition, scanned->key, &copy, &forgetful);
     if (forgets) {
-        due_found_part(shard, &object);
+        due_found_part(shard, scanned->key, &object);
     }
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, scanned->key);
     if (!may_reap(shard) || !replica_is_informed(shard, keyspace, partition)) {
@@ -563,7 +573,8 @@ void reaper_on_scanned(struct shard *shard, enum storage_status status, const st
         begin_proof(shard, partition, (enum proof_aim)aim);
     }
     reaper->next_hash = next_hash;
-    if (is_end) {
+    if (is_end &&
+        !due_next_range(shard, hash_tree_segment(reaper->last_hash) + 1, &reaper->next_hash, &reaper->last_hash)) {
         reaper->is_midway = false;
         due_end_pass(shard, DUE_REAPER);
     }

@@ -71,6 +71,7 @@ struct reaper {
     struct found found[PROOF_AIMS];
     struct alarm rest;
     uint64_t next_hash;
+    uint64_t last_hash;        /* of the range that is being scanned */
     uint64_t unconverted_root; /* the hash of its key, so that a scan need not decode a root for each of its pages */
     bool is_midway;            /* of the partition of the reaper's pass (replica/due.h) */
     bool is_scanning;          /* storage owes an answer */

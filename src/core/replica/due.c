@@ -19,9 +19,8 @@ static bool is_first_owner(const struct shard *shard, uint32_t index) {
 void due_init(struct shard *shard) {
     struct due *due = shard->due;
     uint32_t partitions = ring_partition_count(shard->ring);
-    due->at_ms = ARENA_ARRAY(&shard->permanent, uint64_t, partitions);
-    due->oldest_ms = ARENA_ARRAY(&shard->permanent, uint64_t, partitions);
-    memset(due->oldest_ms, 0, sizeof(*due->oldest_ms) * partitions);
+    due->partitions = ARENA_ARRAY(&shard->permanent, struct due_partition, partitions);
+    memset(due->partitions, 0, sizeof(*due->partitions) * partitions);
     due->runs = ARENA_ARRAY(&shard->permanent, uint64_t, RUN_TAGS / 64);
     due_runs_changed(shard);
 }
@@ -130,14 +129,32 @@ bool due_is_reapable(const struct shard *shard, const struct object *object) {
     return at_ms != 0 && at_ms <= shard_wall(shard).ms && clock_is_beyond(shard, object);
 }
 
-static void make_due(struct due *due, struct partition partition, uint64_t due_ms, uint64_t made_ms) {
-    due->at_ms[partition.value] = sooner_ms(due->at_ms[partition.value], due_ms);
-    due->oldest_ms[partition.value] = sooner_ms(due->oldest_ms[partition.value], made_ms);
+static void bring_forward(struct due_time *time, struct due_time other) {
+    time->at_ms = sooner_ms(time->at_ms, other.at_ms);
+    time->oldest_ms = sooner_ms(time->oldest_ms, other.oldest_ms);
+}
+
+static uint32_t segment_of(const struct shard *shard, struct view key) {
+    return hash_tree_segment(hash64(key, shard->options.place_seed));
+}
+
+static struct due_time *segments_of(struct shard *shard, struct partition partition) {
+    struct due_partition *state = &shard->due->partitions[partition.value];
+    if (state->segments == NULL) {
+        state->segments = ARENA_ARRAY(&shard->permanent, struct due_time, HASH_TREE_SEGMENTS);
+        memset(state->segments, 0, sizeof(*state->segments) * HASH_TREE_SEGMENTS);
+    }
+    return state->segments;
+}
+
+/* A pass may have read the segment already, and must not forget this when it ends. */
+static void make_due(struct shard *shard, struct partition partition, uint32_t segment, struct due_time time) {
+    struct due *due = shard->due;
+    bring_forward(&due->partitions[partition.value].earliest, time);
+    bring_forward(&segments_of(shard, partition)[segment], time);
     for (uint32_t reader = 0; reader < DUE_READERS; reader++) {
-        struct due_pass *pass = &due->passes[reader];
-        if (partition.value == pass->partition.value) {
-            pass->at_ms = sooner_ms(pass->at_ms, due_ms);
-            pass->oldest_ms = sooner_ms(pass->oldest_ms, made_ms);
+        if (partition.value == due->passes[reader].partition.value) {
+            bring_forward(&due->passes[reader].found[segment], time);
         }
     }
 }
@@ -147,7 +164,7 @@ void due_stored(struct shard *shard, struct partition partition, struct view key
                           ? sooner_ms(due_ms_for(shard, key, object), part_due_ms(shard, object))
                           : 0;
     if (due_ms != 0) {
-        make_due(shard->due, partition, due_ms, tombstone_ms(object));
+        make_due(shard, partition, segment_of(shard, key), (struct due_time){due_ms, tombstone_ms(object)});
     }
 }
 
@@ -163,11 +180,12 @@ void due_replaced(struct shard *shard, struct partition partition, struct key_li
 }
 
 void due_look_again(struct shard *shard, struct partition partition) {
-    struct due *due = shard->due;
-    due->at_ms[partition.value] = is_first_owner(shard, partition.value) ? DUE_UNSEEN : 0;
-    for (uint32_t reader = 0; reader < DUE_READERS; reader++) {
-        struct due_pass *pass = &due->passes[reader];
-        pass->at_ms = partition.value == pass->partition.value ? due->at_ms[partition.value] : pass->at_ms;
+    if (!is_first_owner(shard, partition.value)) {
+        shard->due->partitions[partition.value].earliest = (struct due_time){0};
+        return;
+    }
+    for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
+        make_due(shard, partition, segment, (struct due_time){.at_ms = DUE_UNSEEN});
     }
 }
 
@@ -181,26 +199,65 @@ void due_begin_pass(struct shard *shard, enum due_reader reader, struct partitio
     shard->due->passes[reader] = (struct due_pass){.partition = partition};
 }
 
-void due_found(struct shard *shard, enum due_reader reader, struct view key, const struct object *object) {
-    struct due_pass *pass = &shard->due->passes[reader];
-    pass->at_ms = sooner_ms(pass->at_ms, due_ms_for(shard, key, object));
-    pass->oldest_ms = sooner_ms(pass->oldest_ms, tombstone_ms(object));
-    if (reader == DUE_TREES) {
-        pass->at_ms = sooner_ms(pass->at_ms, part_due_ms(shard, object));
+void due_narrow_pass(struct shard *shard, uint64_t until_ms, uint32_t gap_max) {
+    struct due_pass *pass = &shard->due->passes[DUE_REAPER];
+    const struct due_time *segments = segments_of(shard, pass->partition);
+    uint32_t gap_start = 0; /* 0 until a segment is due */
+    for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
+        pass->skips[segment] = segments[segment].at_ms == 0 || segments[segment].at_ms > until_ms + DUE_TOMBSTONES_MS;
+        if (pass->skips[segment]) {
+            continue;
+        }
+        if (gap_start > 0 && segment - gap_start <= gap_max) {
+            memset(&pass->skips[gap_start], 0, (segment - gap_start) * sizeof(*pass->skips));
+        }
+        gap_start = segment + 1;
     }
 }
 
-void due_found_part(struct shard *shard, const struct object *object) {
-    struct due_pass *pass = &shard->due->passes[DUE_REAPER];
-    pass->at_ms = sooner_ms(pass->at_ms, part_due_ms(shard, object));
+bool due_next_range(const struct shard *shard, uint32_t segment, uint64_t *ret_first, uint64_t *ret_last) {
+    const bool *skips = shard->due->passes[DUE_REAPER].skips;
+    while (segment < HASH_TREE_SEGMENTS && skips[segment]) {
+        segment++;
+    }
+    if (segment == HASH_TREE_SEGMENTS) {
+        return false;
+    }
+    *ret_first = hash_tree_first_place(segment);
+    while (segment + 1 < HASH_TREE_SEGMENTS && !skips[segment + 1]) {
+        segment++;
+    }
+    *ret_last = hash_tree_last_place(segment);
+    return true;
+}
+
+static void note_found(struct shard *shard, enum due_reader reader, struct view key, struct due_time time) {
+    if (time.at_ms != 0) {
+        bring_forward(&shard->due->passes[reader].found[segment_of(shard, key)], time);
+    }
+}
+
+void due_found(struct shard *shard, enum due_reader reader, struct view key, const struct object *object) {
+    uint64_t at_ms = sooner_ms(due_ms_for(shard, key, object), reader == DUE_TREES ? part_due_ms(shard, object) : 0);
+    note_found(shard, reader, key, (struct due_time){at_ms, tombstone_ms(object)});
+}
+
+void due_found_part(struct shard *shard, struct view key, const struct object *object) {
+    note_found(shard, DUE_REAPER, key, (struct due_time){.at_ms = part_due_ms(shard, object)});
 }
 
 void due_end_pass(struct shard *shard, enum due_reader reader) {
-    struct due *due = shard->due;
-    const struct due_pass *pass = &due->passes[reader];
-    bool is_ours = is_first_owner(shard, pass->partition.value);
-    due->at_ms[pass->partition.value] = is_ours ? pass->at_ms : 0;
-    due->oldest_ms[pass->partition.value] = is_ours ? pass->oldest_ms : 0;
+    const struct due_pass *pass = &shard->due->passes[reader];
+    struct due_time *earliest = &shard->due->partitions[pass->partition.value].earliest;
+    *earliest = (struct due_time){0};
+    if (!is_first_owner(shard, pass->partition.value)) {
+        return;
+    }
+    struct due_time *segments = segments_of(shard, pass->partition);
+    for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
+        segments[segment] = pass->skips[segment] ? segments[segment] : pass->found[segment];
+        bring_forward(earliest, segments[segment]);
+    }
 }
 
 /* ---- for those who look ---- */
@@ -208,7 +265,7 @@ void due_end_pass(struct shard *shard, enum due_reader reader) {
 uint32_t due_partitions(const struct shard *shard) {
     uint32_t count = 0;
     for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
-        count += shard->due->at_ms[index] != 0 ? 1 : 0;
+        count += shard->due->partitions[index].earliest.at_ms != 0 ? 1 : 0;
     }
     return count;
 }
@@ -217,7 +274,7 @@ uint64_t due_oldest_ms(const struct shard *shard) {
     uint64_t oldest_ms = 0;
     uint64_t wall_ms = shard_wall(shard).ms;
     for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
-        oldest_ms = sooner_ms(oldest_ms, shard->due->oldest_ms[index]);
+        oldest_ms = sooner_ms(oldest_ms, shard->due->partitions[index].earliest.oldest_ms);
     }
     return oldest_ms == 0 || oldest_ms > wall_ms ? 0 : wall_ms - oldest_ms;
 }

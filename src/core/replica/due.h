@@ -1,12 +1,13 @@
 /* What a partition holds that is to be given back one day, as far as this shard is the one to see to that: bare
  * tombstones, values that have expired, entries of vectors whose actors have ended. Each object that is
- * written tells when it will be time to look through its partition; the reaper does, and proves that it may go
+ * written tells when it will be time to scan its segment of the partition; the reaper does, and proves that it may go
  * (repair/reaper.h). */
 #ifndef GRAMME_CORE_REPLICA_DUE_H
 #define GRAMME_CORE_REPLICA_DUE_H
 
 #include "base/figure.h"
 #include "ring/ring.h"
+#include "shared/hash_tree.h"
 #include "version/object.h"
 
 struct shard;
@@ -21,16 +22,26 @@ enum {
  * all of it again. */
 enum due_reader { DUE_REAPER, DUE_TREES, DUE_READERS };
 
+/* What is due in one segment of a Merkle tree (shared/hash_tree.h), or in a whole partition. */
+struct due_time {
+    uint64_t at_ms;     /* monotonic: when it may hold something that this shard must purge; 0: never */
+    uint64_t oldest_ms; /* civil time: of the oldest tombstone that is known; 0: none */
+};
+
+struct due_partition {
+    struct due_time earliest;  /* of all its segments */
+    struct due_time *segments; /* NULL until this shard has been its first replica */
+};
+
 /* What the present pass over a partition has found, or the last one. */
 struct due_pass {
     struct partition partition;
-    uint64_t at_ms;
-    uint64_t oldest_ms;
+    struct due_time found[HASH_TREE_SEGMENTS]; /* in the segments that it has read, and in writes since it began */
+    bool skips[HASH_TREE_SEGMENTS];
 };
 
 struct due {
-    uint64_t *at_ms;     /* by partition, monotonic: when it may hold something that this shard is to reap; 0: never */
-    uint64_t *oldest_ms; /* by partition, civil time: of the oldest tombstone to reap that is known; 0: none */
+    struct due_partition *partitions;
     struct due_pass passes[DUE_READERS];
     uint64_t *runs;   /* a bit for each tag of a present run of a member */
     uint64_t expired; /* keys */
@@ -59,15 +70,21 @@ void due_look_again(struct shard *shard, struct partition partition);
  * what there is. */
 uint64_t due_until_ms(const struct shard *shard, bool may_reap);
 static inline bool due_is_due(const struct due *due, struct partition partition, uint64_t until_ms) {
-    return due->at_ms[partition.value] != 0 && due->at_ms[partition.value] <= until_ms;
+    uint64_t at_ms = due->partitions[partition.value].earliest.at_ms;
+    return at_ms != 0 && at_ms <= until_ms;
 }
 /* A pass over a partition: each object that it meets; at its end it is known anew what is due. */
 void due_begin_pass(struct shard *shard, enum due_reader reader, struct partition partition);
+/* Limits the reaper's pass to the segments that are due by `until_ms`, or soon after. It still reads up to `gap_max`
+ * others between two of those, where that is cheaper than another scan. */
+void due_narrow_pass(struct shard *shard, uint64_t until_ms, uint32_t gap_max);
+/* The next range of key hashes that the reaper's pass must read, from that segment on. False if there is none. */
+bool due_next_range(const struct shard *shard, uint32_t segment, uint64_t *ret_first, uint64_t *ret_last);
 void due_found(struct shard *shard, enum due_reader reader, struct view key, const struct object *object);
 /* The object's collection part may have something to forget; only the reaper finds out whether it has. */
 bool due_part_may_forget(const struct object *object);
 /* The reaper has found that it has, so the partition stays due until that is done. */
-void due_found_part(struct shard *shard, const struct object *object);
+void due_found_part(struct shard *shard, struct view key, const struct object *object);
 void due_end_pass(struct shard *shard, enum due_reader reader);
 
 /* All that the object holds is deleted, or has surely expired. */
