@@ -20,6 +20,14 @@ enum { DEFAULT_FAMILY = LEAF_FAMILY_COUNT, MARK_FAMILY, TREES_FAMILY, FAMILIES }
 
 extern const char *const rocksdb_family_names[FAMILIES];
 
+/* See reclaim.c. */
+struct reclaim {
+    uint64_t deletions_seen; /* at the last look */
+    bool has_thread;         /* that compacts `family`, and has not been joined */
+    pthread_t thread;
+    enum leaf_family family;
+};
+
 struct rocksdb_leaf {
     struct rocksdb_leaf_options options;
     enum rocksdb_leaf_recovery recovery;
@@ -38,6 +46,7 @@ struct rocksdb_leaf {
     struct buffer report; /* one line for each repair made while opening */
 
     struct journal journal;
+    struct reclaim reclaim;
     struct work_queue writes;
     struct work_queue reads;
     pthread_t writer;
@@ -173,6 +182,10 @@ void rocksdb_leaf_close_database(struct rocksdb_leaf *leaf);
 
 /* Of a number that RocksDB tells of each family. */
 uint64_t rocksdb_leaf_sum(const struct rocksdb_leaf *leaf, const char *property);
+/* Cancels a compaction that rocksdb_leaf_reclaim_space() has started, and waits for its thread. */
+void rocksdb_leaf_stop_reclaiming(struct rocksdb_leaf *leaf);
+/* The size of all tables and blob files. */
+uint64_t rocksdb_leaf_file_bytes(const struct rocksdb_leaf *leaf);
 /* Tables of objects that were flushed and not merged yet. */
 uint64_t rocksdb_leaf_young_tables(const struct rocksdb_leaf *leaf);
 

@@ -365,11 +365,13 @@ int journal_append_end(struct journal *journal, bool syncs) {
         volume->generation.bytes = journal->frame_at;
     } else {
         uint32_t keys = volume->generation.key_count;
+        uint32_t deletions = volume->generation.deletion_count;
         bool is_added =
             generation_add(&volume->generation, journal->frame_at + JOURNAL_FRAME_BYTES, volume->generation.bytes);
         ENSURE(is_added);
         atomic_fetch_add(&journal->memory_bytes, volume->generation.bytes - journal->frame_at);
         atomic_fetch_add(&journal->keys, volume->generation.key_count - keys);
+        atomic_fetch_add(&journal->deletions, volume->generation.deletion_count - deletions);
         atomic_store(&volume->written, volume->generation.bytes);
         if (follows_synced && atomic_load(&volume->proof_end) == 0) {
             atomic_store(&volume->proof_end, volume->generation.bytes);
@@ -643,6 +645,7 @@ int journal_retire(struct journal *journal, struct journal_volume *volume, struc
     pthread_mutex_unlock(&journal->sync_mutex);
     atomic_fetch_sub(&journal->memory_bytes, volume->generation.bytes);
     atomic_fetch_sub(&journal->keys, volume->generation.key_count);
+    atomic_fetch_sub(&journal->deletions, volume->generation.deletion_count);
     volume->buried_at = atomic_fetch_add(&journal->epoch, 1) + 1;
     pthread_mutex_unlock(&journal->mutex);
 

@@ -94,6 +94,7 @@ struct journal {
     struct journal_volume *unwanted; /* nobody looks at them, and their memory is to go back */
     _Atomic size_t memory_bytes;
     _Atomic uint64_t keys;
+    _Atomic uint64_t deletions;
 };
 
 /* What was found in the folder. */

@@ -5,8 +5,6 @@
 
 #include <stdlib.h>
 
-enum { READ_AHEAD_BYTES = 32 * 1024 }; /* a few hundred small records, by one call instead of one for each block */
-
 struct found {
     struct leaf_entry entry;
     uint64_t volume; /* the greatest counts */
@@ -91,11 +89,12 @@ static bool visit_record(struct merge *merge, struct view key, struct view value
     return goes_on && (is_hidden || merge->visit(merge->self, key, value));
 }
 
+/* The iterator has no fixed read-ahead, which it would pay once for every table that overlaps the range. RocksDB reads
+ * ahead by itself in a table from which it has taken several blocks in a row. */
 static enum leaf_status scan_tables(struct rocksdb_leaf *leaf, enum leaf_family family, struct view from,
                                     struct view to, struct merge *merge) {
     rocksdb_readoptions_t *options = rocksdb_readoptions_create();
     rocksdb_readoptions_set_fill_cache(options, 0);
-    rocksdb_readoptions_set_readahead_size(options, READ_AHEAD_BYTES);
     rocksdb_readoptions_set_iterate_upper_bound(options, text_of(to), to.size);
     rocksdb_iterator_t *iterator = rocksdb_create_iterator_cf(leaf->database, options, leaf->families[family]);
     if (from.size == 0) {

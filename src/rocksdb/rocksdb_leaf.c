@@ -487,6 +487,7 @@ static void empty_journal(struct rocksdb_leaf *leaf) {
 }
 
 bool rocksdb_leaf_close(struct rocksdb_leaf *leaf) {
+    rocksdb_leaf_stop_reclaiming(leaf);
     work_queue_stop(&leaf->writes);
     work_queue_stop(&leaf->reads);
     pthread_join(leaf->writer, NULL);
@@ -631,6 +632,11 @@ uint64_t rocksdb_leaf_sum(const struct rocksdb_leaf *leaf, const char *property)
     return sum;
 }
 
+uint64_t rocksdb_leaf_file_bytes(const struct rocksdb_leaf *leaf) {
+    return rocksdb_leaf_sum(leaf, "rocksdb.live-sst-files-size") +
+           rocksdb_leaf_sum(leaf, "rocksdb.live-blob-file-size");
+}
+
 uint64_t rocksdb_leaf_young_tables(const struct rocksdb_leaf *leaf) {
     char *count =
         rocksdb_property_value_cf(leaf->database, leaf->families[LEAF_OBJECTS], "rocksdb.num-files-at-level0");
@@ -656,8 +662,7 @@ void rocksdb_leaf_statistics(struct rocksdb_leaf *leaf, struct rocksdb_leaf_stat
             rocksdb_leaf_sum(leaf, "rocksdb.cur-size-all-mem-tables") + atomic_load(&leaf->journal.memory_bytes),
         .block_cache_bytes = rocksdb_cache_get_usage(leaf->block_cache),
         .table_reader_bytes = rocksdb_leaf_sum(leaf, "rocksdb.estimate-table-readers-mem"),
-        .file_bytes = rocksdb_leaf_sum(leaf, "rocksdb.live-sst-files-size") +
-                      rocksdb_leaf_sum(leaf, "rocksdb.live-blob-file-size"),
+        .file_bytes = rocksdb_leaf_file_bytes(leaf),
         .objects_about = objects_about(leaf),
         .is_stalled = rocksdb_leaf_sum(leaf, "rocksdb.is-write-stopped") > 0 || atomic_load(&leaf->is_behind),
         .is_full = rocksdb_leaf_is_full(leaf),

@@ -102,6 +102,9 @@ bool rocksdb_leaf_manifest_is_whole(const struct rocksdb_leaf *leaf);
 void rocksdb_leaf_look_for_room(struct rocksdb_leaf *leaf);
 /* Merging tables may have failed, which no write notices: then the leaf has failed. Likewise. */
 void rocksdb_leaf_look_for_errors(struct rocksdb_leaf *leaf);
+/* Starts a flush or a compaction if many records were deleted. The thread that will close the leaf calls this every few
+ * seconds. */
+void rocksdb_leaf_reclaim_space(struct rocksdb_leaf *leaf);
 bool rocksdb_leaf_is_full(const struct rocksdb_leaf *leaf);
 /* Marks the store as format 2 (`mark_trees` in store/leaf.h), and says whether it is marked. From any thread. */
 bool rocksdb_leaf_mark_trees(struct rocksdb_leaf *leaf);

@@ -29,6 +29,7 @@ struct node_leaf {
     struct memory_leaf *memory[LIMIT_SHARDS];
     struct rocksdb_leaf_options options;
     uint64_t memory_limit;
+    uint32_t looks;       /* calls of node_leaf_look() */
     uint32_t cache_share; /* of what the block cache may take at most, in sixteenths */
     uint64_t opened_ms;
     enum node_leaf_state state_told;
@@ -51,9 +52,7 @@ static struct rocksdb_leaf_options options_within(uint64_t memory_limit) {
     if (memory_limit == 0) {
         return options;
     }
-    if (memory_limit / 8 < options.block_cache_bytes) {
-        options.block_cache_bytes = memory_limit / 8;
-    }
+    options.block_cache_bytes = memory_limit / 8;
     if (memory_limit / 16 < options.write_buffer_bytes) {
         options.write_buffer_bytes = memory_limit / 16;
     }
@@ -238,11 +237,15 @@ static void share_memory(struct node_leaf *leaf, uint64_t resident_bytes) {
 }
 
 void node_leaf_look(struct node_leaf *leaf, uint64_t resident_bytes) {
+    enum { LOOKS_PER_RECLAIM = 25 }; /* five seconds */
     if (leaf->rocksdb == NULL) {
         return;
     }
     rocksdb_leaf_look_for_room(leaf->rocksdb);
     rocksdb_leaf_look_for_errors(leaf->rocksdb);
+    if (++leaf->looks % LOOKS_PER_RECLAIM == 0) {
+        rocksdb_leaf_reclaim_space(leaf->rocksdb);
+    }
     enum node_leaf_state before = leaf->state_told;
     enum node_leaf_state after = node_leaf_state(leaf);
     leaf->state_told = after;
