@@ -277,7 +277,7 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
         record->is_repair) {
         history_find_key(&run->history, record->key)->mended = run->world.now;
     }
-    if (record->kind == TRACE_STORED || record->kind == TRACE_STAMPED) {
+    if (record->kind == TRACE_STORED || record->kind == TRACE_STAMPED || record->kind == TRACE_EXPIRY_SET) {
         note_stamps(run, record);
     }
     if (record->key.size > 0 && !is_followed(run, record->key)) {

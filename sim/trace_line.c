@@ -49,6 +49,7 @@ static const char *const kind_texts[] = {
     [TRACE_REDO_DELTA] = "records a delta",
     [TRACE_REDO_MERGE] = "merges a delta",
     [TRACE_DRAFTED] = "drafts",
+    [TRACE_EXPIRY_SET] = "sets an expiry",
 };
 
 /* What does not fit is left out. */

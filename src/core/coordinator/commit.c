@@ -421,6 +421,9 @@ void commit_draft(struct shard *shard, struct request *request, struct copy *cop
         return;
     }
     const struct payload payload = choose_payload(shard, request, copy, draft, effect);
+    if (request->operation.kind == OPERATION_EXPIRE) {
+        request_trace(shard, request, (struct trace_record){.kind = TRACE_EXPIRY_SET, .object = &draft->object});
+    }
     if (!store(shard, request, copy, &draft->object)) {
         return;
     }

@@ -49,6 +49,7 @@ enum trace_kind {
     TRACE_REDO_DELTA,    /* a transaction adds a delta to a record that it may yet discard: key, object */
     TRACE_REDO_MERGE,    /* a coordinator is about to merge a delta: key, object */
     TRACE_DRAFTED,       /* a transaction has incremented its copy of a counter: key, object, dot */
+    TRACE_EXPIRY_SET,    /* a coordinator is about to store an EXPIRE, which has no dot: key, object */
 };
 
 struct trace_record {

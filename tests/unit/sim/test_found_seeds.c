@@ -59,6 +59,7 @@ static void seeds_that_found_bugs_in_commits_pass(void **state) {
         {81000053, 2 * TEN_SECONDS_NS}, /* a replica refused a replayed delta that it had already */
         {82000057, TEN_SECONDS_NS},     /* the account could not follow two transactions that commit together */
         {83000085, TEN_SECONDS_NS},     /* nor one that a flush removed between its record and its writes */
+        {85000363, TEN_SECONDS_NS},     /* with N=1, the checker never saw the timestamp of an EXPIRE */
     };
     (void)state;
     for (size_t index = 0; index < sizeof(found) / sizeof(found[0]); index++) {
