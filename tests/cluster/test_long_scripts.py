@@ -67,6 +67,7 @@ def test_the_time_limit_can_be_set_under_both_names(cluster):
         client.send(encode("EVAL", FOREVER, 1, "late"))
         assert "busy-reply-threshold" in error_of(client)
         assert client.command("MGET", "late", "beside") == [None, None]
+        assert client.command(*commands_over(30000)["declared keys"]) == 30000  # each key adds to the limit
     for node in cluster.nodes:
         with node.connect() as client:
             client.command("CONFIG", "SET", "busy-reply-threshold", 5000)

@@ -15,6 +15,9 @@ enum {
     VIRTUAL_READING_NS = 2500,
     /* A slice that seems to take longer has most likely been interrupted, as by a pause of the process. */
     SLICE_CHARGED_MS_MAX = 250,
+    /* Using a key costs far more than in Redis, so each one adds this to the time limit. The memory limit bounds them.
+     */
+    US_PER_KEY = 500,
     /* SCRIPT KILL spares the ordinary scripts that happen to be suspended. */
     KILLABLE_AFTER_MS = 10,
 };
@@ -145,7 +148,8 @@ static void check_limits(struct runner *runner) {
     if (runner->error != NULL) {
         return;
     }
-    if (limit_ms != 0 && runner->ran_ns > limit_ms * NS_PER_MS) {
+    if (limit_ms != 0 &&
+        runner->ran_ns > limit_ms * NS_PER_MS + runner->scripting.run.key_count * US_PER_KEY * NS_PER_US) {
         runner->error = LIMIT_ERROR_TRANSACTION_TIME;
     } else if (runner->bytes > SMALL_JOB_BYTES && shard->runners->busy_bytes > bytes_max) {
         runner->error = runner->bytes > bytes_max ? LIMIT_ERROR_TRANSACTION_MEMORY : CROWDED_ERROR;

@@ -86,6 +86,7 @@ void scripting_add_key(struct scripting *scripting, struct scripting_key *key) {
     key->next = NULL;
     *(run->last_key != NULL ? &run->last_key->next : &run->first_key) = key;
     run->last_key = key;
+    run->key_count++;
 }
 
 static struct scripting_key *find_key(struct scripting *scripting, struct view name) {

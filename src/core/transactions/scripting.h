@@ -68,6 +68,7 @@ struct scripting_run {
     struct rng rng;
     struct scripting_key *first_key;
     struct scripting_key *last_key;
+    size_t key_count;
     size_t read_bytes;     /* of what the host has locked and fetched for it; the host keeps this up to date */
     size_t changed_bytes;  /* of the values of all copies that it has changed */
     size_t logged_bytes;   /* of the operations that changed them */

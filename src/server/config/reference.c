@@ -130,8 +130,8 @@ static const struct description resources[] = {
              "values. A key counts as about 2 KiB plus its value. Past the limit it fails and writes nothing."},
     {"busy-reply-threshold",
      .text = "How long one script or transaction may run, not counting the time in which it waits for keys or lets "
-             "other clients go first. Past the limit it fails and writes nothing. 0 turns the limit off. "
-             "`lua-time-limit` is another name for this setting."},
+             "other clients go first. Each key that it uses adds 0.5 ms. Past the limit it fails and writes nothing. "
+             "0 turns the limit off. `lua-time-limit` is another name for this setting."},
     {"object-buffer", .text = "The size of the cache of records in memory, for the whole node. The node uses at most "
                               "an eighth of `memory-limit` for it."},
     {"max-clients", .text = "How many clients may be connected at once. The node lowers the limit, and logs a warning, "
