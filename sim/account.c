@@ -259,10 +259,11 @@ static void replaces_for_deleters(struct account *account, struct account_key *k
     }
 }
 
-/* What replaces a time from beyond the persisted bound takes the next one without moving the clock. */
+/* What replaces a time from beyond the persisted bound takes one of the next two without moving the clock. */
 static bool follows_directly(const struct account_key *key, struct hybrid_time time) {
     for (size_t index = 0; index < key->count; index++) {
-        if (key->stamps[index]->time.value + 1 == time.value) {
+        const uint64_t distance = time.value - key->stamps[index]->time.value;
+        if (distance == 1 || distance == 2) {
             return true;
         }
     }

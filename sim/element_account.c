@@ -345,10 +345,13 @@ static void note_removal(struct element_account *elements, const struct change_o
                          struct version_record *version) {
     struct element_key *key = change->key;
     const bool is_total = version->held.version.role == VERSION_TOTAL;
+    /* A replayed delta also brings the earlier removals that its transaction had read and this copy had missed. */
+    const bool is_replayed = dot_set_overlaps(key->recorded, change->write->dots);
     struct removal_record *removal = ARENA_ARRAY(&elements->memory, struct removal_record, 1);
     *removal = (struct removal_record){.next = version->removals,
                                        .write = change->write,
-                                       .is_repeated = is_removed(version) && !list_has(change->held, version)};
+                                       .is_repeated =
+                                           is_removed(version) && (is_replayed || !list_has(change->held, version))};
     version->removals = removal;
     if (removal->is_repeated || key->described->part == PART_QUEUE) {
         return; /* sim/queues.h judges which items a client may take */

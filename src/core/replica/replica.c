@@ -361,6 +361,10 @@ enum storage_status replica_store(struct shard *shard, struct partition partitio
     struct storage *storage = &shard->options.storage;
     enum storage_family family = replica_family(shard, partition);
     bool is_new = copy->stored.size == 0;
+    if (is_new) {
+        /* If a catch-up of the key is running, the disk has silently lost what it had merged. */
+        shard->up.record_dropped(shard, key);
+    }
     object = object->collection != NULL ? collections_before_store(shard, object) : object;
     trees_expect(shard, partition, key);
     buffer_clear(&shard->record);

@@ -60,6 +60,9 @@ static void seeds_that_found_bugs_in_commits_pass(void **state) {
         {82000057, TEN_SECONDS_NS},     /* the account could not follow two transactions that commit together */
         {83000085, TEN_SECONDS_NS},     /* nor one that a flush removed between its record and its writes */
         {85000363, TEN_SECONDS_NS},     /* with N=1, the checker never saw the timestamp of an EXPIRE */
+        {85001073, TEN_SECONDS_NS},     /* the account took a timestamp that follows a key's for one of the clock */
+        {85002466, TEN_SECONDS_NS},     /* a catch-up went on after its record had vanished, and lost writes */
+        {85002545, TEN_SECONDS_NS},     /* the account blamed a replayed delta for an earlier removal */
     };
     (void)state;
     for (size_t index = 0; index < sizeof(found) / sizeof(found[0]); index++) {
