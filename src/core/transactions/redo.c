@@ -71,6 +71,8 @@ struct redo {
     size_t counted_bytes; /* in redos.unfinished_bytes */
     struct origin waiter; /* or ORIGIN_NOBODY */
     struct instant until;
+    struct redo_client client; /* MERGING, while there is a waiter */
+    uint32_t unwritten_at_extension;
 };
 
 static const struct origin nobody = {.kind = ORIGIN_NOBODY};
@@ -449,6 +451,15 @@ static void send_merges(struct shard *shard, struct redo *redo) {
     round->offset = buffer_size(&redo->entries) - reader_left(&reader);
 }
 
+/* A client goes on waiting for as long as whole windows of deltas keep being written. */
+static void extend_after_progress(struct shard *shard, struct redo *redo) {
+    if (redo->waiter.kind != ORIGIN_NOBODY && redo->unwritten + MERGE_WINDOW <= redo->unwritten_at_extension) {
+        redo->unwritten_at_extension = redo->unwritten;
+        redo->until = instant_after_ms(shard_now(shard), redo->client.deadline_ms);
+        router_send_still_working(shard, &redo->client.origin);
+    }
+}
+
 static enum progress_made advance_merging(struct shard *shard, struct redo *redo) {
     struct round *round = &redo->round;
     if (!round->is_open && redo->unwritten > 0 && may_retry(shard, redo)) {
@@ -457,6 +468,7 @@ static enum progress_made advance_merging(struct shard *shard, struct redo *redo
     while (round->is_open && round->awaited == 0 && round->offset < buffer_size(&redo->entries)) {
         send_merges(shard, redo);
     }
+    extend_after_progress(shard, redo);
     if (redo->unwritten == 0 || MUTANT(REDO_DROPPED_EARLY)) {
         return RECORD_ENDED;
     }
@@ -567,9 +579,12 @@ void redo_merge_early(struct shard *shard, const struct redo *redo, struct redo_
     send_merge(shard, redo, &entry, &nobody);
 }
 
-void redo_finish(struct shard *shard, struct redo *redo, const struct origin *origin, struct instant until) {
+void redo_finish(struct shard *shard, struct redo *redo, const struct origin *origin, struct instant until,
+                 struct redo_client client) {
     ENSURE(redo->state == STATE_DECIDED);
     disown(shard, redo);
+    redo->client = client;
+    redo->unwritten_at_extension = redo->unwritten;
     redo->waiter = *origin;
     redo->until = until;
     enter(shard, redo, STATE_MERGING);

@@ -70,12 +70,19 @@ enum redo_obstacle { REDO_NO_OBSTACLE, REDO_TOO_FEW_KEEPERS, REDO_EPOCH_IS_OVER,
 /* Why the record must not be stored now. */
 enum redo_obstacle redo_obstacle(const struct shard *shard, const struct redo *redo);
 
+/* The sender of the transaction, which is told to wait for another deadline while many deltas are being merged. */
+struct redo_client {
+    struct origin origin;
+    uint32_t deadline_ms;
+};
+
 /* Each of these three answers the origin once, perhaps before it returns: with DONE, or with INDOUBT if `until` comes
  * first. redo_store() waits for W keepers, and redo_pause() only for the next step. redo_finish() merges the entries
  * that are not written, and gives up the caller's pointer. */
 void redo_store(struct shard *shard, struct redo *redo, const struct origin *origin, struct instant until);
 void redo_pause(struct shard *shard, struct redo *redo, const struct origin *origin);
-void redo_finish(struct shard *shard, struct redo *redo, const struct origin *origin, struct instant until);
+void redo_finish(struct shard *shard, struct redo *redo, const struct origin *origin, struct instant until,
+                 struct redo_client client);
 /* Sends the entry's delta without waiting for an answer. The entry stays unwritten for redo_finish(). */
 void redo_merge_early(struct shard *shard, const struct redo *redo, struct redo_place place);
 /* The entry's key was written through its lock, and is durable on W nodes. */

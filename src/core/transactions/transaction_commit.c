@@ -411,7 +411,8 @@ static enum commit_state advance_recorded(struct shard *shard, struct transactio
         struct redo *redo = commit->redo;
         const struct origin origin = await_record(transaction, STAGE_MERGING);
         commit->redo = NULL;
-        redo_finish(shard, redo, &origin, transaction->until);
+        redo_finish(shard, redo, &origin, transaction->until,
+                    (struct redo_client){transaction->origin, transaction->operation.deadline_ms});
     }
     return COMMIT_UNDER_WAY;
 }
