@@ -252,10 +252,13 @@ bool rules_must_show(const struct key_facts *facts, const struct element_write_f
     return must;
 }
 
-/* Of a string and an element that were written concurrently, the later timestamp decides the key's type. */
+/* Of a string and an element that were written concurrently, the later timestamp decides the key's type. It also
+ * decides between two writes of a marker, which is a string. */
 static bool may_be_under_string(const struct key_facts *facts, const struct element_write_facts *write) {
     for (const struct change *other = facts->key->log.changes; other < write->change; other++) {
-        if (other->kind == CHANGE_RETYPE && change_may_apply(facts->history, other) &&
+        bool is_string = other->kind == CHANGE_RETYPE ||
+                         (facts->key->part == PART_MARKER && other->operation != write->change->operation);
+        if (is_string && change_may_apply(facts->history, other) &&
             operation_of(facts, other)->clocks.latest_stamp_ms >= write->operation->clocks.slowest_ms) {
             return true;
         }

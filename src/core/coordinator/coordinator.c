@@ -278,7 +278,8 @@ static bool may_outlive_deadline(struct shard *shard, const struct request *requ
         return is_behind_large_value(shard, request);
     case REQUEST_DEFERRED:
         return true;
-    case REQUEST_READING:
+    case REQUEST_READING: /* a lock's deadline is that of its transaction, which could not use it any more */
+        return !request_has(request, OPERATION_HOLD) && phase_makes_progress(shard, request, since_ms);
     case REQUEST_PROPOSED:
     case REQUEST_COMMITTING:
         return phase_makes_progress(shard, request, since_ms);

@@ -197,6 +197,15 @@ void locks_linger(struct shard *shard, struct request *request) {
     timers_schedule(&shard->timers, &request->deadline.timer, instant_after_ms(shard_now(shard), LINGER_MS));
 }
 
+/* The delta comes here only if this node is still the key's coordinator. */
+void locks_await_delta(struct shard *shard, struct request *request) {
+    locks_linger(shard, request);
+    if (router_is_first(shard, request->partition)) {
+        timers_schedule(&shard->timers, &request->deadline.timer,
+                        instant_after_ms(shard_now(shard), LINGER_MS + (uint64_t)request->operation.deadline_ms));
+    }
+}
+
 /* An actor that was drawn for this lock is in no record of the key, so no other write would continue it. */
 void locks_give_up_dots(struct shard *shard, const struct request *request) {
     const struct request_version *version = &request->write.version;

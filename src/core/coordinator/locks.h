@@ -29,6 +29,8 @@ void locks_extend(struct shard *shard, struct request *request, uint32_t lease_m
 void locks_attend_queue(struct shard *shard, const struct request *holder);
 /* The lock ends soon, or when its delta arrives. The request may have joined an atomic batch that has failed. */
 void locks_linger(struct shard *shard, struct request *request);
+/* Like locks_linger(), but the delta is in a stored redo record. The lock waits for it as long as its client does. */
+void locks_await_delta(struct shard *shard, struct request *request);
 /* The lock ends without a write here, but its dots may be written from a redo record. */
 void locks_give_up_dots(struct shard *shard, const struct request *request);
 /* The request leaves the LOCKED state, to be written or to end. */

@@ -73,6 +73,7 @@ void merge_write_begin(struct shard *shard, struct request *request) {
     } else if (!floor_leaves(shard, request->operation.key, &sent, &delta)) {
         /* The delta counts as written, and as removed by the flush. */
         request_trace(shard, request, (struct trace_record){.kind = TRACE_REDO_MERGE, .object = &sent});
+        unlock(shard, request->operation.key, (struct hybrid_time){(uint64_t)request->operation.addend});
         request_finish_with(shard, request, OUTCOME_DONE, "");
     } else if (label_refuses(shard, label, is_hint) || !label_is_learnt(shard) ||
                !participants_suffice_to_write(shard, request)) {

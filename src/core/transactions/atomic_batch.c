@@ -61,8 +61,22 @@ static void end(struct shard *shard, struct atomic_batch *batch, enum outcome ou
     origin_answer_outcome(shard, &origin, outcome, error);
 }
 
-static void unlock(struct shard *shard, struct request *request, bool is_decided) {
-    if (is_decided && request->wait == WAIT_NONE) {
+/* A redo record has no delta for a key that is only read, or that gets a staged tree. */
+static bool has_delta(const struct settle_part *part) {
+    struct reader reader = reader_of(part->changes);
+    struct operation operation;
+    uint64_t seed;
+    bool is_ordinary = false;
+    while (change_read(&reader, part->key, &seed, &operation)) {
+        is_ordinary = (operation.flags & OPERATION_IN_STEPS) == 0;
+    }
+    return is_ordinary;
+}
+
+static void unlock(struct shard *shard, struct request *request, const struct settle_part *part, bool is_decided) {
+    if (is_decided && request->wait == WAIT_NONE && has_delta(part)) {
+        locks_await_delta(shard, request);
+    } else if (is_decided && request->wait == WAIT_NONE) {
         locks_linger(shard, request);
     } else {
         request->lock.may_be_in_record = is_decided;
@@ -77,7 +91,7 @@ static void fail(struct shard *shard, struct atomic_batch *batch, enum outcome o
     while (settle_read(&parts, &part)) {
         struct request *request = request_find(shard, part.hold);
         if (request != NULL && request->origin.kind == ORIGIN_ATOMIC_BATCH && request->origin.token == batch->id) {
-            unlock(shard, request, batch->fingerprints.size > 0);
+            unlock(shard, request, &part, batch->fingerprints.size > 0);
         }
     }
     end(shard, batch, outcome, error);
@@ -416,7 +430,7 @@ static void unlock_all(struct shard *shard, const struct operation *settle) {
     while (settle_read(&parts, &part)) {
         struct request *request = locks_find(shard, part.hold, part.key);
         if (request != NULL) {
-            unlock(shard, request, settle->offset == SETTLE_DECIDED);
+            unlock(shard, request, &part, settle->offset == SETTLE_DECIDED);
         }
     }
 }
@@ -432,7 +446,7 @@ static void take_keys(struct shard *shard, const struct operation *settle, const
             request_set_ring(request, survey->oldest_ring);
             request_set_deadline(shard, request, settle->deadline_ms, settle->stamp_ms);
         } else if (request != NULL) {
-            unlock(shard, request, false);
+            unlock(shard, request, &part, false);
         }
     }
 }

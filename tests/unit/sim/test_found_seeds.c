@@ -97,12 +97,36 @@ static void the_seed_that_found_a_stuck_read_passes(void **state) {
     assert_true(live(&options).passed);
 }
 
+static void seeds_that_found_bugs_in_locks_pass(void **state) {
+    static const uint64_t found[] = {
+        87002286, /* the lock of a refused SETTLE ended before its delta was sent again */
+        87003422, /* the checker did not let a marker that was written unread lose to a later timestamp */
+        87003498, /* the read for a lock went on long after its transaction's deadline */
+    };
+    (void)state;
+    for (size_t index = 0; index < sizeof(found) / sizeof(found[0]); index++) {
+        const struct run_options options = {.seed = found[index],
+                                            .node_count = 5,
+                                            .shard_count = 1,
+                                            .client_count = 1,
+                                            .operations_per_s = 10,
+                                            .time_ns = TEN_SECONDS_NS,
+                                            .is_basic = true,
+                                            .hashes = HASHES_NONE,
+                                            .transactions = TRANSACTIONS_NONE,
+                                            .bank = BANK_SOME,
+                                            .guests = GUESTS_NONE};
+        assert_true(live(&options).passed);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(seeds_that_found_bugs_in_upgrades_pass),
         cmocka_unit_test(seeds_that_found_bugs_in_collections_pass),
         cmocka_unit_test(seeds_that_found_bugs_in_commits_pass),
         cmocka_unit_test(the_seed_that_found_a_stuck_read_passes),
+        cmocka_unit_test(seeds_that_found_bugs_in_locks_pass),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
