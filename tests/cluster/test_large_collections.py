@@ -382,7 +382,7 @@ def test_hints_deliver_elements():
         wait_connected([first, *fallbacks])
         numbers = range(1, 1201)
         add_to_all(first, numbers[600:], 20)
-        assert all(metric(node, "hints_held") > 0 for node in fallbacks)
+        eventually(lambda: all(metric(node, "hints_held") > 0 for node in fallbacks), 10, "INFO shows the hints")
         first.kill()  # only the hints have the new elements now
         start(cluster, absent)
         eventually(lambda: all(metric(node, "hints_held") == 0 for node in fallbacks), 60, "the hints are delivered")

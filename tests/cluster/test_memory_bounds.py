@@ -14,9 +14,13 @@ LIMIT_MIB = 320
 SETTINGS = {"replicas": 1, "storage": "memory", "memory-limit": f"{LIMIT_MIB}mb", "deadline-ms": 60000}
 
 
-def peak_mib_of(node):
+def status_mib_of(node, field):
     with open(f"/proc/{node.process.pid}/status", encoding="ascii") as status:
-        return int(re.search(r"VmHWM:\s+(\d+)", status.read())[1]) // 1024
+        return int(re.search(rf"{field}:\s+(\d+)", status.read())[1]) // 1024
+
+
+def peak_mib_of(node):
+    return status_mib_of(node, "VmHWM")
 
 
 @contextlib.contextmanager
@@ -157,9 +161,11 @@ def test_a_collection_too_large_to_read_whole_is_scanned_and_trimmed():
 
 
 def test_a_collection_on_disk_with_large_elements_is_not_loaded_whole():
-    with bounded_node(storage="rocksdb", durability="none") as (_, client):
+    with bounded_node(storage="rocksdb", durability="none") as (node, client):
         for number in range(300):
             client.command("HSET", "hash", number, b"x" * MIB)
+        # One command may take half of the limit, on top of what the writes still hold.
+        eventually(lambda: status_mib_of(node, "VmRSS") < LIMIT_MIB // 2 - 10, 60, "the memtables are flushed")
         expect_refusal(client, "needs more memory", ["HKEYS", "hash"])
         assert len(client.command("HSCAN", "hash", 0)[1]) > 0
 
