@@ -103,9 +103,9 @@ static void write_neighbours(struct buffer *request, const struct locked_nodes *
 }
 
 /* An operation that keeps missing is applied again each time, so it reads ahead whether that has helped or not.
- * Otherwise a run fetches at most a few nodes for each that it uses, which keeps its cost linear. */
+ * Otherwise a run fetches a bounded number of nodes for each that it uses, which keeps its cost linear. */
 static size_t count_ahead(const struct locked_nodes *nodes) {
-    enum { FETCHED_PER_USED = 8 };
+    enum { FETCHED_PER_USED = 16 };
     size_t for_operation = tree_nodes_read_ahead(nodes->attempts, nodes->largest_bytes);
     size_t for_run = tree_nodes_read_ahead(nodes->requests, nodes->largest_bytes);
     size_t earned = nodes->used_count * FETCHED_PER_USED;
