@@ -282,10 +282,10 @@ static void close_disk(struct bench *bench, struct rocksdb_leaf *leaf) {
     struct rocksdb_leaf_statistics now;
     rocksdb_leaf_statistics(leaf, &now);
     printf("%-44s %.1f batches a group, %lu syncs, reads: %lu in memory, %lu by a reader; %lu MiB memtables, "
-           "%lu MiB blocks, %lu MiB filters, %lu MiB files\n",
+           "%lu MiB filters, %lu MiB files\n",
            "", (double)now.batches / (double)(now.groups + 1), (unsigned long)now.syncs,
            (unsigned long)now.memory_reads, (unsigned long)now.disk_reads, (unsigned long)(now.memtable_bytes >> 20),
-           (unsigned long)(now.block_cache_bytes >> 20), (unsigned long)(now.table_reader_bytes >> 20),
+           (unsigned long)(now.table_reader_bytes >> 20),
            (unsigned long)(now.file_bytes >> 20));
     store_free(bench->store);
     rocksdb_leaf_close_port(bench->port);

@@ -10,6 +10,7 @@ enum {
     ALIGNMENT = 16,
     CHUNK_BYTES = 64 * 1024,
     KEPT_BYTES = 1024 * 1024,
+    GROWTH_BYTES = 4 * 1024 * 1024,
 };
 
 struct arena_chunk {
@@ -86,7 +87,12 @@ static void arena_turn(struct arena *arena, size_t bytes) {
     }
     struct arena_chunk *next = arena->current->next;
     if (next == NULL || next->capacity < bytes) {
-        struct arena_chunk *chunk = chunk_new(bytes > CHUNK_BYTES ? bytes : CHUNK_BYTES);
+        size_t capacity = bytes > CHUNK_BYTES ? bytes : CHUNK_BYTES;
+        size_t before = arena->passed + arena->current->capacity;
+        if (arena->on_growth != NULL && before / GROWTH_BYTES != (before + capacity) / GROWTH_BYTES) {
+            arena->on_growth(arena->observer, capacity + GROWTH_BYTES);
+        }
+        struct arena_chunk *chunk = chunk_new(capacity);
         chunk->next = next;
         arena->current->next = chunk;
         next = chunk;

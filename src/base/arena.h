@@ -12,6 +12,9 @@ struct arena {
     struct arena_chunk *current;
     size_t used;   /* of current */
     size_t passed; /* capacity of the chunks before current */
+    /* May be NULL. Called once for every few megabytes, with the bytes that the arena may take before the next call. */
+    void (*on_growth)(void *observer, size_t bytes);
+    void *observer;
 };
 
 void arena_init(struct arena *arena);

@@ -172,7 +172,6 @@ static bool backup_open(struct backup_reader *reader, struct backup *backup, cha
     char text[ROCKSDB_LEAF_TEXT_BYTES];
     struct rocksdb_leaf_options options = rocksdb_leaf_defaults();
     options.is_read_only = true;
-    options.block_cache_bytes /= 8;
     snprintf(path, sizeof(path), "%s/db", folder);
     backup->leaf = rocksdb_leaf_open(path, &options, text);
     if (backup->leaf == NULL) {

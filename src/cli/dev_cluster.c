@@ -148,7 +148,6 @@ static void write_config(FILE *file, const struct dev_cluster *cluster, const st
     if (cluster->nodes[own].unix_socket[0] != '\0') {
         fprintf(file, "unix-socket \"%s\"\n", cluster->nodes[own].unix_socket);
     }
-    fprintf(file, "object-buffer 64mb\n");
     fprintf(file, "http-port %u\n", cluster->nodes[own].http_port);
     fprintf(file, "empty-folder stop\n");
     fprintf(file, "answers-for cluster\nmoved-port-offset %u\n", (unsigned)DEV_MOVED_PORT_STEP);

@@ -481,6 +481,8 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     shard->moment = moment;
     shard->last_heartbeat = moment.now;
     arena_init(&shard->scratch);
+    shard->scratch.on_growth = options->driver.make_room;
+    shard->scratch.observer = options->driver.self;
     buffer_init(&shard->encoded);
     buffer_init(&shard->record);
     blobs_init(&shard->blobs);

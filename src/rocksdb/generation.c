@@ -170,32 +170,7 @@ void generation_expect(const struct generation *generation, enum leaf_family fam
     __builtin_prefetch((const void *)&generation->slots[at]);
 }
 
-void generation_expect_entry(const struct generation *generation, enum leaf_family family, uint64_t hash) {
-    uint64_t expected = expected_hash(family, hash);
-    uint32_t at = (uint32_t)expected & (generation->slot_count - 1);
-    uint64_t slot;
-    while ((slot = atomic_load_explicit(&generation->slots[at], memory_order_relaxed)) != 0) {
-        if (slot >> OFFSET_BITS == expected >> OFFSET_BITS) {
-            generation_fetch(generation, slot & offset_mask);
-            return;
-        }
-        at = (at + 1) & (generation->slot_count - 1);
-    }
-}
-
 /* ---- ranges ---- */
-
-bool generation_next(const struct generation *generation, uint32_t *slot, uint32_t end, struct leaf_entry *ret_entry) {
-    while (*slot < end && *slot < generation->slot_count) {
-        fetch_ahead(generation, *slot);
-        uint64_t offset = atomic_load_explicit(&generation->slots[(*slot)++], memory_order_acquire) & offset_mask;
-        if (offset != 0) {
-            *ret_entry = generation_entry(generation, offset);
-            return true;
-        }
-    }
-    return false;
-}
 
 void generation_each(const struct generation *generation, enum leaf_family family, struct view from, struct view to,
                      void (*visit)(void *self, const struct leaf_entry *entry), void *self) {

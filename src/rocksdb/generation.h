@@ -53,13 +53,8 @@ bool generation_add(struct generation *generation, size_t from, size_t to);
 bool generation_find(const struct generation *generation, enum leaf_family family, struct view key,
                      struct leaf_entry *ret_entry);
 
-/* An object or a hint of that hash will be looked up soon: its slot comes from far memory meanwhile, ... */
+/* Prefetches the slot of an object or a hint with that hash. */
 void generation_expect(const struct generation *generation, enum leaf_family family, uint64_t hash);
-/* ... and then, if there is one, its entry. */
-void generation_expect_entry(const struct generation *generation, enum leaf_family family, uint64_t hash);
-
-/* The next entry from a slot on, which moves behind it; false when there is none before slot `end`. */
-bool generation_next(const struct generation *generation, uint32_t *slot, uint32_t end, struct leaf_entry *ret_entry);
 
 /* The newest entry of each key in [from, to), in no order; an empty `to` is the end. */
 void generation_each(const struct generation *generation, enum leaf_family family, struct view from, struct view to,

@@ -34,10 +34,8 @@ struct rocksdb_leaf {
     rocksdb_t *database;
     rocksdb_options_t *database_options;
     rocksdb_options_t *family_options[LEAF_FAMILY_COUNT];
-    rocksdb_cache_t *block_cache;
     rocksdb_column_family_handle_t *families[FAMILIES];
-    rocksdb_readoptions_t *read_memory; /* memtables and block cache alone */
-    rocksdb_readoptions_t *read_disk;
+    rocksdb_readoptions_t *read_options;
     rocksdb_writeoptions_t *write_synced;
     rocksdb_writeoptions_t *write_unlogged; /* what the journal has */
     rocksdb_writeoptions_t *write_probe;    /* never waits */
@@ -99,14 +97,6 @@ struct rocksdb_port {
     struct work_list spare;          /* used ones, so that a warm port allocates nothing */
     rocksdb_pinnableslice_t *pinned; /* what the last get() lent */
     struct journal_reader reader;    /* or what it found in the journal */
-    uint64_t parting_number;         /* of the volume that it looks through, which is to go */
-    uint32_t parting_slot;
-    uint32_t parting_end;   /* of what it looks through in this moment, ... */
-    uint32_t parting_left;  /* ... so many records at most */
-    unsigned parted_moment; /* the last one in which it looked */
-    bool has_parted;        /* with that volume */
-    uint64_t expected;      /* the hash of the key that was expected last, */
-    enum leaf_family expected_family;
     size_t under_way;
     size_t batches_under_way;
 
@@ -189,9 +179,8 @@ uint64_t rocksdb_leaf_file_bytes(const struct rocksdb_leaf *leaf);
 /* Tables of objects that were flushed and not merged yet. */
 uint64_t rocksdb_leaf_young_tables(const struct rocksdb_leaf *leaf);
 
-/* DONE with the value pinned, ABSENT, FAILED, or PENDING: not in memory. */
-enum leaf_status rocksdb_leaf_get(struct rocksdb_leaf *leaf, const rocksdb_readoptions_t *options,
-                                  enum leaf_family family, struct view key, rocksdb_pinnableslice_t **ret_value);
+/* Reads from the tables, and may wait for the disk. DONE with the value pinned, ABSENT, DAMAGED or FAILED. */
+enum leaf_status rocksdb_leaf_get(struct rocksdb_leaf *leaf, enum leaf_family family, struct view key, rocksdb_pinnableslice_t **ret_value);
 
 /* What lies in [from, to), in the journal or in tables, in order. DONE or FAILED. */
 enum leaf_status rocksdb_leaf_scan(struct rocksdb_leaf *leaf, enum leaf_family family, struct view from, struct view to,

@@ -11,11 +11,7 @@
 #include <unistd.h>
 
 enum {
-    PARTING_LOOK_MS = 1,
     SPARE_MS = 2000, /* without a volume that is full: then memory goes back */
-    PARTING_MS = 10 * 1000,
-    PARTING_IN_HASTE_MS = 1000,
-    PARTING_RECORDS_LEAST = 64,
     LEISURE_PART = 8, /* of the time in which a volume was filled */
     LEISURE_LEAST_MS = 250,
     LEISURE_MOST_MS = 1000,
@@ -468,15 +464,6 @@ bool journal_lags(struct journal *journal) {
 
 /* ---- reading ---- */
 
-/* The mutex is held. */
-static void forget_parting(struct journal *journal, struct journal_reader *reader) {
-    if (reader->is_parting) {
-        reader->is_parting = false;
-        journal->parting_left--;
-        pthread_cond_broadcast(&journal->changed);
-    }
-}
-
 void journal_reader_join(struct journal *journal, struct journal_reader *reader) {
     pthread_mutex_lock(&journal->mutex);
     reader->next = journal->readers;
@@ -491,7 +478,6 @@ void journal_reader_leave(struct journal *journal, struct journal_reader *reader
         at = &(*at)->next;
     }
     *at = reader->next;
-    forget_parting(journal, reader);
     pthread_mutex_unlock(&journal->mutex);
 }
 
@@ -560,62 +546,6 @@ uint64_t journal_leisure_ms(struct journal *journal, const struct journal_volume
     uint64_t ms = is_oldest_awaited(journal) || journal->is_closing ? 0 : volume->filled_ms / LEISURE_PART;
     pthread_mutex_unlock(&journal->mutex);
     return ms < LEISURE_LEAST_MS ? 0 : ms < LEISURE_MOST_MS ? ms : LEISURE_MOST_MS;
-}
-
-void journal_parted(struct journal *journal, struct journal_reader *reader) {
-    pthread_mutex_lock(&journal->mutex);
-    forget_parting(journal, reader);
-    pthread_mutex_unlock(&journal->mutex);
-}
-
-void journal_want_parting(struct journal *journal, struct journal_reader *reader, void (*wake)(void *self),
-                          void *self) {
-    pthread_mutex_lock(&journal->mutex);
-    forget_parting(journal, reader);
-    reader->wake = wake;
-    reader->self = self;
-    pthread_mutex_unlock(&journal->mutex);
-}
-
-/* The mutex is held. */
-static void wake_readers(struct journal *journal) {
-    for (struct journal_reader *reader = journal->readers; reader != NULL; reader = reader->next) {
-        if (reader->is_parting) {
-            reader->wake(reader->self);
-        }
-    }
-}
-
-/* As few as let it go well before the next one is full: each volume that is there makes looking for a record dearer. */
-static unsigned records_a_moment(const struct journal_volume *volume) {
-    uint64_t moments = volume->filled_ms / (8 * PARTING_LOOK_MS) + 1;
-    uint64_t records = volume->generation.key_count / moments;
-    return records > PARTING_RECORDS_LEAST ? (unsigned)records : PARTING_RECORDS_LEAST;
-}
-
-void journal_part(struct journal *journal, struct journal_volume *volume) {
-    struct instant began = instant_now();
-    pthread_mutex_lock(&journal->mutex);
-    atomic_store(&journal->parting_records, records_a_moment(volume));
-    atomic_store(&journal->parting, volume);
-    for (struct journal_reader *reader = journal->readers; reader != NULL; reader = reader->next) {
-        reader->is_parting = reader->wake != NULL;
-        journal->parting_left += reader->is_parting ? 1 : 0;
-    }
-    bool is_late = false;
-    while (journal->parting_left > 0 && !is_late && !journal->is_closing && !atomic_load(&journal->gives_up)) {
-        bool is_awaited = is_oldest_awaited(journal);
-        atomic_store(&journal->parts_in_haste, is_awaited);
-        atomic_fetch_add(&journal->parting_moment, 1);
-        wake_readers(journal);
-        (void)condition_wait(&journal->changed, &journal->mutex, instant_after_ms(instant_now(), PARTING_LOOK_MS));
-        is_late = instant_now().ns >= instant_after_ms(began, is_awaited ? PARTING_IN_HASTE_MS : PARTING_MS).ns;
-    }
-    for (struct journal_reader *reader = journal->readers; reader != NULL; reader = reader->next) {
-        forget_parting(journal, reader);
-    }
-    atomic_store(&journal->parting, NULL);
-    pthread_mutex_unlock(&journal->mutex);
 }
 
 /* The file first, and durably: once the next volume's records are in tables, what this one has must not come back. */

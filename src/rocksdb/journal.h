@@ -49,10 +49,6 @@ struct journal_volume {
 struct journal_reader {
     _Atomic uint64_t epoch; /* 0: it holds nothing */
     struct journal_reader *next;
-    /* Called when a volume parts, with the journal locked; NULL: it wants nothing of that. */
-    void (*wake)(void *self);
-    void *self;
-    bool is_parting; /* it is yet to say journal_parted() */
 };
 
 struct journal_options {
@@ -82,12 +78,7 @@ struct journal {
 
     _Atomic uint64_t epoch;
     struct journal_reader *readers;
-    struct journal_volume *_Atomic parting; /* its records are in tables, and soon no longer here */
-    uint32_t parting_left;                  /* readers that still look through it */
-    uint32_t drains;                        /* callers who wait for that */
-    atomic_bool parts_in_haste;             /* somebody waits for it to be gone */
-    atomic_uint parting_moment;             /* counts them: in each of them readers look at some more of it, ... */
-    atomic_uint parting_records;            /* ... at about so many records */
+    uint32_t drains; /* callers of journal_drain() that are waiting */
     struct journal_volume *buried;
     struct journal_volume *spare; /* whose memory the next ones take over, while there is much to write */
     uint32_t spares;
@@ -164,12 +155,6 @@ struct journal_volume *journal_next_full(struct journal *journal);
 struct journal_volume *journal_oldest_full(struct journal *journal);
 /* By how much its flush may take longer than it must: 0 when somebody waits for it, or volumes fill quickly. */
 uint64_t journal_leisure_ms(struct journal *journal, const struct journal_volume *volume);
-/* Gives those readers who want to the time to look through a volume that is to go, and wakes them each millisecond for
- * some more of it; not for ever, since it only spares them the tables. */
-void journal_part(struct journal *journal, struct journal_volume *volume);
-/* The reader has seen it; or wants (`wake`) or doesn't want (NULL) such news. */
-void journal_parted(struct journal *journal, struct journal_reader *reader);
-void journal_want_parting(struct journal *journal, struct journal_reader *reader, void (*wake)(void *self), void *self);
 /* All that it has is in tables. Deletes its file. */
 int journal_retire(struct journal *journal, struct journal_volume *volume, struct pace *pace);
 /* The memory of such volumes is free for others as soon as nobody looks at them any more, in a moment. */

@@ -17,7 +17,8 @@
 enum {
     MIB = 1024 * 1024,
     BLOOM_BITS_PER_KEY = 10,
-    LEVELS = 7,
+    YOUNG_BLOOM_BITS_PER_KEY = 16, /* a read checks every young table, so their false positives add up */
+    RESTART_INTERVAL = 4, /* hashed keys share no long prefixes, and a read searches this many linearly */
     VOLUMES_WAITING_MOST = 4,
     OPEN_ATTEMPTS_MAX = 8,
     /* Young tables that wait for each other, so that they are merged with the rest half as often as by RocksDB's own
@@ -37,7 +38,6 @@ const char *const rocksdb_family_names[FAMILIES] = {"objects", "hints",      "me
 
 struct rocksdb_leaf_options rocksdb_leaf_defaults(void) {
     return (struct rocksdb_leaf_options){
-        .block_cache_bytes = (size_t)256 * MIB,
         .write_buffer_bytes = (size_t)64 * MIB,
         .reader_threads = 2,
         .sync_interval_ms = 1000,
@@ -107,17 +107,22 @@ static bool configure_database(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_
     return true;
 }
 
-/* Young levels are read and rewritten often and so stay as they are; the others are compressed, most of all the last,
- * by the fastest level of zstd: a small store has nothing but the last, and rewrites it again and again. */
-static void compress_levels(rocksdb_options_t *options) {
-    enum { DEFAULT_WINDOW = -14, FASTEST = 1 };
-    int levels[LEVELS];
-    for (int level = 0; level < LEVELS; level++) {
-        levels[level] = level < 2 ? rocksdb_no_compression : rocksdb_lz4_compression;
-    }
-    rocksdb_options_set_compression_per_level(options, levels, LEVELS);
-    rocksdb_options_set_bottommost_compression(options, rocksdb_zstd_compression);
-    rocksdb_options_set_bottommost_compression_options(options, DEFAULT_WINDOW, FASTEST, 0, 0, 1);
+/* The upper levels are rewritten often, so only the last one is compressed. Each read of it decompresses a block, for
+ * which zstd would take longer than all the rest of the read. */
+static void compress_last_level(rocksdb_options_t *options) {
+    rocksdb_options_set_compression(options, rocksdb_no_compression);
+    rocksdb_options_set_bottommost_compression(options, rocksdb_lz4_compression);
+}
+
+/* There is no block cache. Keys are ordered by their hashes, so a hot record's neighbours are cold, and the memory is
+ * better spent on the record cache. Filters and indexes stay in memory, so most missing keys need no read. */
+static void set_table_format(rocksdb_options_t *options, double bloom_bits_per_key) {
+    rocksdb_block_based_table_options_t *table = rocksdb_block_based_options_create();
+    rocksdb_block_based_options_set_no_block_cache(table, 1);
+    rocksdb_block_based_options_set_block_restart_interval(table, RESTART_INTERVAL);
+    rocksdb_block_based_options_set_filter_policy(table, rocksdb_filterpolicy_create_bloom_full(bloom_bits_per_key));
+    rocksdb_options_set_block_based_table_factory(options, table);
+    rocksdb_block_based_options_destroy(table);
 }
 
 /* A large value rests in a file of its own kind, and its key among the others. In one block with small neighbours it
@@ -132,7 +137,6 @@ static void keep_large_values_apart(rocksdb_options_t *options) {
     rocksdb_options_set_blob_gc_force_threshold(options, 0.5);
 }
 
-/* Filters and indexes stay in memory with their tables: a key that isn't there is then known without the disk. */
 static void configure_family(struct rocksdb_leaf *leaf, enum leaf_family family) {
     rocksdb_options_t *options = rocksdb_options_create_copy(leaf->database_options);
     size_t write_buffer = leaf->options.write_buffer_bytes;
@@ -144,15 +148,11 @@ static void configure_family(struct rocksdb_leaf *leaf, enum leaf_family family)
     /* A new key is looked for before it is written; this spares the search of the memtable. */
     rocksdb_options_set_memtable_prefix_bloom_size_ratio(options, 0.1);
     rocksdb_options_set_memtable_whole_key_filtering(options, 1);
-    compress_levels(options);
+    compress_last_level(options);
     if (family != LEAF_METADATA) {
         keep_large_values_apart(options);
     }
-    rocksdb_block_based_table_options_t *table = rocksdb_block_based_options_create();
-    rocksdb_block_based_options_set_block_cache(table, leaf->block_cache);
-    rocksdb_block_based_options_set_filter_policy(table, rocksdb_filterpolicy_create_bloom_full(BLOOM_BITS_PER_KEY));
-    rocksdb_options_set_block_based_table_factory(options, table);
-    rocksdb_block_based_options_destroy(table);
+    set_table_format(options, BLOOM_BITS_PER_KEY);
     leaf->family_options[family] = options;
 }
 
@@ -351,20 +351,14 @@ static bool open_database(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_
 /* Of tables that flushes write: young, so not compressed. */
 static rocksdb_options_t *configure_tables(void) {
     rocksdb_options_t *options = rocksdb_options_create();
-    rocksdb_block_based_table_options_t *table = rocksdb_block_based_options_create();
-    rocksdb_block_based_options_set_filter_policy(table, rocksdb_filterpolicy_create_bloom_full(BLOOM_BITS_PER_KEY));
-    rocksdb_options_set_block_based_table_factory(options, table);
-    rocksdb_block_based_options_destroy(table);
+    set_table_format(options, YOUNG_BLOOM_BITS_PER_KEY);
     rocksdb_options_set_compression(options, rocksdb_no_compression);
     rocksdb_options_set_bytes_per_sync(options, (uint64_t)1 * MIB);
     return options;
 }
 
 static void configure_access(struct rocksdb_leaf *leaf) {
-    enum { BLOCK_CACHE_TIER = 1 };
-    leaf->read_memory = rocksdb_readoptions_create();
-    rocksdb_readoptions_set_read_tier(leaf->read_memory, BLOCK_CACHE_TIER);
-    leaf->read_disk = rocksdb_readoptions_create();
+    leaf->read_options = rocksdb_readoptions_create();
     leaf->write_unlogged = rocksdb_writeoptions_create();
     rocksdb_writeoptions_disable_WAL(leaf->write_unlogged, 1);
     leaf->write_probe = rocksdb_writeoptions_create();
@@ -386,8 +380,7 @@ static void free_leaf(struct rocksdb_leaf *leaf) {
     if (leaf->journal.path[0] != '\0') {
         journal_close(&leaf->journal);
     }
-    rocksdb_readoptions_destroy(leaf->read_memory);
-    rocksdb_readoptions_destroy(leaf->read_disk);
+    rocksdb_readoptions_destroy(leaf->read_options);
     rocksdb_writeoptions_destroy(leaf->write_unlogged);
     rocksdb_writeoptions_destroy(leaf->write_probe);
     rocksdb_writeoptions_destroy(leaf->write_synced);
@@ -398,7 +391,6 @@ static void free_leaf(struct rocksdb_leaf *leaf) {
             rocksdb_options_destroy(leaf->family_options[i]);
         }
     }
-    rocksdb_cache_destroy(leaf->block_cache);
     rocksdb_options_destroy(leaf->database_options);
     work_queue_release(&leaf->writes);
     work_queue_release(&leaf->reads);
@@ -436,7 +428,6 @@ static struct rocksdb_leaf *new_leaf(const char *path, const struct rocksdb_leaf
                                      char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
     struct rocksdb_leaf *leaf = heap_take_zeroed(sizeof(*leaf));
     leaf->options = *options;
-    leaf->block_cache = rocksdb_cache_create_lru(options->block_cache_bytes);
     work_queue_init(&leaf->writes);
     work_queue_init(&leaf->reads);
     init_locks(leaf);
@@ -660,7 +651,6 @@ void rocksdb_leaf_statistics(struct rocksdb_leaf *leaf, struct rocksdb_leaf_stat
         .disk_reads = atomic_load_explicit(&leaf->disk_reads, memory_order_relaxed),
         .memtable_bytes =
             rocksdb_leaf_sum(leaf, "rocksdb.cur-size-all-mem-tables") + atomic_load(&leaf->journal.memory_bytes),
-        .block_cache_bytes = rocksdb_cache_get_usage(leaf->block_cache),
         .table_reader_bytes = rocksdb_leaf_sum(leaf, "rocksdb.estimate-table-readers-mem"),
         .file_bytes = rocksdb_leaf_file_bytes(leaf),
         .objects_about = objects_about(leaf),
@@ -709,10 +699,6 @@ bool rocksdb_leaf_has_failed(const struct rocksdb_leaf *leaf) {
 void rocksdb_leaf_give_up(struct rocksdb_leaf *leaf) {
     atomic_store(&leaf->gives_up, true);
     journal_give_up(&leaf->journal);
-}
-
-void rocksdb_leaf_limit_cache(struct rocksdb_leaf *leaf, size_t bytes) {
-    rocksdb_cache_set_capacity(leaf->block_cache, bytes);
 }
 
 #if defined(__has_feature)

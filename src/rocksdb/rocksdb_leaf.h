@@ -10,7 +10,7 @@
  *
  * Writes go into a journal of our own (rocksdb/journal.h), which is also where they are found until they are flushed as
  * finished tables (rocksdb/flush.h): RocksDB's log and skip list would cost twice as much. A shard takes one lock for
- * each batch, none for each write. Reads look into the journal and the block cache on the shard's own thread, since a
+ * each batch, none for each write. Reads look into the journal and the page cache on the shard's own thread, since a
  * hand-over would cost more than the look.
  *
  * The first error of a write or an fsync is the last: nothing is written after it, and every batch fails until the
@@ -24,7 +24,6 @@
 struct rocksdb_leaf;
 
 struct rocksdb_leaf_options {
-    size_t block_cache_bytes;
     size_t write_buffer_bytes; /* two volumes of the journal; up to five are in memory before they are in tables */
     uint32_t reader_threads;   /* reads from the disk that go on at the same time */
     uint32_t sync_interval_ms; /* durability `interval` */
@@ -34,7 +33,7 @@ struct rocksdb_leaf_options {
     bool is_read_only;
 };
 
-/* 256 MiB, 64 MiB, 2, 1000 ms, no. */
+/* 64 MiB, 2, 1000 ms, no. */
 struct rocksdb_leaf_options rocksdb_leaf_defaults(void);
 
 enum rocksdb_leaf_recovery {
@@ -78,7 +77,6 @@ struct rocksdb_leaf_statistics {
     uint64_t memory_reads; /* answered on the shard's thread */
     uint64_t disk_reads;   /* handed to a reader */
     uint64_t memtable_bytes;
-    uint64_t block_cache_bytes;
     uint64_t table_reader_bytes; /* filters and indexes */
     uint64_t file_bytes;         /* of tables; logs aside */
     uint64_t objects_about;      /* records of objects: an estimate */
@@ -112,8 +110,6 @@ bool rocksdb_leaf_has_trees(struct rocksdb_leaf *leaf);
 bool rocksdb_leaf_has_failed(const struct rocksdb_leaf *leaf);
 /* The leaf is to be closed: writes that wait for room fail. */
 void rocksdb_leaf_give_up(struct rocksdb_leaf *leaf);
-/* What the block cache may take from now on; it gives back what it has beyond that. */
-void rocksdb_leaf_limit_cache(struct rocksdb_leaf *leaf, size_t bytes);
 
 /* The sentence of the error that made the leaf fail; empty when it hasn't. */
 void rocksdb_leaf_failure(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]);

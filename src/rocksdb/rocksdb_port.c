@@ -2,8 +2,9 @@
 
 #include "base/heap.h"
 #include "base/list.h"
+#include "rocksdb/page_cache.h"
 
-enum { SPARE_BATCH_BYTES_MOST = 1024 * 1024, PARTING_SLOTS = 16 /* for each record: most are free */ };
+enum { SPARE_BATCH_BYTES_MOST = 1024 * 1024 };
 
 static struct rocksdb_port *port_of(struct leaf_port *port) {
     return CONTAINER_OF(port, struct rocksdb_port, port);
@@ -60,22 +61,38 @@ static struct view pinned_view(const rocksdb_pinnableslice_t *slice) {
     return view_of(data, bytes);
 }
 
-enum leaf_status rocksdb_leaf_get(struct rocksdb_leaf *leaf, const rocksdb_readoptions_t *options,
-                                  enum leaf_family family, struct view key, rocksdb_pinnableslice_t **ret_value) {
-    static const char incomplete[] = "Result incomplete";
-    static const char damaged[] = "Corruption";
+static char *get_from_tables(struct rocksdb_leaf *leaf, enum leaf_family family, struct view key,
+                             rocksdb_pinnableslice_t **ret_value) {
     char *error = NULL;
-    *ret_value = rocksdb_get_pinned_cf(leaf->database, options, leaf->families[family], text_of(key), key.size, &error);
+    *ret_value = rocksdb_get_pinned_cf(leaf->database, leaf->read_options, leaf->families[family], text_of(key),
+                                       key.size, &error);
+    return error;
+}
+
+enum leaf_status rocksdb_leaf_get(struct rocksdb_leaf *leaf, enum leaf_family family, struct view key,
+                                  rocksdb_pinnableslice_t **ret_value) {
+    char *error = get_from_tables(leaf, family, key, ret_value);
     if (error != NULL) {
-        bool is_on_disk = strncmp(error, incomplete, sizeof(incomplete) - 1) == 0;
-        bool is_damaged = strncmp(error, damaged, sizeof(damaged) - 1) == 0;
+        bool is_damaged = view_starts_with(view_of_string(error), VIEW("Corruption"));
         if (is_damaged) {
             rocksdb_leaf_note_damage(leaf, error, family, key);
         }
         rocksdb_free(error);
-        return is_on_disk ? LEAF_PENDING : is_damaged ? LEAF_DAMAGED : LEAF_FAILED;
+        return is_damaged ? LEAF_DAMAGED : LEAF_FAILED;
     }
     return *ret_value != NULL ? LEAF_DONE : LEAF_ABSENT;
+}
+
+/* PENDING after any error: a reader thread tries again, and reports the error if it is a real one. */
+static enum leaf_status get_without_waiting(struct rocksdb_port *port, enum leaf_family family, struct view key) {
+    page_cache_only(true);
+    char *error = get_from_tables(port->leaf, family, key, &port->pinned);
+    page_cache_only(false);
+    if (error != NULL) {
+        rocksdb_free(error);
+        return LEAF_PENDING;
+    }
+    return port->pinned != NULL ? LEAF_DONE : LEAF_ABSENT;
 }
 
 /* What the journal has counts; the tables are asked for the rest. */
@@ -99,7 +116,7 @@ static enum leaf_status port_get(struct leaf_port *port, enum leaf_family family
         *ret_value = entry.value;
         return entry.is_delete ? LEAF_ABSENT : LEAF_DONE;
     }
-    enum leaf_status status = rocksdb_leaf_get(leaf, leaf->read_memory, family, key, &self->pinned);
+    enum leaf_status status = get_without_waiting(self, family, key);
     if (status == LEAF_DONE) {
         *ret_value = pinned_view(self->pinned);
     }
@@ -167,72 +184,6 @@ static void take_completions(struct rocksdb_port *self) {
     atomic_store_explicit(&self->has_completions, false, memory_order_relaxed);
 }
 
-/* ---- a volume of the journal that is to go ---- */
-
-static bool is_newest(const struct journal *journal, const struct journal_volume *volume,
-                      const struct leaf_entry *entry) {
-    struct leaf_entry newer;
-    const struct journal_volume *at = journal_newest(journal);
-    while (at != NULL && at != volume && !generation_find(&at->generation, entry->family, entry->key, &newer)) {
-        at = journal_older(at);
-    }
-    return at == volume;
-}
-
-static void part_with_some(struct rocksdb_port *port) {
-    port->parting_left = atomic_load_explicit(&port->leaf->journal.parting_records, memory_order_relaxed);
-    port->parting_end = port->parting_slot + PARTING_SLOTS * port->parting_left;
-}
-
-/* A few records each millisecond: a volume has a hundred thousand, and clients want to be served meanwhile. */
-static bool take_parting(struct rocksdb_port *port, struct leaf_completion *ret_completion) {
-    struct journal *journal = &port->leaf->journal;
-    unsigned moment = atomic_load_explicit(&journal->parting_moment, memory_order_relaxed);
-    if (atomic_load_explicit(&journal->parting, memory_order_relaxed) == NULL || moment == port->parted_moment) {
-        return false;
-    }
-    journal_look(journal, &port->reader);
-    const struct journal_volume *volume = atomic_load(&journal->parting);
-    if (volume == NULL || (volume->number == port->parting_number && port->has_parted)) {
-        return false;
-    }
-    if (volume->number != port->parting_number) {
-        port->parting_number = volume->number;
-        port->parting_slot = 0;
-        port->has_parted = false;
-        part_with_some(port);
-    }
-    struct leaf_entry entry;
-    while (port->parting_left > 0 &&
-           generation_next(&volume->generation, &port->parting_slot, port->parting_end, &entry)) {
-        port->parting_left--;
-        if (!entry.is_delete && entry.family != LEAF_METADATA && entry.value.size < LARGE_VALUE_BYTES &&
-            is_newest(journal, volume, &entry)) {
-            *ret_completion = (struct leaf_completion){.kind = LEAF_COMPLETION_PARTING,
-                                                       .status = LEAF_DONE,
-                                                       .token = entry.family,
-                                                       .key = entry.key,
-                                                       .value = entry.value};
-            return true;
-        }
-    }
-    if (port->parting_slot >= volume->generation.slot_count) {
-        port->has_parted = true;
-        journal_parted(journal, &port->reader);
-    } else if (atomic_load_explicit(&journal->parts_in_haste, memory_order_relaxed)) {
-        port->wake(port->wake_self); /* it goes on in the next turn */
-    } else {
-        port->parted_moment = moment; /* journal_part() wakes it in the next */
-    }
-    part_with_some(port);
-    return false;
-}
-
-static void port_hand_on(struct leaf_port *port, bool is_wanted) {
-    struct rocksdb_port *self = port_of(port);
-    journal_want_parting(&self->leaf->journal, &self->reader, is_wanted ? self->wake : NULL, self->wake_self);
-}
-
 static bool port_take(struct leaf_port *port, struct leaf_completion *ret_completion) {
     struct rocksdb_port *self = port_of(port);
     unpin(self);
@@ -246,7 +197,7 @@ static bool port_take(struct leaf_port *port, struct leaf_completion *ret_comple
     }
     struct work_item *item = work_list_take(&self->taken);
     if (item == NULL) {
-        return self->reader.wake != NULL && take_parting(self, ret_completion);
+        return false;
     }
     struct rocksdb_work *work = work_of(item);
     self->lent = work;
@@ -310,11 +261,8 @@ static void port_expect(struct leaf_port *port, enum leaf_family family, struct 
     }
     for (const struct journal_volume *volume = journal_newest(journal); volume != NULL;
          volume = journal_older(volume)) {
-        generation_expect_entry(&volume->generation, self->expected_family, self->expected);
         generation_expect(&volume->generation, family, hash);
     }
-    self->expected = hash;
-    self->expected_family = family;
 }
 
 static bool port_mark_trees(struct leaf_port *port) {
@@ -329,7 +277,6 @@ static const struct leaf_port_operations operations = {
     .wait = port_wait,
     .scan = port_scan,
     .scan_some = port_scan_some,
-    .hand_on = port_hand_on,
     .expect = port_expect,
     .mark_trees = port_mark_trees,
 };
@@ -348,7 +295,6 @@ struct leaf_port *rocksdb_leaf_open_port(struct rocksdb_leaf *leaf, void (*wake)
 
 void rocksdb_leaf_close_port(struct leaf_port *port) {
     struct rocksdb_port *self = port_of(port);
-    port_hand_on(port, false);
     pthread_mutex_lock(&self->mutex);
     self->wake = NULL;
     pthread_mutex_unlock(&self->mutex);

@@ -295,8 +295,7 @@ static void read_one(struct rocksdb_leaf *leaf, struct rocksdb_work *work) {
                                          leaf_run_visit, &work->run);
         return;
     }
-    work->status = rocksdb_leaf_get(leaf, leaf->read_disk, work->family, buffer_view(&work->key), &work->value);
-    work->status = work->status == LEAF_PENDING ? LEAF_FAILED : work->status;
+    work->status = rocksdb_leaf_get(leaf, work->family, buffer_view(&work->key), &work->value);
 }
 
 void *rocksdb_reader_main(void *self) {

@@ -74,7 +74,7 @@ static bool salvage_key(struct salvage *salvage, struct view key, struct view ol
     struct damaged_block block;
     char *error = NULL;
     rocksdb_pinnableslice_t *found =
-        rocksdb_get_pinned_cf(leaf->database, leaf->read_disk, salvage->family, text_of(key), key.size, &error);
+        rocksdb_get_pinned_cf(leaf->database, leaf->read_options, salvage->family, text_of(key), key.size, &error);
     if (error != NULL && !damage_parse(error, &block)) {
         salvage->error = error;
         return false;

@@ -70,7 +70,7 @@ struct config {
     uint32_t partitions; /* with seeds, partitions and replicas may be unsaid, and then nothing that depends on them */
     uint32_t replicas;   /* is right before config_take_shape() */
     struct keyspace_table keyspaces;
-    uint64_t object_buffer_bytes;
+    uint64_t object_buffer_bytes; /* 0 if it is not set, until config_load() derives it */
     uint32_t deadline_ms;
     uint32_t exchange_period_ms;
     uint32_t scrub_period_s;

@@ -4,6 +4,7 @@
 #include "server/script_log.h"
 #include "server/acceptor.h"
 #include "server/backup.h"
+#include "server/cache_budget.h"
 #include "server/certificates.h"
 #include "server/config_rewrite.h"
 #include "server/connection.h"
@@ -490,7 +491,6 @@ static void loop_end(struct loop *loop) {
     connections_lose_all(loop);
     dials_cancel_all(loop);
     store_end_turn(loop->store);
-    store_let_go(loop->store);
     close_handle((uv_handle_t *)&loop->prepare);
     close_handle((uv_handle_t *)&loop->check);
     close_handle((uv_handle_t *)&loop->alarm);
@@ -563,6 +563,9 @@ static void look_at_memory(struct node *node) {
         memory_give_back();
         resident = memory_resident_bytes();
     }
+    struct memory_state memory = {.limit = limit, .resident = resident};
+    memory_available(&memory.machine_total, &memory.machine_available);
+    atomic_store_explicit(&node->cache_room, cache_budget_room(memory), memory_order_relaxed);
     bool is_short = resident > most;
     if (is_short != was_short) {
         atomic_store_explicit(&node->memory_is_short, is_short, memory_order_relaxed);
@@ -602,6 +605,7 @@ static void on_housekeeping(uv_timer_t *timer) {
         condition_look(loop);
         log_tick();
     }
+    cache_budget_adjust(loop->store, atomic_load_explicit(&loop->node->cache_room, memory_order_relaxed) / loop->node->shard_count);
     shard_memory_short(loop->shard, atomic_load_explicit(&loop->node->memory_is_short, memory_order_relaxed));
     shard_disk_full(loop->shard, node_leaf_state(loop->node->leaf) == NODE_LEAF_FULL);
     dials_expire(loop);
@@ -630,6 +634,11 @@ static void on_housekeeping(uv_timer_t *timer) {
         connections_drain_on(loop);
     }
     loop_advance(loop);
+}
+
+static void driver_make_room(void *self, size_t bytes) {
+    struct loop *loop = self;
+    cache_budget_make_room(loop->store, loop->node->config->memory_limit_bytes, bytes);
 }
 
 /* ---- life ---- */
@@ -672,7 +681,6 @@ void loop_init(struct loop *loop, struct node *node, uint32_t index, struct leaf
     loop_init_handles(loop);
 
     store_options.shard_index = index;
-    store_options.shard_count = node->shard_count;
     loop->store = store_new(port, store_options);
     struct shard_options complete = *options;
     complete.shard_index = index;
@@ -693,6 +701,7 @@ void loop_init(struct loop *loop, struct node *node, uint32_t index, struct leaf
         .backup = driver_backup,
         .ask_password = driver_ask_password,
         .draw = driver_draw,
+        .make_room = driver_make_room,
         .script_log = script_log,
         .trace = driver_trace,
     };

@@ -58,3 +58,8 @@ uint64_t memory_of_machine(void) {
     uint64_t group = control_group_memory_bytes("");
     return group < machine ? group : machine;
 }
+
+void memory_available(uint64_t *ret_total, uint64_t *ret_available) {
+    *ret_available = number_of_file("/proc/meminfo", "MemTotal: %*u kB MemFree: %*u kB MemAvailable: %llu") * 1024;
+    *ret_total = *ret_available == 0 ? 0 : (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+}

@@ -13,5 +13,7 @@ bool memory_is_jemalloc(void);
 void memory_give_back(void);
 /* Of the machine, or of the control group if that has less: where `memory-limit` is not said, three quarters of it. */
 uint64_t memory_of_machine(void);
+/* Both are 0 if the kernel does not report them. */
+void memory_available(uint64_t *ret_total, uint64_t *ret_available);
 
 #endif

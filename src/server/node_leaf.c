@@ -4,7 +4,6 @@
 #include "rocksdb/rocksdb_leaf.h"
 #include "server/folder.h"
 #include "server/log.h"
-#include "server/memory.h"
 #include "store/memory_leaf.h"
 
 #include <errno.h>
@@ -13,7 +12,7 @@
 #include <string.h>
 #include <uv.h>
 
-enum { SHARE_WHOLE = 16, START_AGAIN_MS = 30 * 1000 };
+enum { START_AGAIN_MS = 30 * 1000 };
 
 struct waker {
     void (*wake)(void *self, uint32_t shard);
@@ -28,9 +27,7 @@ struct node_leaf {
     struct rocksdb_leaf *rocksdb; /* or else */
     struct memory_leaf *memory[LIMIT_SHARDS];
     struct rocksdb_leaf_options options;
-    uint64_t memory_limit;
     uint32_t looks;       /* calls of node_leaf_look() */
-    uint32_t cache_share; /* of what the block cache may take at most, in sixteenths */
     uint64_t opened_ms;
     enum node_leaf_state state_told;
 };
@@ -44,24 +41,17 @@ static void wake_port(void *self) {
     waker->wake(waker->self, waker->shard);
 }
 
-/* Of what the node may take, half is for the store: an eighth for blocks that were read, a quarter for what is not in
- * tables yet, which takes up to four buffers, and an eighth for records (node_leaf_record_bytes()). */
+/* A write buffer is two WAL segments, and at most five segments are in memory. */
 static struct rocksdb_leaf_options options_within(uint64_t memory_limit) {
     struct rocksdb_leaf_options options = rocksdb_leaf_defaults();
     options.writes_inline = true;
     if (memory_limit == 0) {
         return options;
     }
-    options.block_cache_bytes = memory_limit / 8;
     if (memory_limit / 16 < options.write_buffer_bytes) {
         options.write_buffer_bytes = memory_limit / 16;
     }
     return options;
-}
-
-size_t node_leaf_record_bytes(const struct config *config) {
-    size_t most = config->memory_limit_bytes / 8;
-    return most == 0 || config->object_buffer_bytes < most ? config->object_buffer_bytes : most;
 }
 
 static void log_losses(const struct rocksdb_leaf *leaf, const char *path) {
@@ -126,9 +116,7 @@ struct node_leaf *node_leaf_open(const struct config *config, uint32_t shard_cou
     struct node_leaf *leaf = calloc(1, sizeof(*leaf));
     ENSURE(leaf != NULL && shard_count <= LIMIT_SHARDS);
     leaf->shard_count = shard_count;
-    leaf->memory_limit = config->memory_limit_bytes;
     leaf->options = options_within(config->memory_limit_bytes);
-    leaf->cache_share = SHARE_WHOLE;
     leaf->opened_ms = now_ms();
     for (uint32_t shard = 0; shard < shard_count; shard++) {
         leaf->wakers[shard] = (struct waker){wake, self, shard};
@@ -175,7 +163,7 @@ bool node_leaf_usage(struct node_leaf *leaf, struct node_leaf_usage *ret_usage) 
     struct rocksdb_leaf_statistics statistics;
     rocksdb_leaf_statistics(leaf->rocksdb, &statistics);
     *ret_usage = (struct node_leaf_usage){
-        .memory_bytes = statistics.memtable_bytes + statistics.block_cache_bytes + statistics.table_reader_bytes,
+        .memory_bytes = statistics.memtable_bytes + statistics.table_reader_bytes,
         .file_bytes = statistics.file_bytes,
         .objects_about = statistics.objects_about,
         .groups = statistics.groups,
@@ -221,22 +209,7 @@ enum node_leaf_state node_leaf_state(const struct node_leaf *leaf) {
                                                   : NODE_LEAF_OK;
 }
 
-/* Halved from seven eighths of the limit on, doubled below three quarters. */
-static void share_memory(struct node_leaf *leaf, uint64_t resident_bytes) {
-    uint32_t share = leaf->cache_share;
-    if (resident_bytes > leaf->memory_limit / 8 * 7 && share > 0) {
-        share /= 2;
-    } else if (resident_bytes < leaf->memory_limit / 4 * 3 && share < SHARE_WHOLE) {
-        share = share == 0 ? 1 : share * 2;
-    }
-    if (share != leaf->cache_share) {
-        leaf->cache_share = share;
-        rocksdb_leaf_limit_cache(leaf->rocksdb, leaf->options.block_cache_bytes / SHARE_WHOLE * share);
-        memory_give_back();
-    }
-}
-
-void node_leaf_look(struct node_leaf *leaf, uint64_t resident_bytes) {
+void node_leaf_look(struct node_leaf *leaf) {
     enum { LOOKS_PER_RECLAIM = 25 }; /* five seconds */
     if (leaf->rocksdb == NULL) {
         return;
@@ -256,9 +229,6 @@ void node_leaf_look(struct node_leaf *leaf, uint64_t resident_bytes) {
     } else if (after == NODE_LEAF_OK && before == NODE_LEAF_FULL) {
         log_repeated(CONFIG_LOG_INFO, "disk-has-room", (struct log_subject){.kind = "room"},
                      "meaning=\"this node accepts writes again\"");
-    }
-    if (leaf->memory_limit > 0) {
-        share_memory(leaf, resident_bytes);
     }
 }
 

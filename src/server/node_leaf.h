@@ -21,9 +21,8 @@ enum node_leaf_state { NODE_LEAF_OK, NODE_LEAF_FULL, NODE_LEAF_FAILED };
 /* From any thread. */
 enum node_leaf_state node_leaf_state(const struct node_leaf *leaf);
 
-/* Looks after the disk and the memory, every so often, from a thread that may wait for a disk. What only makes reading
- * faster gives way before the node takes as much memory as it may. */
-void node_leaf_look(struct node_leaf *leaf, uint64_t resident_bytes);
+/* Checks the free space and for errors, every so often, from a thread that may wait for a disk. */
+void node_leaf_look(struct node_leaf *leaf);
 /* NULL, or why the node should start again: that will mend it. */
 const char *node_leaf_wants_start(const struct node_leaf *leaf);
 /* Damage to a file was found since the leaf was opened. Reopening the leaf repairs it. */
@@ -33,9 +32,6 @@ void node_leaf_give_up(struct node_leaf *leaf);
 
 /* All that was written before it was opened is there, as far as the leaf knows. */
 bool node_leaf_is_whole(const struct node_leaf *leaf);
-
-/* What records of all shards may take in the object buffers: as configured, or less if the node may take little. */
-size_t node_leaf_record_bytes(const struct config *config);
 
 struct leaf_port *node_leaf_port(struct node_leaf *leaf, uint32_t shard);
 

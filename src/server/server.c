@@ -5,6 +5,7 @@
 #include "members/users.h"
 #include "server/acceptor.h"
 #include "server/again.h"
+#include "server/cache_budget.h"
 #include "server/certificates.h"
 #include "server/clock.h"
 #include "server/config_users.h"
@@ -12,7 +13,6 @@
 #include "server/joining.h"
 #include "server/loading.h"
 #include "server/loop.h"
-#include "server/memory.h"
 #include "server/monitor/monitor.h"
 #include "server/monitor/watch.h"
 #include "server/node_leaf.h"
@@ -35,7 +35,7 @@ enum {
     EXIT_CODE_FAILURE = 1,
     EXIT_CODE_CONFIGURATION = 3,
     OUTLINE_BYTES = 2048,
-    HEADS_SHARE = 8,    /* of the memory for records, one part in so many */
+    HEADS_SHARE = 16,    /* of the memory for records, one part in so many */
     SCAN_RECORDS = 256, /* that background work reads at once */
     PRUNE_PAUSE_MS = 30000,
     PIPELINED_MOST = 256, /* commands of one session under way; the rest of its input waits */
@@ -321,7 +321,7 @@ static void read_users(struct stage *stage) {
 }
 
 static size_t shard_record_bytes(const struct stage *stage) {
-    return node_leaf_record_bytes(stage->config) / stage->node.shard_count;
+    return cache_budget_max(stage->config) / stage->node.shard_count;
 }
 
 /* Tests set GRAMME_TINY_TREE_NODES, so that a few elements make a deep tree. */
@@ -561,7 +561,7 @@ static void wait_for_end(struct stage *stage) {
     const char *why = NULL;
     while (signal_number <= 0 && why == NULL) {
         signal_number = next_signal(stage);
-        node_leaf_look(leaf, memory_resident_bytes());
+        node_leaf_look(leaf);
         why = node_leaf_wants_start(leaf);
         if (stage->node.certificates != NULL) {
             (void)certificates_look(stage->node.certificates, clock_now_ms());

@@ -67,15 +67,14 @@ enum leaf_completion_kind {
     LEAF_COMPLETION_BATCH,
     LEAF_COMPLETION_SYNC,
     LEAF_COMPLETION_SCAN,
-    LEAF_COMPLETION_PARTING, /* the record is soon no longer near: see hand_on() */
 };
 
 struct leaf_completion {
     enum leaf_completion_kind kind;
     enum leaf_status status;    /* DONE, ABSENT or FAILED */
-    uint64_t token;             /* parting: the family */
-    struct view key;            /* get, parting: valid as long as the value */
-    struct view value;          /* get, DONE, and parting: valid until the next call on the port */
+    uint64_t token;
+    struct view key;            /* get: valid as long as the value */
+    struct view value;          /* get, DONE: valid until the next call on the port */
     const struct leaf_run *run; /* scan, DONE: likewise */
 };
 
@@ -105,9 +104,6 @@ struct leaf_port_operations {
     /* The first records of [from, to): PENDING always, a completion follows. Not for synchronous ports. */
     enum leaf_status (*scan_some)(struct leaf_port *port, enum leaf_family family, struct view from, struct view to,
                                   uint32_t records_most, size_t bytes_most, uint64_t token);
-    /* NULL, or the leaf keeps in memory what was written lately: then nothing above needs a copy of it. If it is
-     * wanted, take() hands out each such record before it is only to be had from further away. */
-    void (*hand_on)(struct leaf_port *port, bool is_wanted);
     /* See shared/storage.h. NULL: there is nothing to gain. */
     void (*expect)(struct leaf_port *port, enum leaf_family family, struct partition partition, uint64_t hash);
     /* Durably marks the store as format 2, which releases before 0.3.0 refuse to open. It blocks the first time. False

@@ -1,20 +1,14 @@
 #include "store/object_buffer.h"
 
-#include "base/limits.h"
 #include "base/ensure.h"
 
-/* What a record with its key is reckoned to take, when the table is made large enough for the budget at once: growing
- * it later would stop the shard for as long as it takes. */
-enum { RECORD_BYTES_GUESS = 256 };
+enum { LISTED_BYTES_MAX = 256 /* entries, and records of small values */ };
 
-enum { LISTED_BYTES_MOST = 128 /* entries, and records of small values */ };
-
-void object_buffer_init(struct object_buffer *buffer, size_t budget_bytes) {
-    *buffer = (struct object_buffer){.budget_bytes = budget_bytes};
-    map_init(&buffer->map, budget_bytes / RECORD_BYTES_GUESS);
+void object_buffer_init(struct object_buffer *buffer) {
+    *buffer = (struct object_buffer){0};
+    map_init(&buffer->map, 0);
     blobs_init(&buffer->blobs);
-    blobs_list_up_to(&buffer->blobs, LISTED_BYTES_MOST);
-    list_init(&buffer->clean);
+    blobs_list_up_to(&buffer->blobs, LISTED_BYTES_MAX);
     list_init(&buffer->dirty);
     list_init(&buffer->held);
 }
@@ -47,15 +41,14 @@ bool object_place_read(struct view leaf_key, struct partition *ret_partition, ui
     return true;
 }
 
-struct object_entry *object_buffer_find(const struct object_buffer *buffer, enum leaf_family family,
-                                        struct partition partition, struct view key, uint64_t hash) {
+struct object_entry *object_buffer_find(const struct object_buffer *buffer, const struct record_name *name) {
     if (buffer->map.size == 0) {
-        return NULL; /* after a start, while all is read: its buckets lie in far memory */
+        return NULL;
     }
-    for (struct map_node *node = map_first(&buffer->map, hash); node != NULL; node = map_next(node)) {
+    for (struct map_node *node = map_first(&buffer->map, name->hash); node != NULL; node = map_next(node)) {
         struct object_entry *entry = CONTAINER_OF(node, struct object_entry, node);
-        if (view_equal(object_entry_key(entry), key) && entry->family == family &&
-            (entry->leaf_key[0] << 8 | entry->leaf_key[1]) == partition.value) {
+        if (view_equal(object_entry_key(entry), name->key) && entry->family == name->family &&
+            (entry->leaf_key[0] << 8 | entry->leaf_key[1]) == name->partition.value) {
             return entry;
         }
     }
@@ -68,17 +61,17 @@ static size_t entry_size(size_t leaf_bytes) {
     return size < sizeof(struct object_entry) ? sizeof(struct object_entry) : size;
 }
 
-struct object_entry *object_buffer_add(struct object_buffer *buffer, enum leaf_family family,
-                                       struct partition partition, struct view key, uint64_t hash) {
+struct object_entry *object_buffer_add(struct object_buffer *buffer, const struct record_name *name) {
+    struct view key = name->key;
     size_t leaf_bytes = PLACE_BYTES + key.size;
     struct object_entry *entry = (void *)blob_take(&buffer->blobs, entry_size(leaf_bytes)).data;
     *entry =
-        (struct object_entry){.leaf_bytes = (uint32_t)leaf_bytes, .state = OBJECT_READING, .family = (uint8_t)family};
-    object_place_write(entry->leaf_key, partition, hash);
+        (struct object_entry){.leaf_bytes = (uint32_t)leaf_bytes, .state = OBJECT_READING, .family = (uint8_t)name->family};
+    object_place_write(entry->leaf_key, name->partition, name->hash);
     if (key.size > 0) {
         memcpy(entry->leaf_key + PLACE_BYTES, key.data, key.size);
     }
-    map_insert(&buffer->map, &entry->node, hash);
+    map_insert(&buffer->map, &entry->node, name->hash);
     return entry;
 }
 
@@ -86,32 +79,15 @@ static struct blob blob_of_entry(const struct object_entry *entry) {
     return blob_lying_at((void *)entry, entry_size(entry->leaf_bytes));
 }
 
-static size_t entry_bytes(const struct object_entry *entry) {
-    struct blob self = blob_of_entry(entry);
-    return blob_bytes_taken(&self) + blob_bytes_taken(&entry->record);
-}
-
-static void unlink_entry(struct object_buffer *buffer, struct object_entry *entry) {
-    if (!list_node_linked(&entry->link)) {
-        return;
+static void unlink_entry(struct object_entry *entry) {
+    if (list_node_linked(&entry->link)) {
+        list_remove(&entry->link);
     }
-    if (entry->counted) {
-        buffer->clean_bytes -= entry_bytes(entry);
-        entry->counted = false;
-    }
-    list_remove(&entry->link);
-}
-
-static void link_clean(struct object_buffer *buffer, struct object_entry *entry) {
-    ENSURE(entry->state == OBJECT_FOUND && !entry->dirty && !entry->reading);
-    list_push_back(&buffer->clean, &entry->link);
-    buffer->clean_bytes += entry_bytes(entry);
-    entry->counted = true;
 }
 
 static void drop_entry(struct object_buffer *buffer, struct object_entry *entry) {
     ENSURE(!entry->dirty && !entry->reading);
-    unlink_entry(buffer, entry);
+    unlink_entry(entry);
     map_remove(&buffer->map, &entry->node);
     blob_give(&buffer->blobs, &entry->record);
     struct blob self = blob_of_entry(entry);
@@ -122,7 +98,7 @@ void object_buffer_fill(struct object_buffer *buffer, struct object_entry *entry
     ENSURE(entry->state == OBJECT_READING && !entry->reading);
     entry->record = blob_copy(&buffer->blobs, record);
     entry->state = OBJECT_FOUND;
-    link_clean(buffer, entry);
+    list_push_back(&buffer->held, &entry->link);
 }
 
 void object_buffer_hold(struct object_buffer *buffer, struct object_entry *entry, enum object_state state) {
@@ -137,21 +113,20 @@ static void mark_dirty(struct object_buffer *buffer, struct object_entry *entry,
     buffer->dirty_count += entry->dirty ? 0 : 1;
     entry->state = (uint8_t)state;
     entry->dirty = true;
-    entry->used = true;
     entry->batch = batch;
     list_push_back(&buffer->dirty, &entry->link);
 }
 
 void object_buffer_remove(struct object_buffer *buffer, struct object_entry *entry, uint64_t batch) {
     ENSURE(batch >= entry->batch);
-    unlink_entry(buffer, entry);
+    unlink_entry(entry);
     blob_give(&buffer->blobs, &entry->record);
     mark_dirty(buffer, entry, OBJECT_ABSENT, batch);
 }
 
 void object_buffer_write(struct object_buffer *buffer, struct object_entry *entry, struct view record, uint64_t batch) {
     ENSURE(batch >= entry->batch);
-    unlink_entry(buffer, entry);
+    unlink_entry(entry);
     if (record.size > 0 && record.size == entry->record.size) {
         memmove(entry->record.data, record.data, record.size);
     } else {
@@ -162,20 +137,11 @@ void object_buffer_write(struct object_buffer *buffer, struct object_entry *entr
     mark_dirty(buffer, entry, OBJECT_FOUND, batch);
 }
 
-/* Neither dirty nor read: one that goes does so at the end of the turn, so that its last reader is answered. */
-static void link_settled(struct object_buffer *buffer, struct object_entry *entry) {
-    if (entry->state == OBJECT_FOUND && !buffer->is_near_leaf) {
-        link_clean(buffer, entry);
-    } else {
-        list_push_back(&buffer->held, &entry->link);
-    }
-}
-
 void object_buffer_read_over(struct object_buffer *buffer, struct object_entry *entry) {
     ENSURE(entry->reading);
     entry->reading = false;
     if (entry->state != OBJECT_READING && !entry->dirty) {
-        link_settled(buffer, entry);
+        list_push_back(&buffer->held, &entry->link);
     }
 }
 
@@ -189,29 +155,13 @@ void object_buffer_settle(struct object_buffer *buffer, uint64_t batch) {
         entry->dirty = false;
         buffer->dirty_count--;
         if (!entry->reading) {
-            link_settled(buffer, entry);
-        }
-    }
-}
-
-void object_buffer_forget(struct object_buffer *buffer, enum leaf_family family, const bool *is_forgotten) {
-    struct list_node *next;
-    for (struct list_node *node = list_first(&buffer->clean); node != NULL; node = next) {
-        struct object_entry *entry = CONTAINER_OF(node, struct object_entry, link);
-        struct partition partition;
-        uint64_t hash;
-        struct view key;
-        next = list_next(&buffer->clean, node);
-        bool is_place = object_place_read(object_entry_leaf_key(entry), &partition, &hash, &key);
-        ENSURE(is_place);
-        if (entry->family == family && partition.value < PARTITION_COUNT_MOST && is_forgotten[partition.value]) {
-            drop_entry(buffer, entry);
+            list_push_back(&buffer->held, &entry->link);
         }
     }
 }
 
 void object_buffer_evict(struct object_buffer *buffer, struct object_entry *entry) {
-    if (entry->counted) {
+    if (entry->state == OBJECT_FOUND && !entry->dirty && !entry->reading) {
         drop_entry(buffer, entry);
     }
 }
@@ -219,17 +169,5 @@ void object_buffer_evict(struct object_buffer *buffer, struct object_entry *entr
 void object_buffer_end_turn(struct object_buffer *buffer) {
     for (struct list_node *node = list_first(&buffer->held); node != NULL; node = list_first(&buffer->held)) {
         drop_entry(buffer, CONTAINER_OF(node, struct object_entry, link));
-    }
-    /* Ends: each pass over an entry either drops it or takes away the mark that saved it. */
-    while (buffer->clean_bytes > buffer->budget_bytes) {
-        struct object_entry *entry = CONTAINER_OF(list_first(&buffer->clean), struct object_entry, link);
-        if (entry->used) {
-            entry->used = false;
-            list_remove(&entry->link);
-            list_push_back(&buffer->clean, &entry->link);
-        } else {
-            drop_entry(buffer, entry);
-            buffer->evictions++;
-        }
     }
 }

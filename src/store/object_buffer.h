@@ -1,18 +1,11 @@
-/* The object buffer (Dynamo, section 6.1): the records of a shard that are in memory, found by key.
+/* The records of a shard that are on their way to or from the storage engine. They take precedence over both the engine
+ * and the record cache (record_cache.h).
  *
- *                 filled                    written
- *      READING ------------> FOUND, clean <---------> FOUND, dirty     written also from READING, ABSENT, ERROR
- *         |                       |         settled        ^ |
- *         | held                  | over the budget,       | | removed (from any)
- *         v                       v not used lately        | v
- *      ABSENT, ERROR ---------> gone <-----------------ABSENT, dirty
- *                   end of turn             settled
+ *      READING --- answered ---> FOUND, ABSENT, DAMAGED or ERROR --- end of turn ---> gone
+ *         |                          |           ^
+ *         +--- written or removed ---+--> dirty -+ the engine has taken its latest batch
  *
- * READING: the leaf was asked; asked again, the same answer is waited for. Clean: the leaf has it; may leave at the end
- * of a turn. Dirty: the leaf may not have it yet; stays whatever the budget, until the batch with its latest version is
- * settled, and then with the turn if the leaf itself keeps it in memory. Entries leave in the order in which they came,
- * but for those used since, which get another round (CLOCK). An entry whose read is under way never leaves: its
- * completion looks for it. */
+ * An entry stays for as long as a read of it is in flight, because the completion looks for it. */
 #ifndef GRAMME_STORE_OBJECT_BUFFER_H
 #define GRAMME_STORE_OBJECT_BUFFER_H
 
@@ -20,7 +13,7 @@
 #include "base/identity.h"
 #include "base/list.h"
 #include "base/map.h"
-#include "store/leaf.h"
+#include "store/record_cache.h"
 
 enum { PLACE_BYTES = LEAF_PLACE_BYTES };
 
@@ -35,34 +28,25 @@ struct object_entry {
     uint8_t state;       /* enum object_state */
     uint8_t family;      /* enum leaf_family */
     bool dirty;
-    bool used;    /* since the clock's hand passed */
     bool reading; /* a completion will come */
-    bool counted; /* in clean_bytes */
     uint8_t leaf_key[];
 };
 
 struct object_buffer {
     struct map map;
     struct blobs blobs;
-    struct list clean;
     struct list dirty; /* ordered by batch */
     struct list held;  /* answers that hold for the turn alone */
-    bool is_near_leaf; /* what it has taken is found there as quickly as here: it leaves with the turn */
-    size_t budget_bytes;
-    size_t clean_bytes;
     size_t dirty_count;
-    uint64_t evictions;
 };
 
-void object_buffer_init(struct object_buffer *buffer, size_t budget_bytes);
+void object_buffer_init(struct object_buffer *buffer);
 void object_buffer_release(struct object_buffer *buffer);
 
-struct object_entry *object_buffer_find(const struct object_buffer *buffer, enum leaf_family family,
-                                        struct partition partition, struct view key, uint64_t hash);
+struct object_entry *object_buffer_find(const struct object_buffer *buffer, const struct record_name *name);
 /* A new entry, in READING; the key must not be there. */
-struct object_entry *object_buffer_add(struct object_buffer *buffer, enum leaf_family family,
-                                       struct partition partition, struct view key, uint64_t hash);
-/* READING -> FOUND, clean. Copies the record. */
+struct object_entry *object_buffer_add(struct object_buffer *buffer, const struct record_name *name);
+/* READING -> FOUND. Copies the record. */
 void object_buffer_fill(struct object_buffer *buffer, struct object_entry *entry, struct view record);
 /* READING -> ABSENT or ERROR. */
 void object_buffer_hold(struct object_buffer *buffer, struct object_entry *entry, enum object_state state);
@@ -74,9 +58,7 @@ void object_buffer_remove(struct object_buffer *buffer, struct object_entry *ent
 void object_buffer_read_over(struct object_buffer *buffer, struct object_entry *entry);
 /* All batches up to this one rest in the leaf. */
 void object_buffer_settle(struct object_buffer *buffer, uint64_t batch);
-/* Clean entries of the partitions that are named are gone. */
-void object_buffer_forget(struct object_buffer *buffer, enum leaf_family family, const bool *is_forgotten);
-/* Drops the entry if it is clean. */
+/* Drops a FOUND entry unless it is dirty or being read. */
 void object_buffer_evict(struct object_buffer *buffer, struct object_entry *entry);
 void object_buffer_end_turn(struct object_buffer *buffer);
 

@@ -14,10 +14,11 @@ struct scan {
     uint32_t records_most;
     size_t bytes_most;
     bool is_disturbed;
+    uint64_t disturbed_from; /* the least hash of the keys that have changed */
 };
 
-void scans_init(struct scans *scans, struct leaf_port *port, struct object_buffer *objects) {
-    *scans = (struct scans){.port = port, .objects = objects};
+void scans_init(struct scans *scans, struct leaf_port *port, struct object_buffer *objects, struct record_cache *cache) {
+    *scans = (struct scans){.port = port, .objects = objects, .cache = cache};
     list_init(&scans->waiting);
     leaf_run_init(&scans->direct, LEAF_OBJECTS, 0, 0);
     buffer_init(&scans->records);
@@ -83,7 +84,10 @@ void scans_disturb(struct scans *scans, enum leaf_family family, struct partitio
         struct scan *scan = CONTAINER_OF(node, struct scan, waiting);
         bool is_in_range = scan->family == family && scan->partition.value == partition.value &&
                            hash >= scan->hash_from && hash <= scan->hash_last;
-        scan->is_disturbed = scan->is_disturbed || is_in_range;
+        if (is_in_range && (!scan->is_disturbed || hash < scan->disturbed_from)) {
+            scan->is_disturbed = true;
+            scan->disturbed_from = hash;
+        }
     }
 }
 
@@ -105,14 +109,16 @@ static void take_entry(struct scans *scans, const struct leaf_entry *entry, bool
     struct storage_scanned record = {.status = STORAGE_FOUND, .record = entry->value};
     bool is_place = object_place_read(entry->key, &partition, &record.hash, &record.key);
     ENSURE(is_place);
-    const struct object_entry *buffered =
-        is_sealed ? object_buffer_find(scans->objects, entry->family, partition, record.key, record.hash) : NULL;
+    const struct record_name name = {entry->family, partition, record.key, record.hash};
+    const struct object_entry *buffered = is_sealed ? object_buffer_find(scans->objects, &name) : NULL;
     if (buffered != NULL && buffered->state == OBJECT_ABSENT) {
         return;
     }
     bool is_whole = !is_sealed || seal_open(entry->value, record.hash, &record.record);
     if (buffered != NULL && buffered->state == OBJECT_FOUND) {
         record.record = blob_view(&buffered->record);
+        record.is_bad_on_disk = !is_whole;
+    } else if (is_sealed && record_cache_peek(scans->cache, &name, &record.record)) {
         record.is_bad_on_disk = !is_whole;
     } else if (!is_whole) {
         record.status = STORAGE_DAMAGED;
@@ -203,7 +209,8 @@ bool scans_complete(struct scans *scans, const struct leaf_completion *completio
     }
     ENSURE(node != NULL);
     struct scan *scan = CONTAINER_OF(node, struct scan, waiting);
-    if (scan->is_disturbed && completion->status == LEAF_DONE) {
+    if (scan->is_disturbed && completion->status == LEAF_DONE &&
+ (!completion->run->is_full || scan->disturbed_from <= run_last_hash(completion->run))) {
         scan_submit(scans, scan);
         return false;
     }

@@ -14,6 +14,7 @@
 struct scans {
     struct leaf_port *port;
     struct object_buffer *objects;
+    struct record_cache *cache;
     struct list waiting; /* struct scan */
     uint64_t next_id;
     struct leaf_run direct; /* what the answer borrows from */
@@ -29,7 +30,7 @@ struct scan_result {
     uint64_t next_hash;
 };
 
-void scans_init(struct scans *scans, struct leaf_port *port, struct object_buffer *objects);
+void scans_init(struct scans *scans, struct leaf_port *port, struct object_buffer *objects, struct record_cache *cache);
 void scans_release(struct scans *scans);
 
 void scans_begin(struct scans *scans, enum leaf_family family, struct partition partition, uint64_t hash_from,

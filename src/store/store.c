@@ -1,7 +1,6 @@
 #include "store/store.h"
 
 #include "base/heap.h"
-#include "shared/driver.h"
 #include "store/group_commit.h"
 #include "store/metadata.h"
 #include "store/object_buffer.h"
@@ -9,10 +8,14 @@
 #include "store/seal.h"
 #include "version/object_codec.h"
 
+/* The memtable has a larger record for a while anyway, and a second copy would evict many small ones. */
+enum { WRITE_THROUGH_BYTES_MAX = 64 * 1024 };
+
 struct store {
     struct leaf_port *port;
     struct store_options options;
     struct object_buffer objects;
+    struct record_cache cache;
     struct group_commit group;
     struct scans scans;
     struct buffer leaf_key; /* scratch */
@@ -28,21 +31,12 @@ struct store *store_new(struct leaf_port *port, struct store_options options) {
     store->port = port;
     store->options = options;
     store->needs_mark = port->operations->mark_trees != NULL;
-    object_buffer_init(&store->objects, port->synchronous ? 0 : options.buffer_bytes);
-    if (port->operations->hand_on != NULL) {
-        port->operations->hand_on(port, true);
-        store->objects.is_near_leaf = true;
-    }
+    object_buffer_init(&store->objects);
+    record_cache_init(&store->cache, port->synchronous ? 0 : options.buffer_bytes);
     group_commit_init(&store->group, port, options.pacing_bytes);
-    scans_init(&store->scans, port, &store->objects);
+    scans_init(&store->scans, port, &store->objects, &store->cache);
     buffer_init(&store->leaf_key);
     return store;
-}
-
-void store_let_go(struct store *store) {
-    if (store->port->operations->hand_on != NULL) {
-        store->port->operations->hand_on(store->port, false);
-    }
 }
 
 void store_free(struct store *store) {
@@ -50,6 +44,7 @@ void store_free(struct store *store) {
         return;
     }
     object_buffer_release(&store->objects);
+    record_cache_release(&store->cache);
     group_commit_release(&store->group);
     scans_release(&store->scans);
     buffer_release(&store->leaf_key);
@@ -66,6 +61,11 @@ static struct view leaf_key_of(struct store *store, struct partition partition, 
     buffer_commit(&store->leaf_key, PLACE_BYTES);
     buffer_append_view(&store->leaf_key, key);
     return buffer_view(&store->leaf_key);
+}
+
+static struct record_name name_of(const struct store *store, enum storage_family family, struct partition partition,
+                                  struct view key) {
+    return (struct record_name){leaf_family_of(family), partition, key, hash64(key, store->options.hash_seed)};
 }
 
 /* What the leaf answered about an entry in READING. Bytes that aren't what was sealed are never an absence: the key was
@@ -103,16 +103,19 @@ static enum storage_status answer(struct object_entry *entry, struct view *ret_r
 
 /* The token of a get is the family, which its completion does not tell otherwise. What the leaf keeps in memory is
  * shown as it lies there. */
-static enum storage_status read_missing(struct store *store, enum leaf_family family, struct partition partition,
-                                        struct view key, uint64_t hash, struct view *ret_record) {
+static enum storage_status read_missing(struct store *store, const struct record_name *name, struct view *ret_record) {
     store->misses++;
     struct view value = {NULL, 0};
-    struct view leaf_key = leaf_key_of(store, partition, key, hash);
-    enum leaf_status status = store->port->operations->get(store->port, family, leaf_key, family, &value);
+    struct view leaf_key = leaf_key_of(store, name->partition, name->key, name->hash);
+    enum leaf_status status = store->port->operations->get(store->port, name->family, leaf_key, name->family, &value);
     if (store->port->is_near && (status == LEAF_ABSENT || seal_take_off(value, ret_record))) {
         return status == LEAF_ABSENT ? STORAGE_ABSENT : STORAGE_FOUND;
     }
-    struct object_entry *entry = object_buffer_add(&store->objects, family, partition, key, hash);
+    if (status == LEAF_DONE && seal_open(value, name->hash, ret_record)) {
+        *ret_record = record_cache_put(&store->cache, name, *ret_record);
+        return STORAGE_FOUND;
+    }
+    struct object_entry *entry = object_buffer_add(&store->objects, name);
     if (status == LEAF_PENDING) {
         entry->reading = true;
     } else {
@@ -124,38 +127,36 @@ static enum storage_status read_missing(struct store *store, enum leaf_family fa
 static enum storage_status read_record(void *self, enum storage_family of, struct partition partition, struct view key,
                                        struct view *ret_record) {
     struct store *store = self;
-    enum leaf_family family = leaf_family_of(of);
-    uint64_t hash = hash64(key, store->options.hash_seed);
-    struct object_entry *entry = object_buffer_find(&store->objects, family, partition, key, hash);
-    if (entry == NULL) {
-        return read_missing(store, family, partition, key, hash, ret_record);
+    const struct record_name name = name_of(store, of, partition, key);
+    struct object_entry *entry = object_buffer_find(&store->objects, &name);
+    if (entry == NULL && !record_cache_get(&store->cache, &name, ret_record)) {
+        return read_missing(store, &name, ret_record);
     }
     store->hits++;
-    entry->used = true;
-    return answer(entry, ret_record);
+    return entry == NULL ? STORAGE_FOUND : answer(entry, ret_record);
 }
 
 static void expect(void *self, enum storage_family family, struct partition partition, struct view key) {
     struct store *store = self;
     uint64_t hash = hash64(key, store->options.hash_seed);
+    if (!store->port->synchronous) {
+        record_cache_expect(&store->cache, partition, hash);
+    }
     store->port->operations->expect(store->port, leaf_family_of(family), partition, hash);
 }
 
 /* The entry that is about to change, or NULL when the store takes no changes. */
-static struct object_entry *entry_to_change(struct store *store, enum storage_family of, struct partition partition,
-                                            struct view key) {
-    enum leaf_family family = leaf_family_of(of);
+static struct object_entry *entry_to_change(struct store *store, const struct record_name *name) {
     if (store->group.failed) {
         return NULL;
     }
-    if (group_commit_backlog(&store->group) > STORE_BACKLOG_BYTES_MOST && !storage_holds_nodes(partition)) {
+    if (group_commit_backlog(&store->group) > STORE_BACKLOG_BYTES_MOST && !storage_holds_nodes(name->partition)) {
         store->refusals++;
         return NULL;
     }
-    uint64_t hash = hash64(key, store->options.hash_seed);
-    scans_disturb(&store->scans, family, partition, hash);
-    struct object_entry *entry = object_buffer_find(&store->objects, family, partition, key, hash);
-    return entry != NULL ? entry : object_buffer_add(&store->objects, family, partition, key, hash);
+    scans_disturb(&store->scans, name->family, name->partition, name->hash);
+    struct object_entry *entry = object_buffer_find(&store->objects, name);
+    return entry != NULL ? entry : object_buffer_add(&store->objects, name);
 }
 
 /* A hint has a format byte, a count and that many node ids in front of its record (replica/hint_record.h). */
@@ -179,7 +180,8 @@ static enum storage_status write_record(void *self, enum storage_family of, stru
         }
         store->needs_mark = false;
     }
-    struct object_entry *entry = entry_to_change(store, of, partition, key);
+    const struct record_name name = name_of(store, of, partition, key);
+    struct object_entry *entry = entry_to_change(store, &name);
     if (entry == NULL) {
         return STORAGE_ERROR;
     }
@@ -187,50 +189,63 @@ static enum storage_status write_record(void *self, enum storage_family of, stru
                                    SEAL_BYTES + record.size, durability);
     seal_write(to, record, entry->node.hash);
     object_buffer_write(&store->objects, entry, record, store->group.number);
+    if (record.size <= WRITE_THROUGH_BYTES_MAX) {
+        (void)record_cache_put(&store->cache, &name, blob_view(&entry->record));
+    } else {
+        record_cache_remove(&store->cache, &name);
+    }
     return group_commit_ask(&store->group, durability, token);
 }
 
 static enum storage_status remove_record(void *self, enum storage_family of, struct partition partition,
                                          struct view key, enum durability durability, uint64_t token) {
     struct store *store = self;
-    struct object_entry *entry = entry_to_change(store, of, partition, key);
+    const struct record_name name = name_of(store, of, partition, key);
+    struct object_entry *entry = entry_to_change(store, &name);
     if (entry == NULL) {
         return STORAGE_ERROR;
     }
     group_commit_delete(&store->group, leaf_family_of(of), object_entry_leaf_key(entry), durability);
+    record_cache_remove(&store->cache, &name);
     object_buffer_remove(&store->objects, entry, store->group.number);
     return group_commit_ask(&store->group, durability, token);
 }
 
-static void write_again(void *self, enum storage_family of, struct partition partition) {
-    struct store *store = self;
-    struct list_node *next;
-    for (struct list_node *node = list_first(&store->objects.clean); node != NULL; node = next) {
-        struct object_entry *entry = CONTAINER_OF(node, struct object_entry, link);
-        struct partition at;
-        uint64_t hash;
-        struct view key;
-        next = list_next(&store->objects.clean, node);
-        bool is_place = object_place_read(object_entry_leaf_key(entry), &at, &hash, &key);
-        ENSURE(is_place);
-        if (at.value == partition.value && entry->family == leaf_family_of(of)) {
-            write_record(store, of, partition, key, blob_view(&entry->record), DURABILITY_SYNC, 0);
-        }
+static void each_cached(struct store *store, enum storage_family of, struct partition partition,
+                        void (*visit)(void *self, enum storage_family of, struct partition partition, struct view key)) {
+    struct buffer names = {0};
+    struct record_name name;
+    record_cache_list(&store->cache, leaf_family_of(of), partition, &names);
+    for (size_t at = 0; at < buffer_size(&names); at += sizeof(name)) {
+        memcpy(&name, names.data + at, sizeof(name));
+        visit(store, of, partition, name.key);
+    }
+    buffer_release(&names);
+}
+
+static void write_cached(void *self, enum storage_family of, struct partition partition, struct view key) {
+    struct view record;
+    if (read_record(self, of, partition, key, &record) == STORAGE_FOUND) {
+        (void)write_record(self, of, partition, key, record, DURABILITY_SYNC, 0);
     }
 }
 
-static void forget(void *self, enum storage_family of, const bool *is_forgotten) {
-    struct store *store = self;
-    object_buffer_forget(&store->objects, leaf_family_of(of), is_forgotten);
+static void write_again(void *self, enum storage_family of, struct partition partition) {
+    each_cached(self, of, partition, write_cached);
 }
 
 static void evict(void *self, enum storage_family of, struct partition partition, struct view key) {
     struct store *store = self;
-    struct object_entry *entry =
-        object_buffer_find(&store->objects, leaf_family_of(of), partition, key, hash64(key, store->options.hash_seed));
+    const struct record_name name = name_of(store, of, partition, key);
+    struct object_entry *entry = object_buffer_find(&store->objects, &name);
+    record_cache_remove(&store->cache, &name);
     if (entry != NULL) {
         object_buffer_evict(&store->objects, entry);
     }
+}
+
+static void forget(void *self, enum storage_family of, struct partition partition) {
+    each_cached(self, of, partition, evict);
 }
 
 static enum storage_status scan(void *self, enum storage_family of, struct partition partition, uint64_t hash_from,
@@ -494,18 +509,6 @@ static enum storage_status remember_witness_direct(void *self, struct view list)
     return STORAGE_FOUND;
 }
 
-static void write_again_direct(void *self, enum storage_family family, struct partition partition) {
-    (void)self;
-    (void)family;
-    (void)partition;
-}
-
-static void forget_direct(void *self, enum storage_family family, const bool *is_forgotten) {
-    (void)self;
-    (void)family;
-    (void)is_forgotten;
-}
-
 /* What lies in memory alone is new at each start. */
 static enum storage_status raise_doubt_direct(void *self) {
     (void)self;
@@ -543,8 +546,6 @@ struct storage store_storage(struct store *store) {
         storage.read = read_direct;
         storage.write = write_direct;
         storage.remove = remove_direct;
-        storage.write_again = write_again_direct;
-        storage.forget = forget_direct;
         storage.barrier = barrier_direct;
         storage.raise_doubt = raise_doubt_direct;
         storage.settle_doubt = settle_doubt_direct;
@@ -592,12 +593,15 @@ static bool take_read(struct store *store, const struct leaf_completion *complet
     struct view key;
     bool is_place = object_place_read(completion->key, &partition, &hash, &key);
     ENSURE(is_place);
-    struct object_entry *entry =
-        object_buffer_find(&store->objects, (enum leaf_family)completion->token, partition, key, hash);
+    const struct record_name name = {(enum leaf_family)completion->token, partition, key, hash};
+    struct object_entry *entry = object_buffer_find(&store->objects, &name);
     ENSURE(entry != NULL);
     object_buffer_read_over(&store->objects, entry);
     if (entry->state == OBJECT_READING) {
         resolve(store, entry, completion->status, completion->value);
+        if (entry->state == OBJECT_FOUND && blob_view(&entry->record).size < store->cache.budget_bytes) {
+            (void)record_cache_put(&store->cache, &name, blob_view(&entry->record));
+        }
     }
     struct view record;
     *ret_event = (struct store_event){
@@ -620,23 +624,6 @@ static bool tell_scan(const struct scan_result *result, struct store_event *ret_
         .next_hash = result->next_hash,
     };
     return true;
-}
-
-/* The record is soon to be had from tables alone: from now on it is kept here. */
-static void adopt(struct store *store, const struct leaf_completion *completion) {
-    struct partition partition;
-    uint64_t hash;
-    struct view key;
-    struct view record;
-    enum leaf_family family = (enum leaf_family)completion->token;
-    if (object_place_read(completion->key, &partition, &hash, &key) &&
-        partition_shard((struct partition){partition.value % PARTITION_COUNT_MOST}, store->options.shard_count) ==
-            store->options.shard_index &&
-        object_buffer_find(&store->objects, family, partition, key, hash) == NULL &&
-        seal_take_off(completion->value, &record)) {
-        struct object_entry *entry = object_buffer_add(&store->objects, family, partition, key, hash);
-        object_buffer_fill(&store->objects, entry, record);
-    }
 }
 
 bool store_next_event(struct store *store, struct store_event *ret_event) {
@@ -664,10 +651,6 @@ bool store_next_event(struct store *store, struct store_event *ret_event) {
             }
             continue; /* it was disturbed, and is asked again */
         }
-        if (completion.kind == LEAF_COMPLETION_PARTING) {
-            adopt(store, &completion);
-            continue;
-        }
         if (completion.kind == LEAF_COMPLETION_SYNC) {
             group_commit_synced(&store->group, completion.status);
             continue;
@@ -679,6 +662,15 @@ bool store_next_event(struct store *store, struct store_event *ret_event) {
 void store_end_turn(struct store *store) {
     settle(store, group_commit_end_turn(&store->group));
     object_buffer_end_turn(&store->objects);
+    record_cache_end_turn(&store->cache);
+}
+
+size_t store_cache_bytes(const struct store *store) {
+    return store->cache.bytes;
+}
+
+void store_limit_cache(struct store *store, size_t bytes) {
+    record_cache_set_budget(&store->cache, bytes < store->options.buffer_bytes ? bytes : store->options.buffer_bytes);
 }
 
 bool store_is_idle(const struct store *store) {
@@ -695,11 +687,11 @@ void store_statistics(const struct store *store, struct store_statistics *ret_st
         .misses = store->misses,
         .batches = store->group.batches,
         .batched_writes = store->group.writes,
-        .evictions = store->objects.evictions,
+        .evictions = store->cache.evictions,
         .corrupt_records = store->corrupt_records,
         .refusals = store->refusals,
-        .buffer_bytes = store->objects.blobs.bytes_in_use,
-        .buffer_records = store->objects.map.size,
+        .buffer_bytes = store->cache.bytes + store->objects.blobs.bytes_in_use,
+        .buffer_records = store->cache.count,
         .dirty_records = store->objects.dirty_count,
     };
 }

@@ -21,11 +21,10 @@ struct store;
 enum { STORE_BACKLOG_BYTES_MOST = 128 * 1024 * 1024 };
 
 struct store_options {
-    size_t buffer_bytes; /* budget of clean records kept in memory; dirty ones are kept beyond it */
+    size_t buffer_bytes; /* the most that the record cache may take */
     size_t pacing_bytes; /* see group_commit_ask(); 0: none */
     uint64_t hash_seed;  /* of the cluster: the place of a key within its partition */
     uint32_t shard_index;
-    uint32_t shard_count; /* of the node; 0: one */
 };
 
 static inline uint64_t store_hash_seed(struct cluster_id cluster) {
@@ -49,8 +48,6 @@ struct store_event {
 
 struct store *store_new(struct leaf_port *port, struct store_options options);
 void store_free(struct store *store);
-/* The leaf wakes nobody for records that it parts with any more. */
-void store_let_go(struct store *store);
 
 /* The functions of shared/storage.h, bound to this store. */
 struct storage store_storage(struct store *store);
@@ -62,6 +59,10 @@ bool store_next_event(struct store *store, struct store_event *ret_event);
 /* Ends a turn: submits what was written as one batch, forgets answers held for the turn, brings the buffer back to its
  * budget. Durability `interval` and `none` of a batch: the strongest asked by any of its writes. */
 void store_end_turn(struct store *store);
+
+size_t store_cache_bytes(const struct store *store);
+/* Sets the record cache's budget, up to `buffer_bytes`, and frees what is over it. This is safe within a step. */
+void store_limit_cache(struct store *store, size_t bytes);
 
 /* Writes that wait for a completion. */
 bool store_is_idle(const struct store *store);

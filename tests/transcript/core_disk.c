@@ -176,10 +176,10 @@ static void disk_write_again(void *self, enum storage_family family, struct part
     (void)partition;
 }
 
-static void disk_forget(void *self, enum storage_family family, const bool *is_forgotten) {
+static void disk_forget(void *self, enum storage_family family, struct partition partition) {
     (void)self;
     (void)family;
-    (void)is_forgotten;
+    (void)partition;
 }
 
 static enum storage_status disk_scan(void *self, enum storage_family family, struct partition partition,

@@ -75,16 +75,11 @@ static bool has_missed_a_move(const struct shard *shard, uint64_t before) {
  * alone, which had lost it, while memory still had it. (Found by a seed.) */
 static void forget_what_was_left(struct shard *shard) {
     struct storage *storage = &shard->options.storage;
-    uint32_t partitions = ring_partition_count(shard->ring);
-    bool *is_forgotten = ARENA_ARRAY(&shard->scratch, bool, partitions);
-    bool has_any = false;
-    for (uint32_t index = 0; index < partitions; index++) {
-        bool is_holder = ring_is_holder(shard->ring, (struct partition){(uint16_t)index}, shard->self);
-        is_forgotten[index] = is_holder && shard->replica->roles[index] == ROLE_FALLBACK;
-        has_any = has_any || is_forgotten[index];
-    }
-    if (has_any) {
-        storage->forget(storage->self, STORAGE_OBJECTS, is_forgotten);
+    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
+        struct partition partition = {(uint16_t)index};
+        if (ring_is_holder(shard->ring, partition, shard->self) && shard->replica->roles[index] == ROLE_FALLBACK) {
+            storage->forget(storage->self, STORAGE_OBJECTS, partition);
+        }
     }
 }
 

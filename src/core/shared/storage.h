@@ -91,9 +91,8 @@ struct storage {
     /* Writes again what memory has of the partition, because the disk has something else. No event follows. */
     void (*write_again)(void *self, enum storage_family family, struct partition partition);
 
-    /* All records of the partitions that `is_forgotten` names were removed once: what memory has as if the disk had it,
-     * the disk had lost by then. */
-    void (*forget)(void *self, enum storage_family family, const bool *is_forgotten);
+    /* Drops the partition's cached records. A scan that emptied the partition has missed those that the disk had lost. */
+    void (*forget)(void *self, enum storage_family family, struct partition partition);
 
     /* Drops the record from memory unless it is still being written, so that the next read() checks the disk. This ends
      * what read() has shown of it. NULL: memory keeps no records. */

@@ -268,7 +268,7 @@ static const struct setting settings[] = {
     {"http-port", NUMBER(config.http_port, 0, UINT16_MAX, 0)},
     {"listen-http", .read = read_address, .show = show_text, .place = {PLACE(config.listen_http)}},
     {"unix-socket", PATH(config.unix_socket)},
-    {"object-buffer", SIZE(config.object_buffer_bytes, 64 << 10, 256 << 20)},
+    {"object-buffer", SIZE(config.object_buffer_bytes, 64 << 10, 0)},
     {"deadline-ms", TIME(config.deadline_ms, UNIT_MS, 10, 600000, 1000)},
     {"exchange-period-ms", TIME(config.exchange_period_ms, UNIT_MS, 100, 3600000, 5000)},
     {"scrub-period-s", TIME(config.scrub_period_s, UNIT_S, 1, 31536000, 86400)},

@@ -47,7 +47,6 @@ void folder_newest_log(const struct folder *folder, char ret_path[600]) {
 
 struct rocksdb_leaf *leaf_open(const struct folder *folder) {
     struct rocksdb_leaf_options options = rocksdb_leaf_defaults();
-    options.block_cache_bytes = 8 << 20;
     options.write_buffer_bytes = 4 << 20;
     options.sync_interval_ms = 20;
     char text[ROCKSDB_LEAF_TEXT_BYTES];

@@ -61,7 +61,7 @@ static void test_least(void **state) {
     assert_int_equal(config.keyspaces.keyspaces[0].read_quorum, 2);
     assert_int_equal(config.keyspaces.keyspaces[0].write_quorum, 2);
     assert_int_equal(config.keyspaces.keyspaces[0].durability, DURABILITY_SYNC);
-    assert_int_equal(config.object_buffer_bytes, 256 << 20);
+    assert_int_equal(config.object_buffer_bytes, 0);
     assert_int_equal(config.deadline_ms, 1000);
     assert_int_equal(config.max_clients, 10000);
     assert_int_equal(config.log_level, CONFIG_LOG_INFO);

@@ -522,21 +522,19 @@ static void the_buffer_keeps_to_its_budget_and_keeps_what_is_used(void **state) 
 static void what_is_forgotten_is_read_from_the_disk_again(void **state) {
     (void)state;
     struct rig rig = rig_new(MEMORY_LEAF_SIMULATED, 1 << 20);
-    static bool is_forgotten[PARTITION_COUNT_DEFAULT];
     struct view record;
     write_at(&rig, VIEW("k"), VIEW("v1"), DURABILITY_SYNC, 1);
     store_end_turn(rig.store);
-    rig.storage.forget(rig.storage.self, STORAGE_OBJECTS, is_forgotten);
-    is_forgotten[somewhere.value] = true;
-    rig.storage.forget(rig.storage.self, STORAGE_OBJECTS, is_forgotten);
+    rig.storage.forget(rig.storage.self, STORAGE_OBJECTS, (struct partition){(uint16_t)(somewhere.value + 1)});
+    rig.storage.forget(rig.storage.self, STORAGE_OBJECTS, somewhere);
     reads_as(&rig, VIEW("k"), VIEW("v1"));
     memory_leaf_complete_all(rig.leaf);
     gives(&rig, STORAGE_FOUND, 1);
     store_end_turn(rig.store);
     reads_as(&rig, VIEW("k"), VIEW("v1"));
-    rig.storage.forget(rig.storage.self, STORAGE_HINTS, is_forgotten);
+    rig.storage.forget(rig.storage.self, STORAGE_HINTS, somewhere);
     reads_as(&rig, VIEW("k"), VIEW("v1"));
-    rig.storage.forget(rig.storage.self, STORAGE_OBJECTS, is_forgotten);
+    rig.storage.forget(rig.storage.self, STORAGE_OBJECTS, somewhere);
     assert_int_equal(read_at(&rig, VIEW("k"), &record), STORAGE_PENDING);
     rig_free(&rig);
 }
