@@ -285,8 +285,7 @@ static void close_disk(struct bench *bench, struct rocksdb_leaf *leaf) {
            "%lu MiB filters, %lu MiB files\n",
            "", (double)now.batches / (double)(now.groups + 1), (unsigned long)now.syncs,
            (unsigned long)now.memory_reads, (unsigned long)now.disk_reads, (unsigned long)(now.memtable_bytes >> 20),
-           (unsigned long)(now.table_reader_bytes >> 20),
-           (unsigned long)(now.file_bytes >> 20));
+           (unsigned long)(now.table_reader_bytes >> 20), (unsigned long)(now.file_bytes >> 20));
     store_free(bench->store);
     rocksdb_leaf_close_port(bench->port);
     rocksdb_leaf_close(leaf);

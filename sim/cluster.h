@@ -130,6 +130,8 @@ struct cluster {
     void (*watch)(void *watcher, struct sim_shard *shard, const struct trace_record *record);
     /* Every record of a key that a store has taken. */
     void (*watch_record)(void *watcher, struct sim_shard *shard, const struct watched_record *record);
+    /* The result of a check in sim/summary_check.h. */
+    void (*watch_summary)(void *watcher, const struct node *node, const char *problem);
     void *watcher;
 };
 

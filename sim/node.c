@@ -7,6 +7,7 @@
 #include "members/witness.h"
 #include "shared/shard_state.h"
 #include "wire/member_record.h"
+#include "sim/summary_check.h"
 
 /* What the driver keeps of a link of a shard. */
 struct link_handle {
@@ -439,7 +440,8 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .may_lack_unsynced = birth->doubts_unsynced,
         .unsynced = &birth->unsynced,
         .is_refilling = birth->doubts_all,
-        .kept_trees = buffer_view(&birth->trees),
+        .summaries = &birth->summaries,
+        .start_sample_bytes = node->run / 2 % 2 * 1024,
         .place_seed = SIM_PLACE_SEED,
         .exchange_period_ms = cluster->options.exchange_period_ms,
         .scrub_period_ms = SIM_SCRUB_PERIOD_MS,
@@ -512,6 +514,7 @@ void node_start(struct node *node) {
         .shard_count = node->shard_count,
         .configured_keyspaces = &node->cluster->keyspaces,
     };
+    summary_disturb_log(node);
     enum leaf_status status = store_open_metadata(node->shards[0].port, &opening, &birth);
     ENSURE(status == LEAF_DONE && !birth.is_foreign);
     node->was_clean = birth.was_clean || birth.is_new;
@@ -524,6 +527,9 @@ void node_start(struct node *node) {
         } else {
             memory_leaf_close_port(node->shards[index].port);
         }
+    }
+    if (is_member && node->cluster->watch_summary != NULL) {
+        node->cluster->watch_summary(node->cluster->watcher, node, summary_check_start(node));
     }
     start_release(&start);
     store_birth_release(&birth);
@@ -575,8 +581,9 @@ void node_crash(struct node *node, size_t keep) {
     memory_leaf_crash(node->leaf, keep);
 }
 
-/* As the server does: what was written goes down, and nobody is told. Then each store's trees are those of its data. */
-static void node_drain(struct node *node, struct buffer *trees) {
+/* As the server does: what was written goes down, and nobody is told. False if a store has failed. */
+static bool node_drain(struct node *node) {
+    bool is_all_stored = true;
     for (uint32_t index = 0; index < node->shard_count; index++) {
         struct sim_shard *shard = &node->shards[index];
         struct store_event event;
@@ -586,8 +593,9 @@ static void node_drain(struct node *node, struct buffer *trees) {
             while (store_next_event(shard->store, &event)) {
             }
         } while (!store_is_idle(shard->store));
-        shard_keep_trees(shard->shard, trees);
+        is_all_stored = is_all_stored && !store_has_failed(shard->store);
     }
+    return is_all_stored;
 }
 
 void node_leave(struct node *node) {
@@ -607,15 +615,15 @@ bool node_has_left(const struct node *node) {
 }
 
 void node_stop(struct node *node) {
-    struct buffer trees;
-    buffer_init(&trees);
     world_note(node->cluster->world, "stop", node->index, 0, (struct view){0});
     world_trace(node->cluster->world, "node %u stops cleanly", node->index);
-    node_drain(node, &trees);
+    bool is_all_stored = node_drain(node);
+    if (is_all_stored && node->cluster->watch_summary != NULL) {
+        node->cluster->watch_summary(node->cluster->watcher, node, summary_check_expired_counts(node));
+    }
     memory_leaf_sync(node->leaf);
     /* A store that has failed can't be stopped cleanly: the next start finds no mark, and knows. */
-    (void)store_mark_clean_stop(node->shards[0].port, node->run, buffer_view(&trees));
-    buffer_release(&trees);
+    (void)store_mark_clean_stop(node->shards[0].port, node->run);
     memory_leaf_sync(node->leaf);
     node_end(node);
     memory_leaf_crash(node->leaf, 0); /* ends the ports; nothing is unsynced */

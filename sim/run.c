@@ -412,6 +412,13 @@ static void recall(void *self, struct node *node, bool is_hint, struct view key,
     }
 }
 
+static void watch_summary(void *self, const struct node *node, const char *problem) {
+    struct run *run = self;
+    if (problem != NULL && node != run->nemesis.victim) {
+        report(run, "G5: node %u %s", node->index, problem);
+    }
+}
+
 static void node_back(void *self, struct node *node) {
     struct run *run = self;
     isolation_look_again(&run->isolation);
@@ -539,6 +546,7 @@ static void init_cluster(struct run *run, const struct run_options *options) {
     run->cluster.has_users = plan->has_guests;
     run->cluster.watch = watch;
     run->cluster.watch_record = watch_record;
+    run->cluster.watch_summary = watch_summary;
     run->cluster.watcher = run;
 }
 

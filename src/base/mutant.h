@@ -53,7 +53,9 @@
     X(LIST_ANYWHERE, "list-anywhere", "commands on lists go to any owner, not to the first in reach")                  \
     X(TREE_IGNORES_WRITES, "tree-ignores-writes", "a tree that is being built misses the writes behind its cursor")    \
     X(TREE_FORGETS_MERGES, "tree-forgets-merges", "what merging wrote does not go into the hash tree")                 \
-    X(TREES_KEPT_STALE, "trees-kept-stale", "the trees of a clean stop are believed after a crash that followed it")   \
+    X(SUMMARY_LOG_UNCHECKED, "summary-log-unchecked", "a start believes a summary log that has lost notes")            \
+    X(SUMMARY_MISSES_WRITES, "summary-misses-writes", "a write changes its Merkle tree only in memory")                \
+    X(EXPIRED_COUNT_FROZEN, "expired-count-frozen", "an expired key stays counted after it is overwritten")            \
     X(TREES_KEPT_FROZEN, "trees-kept-frozen", "a tree of the last stop misses the writes that come before it is read") \
     X(CENSUS_ASKS_ONE, "census-asks-one", "SCAN believes one owner of a partition, whatever it missed")                \
     X(CENSUS_TELLS_BEYOND, "census-tells-beyond", "SCAN tells what lies behind its cursor too")                        \

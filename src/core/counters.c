@@ -10,13 +10,19 @@ struct front_statistics *shard_counters(struct shard *shard) {
     return front_counters(shard->front);
 }
 
-static void add_counts(struct key_counts *counts, const struct hash_tree *tree, uint64_t now_ms) {
-    for (uint32_t database = 0; database < DATABASE_COUNT; database++) {
-        const struct key_count *count = &tree->counts[database];
+static void add_counts(struct key_counts *counts, const struct shard *shard, struct partition partition) {
+    const struct hash_tree *tree = trees_known(shard, partition);
+    uint64_t now_ms = shard_wall(shard).ms;
+    for (uint8_t database = 0; database < (uint8_t)DATABASE_COUNT; database++) {
+        struct key_count count = tree->counts[database];
+        if (count.expiring > 0) {
+            struct key_count expired = trees_expired_keys(shard, partition, database);
+            key_count_add(&count, (struct key_count){-expired.keys, -expired.expiring, -expired.expires_at_ms});
+        }
         uint64_t left_ms =
-            count->expires_at_ms - count->expiring * now_ms; /* below 0: some have expired, and lie there */
-        counts->keys[database] += count->keys;
-        counts->expiring[database] += count->expiring;
+            count.expires_at_ms - count.expiring * now_ms; /* below 0: some have expired, and lie there */
+        counts->keys[database] += count.keys;
+        counts->expiring[database] += count.expiring;
         counts->left_ms[database] += left_ms <= INT64_MAX ? left_ms : 0;
     }
 }
@@ -30,7 +36,7 @@ void shard_count_keys(void *self, struct key_counts *ret_counts) {
         struct partition partition = {(uint16_t)index};
         const struct hash_tree *tree = trees_known(shard, partition);
         if (tree != NULL && lanes_is_primary(shard, partition)) {
-            add_counts(ret_counts, tree, shard_wall(shard).ms);
+            add_counts(ret_counts, shard, partition);
         }
     }
 }

@@ -55,6 +55,7 @@
 #include "replica/long_tasks.h"
 #include "replica/replica.h"
 #include "replica/trees.h"
+#include "shared/cleanup.h"
 #include "shared/shard_state.h"
 #include "transactions/atomic_batch.h"
 #include "transactions/runners.h"
@@ -461,6 +462,19 @@ static void requests_init(struct shard *shard) {
     redos_init(shard);
 }
 
+static void stored_data_init(struct shard *shard) {
+    heads_init(shard);
+    cleanup_init(shard);
+    tree_nodes_init(shard);
+    catch_ups_init(shard);
+    collection_work_init(shard);
+    long_tasks_init(shard);
+    replica_init(shard);
+    hint_count_init(shard);
+    hints_init(shard);
+    trees_init(shard);
+}
+
 static void catch_up_init(struct shard *shard) {
     data_loss_init(shard);
     recovery_init(shard);
@@ -504,15 +518,7 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     lanes_init(shard);
     requests_init(shard);
     conversions_init(shard);
-    heads_init(shard);
-    tree_nodes_init(shard);
-    catch_ups_init(shard);
-    collection_work_init(shard);
-    long_tasks_init(shard);
-    replica_init(shard);
-    hint_count_init(shard);
-    hints_init(shard);
-    trees_init(shard);
+    stored_data_init(shard);
     informed_init(shard);
     exchange_init(shard);
     filling_init(shard);
@@ -531,6 +537,7 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     users_init(shard);
     stage_init(shard);
     catch_up_init(shard);
+    shard->options.summaries = NULL;
     shard_open_front(shard);
     shard->heartbeat.kind = ALARM_HEARTBEAT;
     shard->later.kind = ALARM_LATER;
@@ -596,10 +603,6 @@ uint32_t shard_requests_under_way(const struct shard *shard) {
 bool shard_has_left(const struct shard *shard) {
     return shard->is_leaving && shard->load.requests == 0 && shard->replica->parked.size == 0 &&
            shard->progress->answers_owed == 0 && shard->held_replies->groups.size == 0 && leaving_is_heard(shard);
-}
-
-void shard_keep_trees(const struct shard *shard, struct buffer *list) {
-    trees_keep(shard, list);
 }
 
 void shard_memory_short(struct shard *shard, bool is_short) {

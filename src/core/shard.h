@@ -20,10 +20,6 @@
 struct shard *shard_new(const struct shard_options *options, struct moment moment);
 void shard_free(struct shard *shard);
 
-/* At a clean stop, between the last step and shard_free(), when all that was written is down: appends the trees of this
- * shard's partitions, for the next start's `kept_trees` (shared/kept_trees.h). */
-void shard_keep_trees(const struct shard *shard, struct buffer *list);
-
 /* The node stops: tells its peers that it takes no new requests. What is under way goes on (links/leaving.h). */
 void shard_leave(struct shard *shard, struct moment moment);
 /* All of it is answered, and no peer in reach can send more. */

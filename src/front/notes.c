@@ -214,8 +214,7 @@ static const struct command_note table[] = {
     {"keys", KEYS, LISTS_KEYS},
     {"randomkey", ONE, LISTS_KEYS},
     {"dbsize", PARTITIONS,
-     "Covers the whole cluster or only this node, as `SCAN` does. An expired key is counted until its space is "
-     "reclaimed, about two minutes later."},
+     "Covers the whole cluster or only this node, as `SCAN` does. An expired key is still counted for a few seconds."},
     {"flushall", FLUSH, FLUSHES},
     {"flushdb", FLUSH, FLUSHES},
 

@@ -146,6 +146,9 @@ static char *flush_volume(struct rocksdb_leaf *leaf, struct journal_volume *volu
     }
     pthread_mutex_unlock(&leaf->flush_mutex);
     error = error == NULL ? metadata_copy_refresh(leaf) : error;
+    if (error == NULL) {
+        summary_file_append(&leaf->summary_file, leaf->path, volume);
+    }
     int number = error == NULL ? journal_retire(&leaf->journal, volume, &pace) : 0;
     journal_free_retired(&leaf->journal, &pace);
     if (number != 0 && asprintf(&error, "cannot delete %s: %s", volume->name, strerrordesc_np(number)) < 0) {

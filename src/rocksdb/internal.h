@@ -6,6 +6,7 @@
 #include "base/rng.h"
 #include "rocksdb/journal.h"
 #include "rocksdb/rocksdb_leaf.h"
+#include "rocksdb/summary_file.h"
 #include "rocksdb/work_queue.h"
 
 #include <rocksdb/c.h>
@@ -44,6 +45,8 @@ struct rocksdb_leaf {
     struct buffer report; /* one line for each repair made while opening */
 
     struct journal journal;
+    struct summary_file summary_file;
+    struct buffer summary_log; /* from the opening until the store takes it */
     struct reclaim reclaim;
     struct work_queue writes;
     struct work_queue reads;
@@ -180,7 +183,8 @@ uint64_t rocksdb_leaf_file_bytes(const struct rocksdb_leaf *leaf);
 uint64_t rocksdb_leaf_young_tables(const struct rocksdb_leaf *leaf);
 
 /* Reads from the tables, and may wait for the disk. DONE with the value pinned, ABSENT, DAMAGED or FAILED. */
-enum leaf_status rocksdb_leaf_get(struct rocksdb_leaf *leaf, enum leaf_family family, struct view key, rocksdb_pinnableslice_t **ret_value);
+enum leaf_status rocksdb_leaf_get(struct rocksdb_leaf *leaf, enum leaf_family family, struct view key,
+                                  rocksdb_pinnableslice_t **ret_value);
 
 /* What lies in [from, to), in the journal or in tables, in order. DONE or FAILED. */
 enum leaf_status rocksdb_leaf_scan(struct rocksdb_leaf *leaf, enum leaf_family family, struct view from, struct view to,

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 enum {
-    SPARE_MS = 2000, /* without a volume that is full: then memory goes back */
+    SPARE_MS = 2000,  /* without a volume that is full: then memory goes back */
     LEISURE_PART = 8, /* of the time in which a volume was filled */
     LEISURE_LEAST_MS = 250,
     LEISURE_MOST_MS = 1000,

@@ -23,7 +23,7 @@ static char *collect_range(struct rocksdb_leaf *leaf, struct view from, struct v
 char *metadata_copy_collect(struct rocksdb_leaf *leaf, struct buffer *entries) {
     struct leaf_batch batch;
     leaf_batch_init(&batch);
-    /* The keys of Merkle trees begin with "tree" (store/metadata.h). */
+    /* A node can start without the records whose keys begin with "tree" (store/metadata.h). */
     char *error = collect_range(leaf, VIEW(""), VIEW("tree"), &batch);
     error = error == NULL ? collect_range(leaf, VIEW("tref"), AFTER_ALL_KEYS, &batch) : error;
     if (error == NULL) {

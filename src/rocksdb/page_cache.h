@@ -1,8 +1,8 @@
 /* Lets a shard read RocksDB's tables on its own thread without ever waiting for the disk.
  *
  * Most table reads find their block in the kernel's page cache, and handing them to another thread would cost several
- * times the read. RocksDB's C API can neither restrict a read to the page cache nor replace the file system. This module
- * therefore defines pread(), the only call with which RocksDB reads tables, and the dynamic linker prefers that
+ * times the read. RocksDB's C API can neither restrict a read to the page cache nor replace the file system. This
+ * module therefore defines pread(), the only call with which RocksDB reads tables, and the dynamic linker prefers that
  * definition to the C library's. */
 #ifndef GRAMME_ROCKSDB_PAGE_CACHE_H
 #define GRAMME_ROCKSDB_PAGE_CACHE_H

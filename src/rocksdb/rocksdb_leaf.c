@@ -18,7 +18,7 @@ enum {
     MIB = 1024 * 1024,
     BLOOM_BITS_PER_KEY = 10,
     YOUNG_BLOOM_BITS_PER_KEY = 16, /* a read checks every young table, so their false positives add up */
-    RESTART_INTERVAL = 4, /* hashed keys share no long prefixes, and a read searches this many linearly */
+    RESTART_INTERVAL = 4,          /* hashed keys share no long prefixes, and a read searches this many linearly */
     VOLUMES_WAITING_MOST = 4,
     OPEN_ATTEMPTS_MAX = 8,
     /* Young tables that wait for each other, so that they are merged with the rest half as often as by RocksDB's own
@@ -313,6 +313,7 @@ static bool open_journal(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_T
     bool is_open = journal_open(&leaf->journal, leaf->path, options, &recovery);
     if (is_open && !leaf->options.is_read_only) {
         boot_note(leaf->path);
+        summary_file_open(&leaf->summary_file, &leaf->journal, &leaf->summary_log);
     }
     struct view report = buffer_view(&recovery.report);
     (void)snprintf(ret_text, ROCKSDB_LEAF_TEXT_BYTES, "cannot open the write-ahead log: %.*s%s", (int)report.size,
@@ -386,6 +387,7 @@ static void free_leaf(struct rocksdb_leaf *leaf) {
     rocksdb_writeoptions_destroy(leaf->write_synced);
     rocksdb_options_destroy(leaf->table_options);
     buffer_release(&leaf->report);
+    buffer_release(&leaf->summary_log);
     for (size_t i = 0; i < LEAF_FAMILY_COUNT; i++) {
         if (leaf->family_options[i] != NULL) {
             rocksdb_options_destroy(leaf->family_options[i]);

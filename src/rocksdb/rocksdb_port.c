@@ -265,6 +265,11 @@ static void port_expect(struct leaf_port *port, enum leaf_family family, struct 
     }
 }
 
+static void port_take_summary_log(struct leaf_port *port, struct buffer *log) {
+    buffer_append_view(log, buffer_view(&port_of(port)->leaf->summary_log));
+    buffer_release(&port_of(port)->leaf->summary_log);
+}
+
 static bool port_mark_trees(struct leaf_port *port) {
     return rocksdb_leaf_mark_trees(port_of(port)->leaf);
 }
@@ -278,6 +283,7 @@ static const struct leaf_port_operations operations = {
     .scan = port_scan,
     .scan_some = port_scan_some,
     .expect = port_expect,
+    .take_summary_log = port_take_summary_log,
     .mark_trees = port_mark_trees,
 };
 

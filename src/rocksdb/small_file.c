@@ -57,6 +57,18 @@ int small_file_replace(const char *folder, const char *name, struct view content
     return journal_sync_folder(folder);
 }
 
+int small_file_write_at(const char *folder, const char *name, size_t offset, struct view contents) {
+    char path[JOURNAL_FILE_PATH_BYTES];
+    journal_file_path(path, folder, name, "");
+    int file = open(path, O_WRONLY | O_CLOEXEC);
+    if (file < 0) {
+        return errno;
+    }
+    int error = lseek(file, (off_t)offset, SEEK_SET) < 0 ? errno : write_and_sync(file, contents);
+    close(file);
+    return error;
+}
+
 int small_file_remove(const char *folder, const char *name) {
     char path[JOURNAL_FILE_PATH_BYTES];
     journal_file_path(path, folder, name, "");

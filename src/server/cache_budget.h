@@ -1,6 +1,6 @@
 /* Sizes the record cache. The cache takes the memory that the rest of the node leaves, until the node's resident memory
- * is three quarters of `memory-limit`. The last quarter is for replies and transactions (shared/budget.h). The cache also
- * shrinks when the machine runs short, because several nodes on one machine may each have the default limit. */
+ * is three quarters of `memory-limit`. The last quarter is for replies and transactions (shared/budget.h). The cache
+ * also shrinks when the machine runs short, because several nodes on one machine may each have the default limit. */
 #ifndef GRAMME_SERVER_CACHE_BUDGET_H
 #define GRAMME_SERVER_CACHE_BUDGET_H
 
@@ -19,7 +19,8 @@ struct memory_state {
 size_t cache_budget_max(const struct config *config);
 /* The bytes by which the node's caches may grow, or must shrink if the result is negative. */
 int64_t cache_budget_room(struct memory_state memory);
-/* Gives a shard its part of that room. The cache shrinks only by a few megabytes a call, so that no client waits long. */
+/* Gives a shard its part of that room. The cache shrinks only by a few megabytes a call, so that no client waits long.
+ */
 void cache_budget_adjust(struct store *store, int64_t room);
 /* Called within a step that is about to allocate `bytes` more: shrinks the cache at once by as much as is needed. */
 void cache_budget_make_room(struct store *store, uint64_t memory_limit, size_t bytes);

@@ -8,7 +8,6 @@
 #include "server/config/parser.h"
 #include "server/config/settings.h"
 #include "server/control_group.h"
-#include "server/cache_budget.h"
 #include "server/memory.h"
 #include "wire/member_record.h"
 
@@ -150,7 +149,7 @@ static bool load(const char *path, const struct ring_options *shape, struct conf
     bool has_limit = config.memory_limit_bytes != 0;
     config.memory_limit_bytes = has_limit ? config.memory_limit_bytes : memory_of_machine() / 4 * 3;
     if (config.object_buffer_bytes == 0) {
-        config.object_buffer_bytes = cache_budget_max(&config);
+        config.object_buffer_bytes = config.memory_limit_bytes / 4 * 3;
     }
     if (config.script_memory_limit_bytes == 0) {
         config.script_memory_limit_bytes = budget_default_transaction_bytes(config.memory_limit_bytes);

@@ -605,7 +605,8 @@ static void on_housekeeping(uv_timer_t *timer) {
         condition_look(loop);
         log_tick();
     }
-    cache_budget_adjust(loop->store, atomic_load_explicit(&loop->node->cache_room, memory_order_relaxed) / loop->node->shard_count);
+    cache_budget_adjust(loop->store,
+                        atomic_load_explicit(&loop->node->cache_room, memory_order_relaxed) / loop->node->shard_count);
     shard_memory_short(loop->shard, atomic_load_explicit(&loop->node->memory_is_short, memory_order_relaxed));
     shard_disk_full(loop->shard, node_leaf_state(loop->node->leaf) == NODE_LEAF_FULL);
     dials_expire(loop);
@@ -739,13 +740,6 @@ bool loop_start(struct loop *loop) {
 
 void loop_join(struct loop *loop) {
     pthread_join(loop->thread, NULL);
-}
-
-void loop_keep_trees(const struct loop *loop, struct buffer *list) {
-    bool outlives_process = !loop->port->synchronous;
-    if (outlives_process && store_is_idle(loop->store) && !store_has_failed(loop->store)) {
-        shard_keep_trees(loop->shard, list);
-    }
 }
 
 void loop_release(struct loop *loop) {

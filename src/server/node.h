@@ -66,7 +66,7 @@ struct node {
     _Atomic bool is_backing_up;
     _Atomic uint32_t backups;     /* that were begun */
     _Atomic uint32_t standing;    /* enum shard_standing, as the first loop's shard has found it */
-    _Atomic int64_t cache_room; /* as the first loop last saw it (server/cache_budget.h) */
+    _Atomic int64_t cache_room;   /* as the first loop last saw it (server/cache_budget.h) */
     _Atomic bool memory_is_short; /* the first loop saw it at its limit */
     _Atomic uint64_t troubles;    /* wire/troubles.h, as the first loop knows them */
 };

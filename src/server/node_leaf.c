@@ -27,7 +27,7 @@ struct node_leaf {
     struct rocksdb_leaf *rocksdb; /* or else */
     struct memory_leaf *memory[LIMIT_SHARDS];
     struct rocksdb_leaf_options options;
-    uint32_t looks;       /* calls of node_leaf_look() */
+    uint32_t looks; /* calls of node_leaf_look() */
     uint64_t opened_ms;
     enum node_leaf_state state_told;
 };
@@ -147,8 +147,10 @@ bool node_leaf_close(struct node_leaf *leaf) {
     return is_whole;
 }
 
-bool node_leaf_is_whole(const struct node_leaf *leaf) {
-    return leaf->rocksdb == NULL || rocksdb_leaf_recovery(leaf->rocksdb) == ROCKSDB_LEAF_WHOLE;
+bool node_leaf_was_repaired(const struct node_leaf *leaf) {
+    enum rocksdb_leaf_recovery recovery =
+        leaf->rocksdb == NULL ? ROCKSDB_LEAF_WHOLE : rocksdb_leaf_recovery(leaf->rocksdb);
+    return recovery == ROCKSDB_LEAF_MENDED || recovery == ROCKSDB_LEAF_REPAIRED;
 }
 
 struct leaf_port *node_leaf_port(struct node_leaf *leaf, uint32_t shard) {
@@ -240,9 +242,7 @@ const char *node_leaf_wants_start(const struct node_leaf *leaf) {
     if (rocksdb_leaf_is_halted(leaf->rocksdb)) {
         return "the disk has space again, but RocksDB must be reopened before it writes";
     }
-    enum rocksdb_leaf_recovery recovery = rocksdb_leaf_recovery(leaf->rocksdb);
-    bool was_repaired = recovery == ROCKSDB_LEAF_MENDED || recovery == ROCKSDB_LEAF_REPAIRED;
-    bool is_early = was_repaired && now_ms() - leaf->opened_ms < START_AGAIN_MS;
+    bool is_early = node_leaf_was_repaired(leaf) && now_ms() - leaf->opened_ms < START_AGAIN_MS;
     return node_leaf_is_damaged(leaf) && !is_early
                ? "a database file is damaged; the node restarts to salvage the readable records"
                : NULL;

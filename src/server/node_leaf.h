@@ -30,8 +30,8 @@ bool node_leaf_is_damaged(const struct node_leaf *leaf);
 /* It is to be closed: what waits for room on the disk fails. */
 void node_leaf_give_up(struct node_leaf *leaf);
 
-/* All that was written before it was opened is there, as far as the leaf knows. */
-bool node_leaf_is_whole(const struct node_leaf *leaf);
+/* Opening it has repaired a damaged file, with or without a loss. */
+bool node_leaf_was_repaired(const struct node_leaf *leaf);
 
 struct leaf_port *node_leaf_port(struct node_leaf *leaf, uint32_t shard);
 

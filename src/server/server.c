@@ -35,8 +35,9 @@ enum {
     EXIT_CODE_FAILURE = 1,
     EXIT_CODE_CONFIGURATION = 3,
     OUTLINE_BYTES = 2048,
-    HEADS_SHARE = 16,    /* of the memory for records, one part in so many */
+    HEADS_SHARE = 16,   /* of the memory for records, one part in so many */
     SCAN_RECORDS = 256, /* that background work reads at once */
+    START_SAMPLE_BYTES = 2 * 1024 * 1024,
     PRUNE_PAUSE_MS = 30000,
     PIPELINED_MOST = 256, /* commands of one session under way; the rest of its input waits */
     DRAIN_LEAST_MS = 2000,
@@ -61,7 +62,6 @@ struct stage {
     struct list early; /* clients that came while the store was opened */
     sigset_t signals;  /* that end the node */
     struct store_birth birth;
-    struct buffer trees;   /* that the next start may take up */
     struct membership log; /* the membership log that this start begins with, and its ring */
     struct roster_kept kept;
     struct buffer configured_addresses;
@@ -170,7 +170,7 @@ static bool folder_is_missing(const struct config *config) {
 
 /* Replaying the journal or reading the metadata can meet a damaged table, which reopening the leaf repairs. The node's
  * leaf is NULL afterwards if it cannot be opened. */
-static enum leaf_status open_store(struct stage *stage, const struct store_opening *opening) {
+static enum leaf_status open_store(struct stage *stage, struct store_opening *opening) {
     enum { ATTEMPTS_MAX = 8 };
     struct node *node = &stage->node;
     for (int attempt = 1;; attempt++) {
@@ -178,6 +178,7 @@ static enum leaf_status open_store(struct stage *stage, const struct store_openi
         if (node->leaf == NULL) {
             return LEAF_FAILED;
         }
+        opening->was_repaired = opening->was_repaired || node_leaf_was_repaired(node->leaf);
         enum leaf_status status = store_open_metadata(node_leaf_port(node->leaf, 0), opening, &stage->birth);
         if (status == LEAF_DONE || !node_leaf_is_damaged(node->leaf) || attempt == ATTEMPTS_MAX) {
             return status;
@@ -205,9 +206,6 @@ static int open_leaf(struct stage *stage) {
         return EXIT_CODE_FAILURE;
     }
     int code = 0;
-    if (status == LEAF_DONE && !node_leaf_is_whole(node->leaf)) {
-        buffer_release(&stage->birth.trees);
-    }
     if (status == LEAF_FAILED) {
         log_event(CONFIG_LOG_ERROR, "data-unreadable", "data=\"%s\"", config->data);
         code = EXIT_CODE_FAILURE;
@@ -341,6 +339,7 @@ static void set_sizes(struct shard_options *options, const struct stage *stage) 
     options->long_write_elements = getenv("GRAMME_TINY_TREE_NODES") != NULL ? 32 : 4096;
     options->heads_bytes = shard_record_bytes(stage) / HEADS_SHARE;
     options->scan_records = SCAN_RECORDS;
+    options->start_sample_bytes = START_SAMPLE_BYTES / stage->node.shard_count;
     options->budget = budget_for(stage->config->memory_limit_bytes, stage->node.shard_count);
     if (stage->config->script_memory_limit_bytes != 0) {
         budget_set_transaction_bytes(&options->budget, stage->config->script_memory_limit_bytes);
@@ -384,7 +383,7 @@ static bool make_loops(struct stage *stage) {
         .fence_floor = stage->birth.fence_floor,
         .flush_floor = stage->birth.flush_floor,
         .was_clean = stage->birth.was_clean || stage->birth.is_new,
-        .kept_trees = buffer_view(&stage->birth.trees),
+        .summaries = &stage->birth.summaries,
         .place_seed = place_seed(config),
         .exchange_period_ms = config->exchange_period_ms,
         .scrub_period_ms = (uint64_t)config->scrub_period_s * 1000,
@@ -430,12 +429,10 @@ static bool make_loops(struct stage *stage) {
     return true;
 }
 
-/* They leave their trees. */
 static void release_loops(struct stage *stage) {
     struct node *node = &stage->node;
     struct loop *loops = atomic_load(&node->loops);
     for (uint32_t index = 0; index < node->shard_count; index++) {
-        loop_keep_trees(&loops[index], &stage->trees);
         loop_release(&loops[index]);
     }
     atomic_store(&node->loops, NULL);
@@ -599,8 +596,7 @@ static int run_loops(struct stage *stage) {
 static int end_storage(struct stage *stage) {
     struct node *node = &stage->node;
     bool is_well = !atomic_load(&node->failed) && !atomic_load(&node->is_rolled_back);
-    bool is_marked = is_well && store_mark_clean_stop(node_leaf_port(node->leaf, 0), node->run,
-                                                      buffer_view(&stage->trees)) == LEAF_DONE;
+    bool is_marked = is_well && store_mark_clean_stop(node_leaf_port(node->leaf, 0), node->run) == LEAF_DONE;
     is_marked = node_leaf_close(node->leaf) && is_marked;
     log_event(is_marked ? CONFIG_LOG_INFO : CONFIG_LOG_ERROR, "stopped", "clean=%s", is_marked ? "yes" : "no");
     return is_marked ? 0 : EXIT_CODE_FAILURE;
@@ -683,7 +679,6 @@ int server_run(struct config *config) {
     watch_free(node->watch);
     password_thread_free(node->passwords);
     store_birth_release(&stage.birth);
-    buffer_release(&stage.trees);
     buffer_release(&stage.configured_addresses);
     buffer_release(&stage.users);
     listening_close(&stage.listening);

@@ -71,7 +71,7 @@ enum leaf_completion_kind {
 
 struct leaf_completion {
     enum leaf_completion_kind kind;
-    enum leaf_status status;    /* DONE, ABSENT or FAILED */
+    enum leaf_status status; /* DONE, ABSENT or FAILED */
     uint64_t token;
     struct view key;            /* get: valid as long as the value */
     struct view value;          /* get, DONE: valid until the next call on the port */
@@ -106,6 +106,9 @@ struct leaf_port_operations {
                                   uint32_t records_most, size_t bytes_most, uint64_t token);
     /* See shared/storage.h. NULL: there is nothing to gain. */
     void (*expect)(struct leaf_port *port, enum leaf_family family, struct partition partition, uint64_t hash);
+    /* Appends the summary log (store/summary_log.h) as it was when the leaf was opened. Only one call need return it.
+     */
+    void (*take_summary_log)(struct leaf_port *port, struct buffer *log);
     /* Durably marks the store as format 2, which releases before 0.3.0 refuse to open. It blocks the first time. False
      * if the mark cannot be written. NULL: nothing outlives the process. */
     bool (*mark_trees)(struct leaf_port *port);

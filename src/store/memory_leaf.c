@@ -3,6 +3,7 @@
 #include "base/heap.h"
 #include "base/list.h"
 #include "store/memory_table.h"
+#include "store/summary_log.h"
 
 struct memory_leaf {
     enum memory_leaf_kind kind;
@@ -10,6 +11,7 @@ struct memory_leaf {
     struct list ports;
     struct list unsynced; /* struct applied, in order of submission */
     size_t unsynced_count;
+    struct buffer summary_log;
     uint64_t next_id;
     bool failed;
 };
@@ -19,6 +21,7 @@ struct applied {
     struct list_node link;
     uint64_t id;
     struct leaf_batch undo;
+    size_t summary_log_bytes; /* before the batch */
 };
 
 struct operation {
@@ -85,6 +88,7 @@ static void take_back(struct memory_leaf *leaf, struct applied *applied) {
         apply_entry(leaf, &entries[--count]);
     }
     heap_give(entries);
+    buffer_truncate(&leaf->summary_log, applied->summary_log_bytes);
     applied_free(leaf, applied);
 }
 
@@ -137,6 +141,8 @@ static enum leaf_status port_get(struct leaf_port *port, enum leaf_family family
 static void apply_simulated(struct memory_leaf *leaf, const struct leaf_batch *batch, uint64_t id) {
     struct applied *applied = heap_take_zeroed(sizeof(*applied));
     applied->id = id;
+    applied->summary_log_bytes = buffer_size(&leaf->summary_log);
+    summary_log_collect(&leaf->summary_log, buffer_view(&batch->entries));
     leaf_batch_init(&applied->undo);
     struct leaf_entry entry;
     for (size_t position = 0; leaf_batch_next(batch, &position, &entry);) {
@@ -323,6 +329,10 @@ static void port_expect(struct leaf_port *port, enum leaf_family family, struct 
     memory_table_expect(&port_of(port)->leaf->tables[family], partition.value, hash);
 }
 
+static void port_take_summary_log(struct leaf_port *port, struct buffer *log) {
+    buffer_append_view(log, buffer_view(&port_of(port)->leaf->summary_log));
+}
+
 static const struct leaf_port_operations operations = {
     .get = port_get,
     .submit = port_submit,
@@ -332,6 +342,7 @@ static const struct leaf_port_operations operations = {
     .scan = port_scan,
     .scan_some = port_scan_some,
     .expect = port_expect,
+    .take_summary_log = port_take_summary_log,
 };
 
 static void init_tables(struct memory_leaf *leaf) {
@@ -394,6 +405,7 @@ void memory_leaf_wipe(struct memory_leaf *leaf) {
     for (size_t i = 0; i < LEAF_FAMILY_COUNT; i++) {
         memory_table_release(&leaf->tables[i]);
     }
+    buffer_clear(&leaf->summary_log);
     init_tables(leaf);
 }
 
@@ -405,6 +417,7 @@ static bool copy_record(void *self, struct view key, struct view value) {
 void memory_leaf_copy(struct memory_leaf *leaf, const struct memory_leaf *from) {
     ENSURE(from->unsynced_count == 0);
     memory_leaf_wipe(leaf);
+    buffer_append_view(&leaf->summary_log, buffer_view(&from->summary_log));
     for (size_t i = 0; i < LEAF_FAMILY_COUNT; i++) {
         memory_table_scan(&from->tables[i], (struct view){0}, NULL, copy_record, &leaf->tables[i]);
     }
@@ -418,6 +431,7 @@ void memory_leaf_free(struct memory_leaf *leaf) {
     for (size_t i = 0; i < LEAF_FAMILY_COUNT; i++) {
         memory_table_release(&leaf->tables[i]);
     }
+    buffer_release(&leaf->summary_log);
     heap_give(leaf);
 }
 
@@ -470,6 +484,11 @@ void memory_leaf_corrupt(struct memory_leaf *leaf, enum leaf_family family, stru
     damaged.data[bit / 8] ^= (uint8_t)(1u << bit % 8);
     memory_table_put(&leaf->tables[family], key, buffer_view(&damaged));
     buffer_release(&damaged);
+}
+
+struct buffer *memory_leaf_summary_log(struct memory_leaf *leaf) {
+    ENSURE(leaf->unsynced_count == 0);
+    return &leaf->summary_log;
 }
 
 void memory_leaf_forget(struct memory_leaf *leaf, enum leaf_family family, struct view key) {

@@ -68,6 +68,8 @@ void memory_leaf_copy(struct memory_leaf *leaf, const struct memory_leaf *from);
 /* Flips one bit of the value, which must be there; `bit` is taken modulo its bits. */
 void memory_leaf_corrupt(struct memory_leaf *leaf, enum leaf_family family, struct view key, uint64_t bit);
 void memory_leaf_forget(struct memory_leaf *leaf, enum leaf_family family, struct view key);
+/* For compacting or damaging it, while nothing is unsynced. */
+struct buffer *memory_leaf_summary_log(struct memory_leaf *leaf);
 /* Every record, in the order of keys, until `visit` says false. */
 void memory_leaf_each(const struct memory_leaf *leaf, enum leaf_family family,
                       bool (*visit)(void *self, struct view key, struct view value), void *self);

@@ -2,14 +2,11 @@
 
 #include "store/store.h"
 
-#include "base/mutant.h"
-#include "shared/kept_trees.h"
+#include "store/summary_log.h"
 
 enum {
     METADATA_FORMAT = 1,
     IDENTITY_BYTES = 1 + sizeof(struct node_id) + sizeof(struct cluster_id),
-    TREE_KEY_BYTES = 6,
-    TREES_BATCH_BYTES = 1024 * 1024, /* of trees that go down at once */
     HINTS_BATCH_BYTES = 1024 * 1024, /* of hints that are dropped at once */
 };
 
@@ -95,7 +92,7 @@ struct survey {
     bool is_damaged;
     uint32_t witness_shards;   /* one more than the greatest that wrote down what others told */
     uint32_t doubtful_shards;  /* one more than the greatest that was in doubt */
-    uint64_t stop;             /* the number of the clean one; 0: there was none, or a build that counts none */
+    uint64_t note_checksums;   /* the sum of those in the shards' last notes */
     struct leaf_batch changes; /* that this start makes */
 
     uint32_t cause_shards;              /* one more than the greatest shard that stored why it is refilled */
@@ -169,9 +166,7 @@ static bool survey_visit(void *self, struct view key, struct view value) {
         survey->has_identity = true;
         survey->birth.is_foreign = !view_equal(record, survey->identity);
     } else if (view_equal(key, VIEW("clean"))) {
-        struct reader reader = reader_of(record);
         survey->birth.was_clean = true;
-        survey->stop = read_u64(&reader);
     } else if (key.size == METADATA_SHARD_KEY_BYTES && view_starts_with(key, VIEW("doubt"))) {
         count_shard(&survey->doubtful_shards, key);
         survey->birth.doubts_all = survey->birth.doubts_all || (record.size > 0 && record.data[0] == 1);
@@ -209,27 +204,11 @@ static bool survey_visit(void *self, struct view key, struct view value) {
     return true;
 }
 
-/* Whatever they are worth, they go. */
 static bool tree_visit(void *self, struct view key, struct view value) {
     struct survey *survey = self;
-    struct view record;
     survey->has_anything = true;
-    if (key.size != TREE_KEY_BYTES) {
-        return true;
-    }
-    if (!MUTANT(TREES_KEPT_STALE)) {
-        leaf_batch_delete(&survey->changes, LEAF_METADATA, key);
-    }
-    if (!seal_open(value, place_of(key), &record)) {
-        return true;
-    }
-    struct reader reader = reader_of(record);
-    uint64_t stop = read_u64(&reader);
-    if ((stop == survey->stop && stop != 0) || MUTANT(TREES_KEPT_STALE)) {
-        uint16_t partition = (uint16_t)(key.data[TREE_KEY_BYTES - 2] << 8 | key.data[TREE_KEY_BYTES - 1]);
-        struct kept_tree kept = {.partition = {partition}, .bytes = read_bytes(&reader, reader_left(&reader))};
-        kept_trees_carry(&survey->birth.trees, &kept);
-    }
+    survey->note_checksums += summary_log_checksum(key, value);
+    leaf_batch_delete(&survey->changes, LEAF_METADATA, key);
     return true;
 }
 
@@ -264,7 +243,7 @@ static bool look_at_metadata(struct leaf_port *port, struct survey *survey) {
     }
     if (status == LEAF_DONE &&
         port->operations->scan(port, LEAF_METADATA, first, after, tree_visit, survey) != LEAF_DONE) {
-        buffer_release(&survey->birth.trees);
+        survey->note_checksums = UINT64_MAX; /* matches no log */
     }
     return status == LEAF_DONE && !survey->is_damaged;
 }
@@ -388,11 +367,22 @@ static void put_lineage(struct survey *survey, const struct store_opening *openi
     buffer_release(&record);
 }
 
-/* Everything that the start changes is one batch. Trees of a clean stop count if nothing of the store is in doubt. */
+/* A store that may have lost records reads all that it has, which also verifies its collections. */
+static void load_summaries(struct leaf_port *port, struct survey *survey, const struct store_opening *opening) {
+    struct store_birth *birth = &survey->birth;
+    struct buffer log = {0};
+    bool is_trusted = birth->lineage.count > 0 && !birth->doubts_all && !opening->was_repaired;
+    uint64_t expected = is_trusted ? birth->lineage.runs[birth->lineage.count - 1].run + survey->note_checksums : 0;
+    port->operations->take_summary_log(port, &log);
+    birth->summaries = summary_log_replay(buffer_view(&log), expected);
+    summary_log_put_start(&survey->changes, birth->summaries.capacity > 0 ? expected : 0, opening->run);
+    buffer_release(&log);
+}
+
+/* Everything that the start changes is one batch. */
 static enum leaf_status make_birth(struct leaf_port *port, struct survey *survey, const struct store_opening *opening) {
     struct leaf_batch *changes = &survey->changes;
     if (survey->birth.is_foreign) {
-        buffer_release(&survey->birth.trees);
         return LEAF_DONE;
     }
     if (survey->birth.is_new) {
@@ -405,6 +395,7 @@ static enum leaf_status make_birth(struct leaf_port *port, struct survey *survey
     put_doubts(changes, survey, opening);
     put_refill_cause(survey, opening);
     put_keyspaces(survey, opening);
+    load_summaries(port, survey, opening);
     put_lineage(survey, opening); /* last, because the steps above need to know which run came before this one */
     for (uint32_t shard = opening->shard_count; shard < survey->witness_shards; shard++) {
         uint8_t key[METADATA_SHARD_KEY_BYTES];
@@ -413,9 +404,6 @@ static enum leaf_status make_birth(struct leaf_port *port, struct survey *survey
     }
     if (survey->birth.was_clean) {
         leaf_batch_delete(changes, LEAF_METADATA, VIEW("clean"));
-    }
-    if (survey->birth.doubts_unsynced && !MUTANT(TREES_KEPT_STALE)) {
-        buffer_release(&survey->birth.trees);
     }
     return changes->count == 0 ? LEAF_DONE : submit_and_wait(port, changes, DURABILITY_SYNC);
 }
@@ -470,7 +458,6 @@ enum leaf_status store_open_metadata(struct leaf_port *port, const struct store_
     leaf_batch_init(&survey.changes);
     unsynced_keys_init_none(&survey.last_run_keys);
     buffer_init(&survey.birth.witnessed);
-    buffer_init(&survey.birth.trees);
     buffer_init(&survey.birth.membership);
     buffer_init(&survey.birth.promise);
     buffer_init(&survey.birth.users);
@@ -491,7 +478,6 @@ bool store_read_metadata(struct leaf_port *port, struct store_birth *ret_birth) 
     unsynced_keys_init_none(&survey.last_run_keys);
     bool is_read = look_at_metadata(port, &survey) && survey.has_identity;
     leaf_batch_release(&survey.changes);
-    buffer_release(&survey.birth.trees);
     if (!is_read) {
         store_birth_release(&survey.birth);
         return false;
@@ -504,7 +490,7 @@ bool store_read_metadata(struct leaf_port *port, struct store_birth *ret_birth) 
 
 void store_birth_release(struct store_birth *birth) {
     buffer_release(&birth->witnessed);
-    buffer_release(&birth->trees);
+    summaries_release(&birth->summaries);
     buffer_release(&birth->membership);
     buffer_release(&birth->promise);
     buffer_release(&birth->users);
@@ -512,36 +498,13 @@ void store_birth_release(struct store_birth *birth) {
     buffer_release(&birth->data_loss);
 }
 
-static void put_tree(struct leaf_batch *batch, uint64_t stop, const struct kept_tree *kept) {
-    uint8_t key[TREE_KEY_BYTES] = {
-        't', 'r', 'e', 'e', (uint8_t)(kept->partition.value >> 8), (uint8_t)kept->partition.value};
-    struct buffer record;
-    buffer_init(&record);
-    write_u64(&record, stop);
-    write_bytes(&record, kept->bytes);
-    put_sealed(batch, view_of(key, sizeof(key)), buffer_view(&record));
-    buffer_release(&record);
-}
-
-/* The mark is in the last batch: it is durable only if all trees are, and all that was written before them. */
-enum leaf_status store_mark_clean_stop(struct leaf_port *port, uint64_t stop, struct view trees) {
+enum leaf_status store_mark_clean_stop(struct leaf_port *port, uint64_t stop) {
     struct leaf_batch batch;
-    struct reader list = reader_of(trees);
-    struct kept_tree kept;
-    enum leaf_status status = LEAF_DONE;
     uint64_t number = htole64(stop);
     ENSURE(stop != 0);
     leaf_batch_init(&batch);
-    while (status == LEAF_DONE && kept_trees_next(&list, &kept)) {
-        put_tree(&batch, stop, &kept);
-        if (buffer_size(&batch.entries) >= TREES_BATCH_BYTES) {
-            status = submit_and_wait(port, &batch, DURABILITY_NONE);
-        }
-    }
-    if (status == LEAF_DONE) {
-        put_sealed(&batch, VIEW("clean"), view_of(&number, sizeof(number)));
-        status = submit_and_wait(port, &batch, DURABILITY_SYNC);
-    }
+    put_sealed(&batch, VIEW("clean"), view_of(&number, sizeof(number)));
+    enum leaf_status status = submit_and_wait(port, &batch, DURABILITY_SYNC);
     leaf_batch_release(&batch);
     return status;
 }

@@ -13,8 +13,8 @@
  *      "data loss"         the latest loss of all replicas, and the latest that was acknowledged (members/data_loss.h)
  *      "unsynced"          the run that wrote it (8 bytes), and the keys that were in doubt when that run began, as a
  *                          table of keyspaces (ring/unsynced_keys.h)
- *      "tree" | partition  present beside "clean" alone, and removed with it: the number of the stop, a hash tree
- *                          (shared/kept_trees.h)
+ *      "tree+" | shard     the shard's last note in the summary log (store/summary_log.h)
+ *      "tree" | partition  a Merkle tree that release 0.2.0 saved; a start deletes it
  *      "identity"          whose data this is: format, node, cluster
  *      "membership"        the membership log, as the node's first shard knows it, and more (members/roster.h)
  *      "promise"           what the node promised as an acceptor (members/consensus.h)
@@ -24,8 +24,7 @@
  *      "runs"              the processes that ran on this store (version/lineage.h)
  *
  * A shard and a partition are 2 bytes, big-endian; the clock's bound, the fence and the number of a stop 8,
- * little-endian. A tree that is damaged, or of another stop than "clean" tells, is as good as none; any other record
- * that is damaged keeps the node from starting. */
+ * little-endian. A damaged record keeps the node from starting, unless its key begins with "tree". */
 #ifndef GRAMME_STORE_METADATA_H
 #define GRAMME_STORE_METADATA_H
 

@@ -65,8 +65,8 @@ struct object_entry *object_buffer_add(struct object_buffer *buffer, const struc
     struct view key = name->key;
     size_t leaf_bytes = PLACE_BYTES + key.size;
     struct object_entry *entry = (void *)blob_take(&buffer->blobs, entry_size(leaf_bytes)).data;
-    *entry =
-        (struct object_entry){.leaf_bytes = (uint32_t)leaf_bytes, .state = OBJECT_READING, .family = (uint8_t)name->family};
+    *entry = (struct object_entry){
+        .leaf_bytes = (uint32_t)leaf_bytes, .state = OBJECT_READING, .family = (uint8_t)name->family};
     object_place_write(entry->leaf_key, name->partition, name->hash);
     if (key.size > 0) {
         memcpy(entry->leaf_key + PLACE_BYTES, key.data, key.size);

@@ -17,7 +17,8 @@ struct scan {
     uint64_t disturbed_from; /* the least hash of the keys that have changed */
 };
 
-void scans_init(struct scans *scans, struct leaf_port *port, struct object_buffer *objects, struct record_cache *cache) {
+void scans_init(struct scans *scans, struct leaf_port *port, struct object_buffer *objects,
+                struct record_cache *cache) {
     *scans = (struct scans){.port = port, .objects = objects, .cache = cache};
     list_init(&scans->waiting);
     leaf_run_init(&scans->direct, LEAF_OBJECTS, 0, 0);
@@ -210,7 +211,7 @@ bool scans_complete(struct scans *scans, const struct leaf_completion *completio
     ENSURE(node != NULL);
     struct scan *scan = CONTAINER_OF(node, struct scan, waiting);
     if (scan->is_disturbed && completion->status == LEAF_DONE &&
- (!completion->run->is_full || scan->disturbed_from <= run_last_hash(completion->run))) {
+        (!completion->run->is_full || scan->disturbed_from <= run_last_hash(completion->run))) {
         scan_submit(scans, scan);
         return false;
     }

@@ -9,11 +9,15 @@
 
 enum { SEAL_FORMAT = 1, SEAL_BYTES = 9 };
 
-/* `to` has room for SEAL_BYTES and the record. */
-static inline void seal_write(uint8_t *to, struct view record, uint64_t place) {
+static inline void seal_write_header(uint8_t to[SEAL_BYTES], struct view record, uint64_t place) {
     uint64_t checksum = htole64(hash64(record, place));
     to[0] = SEAL_FORMAT;
     memcpy(to + 1, &checksum, sizeof(checksum));
+}
+
+/* `to` has room for SEAL_BYTES and the record. */
+static inline void seal_write(uint8_t *to, struct view record, uint64_t place) {
+    seal_write_header(to, record, place);
     if (record.size > 0) {
         memcpy(to + SEAL_BYTES, record.data, record.size);
     }

@@ -6,6 +6,7 @@
 #include "store/object_buffer.h"
 #include "store/scan.h"
 #include "store/seal.h"
+#include "store/summary_log.h"
 #include "version/object_codec.h"
 
 /* The memtable has a larger record for a while anyway, and a second copy would evict many small ones. */
@@ -18,6 +19,8 @@ struct store {
     struct record_cache cache;
     struct group_commit group;
     struct scans scans;
+    struct buffer summary_entries; /* of this turn */
+    uint64_t summary_checksum;
     struct buffer leaf_key; /* scratch */
     bool needs_mark;        /* before the first object with a collection part (leaf.h) */
     uint64_t hits;
@@ -48,6 +51,7 @@ void store_free(struct store *store) {
     group_commit_release(&store->group);
     scans_release(&store->scans);
     buffer_release(&store->leaf_key);
+    buffer_release(&store->summary_entries);
     heap_give(store);
 }
 
@@ -212,7 +216,8 @@ static enum storage_status remove_record(void *self, enum storage_family of, str
 }
 
 static void each_cached(struct store *store, enum storage_family of, struct partition partition,
-                        void (*visit)(void *self, enum storage_family of, struct partition partition, struct view key)) {
+                        void (*visit)(void *self, enum storage_family of, struct partition partition,
+                                      struct view key)) {
     struct buffer names = {0};
     struct record_name name;
     record_cache_list(&store->cache, leaf_family_of(of), partition, &names);
@@ -523,6 +528,7 @@ static enum storage_status settle_doubt_direct(void *self) {
 struct storage store_storage(struct store *store) {
     struct storage storage = {
         .self = store,
+        .summary_entries = store->port->synchronous ? NULL : &store->summary_entries,
         .read = read_record,
         .expect = store->port->operations->expect != NULL ? expect : NULL,
         .write = write_record,
@@ -660,6 +666,11 @@ bool store_next_event(struct store *store, struct store_event *ret_event) {
 }
 
 void store_end_turn(struct store *store) {
+    if (buffer_size(&store->summary_entries) > 0 && !store->group.failed) {
+        summary_log_put(&store->group.batch, store->options.shard_index, &store->summary_checksum,
+                        buffer_view(&store->summary_entries));
+    }
+    buffer_clear(&store->summary_entries);
     settle(store, group_commit_end_turn(&store->group));
     object_buffer_end_turn(&store->objects);
     record_cache_end_turn(&store->cache);

@@ -10,6 +10,7 @@
 #include "base/hash.h"
 #include "ring/unsynced_keys.h"
 #include "shared/storage.h"
+#include "shared/summary.h"
 #include "store/leaf.h"
 #include "version/lineage.h"
 
@@ -76,7 +77,7 @@ struct store_statistics {
 void store_statistics(const struct store *store, struct store_statistics *ret_statistics);
 
 /* Node-wide metadata, blocking, at start and clean stop: the clock bound to begin above, the clean-stop mark (present
- * only after a clean stop; start removes it, and the trees that were kept with it, before it returns), the format. */
+ * only after a clean stop; start removes it before it returns), the format. */
 struct store_birth {
     struct hybrid_time clock_floor;  /* greatest bound that any shard remembered */
     struct keyspace_table keyspaces; /* the latest that any shard remembered; version 0: none */
@@ -97,7 +98,7 @@ struct store_birth {
     struct buffer users;             /* the table of users, with its version (members/users.h); owned */
     struct buffer users_promise;     /* as `promise`, of that table; owned */
     struct buffer data_loss;         /* the report of lost data (members/data_loss.h); empty: none; owned */
-    struct buffer trees; /* the list of a clean stop that left no doubt (shared/kept_trees.h); owned: release it */
+    struct summaries summaries;      /* owned */
 };
 /* Whose store it should be, and who opens it. */
 struct store_opening {
@@ -107,12 +108,12 @@ struct store_opening {
     uint32_t shard_count;
     bool accepts_older_data;                           /* it may be a rolled-back one: all of it is in doubt */
     const struct keyspace_table *configured_keyspaces; /* NULL: the default table */
+    bool was_repaired; /* the engine has found damage, so the summaries are rebuilt from the data */
 };
 enum leaf_status store_open_metadata(struct leaf_port *port, const struct store_opening *opening,
                                      struct store_birth *ret_birth);
 void store_birth_release(struct store_birth *birth);
-/* Nothing may be written afterwards. `stop` is a number that no other stop has, not 0; `trees` is the list of what the
- * shards keep (shard_keep_trees()). */
-enum leaf_status store_mark_clean_stop(struct leaf_port *port, uint64_t stop, struct view trees);
+/* Nothing may be written afterwards. `stop` is a number that no other stop has, not 0. */
+enum leaf_status store_mark_clean_stop(struct leaf_port *port, uint64_t stop);
 
 #endif

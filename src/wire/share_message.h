@@ -49,6 +49,10 @@ struct share_key {
     struct view key;
 };
 
+/* A count may be followed by another with this bit in its partition, which says how many of those keys have expired.
+ * Release 0.2.0 ignores it, as a partition that it did not ask about. */
+enum { SHARE_COUNT_EXPIRED = 0x8000 };
+
 struct share_count {
     uint16_t partition;
     uint64_t keys;

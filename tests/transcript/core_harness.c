@@ -12,6 +12,7 @@
 #include "wire/fence_message.h"
 #include "wire/member_record.h"
 #include "wire/membership_message.h"
+#include "shared/summary.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -281,6 +282,16 @@ static void make_ring(struct rig *rig) {
     assert_int_equal(ring_new(&rig->birth, options, &rig->ring), RING_OK);
 }
 
+static void start_shard(struct rig *rig, struct shard_options options) {
+    struct summaries summaries = {0};
+    struct buffer *entries = rig->options.summary_entries;
+    assert_true(entries == NULL || summaries_apply(&summaries, buffer_view(entries)));
+    options.summaries = &summaries;
+    options.storage.summary_entries = entries;
+    rig->shard = shard_new(&options, rig->moment);
+    summaries_release(&summaries);
+}
+
 static void make_shard(struct rig *rig) {
     struct shard_options options = {
         .ring = rig->ring,
@@ -304,7 +315,7 @@ static void make_shard(struct rig *rig) {
         .may_lack_unsynced = rig->options.was_unclean,
         .is_refilling = rig->options.is_refilling,
         .data_loss = rig->options.data_loss,
-        .kept_trees = rig->options.kept_trees,
+        .start_sample_bytes = rig->options.start_sample_bytes,
         .exchange_period_ms = rig->options.exchange_period_ms,
         .scrub_period_ms = UINT64_MAX / 4,
         .outline_bytes = RIG_OUTLINE_BYTES,
@@ -334,7 +345,7 @@ static void make_shard(struct rig *rig) {
                    .clock = rig->options.has_virtual_work ? NULL : rig_clock,
                    .trace = rig_trace},
     };
-    rig->shard = shard_new(&options, rig->moment);
+    start_shard(rig, options);
     for (uint32_t i = 0; i < rig->options.members; i++) {
         rig->shard->peers[i].latency_p95_ns = (1 + i) * NS_PER_MS; /* so that nobody takes turns with B */
     }

@@ -74,8 +74,9 @@ struct rig_options {
     struct budget budget;  /* shard_options */
     uint32_t slow_ms;      /* 0: nothing is slow */
     struct hybrid_time clock_floor;
-    uint32_t exchange_period_ms; /* never; and the first round is not written down */
-    struct view kept_trees;
+    uint32_t exchange_period_ms;    /* never; and the first round is not written down */
+    struct buffer *summary_entries; /* the shard starts from these, and appends its own */
+    size_t start_sample_bytes;
     struct view addresses;            /* of members, as the store has them */
     struct view configured_addresses; /* the same, as its configuration has them */
     bool holds_scans;                 /* from the start: see rig.holds_scans */

@@ -12,8 +12,6 @@ static enum question question_of(uint16_t databases) {
 
 void flush_init(struct shard *shard) {
     struct flush *flush = shard->flush;
-    shard->floor.of = shard->options.flush_floor;
-    shard->floor.is_any = floors_greatest(&shard->floor.of).value != 0;
     flush->durable = shard->floor.of;
     flush->carried = shard->options.clock_floor;
 }

@@ -314,27 +314,51 @@ static uint64_t middle_count(uint64_t *counts, uint32_t count) {
     return count == 0 ? 0 : counts[count / 2];
 }
 
+struct partition_counts {
+    uint64_t stored[LIMIT_REPLICAS];
+    uint32_t replicas;
+    uint64_t expired; /* only the first replica counts these */
+    uint64_t live;    /* at that replica */
+};
+
+static void take_count(struct partition_counts *counts, struct share_count count) {
+    if ((count.partition & SHARE_COUNT_EXPIRED) == 0) {
+        if (counts->replicas < LIMIT_REPLICAS) {
+            counts->stored[counts->replicas++] = count.keys;
+        }
+    } else if (counts->replicas > 0 && count.keys <= counts->stored[counts->replicas - 1]) {
+        counts->expired = count.keys;
+        counts->live = counts->stored[counts->replicas - 1] - count.keys;
+    }
+}
+
+/* The other replicas may have purged the expired keys already, and then they must not be subtracted again. */
+static uint64_t live_count(struct partition_counts *counts) {
+    uint64_t stored = middle_count(counts->stored, counts->replicas);
+    if (stored >= counts->live + counts->expired) {
+        return stored - counts->expired;
+    }
+    return stored < counts->live ? stored : counts->live;
+}
+
 static uint64_t keys_counted(struct shard *shard, const struct census *census, const struct tallies *tallies) {
-    uint64_t(*counts)[LIMIT_REPLICAS] = arena_take(&shard->scratch, census->window * sizeof(*counts));
-    uint8_t *filled = ARENA_ARRAY(&shard->scratch, uint8_t, census->window);
+    struct partition_counts *counts = ARENA_ARRAY(&shard->scratch, struct partition_counts, census->window);
     struct reader answers = reader_of(buffer_view(&census->answers));
     struct share share;
     uint64_t sum = 0;
-    memset(filled, 0, census->window);
+    memset(counts, 0, census->window * sizeof(*counts));
     while (share_next(&answers, &share)) {
         struct reader entries = reader_of(share.entries);
         struct share_count count;
         while (share_next_count(&entries, &count)) {
-            uint32_t index = (uint32_t)count.partition - census->from.partition;
-            bool counts_here = index < census->window && filled[index] < LIMIT_REPLICAS &&
-                               (tallies->sure[index] == 0 || bitmap_has(share.sure, index));
-            if (counts_here) {
-                counts[index][filled[index]++] = count.keys;
+            uint32_t index = (uint32_t)(count.partition & ~SHARE_COUNT_EXPIRED) - census->from.partition;
+            if (index < census->window && (tallies->sure[index] == 0 || bitmap_has(share.sure, index))) {
+                take_count(&counts[index], count);
             }
         }
     }
     for (uint32_t index = 0; census->from.partition + index < tallies->reached.partition; index++) {
-        sum += middle_count(counts[index], filled[index]);
+        sum += live_count(&counts[index]);
     }
     return sum;
 }

@@ -197,13 +197,16 @@ static void note_told(const struct shard *shard, struct listing_request *request
 }
 
 static void add_count(const struct shard *shard, struct listing_request *request, struct partition partition,
-                      uint64_t keys) {
+                      uint64_t keys, uint64_t expired) {
     if (request->is_share) {
         share_write_count(&request->keys, &(struct share_count){partition.value, keys});
+        if (expired > 0) {
+            share_write_count(&request->keys, &(struct share_count){partition.value | SHARE_COUNT_EXPIRED, expired});
+        }
         note_told(shard, request, partition);
         return;
     }
-    request->count += keys;
+    request->count += keys - expired;
 }
 
 static bool is_empty(const struct hash_tree *tree) {
@@ -220,7 +223,7 @@ static bool tell_by_tree(struct shard *shard, struct listing_request *request, s
     uint64_t keys;
     if (request->question == LISTING_COUNT && !floor_is_mixed(&shard->floor) &&
         trees_count_keys(shard, partition, request->database, &keys)) {
-        add_count(shard, request, partition, keys);
+        add_count(shard, request, partition, keys, trees_expired_keys(shard, partition, request->database).keys);
         return true;
     }
     if (request->question != LISTING_COUNT && request->is_share && is_empty(tree)) {
@@ -353,7 +356,7 @@ static void take_part(struct shard *shard, struct listing_request *request, stru
     if (request->question != LISTING_COUNT) {
         note_told(shard, request, partition);
     } else if (is_end) {
-        add_count(shard, request, partition, request->count);
+        add_count(shard, request, partition, request->count, 0);
     }
 }
 

@@ -323,12 +323,17 @@ static void add_differences(struct shard *shard, struct member_index peer, const
         exchange_send_tree(shard, peer, message->partition);
         return;
     }
-    bool is_apart = count <= EXCHANGE_SEGMENTS_APART;
-    for (uint32_t index = 0; index < (is_apart ? count : 1); index++) {
+    uint32_t gap_max = count <= EXCHANGE_SEGMENTS_APART ? 0 : trees_segments_per_scan(shard, message->partition) + 1;
+    uint32_t last;
+    for (uint32_t index = 0; index < count; index = last + 1) {
+        last = index;
+        while (last + 1 < count && differing[last + 1] - differing[last] <= gap_max) {
+            last++;
+        }
         struct message_keys range = {
             .partition = message->partition,
             .place_from = hash_tree_first_place(differing[index]),
-            .place_last = hash_tree_last_place(differing[is_apart ? index : count - 1]),
+            .place_last = hash_tree_last_place(differing[last]),
         };
         job_add(shard, JOB_KEYS, peer, &range);
     }

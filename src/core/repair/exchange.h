@@ -42,7 +42,7 @@ enum {
     EXCHANGE_STALLED_MOST = 4,   /* stalled rounds in a row; after them one waits out its period */
     EXCHANGE_HURRY_MS = 150,     /* until the next round, while differences are found */
     EXCHANGE_TREES_A_ROUND = 32, /* that are sent for one ROOTS */
-    EXCHANGE_SEGMENTS_APART = 8, /* that differ and are compared one by one; of more, the range that has them all */
+    EXCHANGE_SEGMENTS_APART = 8, /* that differ and are compared one by one; of more, close ones share a scan */
     EXCHANGE_JOBS_MOST = 4096,   /* ranges that wait to be scanned */
     EXCHANGE_SCAN_BYTES = 4 * 1024 * 1024,
     EXCHANGE_BYTES_A_BEAT = 4 * 1024 * 1024, /* sent by a shard in a heartbeat, or a little more */

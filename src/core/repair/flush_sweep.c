@@ -3,8 +3,13 @@
 #include "replica/replica.h"
 #include "replica/tree_nodes.h"
 #include "ring/page.h"
+#include "shared/cleanup.h"
 #include "shared/shard_state.h"
 #include "shared/token.h"
+
+static bool needs_sweep(const struct shard *shard, struct partition partition) {
+    return shard_of_partition(shard, partition) == shard->options.shard_index && cleanup_is_pending(shard, partition);
+}
 
 static void scan_on(struct shard *shard) {
     struct flush_sweep *sweep = shard->flush_sweep;
@@ -13,8 +18,7 @@ static void scan_on(struct shard *shard) {
     if (sweep->rises != shard->floor.rises) {
         *sweep = (struct flush_sweep){.rises = shard->floor.rises, .scans_left = sweep->scans_left};
     }
-    while (sweep->sweeping < partitions &&
-           shard_of_partition(shard, (struct partition){(uint16_t)sweep->sweeping}) != shard->options.shard_index) {
+    while (sweep->sweeping < partitions && !needs_sweep(shard, (struct partition){(uint16_t)sweep->sweeping})) {
         sweep->sweeping++;
     }
     if (sweep->sweeping == partitions) {

@@ -2,13 +2,16 @@
 
 #include "base/mutant.h"
 #include "base/sort.h"
+#include "replica/collection_work.h"
 #include "replica/replica.h"
 #include "replica/staging.h"
 #include "replica/tree_nodes.h"
+#include "replica/trees.h"
+#include "shared/cleanup.h"
 #include "shared/shard_state.h"
 #include "shared/token.h"
 
-enum { SCANS_PER_TICK = 64, SCAN_BYTES = 512 * 1024 };
+enum { SCANS_PER_TICK = 64, TICKS_PER_CLEANUP_CHECK = 10, SCAN_BYTES = 512 * 1024 };
 
 void node_sweep_release(struct shard *shard) {
     buffer_release(&shard->node_sweep->live);
@@ -56,7 +59,35 @@ static void scan_on(struct shard *shard) {
     sweep->is_scanning = status == STORAGE_PENDING;
 }
 
+/* This sweep is the last stage of every cleanup, so it also records which partitions have none left. A partition that
+ * has not been scanned since the start may have untidy collections that are not queued yet. */
+static void note_finished_cleanups(struct shard *shard) {
+    const struct trees *trees = shard->trees;
+    uint32_t partitions = ring_partition_count(shard->ring);
+    struct map_cursor cursor = {0};
+    struct map_node *node;
+    if (floor_is_mixed(&shard->floor) || !list_empty(&shard->tree_nodes->staged)) {
+        return;
+    }
+    bool *is_busy = ARENA_ARRAY(&shard->scratch, bool, partitions);
+    memcpy(is_busy, shard->tree_nodes->has_orphans, partitions * sizeof(bool));
+    is_busy[shard->node_sweep->partition.value] |= shard->node_sweep->state != SWEEP_IDLE;
+    while ((node = map_each(&shard->collection_work->items, &cursor)) != NULL) {
+        is_busy[CONTAINER_OF(node, struct work_item, node)->partition.value] = true;
+    }
+    for (uint32_t index = 0; index < partitions; index++) {
+        struct partition partition = {(uint16_t)index};
+        bool is_unread = trees->of[index] != NULL && trees->states[index] != TREE_BUILT;
+        if (!is_busy[index] && !is_unread && replica_role(shard, partition) != ROLE_NONE) {
+            cleanup_note_done(shard, partition);
+        }
+    }
+}
+
 void node_sweep_beat(struct shard *shard) {
+    if (++shard->node_sweep->ticks % TICKS_PER_CLEANUP_CHECK == 0) {
+        note_finished_cleanups(shard);
+    }
     shard->node_sweep->scans_left = load_share(shard, SCANS_PER_TICK);
     scan_on(shard);
 }

@@ -23,6 +23,7 @@ struct node_sweep {
     struct partition partition;
     uint64_t next_hash;
     bool is_scanning;
+    uint32_t ticks;
     uint32_t scans_left; /* in this tick */
     struct buffer live;  /* uint64_t generations; sorted in NODES */
 };

@@ -403,27 +403,18 @@ void reaper_receive(struct shard *shard, const struct source *source, uint8_t ki
 
 /* ---- the sweep ---- */
 
-/* How many segments cost about as much to read as it costs to start a scan. */
-static uint32_t segments_per_scan(const struct shard *shard, struct partition partition) {
-    uint64_t keys = 1;
-    for (uint32_t database = 0; database < DATABASE_COUNT; database++) {
-        keys += trees_known(shard, partition)->counts[database].keys;
-    }
-    return (uint32_t)((uint64_t)shard->options.scan_records * HASH_TREE_SEGMENTS / 2 / keys);
-}
-
-/* While a member is away nothing can be reaped: a look at each partition only tells what there is. One of which some
- * is on its way out waits until that is over, and one whose tree is in doubt until that has been read. */
+/* While a member is unreachable, or an earlier purge of the partition is in progress, a pass only updates the due times
+ * and counts expired keys. */
 static bool choose_partition(struct shard *shard) {
     struct reaper *reaper = shard->reaper;
     uint32_t partitions = ring_partition_count(shard->ring);
-    uint64_t until_ms = due_until_ms(shard, may_reap(shard));
+    bool may_purge = may_reap(shard);
     for (uint32_t step = 1; step <= partitions; step++) {
         struct partition partition = {(uint16_t)((shard->due->passes[DUE_REAPER].partition.value + step) % partitions)};
-        if (due_is_due(shard->due, partition, until_ms) && reaper->under_way[partition.value] == 0 &&
-            trees_known(shard, partition) != NULL) {
+        bool purges = may_purge && reaper->under_way[partition.value] == 0;
+        if (due_is_due(shard, partition, purges) && trees_known(shard, partition) != NULL) {
             due_begin_pass(shard, DUE_REAPER, partition);
-            due_narrow_pass(shard, until_ms, segments_per_scan(shard, partition));
+            due_narrow_pass(shard, purges, trees_segments_per_scan(shard, partition));
             reaper->is_midway = due_next_range(shard, 0, &reaper->next_hash, &reaper->last_hash);
             ENSURE(reaper->is_midway);
             return true;
@@ -512,20 +503,23 @@ static void take_record(struct shard *shard, struct partition partition, const s
     struct record record;
     struct object object;
     if (scanned->status != STORAGE_FOUND || !record_decode(scanned->record, &record) ||
-        !floor_leaves_bytes(shard, scanned->key, record.object_bytes) ||
         !object_decode(record.object_bytes, &shard->scratch, &object)) {
         return;
     }
-    due_found(shard, DUE_REAPER, scanned->key, &object);
+    due_found(shard, DUE_REAPER, scanned->hash, scanned->key, &object);
+    if (!floor_leaves_bytes(shard, scanned->key, record.object_bytes)) {
+        return;
+    }
     const struct copy copy = {.record = record, .object = object};
     struct object forgetful;
     bool forgets =
         due_part_may_forget(&object) && stable_point_forget(shard, partition, scanned->key, &copy, &forgetful);
     if (forgets) {
-        due_found_part(shard, scanned->key, &object);
+        due_found_part(shard, scanned->hash, &object);
     }
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, scanned->key);
-    if (!may_reap(shard) || !replica_is_informed(shard, keyspace, partition)) {
+    if (!shard->due->passes[DUE_REAPER].purges || !may_reap(shard) ||
+        !replica_is_informed(shard, keyspace, partition)) {
         return;
     }
     if (keeps_old_format(shard, partition, scanned->key, &object)) {
@@ -563,6 +557,7 @@ void reaper_on_scanned(struct shard *shard, enum storage_status status, const st
     reaper->is_scanning = false;
     if (status == STORAGE_ERROR) {
         reaper->is_midway = false;
+        due_look_again(shard, partition);
         return;
     }
     reaper->unconverted_root = 0;
@@ -578,6 +573,7 @@ void reaper_on_scanned(struct shard *shard, enum storage_status status, const st
         reaper->is_midway = false;
         due_end_pass(shard, DUE_REAPER);
     }
+    due_advance_pass(shard, reaper->next_hash);
     rest(shard, reaper->keys > keys ? REAPER_REST_MS : REAPER_IDLE_REST_MS);
 }
 

@@ -2,6 +2,7 @@
 
 #include "replica/collection_parts.h"
 #include "replica/tree_nodes.h"
+#include "shared/cleanup.h"
 #include "shared/shard_state.h"
 
 enum { QUEUE_FULL = 4096, REST_US = 2000 };
@@ -50,6 +51,9 @@ void collection_work_add(struct shard *shard, struct partition partition, struct
     }
     struct work_item *item = pool_take(&work->pool);
     *item = (struct work_item){.kind = kind, .partition = partition, .key = blob_copy(&shard->blobs, key)};
+    if (kind == WORK_TIDY || kind == WORK_WRITE) {
+        cleanup_note_pending(shard, partition);
+    }
     map_insert(&work->items, &item->node, hash64(key, 0));
     list_push_back(kind == WORK_WAKE ? &work->wakes : &work->queue, &item->link);
     collection_work_schedule(shard);

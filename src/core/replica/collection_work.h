@@ -1,5 +1,5 @@
 /* The queue of work on collections that goes on in later steps (collection_steps.h). It is only in memory: a header
- * says that it is untidy, so the scan of its partition after a restart finds it again. */
+ * says that it is untidy, so the scan of its partition after a restart (shared/cleanup.h) finds it again. */
 #ifndef GRAMME_CORE_REPLICA_COLLECTION_WORK_H
 #define GRAMME_CORE_REPLICA_COLLECTION_WORK_H
 

@@ -1,54 +1,27 @@
 #include "replica/due.h"
 
+#include "base/mutant.h"
 #include "links/lane.h"
 #include "replica/collection_parts.h"
 #include "ring/page.h"
 #include "shared/shard_state.h"
+#include "shared/summary.h"
 
 enum {
     RUN_TAGS = 1 << 16,
-    DUE_UNSEEN = 1, /* at once: the partition has not been looked through since the start, or since it changed unseen */
+    DUE_UNSEEN = 1, /* as any of the due times: the segment must be read to find out what it holds */
+    /* The pause between two counts of a partition grows with the records that the first one read, so that counting
+     * takes a few percent of a core at most. */
+    COUNT_PAUSE_MS = 1000,
+    COUNT_PAUSE_MS_PER_RECORD = 4,
 };
-
-static bool is_first_owner(const struct shard *shard, uint32_t index) {
-    struct partition partition = {(uint16_t)index};
-    return shard_of_partition(shard, partition) == shard->options.shard_index &&
-           member_index_equal(ring_preference(shard->ring, partition)[0], shard->self);
-}
-
-void due_init(struct shard *shard) {
-    struct due *due = shard->due;
-    uint32_t partitions = ring_partition_count(shard->ring);
-    due->partitions = ARENA_ARRAY(&shard->permanent, struct due_partition, partitions);
-    memset(due->partitions, 0, sizeof(*due->partitions) * partitions);
-    due->runs = ARENA_ARRAY(&shard->permanent, uint64_t, RUN_TAGS / 64);
-    due_runs_changed(shard);
-}
 
 static uint64_t sooner_ms(uint64_t a, uint64_t b) {
     return a == 0 || (b != 0 && b < a) ? b : a;
 }
 
-/* 0: of a member that was not met yet; nothing is looked for before all are in reach. */
-static void add_run(struct due *due, uint64_t run) {
-    uint16_t tag = lanes_run_tag(run);
-    due->runs[tag / 64] |= run == 0 ? 0 : UINT64_C(1) << (tag % 64);
-}
+/* ---- when an object is due ---- */
 
-void due_runs_changed(struct shard *shard) {
-    struct due *due = shard->due;
-    memset(due->runs, 0, RUN_TAGS / 8);
-    add_run(due, shard->options.run);
-    for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
-        bool is_present = ring_is_present(shard->ring, (struct member_index){index});
-        add_run(due, is_present ? shard->peers[index].run : 0); /* who has left issues nothing any more */
-    }
-    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
-        due_look_again(shard, (struct partition){(uint16_t)index});
-    }
-}
-
-/* The next entry, from that place on, that is to be pruned; the count of entries when there is none. */
 uint32_t due_next_prunable(const struct shard *shard, const struct object *object, uint32_t from) {
     uint32_t place = from;
     while (place < object->context.vector_count &&
@@ -87,21 +60,12 @@ bool due_needs_conversion(const struct object *object) {
     return object_awaits_pages(object) || object_has_element_counters(object);
 }
 
-/* When a partition with that object in it is to be looked through next, monotonic; 0: never for its sake. */
-static uint64_t due_ms_for(struct shard *shard, struct view key, const struct object *object) {
-    if ((due_needs_conversion(object) || page_is(key)) && collections_use_trees(shard)) {
-        return now_ms(shard) + DUE_TOMBSTONES_MS;
+static bool has_prunable(const struct shard *shard, const struct object *object, uint32_t wanted) {
+    uint32_t from = 0;
+    for (; wanted > 0 && from + wanted <= object->context.vector_count; wanted--) {
+        from = due_next_prunable(shard, object, from) + 1;
     }
-    uint64_t at_ms = reapable_ms(object);
-    uint64_t wall_ms = shard_wall(shard).ms;
-    uint64_t wait_ms = at_ms > wall_ms ? at_ms - wall_ms : 0;
-    if (at_ms == 1) {
-        return now_ms(shard) + DUE_TOMBSTONES_MS;
-    }
-    if (due_next_prunable(shard, object, 0) < object->context.vector_count) {
-        return now_ms(shard) + shard->options.prune_pause_ms;
-    }
-    return at_ms == 0 ? 0 : now_ms(shard) + (wait_ms > DUE_EXPIRED_MS ? wait_ms : DUE_EXPIRED_MS);
+    return wanted == 0 && from <= object->context.vector_count;
 }
 
 bool due_part_may_forget(const struct object *object) {
@@ -129,42 +93,178 @@ bool due_is_reapable(const struct shard *shard, const struct object *object) {
     return at_ms != 0 && at_ms <= shard_wall(shard).ms && clock_is_beyond(shard, object);
 }
 
+/* Expiries up to this time are included in the partition's count, for a key at that place. */
+static uint64_t counted_ms_at(const struct due *due, struct partition partition, uint64_t place) {
+    const struct due_pass *pass = &due->passes[DUE_REAPER];
+    bool is_passed = pass->counting_ms != 0 && pass->partition.value == partition.value &&
+                     (place < pass->cursor || pass->skips[hash_tree_segment(place)]);
+    return is_passed ? pass->counting_ms : due->partitions[partition.value].counted_ms;
+}
+
+/* A key with a TTL is first due to be counted, and the pass that counts it sets the time of its purge. */
+static struct due_time time_for(struct shard *shard, struct view key, const struct object *object, uint64_t counted_ms,
+                                uint32_t prunable_min) {
+    struct due_time time = {.oldest_ms = tombstone_ms(object)};
+    uint64_t expires_at_ms = object_life(object).expires_at_ms;
+    uint64_t at_ms = reapable_ms(object);
+    uint64_t wall_ms = shard_wall(shard).ms;
+    bool is_old_format = due_needs_conversion(object) || page_is(key);
+    time.expiry_ms = expires_at_ms > counted_ms ? expires_at_ms : 0;
+    if (at_ms == 1 || (is_old_format && collections_use_trees(shard))) {
+        time.at_ms = now_ms(shard) + DUE_TOMBSTONES_MS;
+    } else if (is_old_format || has_prunable(shard, object, prunable_min)) {
+        time.at_ms = now_ms(shard) + shard->options.prune_pause_ms;
+    } else if (time.expiry_ms == 0 && (at_ms != 0 || expires_at_ms != 0)) {
+        time.at_ms = now_ms(shard) + (at_ms > wall_ms + DUE_EXPIRED_MS ? at_ms - wall_ms : DUE_EXPIRED_MS);
+    }
+    return time;
+}
+
+/* ---- the times of segments ---- */
+
+static const struct due_time unseen = {.at_ms = DUE_UNSEEN, .expiry_ms = DUE_UNSEEN};
+
 static void bring_forward(struct due_time *time, struct due_time other) {
     time->at_ms = sooner_ms(time->at_ms, other.at_ms);
     time->oldest_ms = sooner_ms(time->oldest_ms, other.oldest_ms);
+    time->expiry_ms = sooner_ms(time->expiry_ms, other.expiry_ms);
 }
 
-static uint32_t segment_of(const struct shard *shard, struct view key) {
-    return hash_tree_segment(hash64(key, shard->options.place_seed));
-}
-
-static struct due_time *segments_of(struct shard *shard, struct partition partition) {
-    struct due_partition *state = &shard->due->partitions[partition.value];
-    if (state->segments == NULL) {
-        state->segments = ARENA_ARRAY(&shard->permanent, struct due_time, HASH_TREE_SEGMENTS);
-        memset(state->segments, 0, sizeof(*state->segments) * HASH_TREE_SEGMENTS);
+/* Monotonic times mean nothing after a restart, so a segment that waits for a purge is then read at once. */
+static uint32_t saved_form(struct due_time time) {
+    uint64_t expiry_s = time.expiry_ms / 1000;
+    if (time.at_ms != 0 || (time.expiry_ms != 0 && expiry_s == 0)) {
+        return SUMMARY_DUE_NOW;
     }
-    return state->segments;
+    return expiry_s < UINT32_MAX ? (uint32_t)expiry_s : UINT32_MAX;
 }
 
-/* A pass may have read the segment already, and must not forget this when it ends. */
-static void make_due(struct shard *shard, struct partition partition, uint32_t segment, struct due_time time) {
-    struct due *due = shard->due;
-    bring_forward(&due->partitions[partition.value].earliest, time);
-    bring_forward(&segments_of(shard, partition)[segment], time);
+static void save_segments(struct shard *shard, struct partition partition, uint32_t first, uint32_t count) {
+    const struct due_partition *state = &shard->due->partitions[partition.value];
+    uint32_t saved[HASH_TREE_SEGMENTS];
+    for (uint32_t i = 0; i < count; i++) {
+        saved[i] = saved_form(state->is_first ? state->segments[first + i] : unseen);
+    }
+    summary_log_due(shard->options.storage.summary_entries, partition, first, saved, count);
+}
+
+/* Returns whether the segment must be saved. A pass may have read it already, and must not forget this when it ends. */
+static bool make_due(struct due *due, struct partition partition, uint32_t segment, struct due_time time) {
+    struct due_partition *state = &due->partitions[partition.value];
+    uint32_t saved = saved_form(state->segments[segment]);
+    bring_forward(&state->earliest, time);
+    bring_forward(&state->segments[segment], time);
     for (uint32_t reader = 0; reader < DUE_READERS; reader++) {
         if (partition.value == due->passes[reader].partition.value) {
             bring_forward(&due->passes[reader].found[segment], time);
         }
     }
+    return saved != saved_form(state->segments[segment]);
 }
 
-void due_stored(struct shard *shard, struct partition partition, struct view key, const struct object *object) {
-    uint64_t due_ms = is_first_owner(shard, partition.value)
-                          ? sooner_ms(due_ms_for(shard, key, object), part_due_ms(shard, object))
-                          : 0;
-    if (due_ms != 0) {
-        make_due(shard, partition, segment_of(shard, key), (struct due_time){due_ms, tombstone_ms(object)});
+static void reset_partition(struct shard *shard, struct partition partition, bool is_first) {
+    struct due_partition *state = &shard->due->partitions[partition.value];
+    struct due_pass *pass = &shard->due->passes[DUE_REAPER];
+    *state = (struct due_partition){.is_first = is_first, .segments = state->segments, .expired = state->expired};
+    pass->counting_ms = pass->partition.value == partition.value ? 0 : pass->counting_ms;
+    if (!is_first) {
+        return;
+    }
+    if (state->segments == NULL) {
+        state->segments = ARENA_ARRAY(&shard->permanent, struct due_time, HASH_TREE_SEGMENTS);
+        state->expired = ARENA_ARRAY(&shard->permanent, struct key_count, DATABASE_COUNT);
+    }
+    memset(state->segments, 0, sizeof(*state->segments) * HASH_TREE_SEGMENTS);
+    memset(state->expired, 0, sizeof(*state->expired) * DATABASE_COUNT);
+}
+
+static bool is_first_replica(const struct shard *shard, struct partition partition) {
+    return shard_of_partition(shard, partition) == shard->options.shard_index &&
+           member_index_equal(ring_preference(shard->ring, partition)[0], shard->self);
+}
+
+void due_look_again(struct shard *shard, struct partition partition) {
+    bool is_first = is_first_replica(shard, partition);
+    reset_partition(shard, partition, is_first);
+    for (uint32_t segment = 0; is_first && segment < HASH_TREE_SEGMENTS; segment++) {
+        (void)make_due(shard->due, partition, segment, unseen);
+    }
+    save_segments(shard, partition, 0, HASH_TREE_SEGMENTS);
+}
+
+static void load_partition(struct shard *shard, struct partition partition) {
+    const struct summary *summary = summaries_find(shard->options.summaries, partition);
+    if (summary == NULL || !is_first_replica(shard, partition)) {
+        due_look_again(shard, partition);
+        return;
+    }
+    reset_partition(shard, partition, true);
+    for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
+        struct due_time time = {.expiry_ms = summary->due[segment] * UINT64_C(1000)};
+        (void)make_due(shard->due, partition, segment, summary->due[segment] == SUMMARY_DUE_NOW ? unseen : time);
+    }
+}
+
+void due_init(struct shard *shard) {
+    struct due *due = shard->due;
+    uint32_t partitions = ring_partition_count(shard->ring);
+    due->partitions = ARENA_ARRAY(&shard->permanent, struct due_partition, partitions);
+    memset(due->partitions, 0, sizeof(*due->partitions) * partitions);
+    due->runs = ARENA_ARRAY(&shard->permanent, uint64_t, RUN_TAGS / 64);
+    for (uint32_t index = 0; index < partitions; index++) {
+        if (shard_of_partition(shard, (struct partition){(uint16_t)index}) == shard->options.shard_index) {
+            load_partition(shard, (struct partition){(uint16_t)index});
+        }
+    }
+    due_runs_changed(shard);
+}
+
+/* A member that has not been met has run 0. Nothing is pruned until all members are reachable. */
+static void add_run(struct due *due, uint64_t run) {
+    uint16_t tag = lanes_run_tag(run);
+    due->runs[tag / 64] |= run == 0 ? 0 : UINT64_C(1) << (tag % 64);
+}
+
+/* A conversion or a prune may have waited for just this restart. */
+static void end_pauses(struct shard *shard, struct partition partition) {
+    const struct due_partition *state = &shard->due->partitions[partition.value];
+    for (uint32_t segment = 0; state->earliest.at_ms != 0 && segment < HASH_TREE_SEGMENTS; segment++) {
+        uint64_t at_ms = state->segments[segment].at_ms;
+        if (at_ms != 0 && at_ms <= now_ms(shard) + shard->options.prune_pause_ms) {
+            (void)make_due(shard->due, partition, segment, (struct due_time){.at_ms = now_ms(shard)});
+        }
+    }
+}
+
+void due_runs_changed(struct shard *shard) {
+    struct due *due = shard->due;
+    memset(due->runs, 0, RUN_TAGS / 8);
+    add_run(due, shard->options.run);
+    for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
+        bool is_present = ring_is_present(shard->ring, (struct member_index){index});
+        add_run(due, is_present ? shard->peers[index].run : 0);
+    }
+    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
+        struct partition partition = {(uint16_t)index};
+        if (is_first_replica(shard, partition) != due->partitions[index].is_first) {
+            due_look_again(shard, partition);
+        }
+        end_pauses(shard, partition);
+    }
+}
+
+/* ---- writes ---- */
+
+void due_stored(struct shard *shard, struct partition partition, uint64_t place, struct view key,
+                const struct object *object) {
+    struct due *due = shard->due;
+    if (!due->partitions[partition.value].is_first) {
+        return;
+    }
+    struct due_time time = time_for(shard, key, object, counted_ms_at(due, partition, place), DUE_PRUNABLE_ENTRIES);
+    time.at_ms = sooner_ms(time.at_ms, part_due_ms(shard, object));
+    if ((time.at_ms != 0 || time.expiry_ms != 0) && make_due(due, partition, hash_tree_segment(place), time)) {
+        save_segments(shard, partition, hash_tree_segment(place), 1);
     }
 }
 
@@ -179,32 +279,56 @@ void due_replaced(struct shard *shard, struct partition partition, struct key_li
     }
 }
 
-void due_look_again(struct shard *shard, struct partition partition) {
-    if (!is_first_owner(shard, partition.value)) {
-        shard->due->partitions[partition.value].earliest = (struct due_time){0};
-        return;
-    }
-    for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
-        make_due(shard, partition, segment, (struct due_time){.at_ms = DUE_UNSEEN});
+static struct key_life if_expired(struct key_life life, uint64_t by_ms) {
+    return has_expired(life, (struct wall_time){by_ms}) ? life : (struct key_life){.is_key = false};
+}
+
+static void count_expired(struct due_partition *state, struct view key, struct key_life was, struct key_life is) {
+    if (state->is_first && (was.is_key || is.is_key)) {
+        key_count_add(&state->expired[database_of_key(key)], key_count_change(key, was, is));
     }
 }
 
-/* ---- the pass over a partition ---- */
+void due_changed(struct shard *shard, struct partition partition, uint64_t place, struct view key,
+                 const struct tree_change *change) {
+    if ((change->was.expires_at_ms != 0 || change->is.expires_at_ms != 0) && !MUTANT(EXPIRED_COUNT_FROZEN)) {
+        uint64_t counted_ms = counted_ms_at(shard->due, partition, place);
+        count_expired(&shard->due->partitions[partition.value], key, if_expired(change->was, counted_ms),
+                      if_expired(change->is, counted_ms));
+    }
+}
 
-uint64_t due_until_ms(const struct shard *shard, bool may_reap) {
-    return may_reap ? now_ms(shard) : DUE_UNSEEN;
+/* ---- passes ---- */
+
+static bool is_reached(uint64_t due_ms, uint64_t until_ms) {
+    return due_ms != 0 && due_ms <= until_ms;
+}
+
+static bool is_time_to_count(const struct shard *shard, const struct due_partition *state) {
+    return is_reached(state->earliest.expiry_ms, shard_wall(shard).ms) && now_ms(shard) >= state->next_count_ms;
+}
+
+bool due_is_due(const struct shard *shard, struct partition partition, bool may_purge) {
+    const struct due_partition *state = &shard->due->partitions[partition.value];
+    return is_reached(state->earliest.at_ms, may_purge ? now_ms(shard) : DUE_UNSEEN) || is_time_to_count(shard, state);
 }
 
 void due_begin_pass(struct shard *shard, enum due_reader reader, struct partition partition) {
     shard->due->passes[reader] = (struct due_pass){.partition = partition};
 }
 
-void due_narrow_pass(struct shard *shard, uint64_t until_ms, uint32_t gap_max) {
+void due_narrow_pass(struct shard *shard, bool may_purge, uint32_t gap_max) {
     struct due_pass *pass = &shard->due->passes[DUE_REAPER];
-    const struct due_time *segments = segments_of(shard, pass->partition);
+    const struct due_partition *state = &shard->due->partitions[pass->partition.value];
+    uint64_t until_ms = may_purge ? now_ms(shard) + DUE_TOMBSTONES_MS : DUE_UNSEEN;
     uint32_t gap_start = 0; /* 0 until a segment is due */
+    pass->purges = may_purge;
+    if (is_time_to_count(shard, state)) {
+        pass->counting_ms = shard_wall(shard).ms > state->counted_ms ? shard_wall(shard).ms : state->counted_ms;
+    }
     for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
-        pass->skips[segment] = segments[segment].at_ms == 0 || segments[segment].at_ms > until_ms + DUE_TOMBSTONES_MS;
+        pass->skips[segment] = !is_reached(state->segments[segment].at_ms, until_ms) &&
+                               !is_reached(state->segments[segment].expiry_ms, pass->counting_ms);
         if (pass->skips[segment]) {
             continue;
         }
@@ -231,41 +355,84 @@ bool due_next_range(const struct shard *shard, uint32_t segment, uint64_t *ret_f
     return true;
 }
 
-static void note_found(struct shard *shard, enum due_reader reader, struct view key, struct due_time time) {
-    if (time.at_ms != 0) {
-        bring_forward(&shard->due->passes[reader].found[segment_of(shard, key)], time);
+void due_found(struct shard *shard, enum due_reader reader, uint64_t place, struct view key,
+               const struct object *object) {
+    struct due_pass *pass = &shard->due->passes[reader];
+    struct due_partition *state = &shard->due->partitions[pass->partition.value];
+    if (!state->is_first) {
+        return;
     }
+    if (pass->counting_ms != 0) {
+        struct key_life life = object_life(object);
+        count_expired(state, key, if_expired(life, state->counted_ms), if_expired(life, pass->counting_ms));
+    }
+    pass->cursor = place + 1;
+    pass->records++;
+    struct due_time time = time_for(shard, key, object, counted_ms_at(shard->due, pass->partition, place), 1);
+    time.at_ms = sooner_ms(time.at_ms, reader == DUE_TREES ? part_due_ms(shard, object) : 0);
+    bring_forward(&pass->found[hash_tree_segment(place)], time);
 }
 
-void due_found(struct shard *shard, enum due_reader reader, struct view key, const struct object *object) {
-    uint64_t at_ms = sooner_ms(due_ms_for(shard, key, object), reader == DUE_TREES ? part_due_ms(shard, object) : 0);
-    note_found(shard, reader, key, (struct due_time){at_ms, tombstone_ms(object)});
+void due_found_part(struct shard *shard, uint64_t place, const struct object *object) {
+    bring_forward(&shard->due->passes[DUE_REAPER].found[hash_tree_segment(place)],
+                  (struct due_time){.at_ms = part_due_ms(shard, object)});
 }
 
-void due_found_part(struct shard *shard, struct view key, const struct object *object) {
-    note_found(shard, DUE_REAPER, key, (struct due_time){.at_ms = part_due_ms(shard, object)});
+void due_advance_pass(struct shard *shard, uint64_t place) {
+    shard->due->passes[DUE_REAPER].cursor = place;
+}
+
+/* Returns whether the segment must be saved. A pass that purges nothing must not postpone a purge. */
+static bool take_found(struct due_time *time, struct due_time found, bool purges) {
+    uint32_t saved = saved_form(*time);
+    if (!purges && time->at_ms > DUE_UNSEEN) {
+        found.at_ms = sooner_ms(found.at_ms, time->at_ms);
+    }
+    *time = found;
+    return saved != saved_form(found);
 }
 
 void due_end_pass(struct shard *shard, enum due_reader reader) {
-    const struct due_pass *pass = &shard->due->passes[reader];
-    struct due_time *earliest = &shard->due->partitions[pass->partition.value].earliest;
-    *earliest = (struct due_time){0};
-    if (!is_first_owner(shard, pass->partition.value)) {
+    struct due_pass *pass = &shard->due->passes[reader];
+    struct due_partition *state = &shard->due->partitions[pass->partition.value];
+    uint32_t unsaved = 0; /* segments just before the current one */
+    if (!state->is_first) {
         return;
     }
-    struct due_time *segments = segments_of(shard, pass->partition);
+    if (pass->counting_ms != 0) {
+        state->counted_ms = pass->counting_ms;
+        state->next_count_ms = now_ms(shard) + COUNT_PAUSE_MS + pass->records * COUNT_PAUSE_MS_PER_RECORD;
+        pass->counting_ms = 0;
+    }
+    state->earliest = (struct due_time){0};
     for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
-        segments[segment] = pass->skips[segment] ? segments[segment] : pass->found[segment];
-        bring_forward(earliest, segments[segment]);
+        if (!pass->skips[segment] && take_found(&state->segments[segment], pass->found[segment], pass->purges)) {
+            unsaved++;
+        } else if (unsaved > 0) {
+            save_segments(shard, pass->partition, segment - unsaved, unsaved);
+            unsaved = 0;
+        }
+        bring_forward(&state->earliest, state->segments[segment]);
+    }
+    if (unsaved > 0) {
+        save_segments(shard, pass->partition, HASH_TREE_SEGMENTS - unsaved, unsaved);
     }
 }
 
-/* ---- for those who look ---- */
+/* ---- figures ---- */
+
+/* If the clock has been set back, some of the counted keys may be alive again. */
+struct key_count due_expired_keys(const struct shard *shard, struct partition partition, uint8_t database) {
+    const struct due_partition *state = &shard->due->partitions[partition.value];
+    return state->is_first && state->counted_ms <= shard_wall(shard).ms ? state->expired[database]
+                                                                        : (struct key_count){0};
+}
 
 uint32_t due_partitions(const struct shard *shard) {
     uint32_t count = 0;
     for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
-        count += shard->due->partitions[index].earliest.at_ms != 0 ? 1 : 0;
+        struct due_time earliest = shard->due->partitions[index].earliest;
+        count += earliest.at_ms != 0 || earliest.expiry_ms != 0 ? 1 : 0;
     }
     return count;
 }

@@ -1,7 +1,11 @@
-/* What a partition holds that is to be given back one day, as far as this shard is the one to see to that: bare
- * tombstones, values that have expired, entries of vectors whose actors have ended. Each object that is
- * written tells when it will be time to scan its segment of the partition; the reaper does, and proves that it may go
- * (repair/reaper.h). */
+/* When the first replica of a partition has to scan each segment of it: to purge tombstones, expired values and version
+ * entries (repair/reaper.h), or to count the keys that have expired. A write brings its segment's times forward, and a
+ * scan, or *pass*, replaces them with what it finds. The times survive restarts (shared/summary.h).
+ *
+ * An expired key is purged only minutes later. So that DBSIZE need not wait for that, a partition counts the stored
+ * keys whose expiry time is at most `counted_ms`. A pass raises that time, and reads the segments with an expiry in
+ * between.
+ */
 #ifndef GRAMME_CORE_REPLICA_DUE_H
 #define GRAMME_CORE_REPLICA_DUE_H
 
@@ -13,38 +17,49 @@
 struct shard;
 
 enum {
-    DUE_TOMBSTONES_MS = 5000, /* until a partition that holds something to reap or prune is looked through ... */
-    DUE_EXPIRED_MS = 60000,   /* ... and one in which values expired, or will: at all times, where everything expires */
-    DUE_MARGIN_MS = 2 * 60000, /* after an expiry: twice what a clock may be off and still coordinate */
+    DUE_TOMBSTONES_MS = 5000,  /* from a deletion to the pass that purges it */
+    DUE_EXPIRED_MS = 60000,    /* the least time between two purges of a segment's expired values */
+    DUE_MARGIN_MS = 2 * 60000, /* from an expiry to its purge: twice the clock error that a coordinator may have */
+    /* A write makes its segment due if the key has so many version entries to prune. Fewer are left to the scrub, or
+     * every overwrite after a restart would cost a purge. */
+    DUE_PRUNABLE_ENTRIES = 4,
 };
 
-/* Two read through partitions: the reaper, and who builds the hash trees of a start, which spares the reaper to read
- * all of it again. */
+/* The scan that builds or scrubs a Merkle tree is a pass too. */
 enum due_reader { DUE_REAPER, DUE_TREES, DUE_READERS };
 
-/* What is due in one segment of a Merkle tree (shared/hash_tree.h), or in a whole partition. */
+/* Of one segment, or the earliest of a whole partition. 0 means none. */
 struct due_time {
-    uint64_t at_ms;     /* monotonic: when it may hold something that this shard must purge; 0: never */
-    uint64_t oldest_ms; /* civil time: of the oldest tombstone that is known; 0: none */
+    uint64_t at_ms;     /* monotonic: when there may be something to purge */
+    uint64_t oldest_ms; /* wall clock: the oldest known tombstone */
+    uint64_t expiry_ms; /* wall clock: the first expiry that has not been counted */
 };
 
 struct due_partition {
+    bool is_first;             /* this shard is the first replica; otherwise nothing else here is kept up */
     struct due_time earliest;  /* of all its segments */
-    struct due_time *segments; /* NULL until this shard has been its first replica */
+    struct due_time *segments; /* NULL until this shard has been the first replica */
+    struct key_count *expired; /* by database; allocated with `segments` */
+    uint64_t counted_ms;       /* wall clock */
+    uint64_t next_count_ms;    /* monotonic: no pass raises `counted_ms` sooner */
 };
 
-/* What the present pass over a partition has found, or the last one. */
+/* The current pass, or the last one. */
 struct due_pass {
     struct partition partition;
     struct due_time found[HASH_TREE_SEGMENTS]; /* in the segments that it has read, and in writes since it began */
     bool skips[HASH_TREE_SEGMENTS];
+    bool purges;
+    uint64_t counting_ms; /* the new `counted_ms`, valid below `cursor` and in skipped segments; 0: it does not count */
+    uint64_t cursor;
+    uint64_t records;
 };
 
 struct due {
     struct due_partition *partitions;
     struct due_pass passes[DUE_READERS];
-    uint64_t *runs;   /* a bit for each tag of a present run of a member */
-    uint64_t expired; /* keys */
+    uint64_t *runs;   /* a bit for the tag of each member's current incarnation */
+    uint64_t expired; /* INFO's expired_keys */
 };
 
 /* `live_runs` has one bit for the run tag of each running process. A process that has ended can share its tag with a
@@ -55,52 +70,59 @@ static inline bool actor_has_ended(const uint64_t *live_runs, uint64_t actor) {
 }
 
 void due_init(struct shard *shard);
-/* An object of this shard's partitions was written. */
-void due_stored(struct shard *shard, struct partition partition, struct view key, const struct object *object);
-/* A key's object was replaced, or given back. INFO's expired_keys: one whose last value had expired by then, at the one
- * node that shows it (lanes_is_primary()), so that those of all nodes add up to the keys that expired. Nothing looks
- * for them the moment they expire, so it grows when their space is given back, or when they are written anew. */
-void due_replaced(struct shard *shard, struct partition partition, struct key_life was, struct key_life is);
-/* A member was met in another run: actors have ended. */
+/* The ring has changed, or a member has restarted. */
 void due_runs_changed(struct shard *shard);
-/* The partition's data is not what was written: what a pass found, or did not find, says nothing. */
+/* The partition's data is not what was written, or a pass has failed, so all of it must be read again. */
 void due_look_again(struct shard *shard, struct partition partition);
 
-/* What is due until then is to be looked through now. While nothing can be reaped, a look at each partition only tells
- * what there is. */
-uint64_t due_until_ms(const struct shard *shard, bool may_reap);
-static inline bool due_is_due(const struct due *due, struct partition partition, uint64_t until_ms) {
-    uint64_t at_ms = due->partitions[partition.value].earliest.at_ms;
-    return at_ms != 0 && at_ms <= until_ms;
-}
-/* A pass over a partition: each object that it meets; at its end it is known anew what is due. */
+/* ---- writes ---- */
+
+void due_stored(struct shard *shard, struct partition partition, uint64_t place, struct view key,
+                const struct object *object);
+/* Keeps up the count of expired keys. Every change of a record must be reported. */
+void due_changed(struct shard *shard, struct partition partition, uint64_t place, struct view key,
+                 const struct tree_change *change);
+/* Counts an expired key for INFO when it is purged or overwritten. Only the key's coordinator counts it, so that the
+ * figures of all nodes add up. */
+void due_replaced(struct shard *shard, struct partition partition, struct key_life was, struct key_life is);
+
+/* ---- passes ---- */
+
+/* While nothing may be purged, a partition is due only if it has unread segments or uncounted expiries. */
+bool due_is_due(const struct shard *shard, struct partition partition, bool may_purge);
 void due_begin_pass(struct shard *shard, enum due_reader reader, struct partition partition);
-/* Limits the reaper's pass to the segments that are due by `until_ms`, or soon after. It still reads up to `gap_max`
- * others between two of those, where that is cheaper than another scan. */
-void due_narrow_pass(struct shard *shard, uint64_t until_ms, uint32_t gap_max);
+/* Limits the reaper's pass to the segments that are due, or soon will be. It still reads up to `gap_max` others between
+ * two of those, where that is cheaper than another scan. */
+void due_narrow_pass(struct shard *shard, bool may_purge, uint32_t gap_max);
 /* The next range of key hashes that the reaper's pass must read, from that segment on. False if there is none. */
 bool due_next_range(const struct shard *shard, uint32_t segment, uint64_t *ret_first, uint64_t *ret_last);
-void due_found(struct shard *shard, enum due_reader reader, struct view key, const struct object *object);
+/* A pass reports every object that it reads, in the order of their places. */
+void due_found(struct shard *shard, enum due_reader reader, uint64_t place, struct view key,
+               const struct object *object);
 /* The object's collection part may have something to forget; only the reaper finds out whether it has. */
 bool due_part_may_forget(const struct object *object);
-/* The reaper has found that it has, so the partition stays due until that is done. */
-void due_found_part(struct shard *shard, struct view key, const struct object *object);
+/* The reaper has found that it has, so the segment stays due until that is done. */
+void due_found_part(struct shard *shard, uint64_t place, const struct object *object);
+/* The reaper's pass will read nothing more below this place. */
+void due_advance_pass(struct shard *shard, uint64_t place);
 void due_end_pass(struct shard *shard, enum due_reader reader);
 
-/* All that the object holds is deleted, or has surely expired. */
+/* ---- objects ---- */
+
+/* Everything in the object is deleted, or has expired on every member's clock. */
 bool due_is_reapable(const struct shard *shard, const struct object *object);
-/* The next entry of the vector, from that place on, that is to be pruned; the count of entries when there is none. */
+/* The index of the next version entry to prune, starting at `from`, or the number of entries if there is none. */
 uint32_t due_next_prunable(const struct shard *shard, const struct object *object, uint32_t from);
-
-/* For those who look: partitions in which there may be something to reap for this shard, and the age of the oldest
- * tombstone in them (it grows while a member is away, since nothing is reaped without it). */
-uint32_t due_partitions(const struct shard *shard);
-uint64_t due_oldest_ms(const struct shard *shard);
-
-/* For people and for monitoring. */
-void due_figures(const struct shard *shard, const struct figure_list *list);
-
 /* Whether the object has a format of release 0.2.0 that needs upgrade/conversion.h. */
 bool due_needs_conversion(const struct object *object);
+
+/* ---- figures ---- */
+
+/* The stored keys that are known to have expired. Only the first replica knows of any. */
+struct key_count due_expired_keys(const struct shard *shard, struct partition partition, uint8_t database);
+/* The partitions that have something to purge, now or after an expiry, and the age of their oldest tombstone. */
+uint32_t due_partitions(const struct shard *shard);
+uint64_t due_oldest_ms(const struct shard *shard);
+void due_figures(const struct shard *shard, const struct figure_list *list);
 
 #endif

@@ -10,6 +10,7 @@
 #include "replica/label.h"
 #include "replica/tree_nodes.h"
 #include "replica/trees.h"
+#include "shared/cleanup.h"
 #include "shared/shard_state.h"
 
 /* ---- roles ---- */
@@ -279,6 +280,7 @@ void replica_lost(struct shard *shard, struct partition partition) {
 void replica_write_again(struct shard *shard, struct partition partition) {
     struct storage *storage = &shard->options.storage;
     storage->write_again(storage->self, STORAGE_OBJECTS, partition);
+    cleanup_note_pending(shard, partition);
     floor_sweep_again(&shard->floor);
     due_look_again(shard, partition);
 }
@@ -388,7 +390,7 @@ enum storage_status replica_store(struct shard *shard, struct partition partitio
         hint_count_stored(shard, partition, &owners, is_new);
     }
     if (family == STORAGE_OBJECTS) {
-        due_stored(shard, partition, key, object);
+        due_stored(shard, partition, trees_place(shard, key), key, object);
     }
     bool forgets = MUTANT(TREE_FORGETS_MERGES) && (waiting == NULL || !waiting->is_own);
     if (family == STORAGE_OBJECTS && status != STORAGE_ERROR) {

@@ -2,6 +2,7 @@
 
 #include "orset/staged.h"
 #include "replica/tree_nodes.h"
+#include "shared/cleanup.h"
 #include "shared/shard_state.h"
 
 /* The store never refuses tree nodes, so this is what keeps a transfer from outrunning the disk. */
@@ -51,6 +52,7 @@ static struct staged_tree *add(struct shard *shard, struct partition partition, 
         .losses = shard->replica->losses[partition.value],
         .generation = tree_nodes_new_generation(shard),
     };
+    cleanup_note_pending(shard, partition); /* a crash would orphan its nodes */
     list_push_back(&shard->tree_nodes->staged, &tree->link);
     return tree;
 }

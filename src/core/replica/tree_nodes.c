@@ -1,5 +1,6 @@
 #include "replica/tree_nodes.h"
 
+#include "shared/cleanup.h"
 #include "shared/shard_state.h"
 
 /* A pin is dropped when no command has used it for so many rounds of loading, or for so long. */
@@ -38,12 +39,14 @@ void tree_nodes_init(struct shard *shard) {
     nodes->has_orphans = ARENA_ARRAY(&shard->permanent, bool, partitions);
     for (uint32_t i = 0; i < partitions; i++) { /* the last run may have ended before its sweep */
         nodes->has_orphans[i] =
-            shard_of_partition(shard, (struct partition){(uint16_t)i}) == shard->options.shard_index;
+            shard_of_partition(shard, (struct partition){(uint16_t)i}) == shard->options.shard_index &&
+            cleanup_is_pending(shard, (struct partition){(uint16_t)i});
         nodes->orphaned += nodes->has_orphans[i] ? 1 : 0;
     }
     buffer_init(&nodes->born);
     list_init(&nodes->staged);
     shard->has_trees = shard->options.has_trees;
+    nodes->has_any = shard->has_trees;
 }
 
 void tree_nodes_release(struct shard *shard) {
@@ -85,6 +88,7 @@ void tree_nodes_note_orphans(struct shard *shard, struct partition partition) {
     if (nodes->has_any && !nodes->has_orphans[partition.value]) {
         nodes->has_orphans[partition.value] = true;
         nodes->orphaned++;
+        cleanup_note_pending(shard, partition);
     }
 }
 

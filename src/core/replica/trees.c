@@ -6,8 +6,9 @@
 #include "replica/replica.h"
 #include "replica/tree_nodes.h"
 #include "ring/database.h"
-#include "shared/kept_trees.h"
+#include "shared/cleanup.h"
 #include "shared/shard_state.h"
+#include "shared/summary.h"
 #include "shared/token.h"
 
 static void set_state(struct trees *trees, uint32_t partition, enum tree_state state) {
@@ -19,25 +20,20 @@ static void set_state(struct trees *trees, uint32_t partition, enum tree_state s
     trees->has_root[partition] = false;
 }
 
-static struct kept_tree_shape shape(const struct shard *shard) {
-    return (struct kept_tree_shape){.seed = shard->options.place_seed,
-                                    .partition_count = ring_partition_count(shard->ring)};
-}
-
-/* Those of the last stop that are this shard's to own. */
-static void take_kept(struct shard *shard) {
+/* A tree that this shard will not keep up must not reach a later start. */
+static void take_kept(struct shard *shard, struct partition partition) {
     struct trees *trees = shard->trees;
-    struct reader list = reader_of(shard->options.kept_trees);
-    struct kept_tree kept;
-    while (kept_trees_next(&list, &kept)) {
-        uint32_t index = kept.partition.value;
-        bool is_ours = index < ring_partition_count(shard->ring) && trees->of[index] != NULL;
-        if (is_ours && kept_tree_open(kept.bytes, shape(shard), trees->of[index])) {
-            set_state(trees, index, TREE_KEPT);
-        }
+    const struct summary *summary = summaries_find(shard->options.summaries, partition);
+    if (summary == NULL || !summary->has_tree || shard_of_partition(shard, partition) != shard->options.shard_index) {
+        return;
     }
-    trees->kept = trees->count[TREE_KEPT];
-    shard->options.kept_trees = (struct view){0}; /* lent for the start alone */
+    if (trees->of[partition.value] == NULL) {
+        summary_log_tree(shard->options.storage.summary_entries, partition, NULL);
+        return;
+    }
+    *trees->of[partition.value] = summary->tree;
+    set_state(trees, partition.value, TREE_KEPT);
+    trees->kept++;
 }
 
 void trees_hold(struct shard *shard, struct partition partition) {
@@ -85,8 +81,8 @@ void trees_init(struct shard *shard) {
         if (replica_family(shard, (struct partition){(uint16_t)index}) == STORAGE_OBJECTS) {
             trees_hold(shard, (struct partition){(uint16_t)index});
         }
+        take_kept(shard, (struct partition){(uint16_t)index});
     }
-    take_kept(shard);
     /* Nodes that start together do not scan the same partitions at the same time. */
     trees->building = (uint32_t)rng_below(&shard->rng, partitions);
 }
@@ -122,6 +118,21 @@ bool trees_count_keys(const struct shard *shard, struct partition partition, uin
     return tree != NULL;
 }
 
+/* The count can be wrong after the disk has silently lost records, until the scrub notices. */
+struct key_count trees_expired_keys(const struct shard *shard, struct partition partition, uint8_t database) {
+    struct key_count expired = due_expired_keys(shard, partition, database);
+    return expired.keys <= shard->trees->of[partition.value]->counts[database].expiring ? expired
+                                                                                        : (struct key_count){0};
+}
+
+uint32_t trees_segments_per_scan(const struct shard *shard, struct partition partition) {
+    uint64_t keys = 1;
+    for (uint32_t database = 0; database < DATABASE_COUNT; database++) {
+        keys += trees_known(shard, partition)->counts[database].keys;
+    }
+    return (uint32_t)((uint64_t)shard->options.scan_records * HASH_TREE_SEGMENTS / 2 / keys);
+}
+
 struct digest trees_entry(const struct shard *shard, struct view key, struct view object_bytes) {
     return object_bytes.size == 0 ? (struct digest){0, 0}
                                   : hash_tree_entry(shard->options.place_seed, key, object_bytes);
@@ -148,7 +159,11 @@ void trees_changed(struct shard *shard, struct partition partition, struct view 
     bool is_frozen = MUTANT(TREES_KEPT_FROZEN) && trees->states[partition.value] == TREE_KEPT;
     if (trees->states[partition.value] != TREE_IN_DOUBT && !is_frozen) {
         apply(trees->of[partition.value], key, place, change);
+        if (!MUTANT(SUMMARY_MISSES_WRITES)) {
+            summary_log_change(shard->options.storage.summary_entries, partition, key, place, change);
+        }
     }
+    due_changed(shard, partition, place, key, change);
     bool is_behind = trees->is_building && trees->building == partition.value && place < trees->cursor;
     if (is_behind && !MUTANT(TREE_IGNORES_WRITES)) {
         apply(&trees->next, key, place, change);
@@ -158,6 +173,7 @@ void trees_changed(struct shard *shard, struct partition partition, struct view 
 void trees_doubt(struct shard *shard, struct partition partition) {
     struct trees *trees = shard->trees;
     set_state(trees, partition.value, TREE_IN_DOUBT);
+    summary_log_tree(shard->options.storage.summary_entries, partition, NULL);
     if (trees->is_building && trees->building == partition.value) {
         trees->is_building = false; /* and what a scan under way will tell is of no use */
     }
@@ -165,11 +181,24 @@ void trees_doubt(struct shard *shard, struct partition partition) {
 
 /* ---- building and scrubbing ---- */
 
+static void trust_kept_after_sample(struct shard *shard) {
+    struct trees *trees = shard->trees;
+    bool is_sample_good = trees->scanned_bytes >= shard->options.start_sample_bytes && trees->divergences == 0 &&
+                          shard->replica->damaged == 0;
+    for (uint32_t index = 0; is_sample_good && trees->count[TREE_KEPT] > 0 && index < ring_partition_count(shard->ring);
+         index++) {
+        if (trees->states[index] == TREE_KEPT && !cleanup_is_pending(shard, (struct partition){(uint16_t)index})) {
+            set_state(trees, index, TREE_BUILT);
+        }
+    }
+}
+
 /* The next partition that is to be scanned, from the one behind the last: those in doubt first, then those that nobody
  * has read since the start, then, when it is time, the next in turn. */
 static bool choose_partition(struct shard *shard) {
     struct trees *trees = shard->trees;
     uint32_t partitions = ring_partition_count(shard->ring);
+    trust_kept_after_sample(shard);
     enum tree_state wanted = trees->count[TREE_IN_DOUBT] > 0 ? TREE_IN_DOUBT
                              : trees->count[TREE_KEPT] > 0   ? TREE_KEPT
                                                              : TREE_BUILT;
@@ -214,15 +243,15 @@ static void scan_ended(struct shard *shard) {
     trees->is_building = false;
     bool is_first = trees->states[trees->building] == TREE_IN_DOUBT;
     bool is_same = is_first || memcmp(tree, &trees->next, sizeof(*tree)) == 0;
-    if (trees->states[trees->building] != TREE_BUILT) {
-        due_end_pass(shard, DUE_TREES);
-    } else {
+    due_end_pass(shard, DUE_TREES);
+    if (trees->states[trees->building] == TREE_BUILT) {
         tree_nodes_note_orphans(shard, (struct partition){(uint16_t)trees->building});
     }
     set_state(trees, trees->building, TREE_BUILT);
     if (is_first) {
         trees->built++;
         *tree = trees->next;
+        summary_log_tree(shard->options.storage.summary_entries, (struct partition){(uint16_t)trees->building}, tree);
     } else {
         trees->scrubbed++;
     }
@@ -274,7 +303,7 @@ static void take_record(struct shard *shard, const struct storage_scanned *scann
     hash_tree_add(next, scanned->hash, hash_tree_entry(shard->options.place_seed, scanned->key, record.object_bytes));
     if (object_decode(record.object_bytes, &shard->scratch, &object)) {
         hash_tree_count(next, scanned->key, (struct key_life){.is_key = false}, object_life(&object));
-        due_found(shard, DUE_TREES, scanned->key, &object);
+        due_found(shard, DUE_TREES, scanned->hash, scanned->key, &object);
         collection_work_found(shard, partition, scanned->key, &object, is_scrub || may_be_damaged);
     }
 }
@@ -293,6 +322,7 @@ void trees_on_scanned(struct shard *shard, enum storage_status status, const str
     }
     for (uint32_t index = 0; index < count; index++) {
         take_record(shard, &records[index]);
+        trees->scanned_bytes += records[index].key.size + records[index].record.size;
     }
     trees->cursor = next_hash;
     trees->scans_left += count == 0 ? 1 : 0; /* it cost nothing */
@@ -301,15 +331,6 @@ void trees_on_scanned(struct shard *shard, enum storage_status status, const str
         scan_ended(shard);
     }
     scan_on(shard);
-}
-
-void trees_keep(const struct shard *shard, struct buffer *list) {
-    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
-        struct partition partition = {(uint16_t)index};
-        if (trees_known(shard, partition) != NULL) {
-            kept_trees_add(list, shape(shard), partition, shard->trees->of[index]);
-        }
-    }
 }
 
 bool trees_have_others(const struct shard *shard) {

@@ -1,14 +1,13 @@
-/* The hash trees of a shard, one for each partition that it owns.
+/* The Merkle trees of a shard, one for each partition that it holds.
  *
- *      IN DOUBT --------- scanned to its end --------> BUILT --- scrub: scanned once more, compared ---> BUILT
- *      (after a start)                                   ^       not the same ---> IN DOUBT
- *                                                        |
- *      KEPT ---- scanned to its end, compared -----------+
- *      (after a start that followed a clean stop)        not the same ---> IN DOUBT
+ *      IN DOUBT --- scanned to its end ---> BUILT <--- scanned and found equal, or taken on trust --- KEPT
+ *          ^                                  |                                                        |
+ *          +------------ a scan finds other data than the tree describes ------------------------------+
  *
- * BUILT and KEPT trees are kept up by each write and compared with others'; trees in doubt are neither. A KEPT tree is
- * that of the last stop (kept_trees.h): exact, unless the disk changed while nobody looked. So those partitions are
- * read as soon after the start, and as fast, as if their trees had to be built, not within a scrub's period.
+ * Each write updates a BUILT or KEPT tree, and only those take part in anti-entropy. A KEPT tree is from the previous
+ * incarnation (shared/summary.h), and is exact unless the disk has changed by itself. A start checks a sample of these
+ * trees, and all of them if the sample shows any damage. It leaves the rest to the scrub, except for partitions with
+ * unfinished cleanup (shared/cleanup.h).
  *
  * One partition is scanned at a time, some records a heartbeat, into a tree of its own; a write whose place lies behind
  * the scan's cursor goes into that one too, and a scan shows what is there when it is told, so the new tree is exact. A
@@ -41,7 +40,8 @@ struct trees {
     uint32_t owned;              /* trees that there are */
     uint32_t count[TREE_STATES]; /* of those owned */
     uint32_t turns;              /* how often one became known, or unknown */
-    uint32_t kept;               /* taken from the last stop */
+    uint32_t kept;               /* taken from the previous incarnation */
+    uint64_t scanned_bytes;      /* since the start */
     struct hash_tree next;       /* the tree that is being built */
     bool is_building;            /* of `building`, up to `cursor` */
     bool is_scanning;            /* storage owes an answer */
@@ -57,12 +57,6 @@ void trees_init(struct shard *shard);
 uint64_t trees_place(const struct shard *shard, struct view key);
 /* What stands for the key's object in a tree; zero for none (empty bytes). */
 struct digest trees_entry(const struct shard *shard, struct view key, struct view object_bytes);
-struct tree_change {
-    struct digest before;
-    struct digest after;
-    struct key_life was;
-    struct key_life is;
-};
 /* The key is about to be written: its place in the tree may come from far memory meanwhile. */
 void trees_expect(const struct shard *shard, struct partition partition, struct view key);
 /* The replica has written one over the other. */
@@ -73,8 +67,12 @@ const struct hash_tree *trees_known(const struct shard *shard, struct partition 
 struct digest trees_root(const struct shard *shard, struct partition partition, uint16_t protocol);
 /* The same of a tree without any key. */
 struct digest trees_empty_root(uint16_t protocol);
+/* The stored keys of that database that are known to have expired (replica/due.h). The tree must be known. */
+struct key_count trees_expired_keys(const struct shard *shard, struct partition partition, uint8_t database);
 /* How many keys of that database the partition has; false: no tree tells. */
 bool trees_count_keys(const struct shard *shard, struct partition partition, uint8_t database, uint64_t *ret_keys);
+/* How many segments cost about as much to read as it costs to start a scan. The tree must be known. */
+uint32_t trees_segments_per_scan(const struct shard *shard, struct partition partition);
 
 /* This node is to hold it from now on: its tree is built from what lies there. */
 void trees_hold(struct shard *shard, struct partition partition);
@@ -89,8 +87,6 @@ void trees_doubt(struct shard *shard, struct partition partition);
 bool trees_have_others(const struct shard *shard);
 
 void trees_beat(struct shard *shard);
-/* At a clean stop: appends all that are known, for the next start (shared/kept_trees.h). */
-void trees_keep(const struct shard *shard, struct buffer *list);
 void trees_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
                       uint32_t count, bool is_end, uint64_t next_hash);
 

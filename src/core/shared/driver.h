@@ -115,9 +115,10 @@ struct shard_options {
     /* The same of the configuration, this node's own among them; what it does not name is where the log says. Lent for
      * shard_new() alone. */
     struct view configured_addresses;
-    struct view promise;    /* store_birth.promise: lent for shard_new() alone */
-    struct view kept_trees; /* store_birth.trees: lent for shard_new() alone */
-    uint64_t place_seed;    /* the store's, of the whole cluster: a key's place within its partition */
+    struct view promise;               /* store_birth.promise: lent for shard_new() alone */
+    const struct summaries *summaries; /* of the previous incarnation, or NULL; borrowed only by shard_new() */
+    size_t start_sample_bytes;         /* of records that a start checks against the saved trees (replica/trees.h) */
+    uint64_t place_seed;               /* the store's, of the whole cluster: a key's place within its partition */
     uint32_t exchange_period_ms;
     uint64_t scrub_period_ms; /* in which every partition is read anew */
     uint32_t outline_bytes;   /* objects of so many are compared by outline; the same on all nodes */

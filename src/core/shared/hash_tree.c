@@ -37,14 +37,22 @@ static uint32_t expires(struct key_life life) {
     return life.expires_at_ms != 0 ? 1 : 0;
 }
 
-void hash_tree_count(struct hash_tree *tree, struct view key, struct key_life was, struct key_life is) {
+struct key_count key_count_change(struct view key, struct key_life was, struct key_life is) {
     if (page_is(key)) {
-        return;
+        return (struct key_count){0};
     }
-    struct key_count *count = &tree->counts[database_of_key(key)];
-    count->keys += (uint32_t)is.is_key - (uint32_t)was.is_key;
-    count->expiring += expires(is) - expires(was);
-    count->expires_at_ms += is.expires_at_ms - was.expires_at_ms;
+    return (struct key_count){(uint32_t)is.is_key - (uint32_t)was.is_key, expires(is) - expires(was),
+                              is.expires_at_ms - was.expires_at_ms};
+}
+
+void key_count_add(struct key_count *count, struct key_count added) {
+    count->keys += added.keys;
+    count->expiring += added.expiring;
+    count->expires_at_ms += added.expires_at_ms;
+}
+
+void hash_tree_count(struct hash_tree *tree, struct view key, struct key_life was, struct key_life is) {
+    key_count_add(&tree->counts[database_of_key(key)], key_count_change(key, was, is));
 }
 
 struct digest hash_tree_hashed(const struct hash_tree *tree) {

@@ -25,6 +25,17 @@ struct key_count {
     uint64_t expires_at_ms; /* the sum of when they expire, modulo 2^64 */
 };
 
+/* What a key that changes from `was` to `is` adds to a count. A decrease wraps around. */
+struct key_count key_count_change(struct view key, struct key_life was, struct key_life is);
+void key_count_add(struct key_count *count, struct key_count added);
+
+struct tree_change {
+    struct digest before;
+    struct digest after;
+    struct key_life was;
+    struct key_life is;
+};
+
 struct hash_tree {
     struct digest segments[HASH_TREE_SEGMENTS];
     struct digest sum; /* the root */

@@ -112,6 +112,7 @@ struct shard {
     bool has_unsaved_keyspaces; /* `options.keyspaces` is not on disk yet (members/keyspaces.h) */
     struct load load;
     struct floor floor;
+    uint64_t *cleanup_marks; /* by partition (shared/cleanup.h) */
 
     /* The modules. Who may look inside one includes its header. */
     struct roster *roster;

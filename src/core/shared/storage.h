@@ -68,6 +68,10 @@ struct storage_scanned {
 struct storage {
     void *self;
 
+    /* The entries of shared/summary.h that a step appends here are stored atomically with its writes. NULL if nothing
+     * outlives the process. */
+    struct buffer *summary_entries;
+
     /* The record of a key (version/object_codec.h), written or not yet durable. Valid until the key is written or the
      * step ends. PENDING: shard_storage_read() for that key follows (one event per key, however often it was asked);
      * during the step of that event this call answers the key at once, with anything but PENDING. */
@@ -91,7 +95,8 @@ struct storage {
     /* Writes again what memory has of the partition, because the disk has something else. No event follows. */
     void (*write_again)(void *self, enum storage_family family, struct partition partition);
 
-    /* Drops the partition's cached records. A scan that emptied the partition has missed those that the disk had lost. */
+    /* Drops the partition's cached records. A scan that emptied the partition has missed those that the disk had lost.
+     */
     void (*forget)(void *self, enum storage_family family, struct partition partition);
 
     /* Drops the record from memory unless it is still being written, so that the next read() checks the disk. This ends

@@ -133,7 +133,8 @@ static const struct description resources[] = {
              "other clients go first. Each key that it uses adds 0.5 ms. Past the limit it fails and writes nothing. "
              "0 turns the limit off. `lua-time-limit` is another name for this setting."},
     {"object-buffer", .default_text = "three quarters of `memory-limit`",
-     .text = "An upper limit for the node's record cache. You seldom need to set it, because the cache takes only the memory that the rest of the node leaves free."},
+     .text = "An upper limit for the node's record cache. You seldom need to set it, because the cache takes only the "
+             "memory that the rest of the node leaves free."},
     {"max-clients", .text = "How many clients may be connected at once. The node lowers the limit, and logs a warning, "
                             "if it has too few file descriptors."},
     {"max-requests", .text = "How many requests each shard may have in progress. Further requests fail with `-BUSY`."},

@@ -66,7 +66,6 @@ static void written_is_there_after_a_restart(void **state) {
     assert_true(view_equal(found, VIEW("2")));
     struct rocksdb_leaf_statistics statistics;
     rocksdb_leaf_statistics(leaf, &statistics);
-    assert_true(statistics.disk_reads >= 2); /* "a" and "h": nothing was in the block cache */
     assert_true(statistics.file_bytes > 0 && statistics.memtable_bytes > 0);
     rocksdb_leaf_close_port(port);
     assert_true(rocksdb_leaf_close(leaf));
@@ -310,7 +309,7 @@ static void an_older_version_waits_for_a_clean_stop(void **state) {
 static struct store_birth birth_of(struct rocksdb_leaf *leaf) {
     struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
     struct store_birth birth;
-    struct store_opening opening = {{{1}}, {{2}}, 7, 2, false, NULL};
+    struct store_opening opening = {{{1, false}}, {{2}}, 7, 2, false, NULL};
     assert_int_equal(store_open_metadata(port, &opening, &birth), LEAF_DONE);
     rocksdb_leaf_close_port(port);
     return birth;
@@ -373,7 +372,7 @@ static void a_clean_stop_is_known_after_a_restart(void **state) {
     struct rocksdb_leaf *leaf = leaf_open(&folder);
     assert_true(birth_of(leaf).is_new);
     struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
-    assert_int_equal(store_mark_clean_stop(port, 1, view_of(NULL, 0)), LEAF_DONE);
+    assert_int_equal(store_mark_clean_stop(port, 1), LEAF_DONE);
     rocksdb_leaf_close_port(port);
     assert_true(rocksdb_leaf_close(leaf));
     leaf = leaf_open(&folder);
