@@ -104,6 +104,8 @@ void collections_write(struct octets *output, const struct operation *operation,
         return;
     case COMMAND_SET:
     case COMMAND_GET:
+    case COMMAND_MGET:
+    case COMMAND_DEL:
     case COMMAND_INCR:
     case COMMAND_LOCK:
     case COMMAND_UNLOCK:

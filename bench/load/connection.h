@@ -17,6 +17,8 @@
 enum command {
     COMMAND_SET,
     COMMAND_GET,
+    COMMAND_MGET,
+    COMMAND_DEL,
     COMMAND_INCR,
     COMMAND_HSET,
     COMMAND_HGET,
@@ -37,7 +39,8 @@ enum command {
 };
 
 static inline bool command_writes(enum command command) {
-    return command != COMMAND_GET && command != COMMAND_HGET && command != COMMAND_ZRANK && command != COMMAND_ZRANGE;
+    return command != COMMAND_GET && command != COMMAND_MGET && command != COMMAND_HGET && command != COMMAND_ZRANK &&
+           command != COMMAND_ZRANGE;
 }
 
 /* One operation. Times are CLOCK_MONOTONIC in nanoseconds. */

@@ -18,10 +18,13 @@ static const char usage[] =
     "      --keys 100000        different keys, key:000000000000 and on\n"
     "      --elements 10        of a collection: so many keys' numbers are those of one\n"
     "      --in-order           take the keys one after another instead of at random\n"
+    "      --distribution D     uniform (the default), zipfian, or shuffled: each key once, in a scattered order\n"
+    "      --first-key 0        the number of the first key\n"
+    "      --expire-at-ms T     each SET expires at this Unix time\n"
     "      --value-bytes 64     of each value; 16 at least with --history\n"
     "      --mix set            set, get, or mixed:SHARE with that share of reads (mixed:0.9);\n"
     "                           turns: SET and GET in turns; reread: the same, GET of the key just set;\n"
-    "                           incr: INCR, of keys count:0 and on;\n"
+    "                           incr: INCR, of keys count:0 and on; del: DEL; mget: MGET of --elements keys;\n"
     "                           hset, hget, sadd, zadd or zrank of one element (every other sadd is an SREM);\n"
     "                           zrange: the ten highest scores; xadd: XADD with MAXLEN as --elements;\n"
     "                           push: LPUSH; list: LPUSH and RPOP in turns;\n"
@@ -48,6 +51,7 @@ static const char usage[] =
     "      target, and compares every byte\n"
     "\n"
     "A record is KEY<TAB>LENGTH<LF>, LENGTH bytes, <LF>. Keys are all different and hold no tab or line feed.\n"
+    "SIGUSR1 ends a run with --seconds early, and the results are printed as usual.\n"
     "Exit codes: 0 done, 1 failure, 2 usage, 4 no target reachable, 5 a record is missing or different.\n";
 
 static _Noreturn void refuse(const char *format, ...) __attribute__((format(printf, 1, 2)));
@@ -127,27 +131,15 @@ static void read_mix(struct options *options, const char *text) {
         const char *name;
         enum mix mix;
         double read_share;
-    } mixes[] = {{"set", MIX_STRINGS, 0.0},
-                 {"get", MIX_STRINGS, 1.0},
-                 {"hset", MIX_HSET, 0.0},
-                 {"hget", MIX_HGET, 1.0},
-                 {"sadd", MIX_SADD, 0.0},
-                 {"zadd", MIX_ZADD, 0.0},
-                 {"zrank", MIX_ZRANK, 1.0},
-                 {"zrange", MIX_ZRANGE, 1.0},
-                 {"xadd", MIX_XADD, 0.0},
-                 {"push", MIX_PUSH, 0.0},
-                 {"list", MIX_LIST, 0.0},
-                 {"queue", MIX_QUEUE, 0.0},
-                 {"lock", MIX_LOCK, 0.0},
-                 {"limit", MIX_LIMIT, 0.0},
-                 {"turns", MIX_TURNS, 0.0},
-                 {"reread", MIX_REREAD, 0.0},
-                 {"incr", MIX_INCR, 0.0},
-                 {"transfer", MIX_TRANSFER, 0.0},
-                 {"transfer-script", MIX_TRANSFER_SCRIPT, 0.0},
-                 {"mset", MIX_MSET, 0.0},
-                 {"multi-set", MIX_MULTI_SET, 0.0}};
+    } mixes[] = {
+        {"set", MIX_STRINGS, 0.0},   {"get", MIX_STRINGS, 1.0},        {"hset", MIX_HSET, 0.0},
+        {"hget", MIX_HGET, 1.0},     {"sadd", MIX_SADD, 0.0},          {"zadd", MIX_ZADD, 0.0},
+        {"zrank", MIX_ZRANK, 1.0},   {"zrange", MIX_ZRANGE, 1.0},      {"xadd", MIX_XADD, 0.0},
+        {"push", MIX_PUSH, 0.0},     {"list", MIX_LIST, 0.0},          {"queue", MIX_QUEUE, 0.0},
+        {"lock", MIX_LOCK, 0.0},     {"limit", MIX_LIMIT, 0.0},        {"turns", MIX_TURNS, 0.0},
+        {"reread", MIX_REREAD, 0.0}, {"incr", MIX_INCR, 0.0},          {"del", MIX_DEL, 0.0},
+        {"mget", MIX_MGET, 1.0},     {"transfer", MIX_TRANSFER, 0.0},  {"transfer-script", MIX_TRANSFER_SCRIPT, 0.0},
+        {"mset", MIX_MSET, 0.0},     {"multi-set", MIX_MULTI_SET, 0.0}};
     for (size_t i = 0; i < sizeof mixes / sizeof mixes[0]; i++) {
         if (strcmp(text, mixes[i].name) == 0) {
             options->mix = mixes[i].mix;
@@ -162,11 +154,27 @@ static void read_mix(struct options *options, const char *text) {
     options->read_share = fraction_option("mix", text + 6, 1.0);
 }
 
+static enum distribution distribution_option(const char *text) {
+    if (strcmp(text, "zipfian") == 0) {
+        return DISTRIBUTION_ZIPFIAN;
+    }
+    if (strcmp(text, "shuffled") == 0) {
+        return DISTRIBUTION_SHUFFLED;
+    }
+    if (strcmp(text, "uniform") != 0) {
+        refuse("--distribution %s is unknown; use uniform, zipfian or shuffled", text);
+    }
+    return DISTRIBUTION_UNIFORM;
+}
+
 static const struct option names[] = {
     {"target", required_argument, NULL, 't'},
     {"connections", required_argument, NULL, 'c'},
     {"pipeline", required_argument, NULL, 'P'},
     {"keys", required_argument, NULL, 'k'},
+    {"first-key", required_argument, NULL, 'f'},
+    {"distribution", required_argument, NULL, 'd'},
+    {"expire-at-ms", required_argument, NULL, 'x'},
     {"elements", required_argument, NULL, 'e'},
     {"value-bytes", required_argument, NULL, 'b'},
     {"mix", required_argument, NULL, 'm'},
@@ -200,6 +208,12 @@ static bool read_size(struct options *options, int letter, const char *name) {
         return true;
     case 'k':
         options->keys = number_option(name, optarg, 1, 1000000000000ULL);
+        return true;
+    case 'f':
+        options->first_key = number_option(name, optarg, 0, 1000000000000ULL);
+        return true;
+    case 'x':
+        options->expire_at_ms = number_option(name, optarg, 1, INT64_MAX);
         return true;
     case 'e':
         options->elements = number_option(name, optarg, 1, 1000000000000ULL);
@@ -243,6 +257,9 @@ static void read_other(struct options *options, int letter) {
         return;
     case 'm':
         read_mix(options, optarg);
+        return;
+    case 'd':
+        options->distribution = distribution_option(optarg);
         return;
     case 'H':
         options->history_path = optarg;
@@ -295,6 +312,9 @@ static void check(struct options *options) {
     }
     if (options->mix == MIX_QUEUE && options->connections == 1) {
         refuse("--mix queue needs two connections at least");
+    }
+    if (options->distribution != DISTRIBUTION_UNIFORM && (options->in_order || options->keys > UINT32_MAX)) {
+        refuse("--distribution cannot be used with --in-order, or with more than %u keys", UINT32_MAX);
     }
     if (options->pipeline == 0) {
         options->pipeline = is_file ? 64 : 1;

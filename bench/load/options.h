@@ -3,6 +3,7 @@
 #define GRAMME_BENCH_LOAD_OPTIONS_H
 
 #include "load/engine.h"
+#include "load/key_choice.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -21,6 +22,8 @@ enum mix {
     MIX_TURNS,   /* SET and GET in turns */
     MIX_REREAD,  /* the same, each GET of the key that its connection has just set */
     MIX_INCR,
+    MIX_DEL,
+    MIX_MGET,
     MIX_HSET,
     MIX_HGET,
     MIX_SADD, /* half of them SREM */
@@ -47,7 +50,10 @@ struct options {
     size_t connections;
     size_t pipeline;
     uint64_t keys;
-    uint64_t elements; /* a collection */
+    uint64_t first_key;
+    enum distribution distribution;
+    uint64_t expire_at_ms; /* 0: SET gives no expiry time */
+    uint64_t elements;     /* a collection */
     size_t value_bytes;
     enum mix mix;
     double read_share;   /* of all operations, 0 to 1 */

@@ -45,6 +45,8 @@ void scripts_write(struct octets *output, const struct operation *operation) {
         return;
     case COMMAND_SET:
     case COMMAND_GET:
+    case COMMAND_MGET:
+    case COMMAND_DEL:
     case COMMAND_INCR:
     case COMMAND_HSET:
     case COMMAND_HGET:

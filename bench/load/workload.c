@@ -10,6 +10,7 @@
 #include "load/value.h"
 
 #include <inttypes.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,6 +18,7 @@
 struct workload {
     const struct options *options;
     struct results results;
+    struct key_choice key_choice;
     FILE *history;
     char *value;
     uint64_t random;
@@ -28,6 +30,13 @@ struct workload {
     uint64_t start_ns;
     uint64_t stop_ns;
 };
+
+static volatile sig_atomic_t is_asked_to_stop;
+
+static void ask_to_stop(int signal_number) {
+    (void)signal_number;
+    is_asked_to_stop = 1;
+}
 
 static uint64_t due_ns(const struct workload *workload, uint64_t number) {
     uint64_t rate = workload->options->rate;
@@ -48,6 +57,10 @@ static enum command choose_command(struct workload *workload, uint32_t client, u
         return workload->in_turn[client] ? COMMAND_SET : COMMAND_GET;
     case MIX_INCR:
         return COMMAND_INCR;
+    case MIX_DEL:
+        return COMMAND_DEL;
+    case MIX_MGET:
+        return COMMAND_MGET;
     case MIX_HSET:
         return COMMAND_HSET;
     case MIX_HGET:
@@ -85,12 +98,34 @@ static enum command choose_command(struct workload *workload, uint32_t client, u
     return (draw & 0xffffffffULL) < workload->read_threshold ? COMMAND_GET : COMMAND_SET;
 }
 
+static uint64_t choose_key(const struct workload *workload, uint64_t issued, uint64_t draw) {
+    const struct options *options = workload->options;
+    return options->first_key + (options->in_order
+                                     ? issued % options->keys
+                                     : key_choice_next(&workload->key_choice, issued, (uint32_t)(draw >> 32)));
+}
+
+static void write_mget(struct workload *workload, struct octets *output) {
+    uint64_t count = workload->options->elements;
+    octets_append_command(output, 1 + (unsigned)count);
+    octets_append_bulk(output, "MGET", 4);
+    for (uint64_t i = 0; i < count; i++) {
+        char key[KEY_BYTES];
+        key_write(key, choose_key(workload, workload->issued * count + i, random_next(&workload->random)));
+        octets_append_bulk(output, key, KEY_BYTES);
+    }
+}
+
 static void write_command(struct workload *workload, struct operation *operation, struct octets *output) {
     char key[KEY_BYTES];
     key_write(key, operation->key);
-    if (operation->command == COMMAND_GET) {
+    if (operation->command == COMMAND_MGET) {
+        write_mget(workload, output);
+        return;
+    }
+    if (operation->command == COMMAND_GET || operation->command == COMMAND_DEL) {
         octets_append_command(output, 2);
-        octets_append_bulk(output, "GET", 3);
+        octets_append_bulk(output, operation->command == COMMAND_GET ? "GET" : "DEL", 3);
         octets_append_bulk(output, key, KEY_BYTES);
         return;
     }
@@ -116,10 +151,16 @@ static void write_command(struct workload *workload, struct operation *operation
         collections_write(output, operation, workload->options->elements, workload->value, value_bytes);
         return;
     }
-    octets_append_command(output, 3);
+    uint64_t expire_at_ms = workload->options->expire_at_ms;
+    octets_append_command(output, expire_at_ms == 0 ? 3 : 5);
     octets_append_bulk(output, "SET", 3);
     octets_append_bulk(output, key, KEY_BYTES);
     octets_append_bulk(output, workload->value, value_bytes);
+    if (expire_at_ms != 0) {
+        char digits[24];
+        octets_append_bulk(output, "PXAT", 4);
+        octets_append_bulk(output, digits, (size_t)snprintf(digits, sizeof digits, "%" PRIu64, expire_at_ms));
+    }
 }
 
 static enum next_kind workload_next(void *context, uint64_t now_ns, struct operation *ret_operation,
@@ -127,6 +168,9 @@ static enum next_kind workload_next(void *context, uint64_t now_ns, struct opera
     struct workload *workload = context;
     const struct options *options = workload->options;
     uint64_t intended_ns = options->rate == 0 ? now_ns : due_ns(workload, workload->issued);
+    if (is_asked_to_stop && now_ns < workload->stop_ns) {
+        workload->stop_ns = now_ns;
+    }
     /* The clock ends the run too: a schedule that is behind would else go on for as long as it is behind. */
     if (is_over(workload, intended_ns) || (options->seconds > 0.0 && now_ns >= workload->stop_ns)) {
         return NEXT_NEVER;
@@ -145,7 +189,7 @@ static enum next_kind workload_next(void *context, uint64_t now_ns, struct opera
         }
         workload->queued++;
     }
-    ret_operation->key = (options->in_order ? workload->issued : draw >> 32) % options->keys;
+    ret_operation->key = choose_key(workload, workload->issued, draw);
     if (options->mix == MIX_REREAD && ret_operation->command == COMMAND_GET) {
         ret_operation->key = workload->last_key[ret_operation->client];
     }
@@ -222,6 +266,7 @@ static void count_unsent(struct workload *workload, uint64_t end_ns) {
 
 static void workload_init(struct workload *workload, const struct options *options) {
     *workload = (struct workload){.options = options, .random = options->seed};
+    key_choice_init(&workload->key_choice, options->distribution, options->keys);
     histogram_init(&workload->results.latency_ns);
     histogram_init(&workload->results.lateness_ns);
     workload->read_threshold = (uint64_t)(options->read_share * 4294967296.0);
@@ -260,6 +305,7 @@ static enum engine_result workload_measure(struct workload *workload, struct eng
 int workload_run(const struct options *options) {
     static struct workload workload;
     workload_init(&workload, options);
+    signal(SIGUSR1, ask_to_stop);
     struct engine_hooks hooks = {
         .context = &workload, .next = workload_next, .answered = workload_answered, .lost = workload_lost};
     struct engine_settings settings = options_settings(options);
