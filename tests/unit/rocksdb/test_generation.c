@@ -83,7 +83,6 @@ static void expect(struct model *model, const struct known *known) {
     uint64_t hash;
     memcpy(&hash, known->key + LEAF_PLACE_BYTES - sizeof(hash), sizeof(hash));
     generation_expect(&model->generation, known->family, be64toh(hash));
-    generation_expect_entry(&model->generation, known->family, be64toh(hash));
 }
 
 static void visit(void *self, const struct leaf_entry *entry) {

@@ -309,7 +309,7 @@ static void an_older_version_waits_for_a_clean_stop(void **state) {
 static struct store_birth birth_of(struct rocksdb_leaf *leaf) {
     struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
     struct store_birth birth;
-    struct store_opening opening = {{{1, false}}, {{2}}, 7, 2, false, NULL};
+    struct store_opening opening = {{{1}}, {{2}}, 7, 2, false, NULL, false};
     assert_int_equal(store_open_metadata(port, &opening, &birth), LEAF_DONE);
     rocksdb_leaf_close_port(port);
     return birth;
