@@ -467,6 +467,10 @@ static void print_word_of_members(struct rig *rig, const struct frame *frame) {
     case MESSAGE_CONSENSUS_PREPARE:
         print_format(&rig->log, "prepare");
         break;
+    case MESSAGE_CONSENSUS_ACCEPT:
+    case MESSAGE_CONSENSUS_ACCEPTED:
+        print_format(&rig->log, frame->kind == MESSAGE_CONSENSUS_ACCEPT ? "accept" : "accepted");
+        break;
     case MESSAGE_CONSENSUS_PREPARE + CONSENSUS_OF_USERS:
         print_format(&rig->log, "users: prepare");
         break;

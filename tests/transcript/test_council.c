@@ -1,6 +1,5 @@
-/* A voter that may have forgotten its votes abstains, and goes on abstaining when it is started again
- * (members/council.h).
- */
+/* Membership Paxos (members/council.h). A voter that may have forgotten its votes abstains, also after a restart. A
+ * voter finishes a vote that its proposer has left open. */
 #include "core_harness.h"
 #include "links/lane.h"
 #include "members/council.h"
@@ -65,11 +64,50 @@ static void started_again_it_abstains_still(void **state) {
     rig_free(rig);
 }
 
+static void send_word(struct rig *rig, char peer, struct consensus_word word) {
+    struct buffer frames = {0};
+    word.version = roster_version(rig->shard);
+    message_encode_consensus(&frames, &word);
+    peer_sends(rig, peer, 0, false, &frames);
+    buffer_release(&frames);
+    disk_done(rig);
+}
+
+/* B may have counted a majority and answered its operator before it died. */
+static void a_voter_finishes_the_entry_of_a_proposer_that_has_died(void **state) {
+    (void)state;
+    struct rig *proposer = rig_new((struct rig_options){.self = 1});
+    struct rig *rig = rig_new((struct rig_options){0});
+    const struct consensus_proposer *own = &rig->shard->council->paxos.machine.proposer;
+    const uint64_t version = roster_version(rig->shard);
+    char id[NODE_ID_TEXT_SIZE];
+    node_id_to_text(rig->ids[2], id);
+    client(proposer, "GRAMME.MEMBERS CHANGE WEIGHT %s 2", id);
+    assert_true(proposer->shard->council->is_proposing);
+    send_word(rig, 'B',
+              (struct consensus_word){.kind = MESSAGE_CONSENSUS_ACCEPT,
+                                      .ballot = {1, rig->ids[1], 1},
+                                      .entry = blob_view(&proposer->shard->council->entry)});
+    peer_dies(rig, 'B');
+    pass_ms(rig, 1500);
+    assert_int_equal(own->phase, CONSENSUS_IDLE);
+    for (int turn = 0; turn < 50 && own->phase == CONSENSUS_IDLE; turn++) {
+        pass_ms(rig, 100);
+    }
+    assert_int_equal(own->phase, CONSENSUS_PREPARING);
+    send_word(rig, 'C', (struct consensus_word){.kind = MESSAGE_CONSENSUS_PROMISE, .ballot = own->ballot});
+    send_word(rig, 'C', (struct consensus_word){.kind = MESSAGE_CONSENSUS_ACCEPTED, .ballot = own->ballot});
+    assert_int_equal(roster_version(rig->shard), version + 1);
+    rig_free(proposer);
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_store_abstains_until_everybody_has_greeted_it),
         cmocka_unit_test(while_an_entry_is_chosen_it_abstains_from_that),
         cmocka_unit_test(started_again_it_abstains_still),
+        cmocka_unit_test(a_voter_finishes_the_entry_of_a_proposer_that_has_died),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

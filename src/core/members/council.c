@@ -6,6 +6,11 @@
 #include "shared/shard_state.h"
 
 enum { ENTRY_EVENTS_MOST = 64, ENTRY_BYTES_MOST = 64 * 1024 };
+/* A voter waits this long for the outcome of an entry that it has accepted. Voters of higher rank wait longer, so that
+ * they do not all propose at once. */
+enum { OUTCOME_MS = 2000, OUTCOME_MS_PER_RANK = 500 };
+
+static void finish_open_vote(struct shard *shard);
 
 /* ---- what Paxos reports ---- */
 
@@ -80,6 +85,7 @@ static void advance(struct shard *shard) {
             voters[count++] = (struct member_index){index};
         }
     }
+    shard->council->open_since = (struct instant){0};
     paxos_host_advance(&shard->council->paxos, roster_version(shard), voters, count);
 }
 
@@ -148,6 +154,7 @@ void council_beat(struct shard *shard) {
                "NOREPLICAS too few members were reachable to agree on the change in time. It may still take effect: "
                "check 'gramme cluster status' before you retry");
     }
+    finish_open_vote(shard);
 }
 
 /* ---- words ---- */
@@ -211,13 +218,12 @@ static struct view entry_of(struct shard *shard, const struct membership_event *
 }
 
 /* NULL, or why it was not begun. */
-static const char *begin(struct shard *shard, const struct membership_event *events, size_t count) {
+static const char *begin(struct shard *shard, struct view entry) {
     struct council *council = shard->council;
     const char *problem = NULL;
     if (council->is_proposing) {
         return "the members are voting on another membership change; nothing was done. Retry shortly";
     }
-    struct view entry = entry_of(shard, events, count);
     struct ring *ring = roster_try(shard, entry, &problem);
     ring_free(ring);
     if (ring == NULL || entry.size > ENTRY_BYTES_MOST) {
@@ -237,7 +243,26 @@ static const char *begin(struct shard *shard, const struct membership_event *eve
 }
 
 bool council_propose(struct shard *shard, const struct membership_event *events, size_t count) {
-    return begin(shard, events, count) == NULL;
+    return begin(shard, entry_of(shard, events, count)) == NULL;
+}
+
+/* Only the proposer learns that its entry was chosen, and it can crash before it has stored or sent the result. The
+ * change would then stay hidden until the next proposal, although the operator was told that it succeeded. */
+static void finish_open_vote(struct shard *shard) {
+    struct council *council = shard->council;
+    const struct consensus_acceptor *acceptor = &council->paxos.machine.acceptor;
+    if (council->is_proposing || acceptor->accepted.counter == 0 || acceptor->version != roster_version(shard)) {
+        council->open_since = (struct instant){0};
+        return;
+    }
+    if (council->open_since.ns == 0) {
+        council->open_since = shard_now(shard);
+    }
+    uint64_t wait_ms = OUTCOME_MS + (uint64_t)ring_rank(shard->ring, shard->self) * OUTCOME_MS_PER_RANK;
+    if (shard_now(shard).ns >= instant_after_ms(council->open_since, wait_ms).ns) {
+        council->open_since = (struct instant){0};
+        (void)begin(shard, blob_view(&acceptor->entry));
+    }
 }
 
 static void refuse(struct shard *shard, const struct origin *origin, const char *problem) {
@@ -258,7 +283,7 @@ void council_asked(struct shard *shard, struct view events, uint32_t deadline_ms
         problem = rules_problem(shard, &asked);
     }
     if (problem == NULL) {
-        problem = begin(shard, asked.events, asked.count);
+        problem = begin(shard, entry_of(shard, asked.events, asked.count));
     }
     membership_release(&asked);
     if (problem != NULL) {

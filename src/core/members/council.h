@@ -36,6 +36,7 @@ struct council {
     struct origin origin;
     struct instant until;
     struct blob entry;
+    struct instant open_since; /* when this voter began to wait for the outcome of an entry that it accepted, or 0 */
 };
 
 void council_init(struct shard *shard);
