@@ -69,7 +69,8 @@ enum operation_flag {
     OPERATION_MAY_FALL_BACK = 1 << 24,
     /* INSPECT: `value` asks for tree nodes (coordinator/node_reads.h). From PROTOCOL_WITH_TREES on. */
     OPERATION_OF_NODES = 1 << 25,
-    /* PUT: moves the counters of the key's elements into its collection part (upgrade/conversion.h). Never sent. */
+    /* PUT: moves the counters of the key's elements into its collection part (upgrade/conversion.h). With ON_KEYS it
+     * is a transaction of its own. It is sent only as a change in a SETTLE, from PROTOCOL_WITH_TREES on. */
     OPERATION_CONVERTS = 1 << 26,
     /* PUT: one step of the writes that this replica's collection part owes (orset/write.h). Never sent. */
     OPERATION_UPKEEP = 1 << 27,
