@@ -1,9 +1,12 @@
-/* Paged collections of release 0.2.0: forwarding in a mixed cluster (coordinator/old_formats.h), conversion
+/* Collections of release 0.2.0: forwarding in a mixed cluster (coordinator/old_formats.h), conversion
  * (upgrade/conversion.h), and purging (replica/old_pages.h). */
 #include "core_group.h"
+#include "links/lane.h"
 #include "replica/due.h"
 #include "ring/page.h"
 #include "shared/shard_state.h"
+#include "upgrade/conversion.h"
+#include "wire/catch_up_message.h"
 #include "wire/old_format_errors.h"
 
 #include <stdio.h>
@@ -143,6 +146,83 @@ static void a_conversion_waits_for_two_epochs_and_reads_every_replica(void **sta
     group_free(group);
 }
 
+/* ---- counters ---- */
+
+enum { COUNTERS = 20 }; /* too many for a header */
+
+static void set_protocol_of_a_peer(struct group *group, uint16_t protocol) {
+    for (char member = 'A'; member != 'D'; member++) {
+        struct rig *rig = group_rig(group, member);
+        rig->shard->peers[member == 'C' ? 1 : 2].version = protocol;
+    }
+}
+
+/* Every field of k is a counter of release 0.2.0 with the sum 7. A converts k when the next epoch has passed. */
+static struct group *group_with_counters(void) {
+    struct group *group = group_new((struct rig_options){0});
+    struct rig *a = group_rig(group, 'A');
+    set_protocol_of_a_peer(group, PROTOCOL_WITH_TREES - 1);
+    for (int field = 0; field < COUNTERS; field++) {
+        assert_string_equal(group_ask(group, 'A', "HINCRBY k %d 7", field), ":7");
+    }
+    set_protocol_of_a_peer(group, PROTOCOL_VERSION);
+    group_run(group, 100);
+    assert_int_equal(disk_object(group_rig(group, 'C'), "k").value_count, COUNTERS);
+    conversions_request(a->shard, rig_partition(a, "k"), rig_key_name(a, "k"));
+    group_run(group, 500);
+    pass_epoch(group, 2);
+    return group;
+}
+
+static void expect_all_sums(struct group *group, char member) {
+    for (int field = 0; field < COUNTERS; field++) {
+        assert_string_equal(group_ask(group, member, "HGET k %d", field), "7");
+    }
+}
+
+static void hold_writes(struct group *group, bool holds) {
+    group->holds[MESSAGE_PUT] = holds;
+    group->holds[MESSAGE_GROUP] = holds;
+    group->holds[MESSAGE_CATCH_UP] = holds;
+}
+
+static void counters_survive_the_loss_of_the_only_converted_copy(void **state) {
+    (void)state;
+    struct group *group = group_with_counters();
+    hold_writes(group, true);
+    pass_epoch(group, 3);
+    assert_non_null(disk_object(group_rig(group, 'A'), "k").collection);
+    group_disconnect(group, 'B', "C");
+    for (char member = 'B'; member != 'D'; member++) {
+        client_of(group_rig(group, member), 1, "HGET k 0"); /* the read brings A's header, but not its elements */
+        group_run(group, 10);
+        assert_int_equal(disk_object(group_rig(group, member), "k").value_count, 0);
+    }
+    group_wipe(group, 'A');
+    hold_writes(group, false);
+    group_connect(group, 'B', "C");
+    pass_epoch(group, 3); /* the new process learns the epoch */
+    group_run(group, 5000);
+    expect_all_sums(group, 'B');
+    group_free(group);
+}
+
+static void a_conversion_in_doubt_is_not_repeated_while_its_record_can_be_replayed(void **state) {
+    (void)state;
+    struct group *group = group_with_counters();
+    struct rig *a = group_rig(group, 'A');
+    group->holds[MESSAGE_OPERATION] = true; /* the record reaches no second keeper */
+    pass_epoch(group, 3);
+    group_run(group, 5000);
+    conversions_request(a->shard, rig_partition(a, "k"), rig_key_name(a, "k"));
+    group_run(group, 500);
+    group->holds[MESSAGE_OPERATION] = false;
+    group_run(group, 5000);
+    assert_int_equal(disk_object(a, "k").value_count, 0);
+    expect_all_sums(group, 'B');
+    group_free(group);
+}
+
 /* ---- a single node, which passes epochs by itself ---- */
 
 static struct rig *single_node(void) {
@@ -206,6 +286,8 @@ int main(void) {
         cmocka_unit_test(an_old_coordinator_reads_and_changes_a_page_with_its_ancestors),
         cmocka_unit_test(an_expire_that_meets_the_pages_between_its_rounds_is_in_doubt),
         cmocka_unit_test(a_conversion_waits_for_two_epochs_and_reads_every_replica),
+        cmocka_unit_test(counters_survive_the_loss_of_the_only_converted_copy),
+        cmocka_unit_test(a_conversion_in_doubt_is_not_repeated_while_its_record_can_be_replayed),
         cmocka_unit_test(pages_are_purged_from_the_leaves_up_and_never_come_back),
         cmocka_unit_test(a_page_without_ancestors_is_adopted),
     };

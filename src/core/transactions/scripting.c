@@ -600,9 +600,9 @@ static void run_batch(struct running *running, struct buffer *reply) {
     }
 }
 
-/* A transaction that is only a recipe has no commands. */
-static void run_lone_recipe(struct scripting *scripting) {
-    struct result result = run_recipe(scripting, scripting->run.job.operation);
+/* A transaction that is only a recipe or a conversion has no commands. */
+static void run_lone_operation(struct scripting *scripting) {
+    struct result result = serve(scripting, scripting->run.job.operation);
     buffer_append_view(&scripting->reply, result.object);
     (void)(result.outcome == OUTCOME_DONE ? check_memory(scripting) : refuse(scripting, result.detail));
 }
@@ -650,8 +650,8 @@ enum scripting_end scripting_run(struct scripting *scripting) {
     front_report_begin(scripting->front, message->reporting);
     if (!is_as_watched(scripting)) {
         buffer_append_view(reply, message->protocol == 3 ? VIEW("_\r\n") : VIEW("*-1\r\n"));
-    } else if ((scripting->run.job.operation->flags & OPERATION_BY_RECIPE) != 0) {
-        run_lone_recipe(scripting);
+    } else if ((scripting->run.job.operation->flags & (OPERATION_BY_RECIPE | OPERATION_CONVERTS)) != 0) {
+        run_lone_operation(scripting);
     } else if (message->kind == SCRIPT_IN_LUA) {
         (void)run_script(&running, reply);
     } else {

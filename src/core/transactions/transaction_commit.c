@@ -208,7 +208,9 @@ void transaction_commit_plan(struct shard *shard, struct transaction *transactio
         key->adds = false;
     }
     enum commit_size size = size_of(transaction);
-    bool may_need_record = size == WRITES_SEVERAL_BATCHES || (size == WRITES_ONE_BATCH && may_transfer(transaction));
+    bool may_need_record =
+        size == WRITES_SEVERAL_BATCHES ||
+        (size == WRITES_ONE_BATCH && (may_transfer(transaction) || transaction_converts(transaction)));
     if (may_need_record && lanes_all_speak(shard, PROTOCOL_WITH_REDO)) {
         commit->redo = redo_new(shard, commit->label, transaction->operation.write_quorum);
     }

@@ -128,7 +128,7 @@ struct transaction {
     uint32_t transfers;                  /* how many it has begun */
 };
 
-/* A transaction that is only a recipe counts as one command on its one key. */
+/* A transaction that is only a recipe or a conversion counts as one command on its one key. */
 bool transaction_decode_message(const struct operation *operation, struct arena *arena,
                                 struct script_message *ret_message);
 /* `keys` is the transaction's list of keys or of questions. Returns the one with that name, which is added if it is
@@ -149,6 +149,11 @@ void transaction_key_keep_read(struct shard *shard, struct transaction_key *key,
 
 static inline bool transaction_keys_share_holder(const struct transaction_key *a, const struct transaction_key *b) {
     return a->partition.value == b->partition.value && node_id_equal(a->holder, b->holder);
+}
+
+/* Whether the transaction converts the counters of release 0.2.0 (upgrade/conversion.h). */
+static inline bool transaction_converts(const struct transaction *transaction) {
+    return (transaction->operation.flags & OPERATION_CONVERTS) != 0;
 }
 
 uint32_t transaction_left_ms(const struct shard *shard, const struct transaction *transaction);

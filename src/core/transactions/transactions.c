@@ -75,11 +75,14 @@ static void ask(struct shard *shard, struct transaction_key *key, bool may_wait)
     const uint32_t left = transaction_left_ms(shard, transaction);
     const uint32_t period = lock_leases_period_ms(shard, transaction);
     const struct origin origin = {.kind = ORIGIN_TRANSACTION, .token = key->id};
+    const uint8_t read_quorum = transaction_converts(transaction) ? transaction->operation.read_quorum : 0;
     key->state = KEY_ASKED;
     transaction->awaited++;
     const struct operation operation = {
         .kind = OPERATION_PUT,
         .flags = OPERATION_HOLD | (key->transaction->operation.flags & OPERATION_MAY_SKIP_READ),
+        .read_quorum = read_quorum,
+        .primary_read_quorum = read_quorum,
         .write_quorum = transaction->operation.write_quorum,
         .key = blob_view(&key->name),
         .deadline_ms = left < period ? left : period,

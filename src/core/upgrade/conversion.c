@@ -80,7 +80,8 @@ static void continue_soon(struct shard *shard) {
 
 static bool epoch_has_passed(const struct shard *shard) {
     uint64_t epoch = shard->conversions->epoch;
-    return epoch != 0 && (shard->label->passed >= epoch || MUTANT(CONVERSION_IGNORES_HINTS));
+    return epoch != 0 && shard->conversions->ring_version == ring_version(shard->ring) &&
+           (shard->label->passed >= epoch || MUTANT(CONVERSION_IGNORES_HINTS));
 }
 
 static struct conversion *find_by_key(const struct conversions *conversions, struct view key) {
@@ -190,7 +191,7 @@ static void advance(struct shard *shard, struct conversion *conversion) {
         submit_on_root(shard, conversion, CONVERSION_READING_ROOT, (struct operation){.kind = OPERATION_READ});
     } else if (conversion->walk == NULL) {
         submit_on_root(shard, conversion, CONVERSION_WRITING_LAST,
-                       (struct operation){.kind = OPERATION_PUT, .flags = OPERATION_CONVERTS});
+                       (struct operation){.kind = OPERATION_PUT, .flags = OPERATION_CONVERTS | OPERATION_ON_KEYS});
     } else {
         enum page_walk_state state = page_walk_advance(conversion->walk);
         if (state == PAGE_WALK_READS) {
@@ -233,6 +234,9 @@ void conversions_answered(struct shard *shard, uint64_t token, const struct resu
     } else if (goes_on && conversion->state == CONVERSION_READING_PAGES && result->object.size > 0) {
         goes_on = take_page(conversion, token % PAGE_CHILDREN, result->object);
     }
+    if (result->outcome == OUTCOME_INDOUBT && conversion->walk == NULL) {
+        conversions->epoch = 0; /* its redo record must end first, or the next attempt would add the counters again */
+    }
     conversion->state = goes_on ? conversion->state : CONVERSION_FAILED;
     if (--conversion->awaited == 0) {
         list_push_back(&conversions->ready, &conversion->ready);
@@ -257,10 +261,12 @@ void conversions_on_alarm(struct shard *shard) {
     }
 }
 
-/* A member that has gone back to release 0.2.0 can write pages again, so the wait starts over. */
+/* The wait starts over if a member goes back to release 0.2.0, because it can write pages again. It also starts over
+ * after a membership change, because a key's previous converter may have left a redo record. */
 void conversions_beat(struct shard *shard) {
     struct conversions *conversions = shard->conversions;
-    if (!collections_use_trees(shard)) {
+    if (!collections_use_trees(shard) || conversions->ring_version != ring_version(shard->ring)) {
+        conversions->ring_version = ring_version(shard->ring);
         conversions->epoch = 0;
         return;
     }

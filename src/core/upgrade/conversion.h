@@ -12,9 +12,15 @@
  * A conversion that fails just ends. The reaper finds the key again, and the next attempt continues where this one
  * stopped. The reaper also purges the pages, once every replica has the converted root (replica/old_pages.h).
  *
+ * Counters are converted by a transaction with a redo record (transactions/redo.h). A replica drops its counters as
+ * soon as it merges any later object of the key, which may be long before it has fetched their sums.
+ *
  * Invariants:
  * - No command uses a paged collection before its part has all pages (coordinator/old_formats.h).
- * - A key with counters is served throughout. One write removes the counters and adds their sums to the part. */
+ * - A key with counters is served throughout. One write removes the counters and adds their sums to the part.
+ * - No replica drops a counter for that write before W nodes have its sum.
+ * - No conversion begins while the redo record of an earlier one of its key can be replayed. A record holds back the
+ *   epoch, so the converter waits for two more after a restart, a membership change or a conversion in doubt. */
 #ifndef GRAMME_CORE_UPGRADE_CONVERSION_H
 #define GRAMME_CORE_UPGRADE_CONVERSION_H
 
@@ -33,7 +39,8 @@ struct conversions {
     struct pool pool;
     struct alarm alarm;
     uint32_t running;
-    uint64_t epoch; /* that must pass first; 0 until a conversion has been asked for */
+    uint64_t epoch;        /* that must pass first; 0 until a conversion has been asked for */
+    uint64_t ring_version; /* under which `epoch` was chosen */
     uint64_t completed;
 };
 
