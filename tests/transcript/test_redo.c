@@ -132,6 +132,10 @@ static void a_failed_settle_does_not_wait_for_slower_ones(void **state) {
     rig_forget(rig);
     answer(rig, 'B', "unchanged"); /* k is still waiting for the disk */
     says(rig, "B: operation merge j, hopped");
+    answer(rig, 'B', "done");
+    disk_done(rig);
+    assert_false(was_said(rig, "merge"));
+    assert_non_null(last_reply(rig, 0));
     rig_free(rig);
 }
 

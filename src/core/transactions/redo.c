@@ -522,6 +522,12 @@ void redos_answered(struct shard *shard, uint64_t token, const struct result *re
     if (redo == NULL || origin_of(redo, index).token != token) {
         return;
     }
+    if (redo->state == STATE_DECIDED) { /* an early merge, for which nothing waits */
+        if (result->outcome == OUTCOME_DONE) {
+            redo_mark_written(redo, index);
+        }
+        return;
+    }
     /* The next piece may be answered at once, and this function must then still find the record. */
     bool was_advancing = redo->is_advancing;
     redo->is_advancing = true;
@@ -576,7 +582,8 @@ void redo_merge_early(struct shard *shard, const struct redo *redo, struct redo_
     struct redo_entry entry;
     bool is_valid = redo_entry_read(&reader, &entry);
     ENSURE(is_valid && redo->state == STATE_DECIDED);
-    send_merge(shard, redo, &entry, &nobody);
+    const struct origin origin = origin_of(redo, place.number);
+    send_merge(shard, redo, &entry, &origin);
 }
 
 void redo_finish(struct shard *shard, struct redo *redo, const struct origin *origin, struct instant until,

@@ -83,7 +83,7 @@ void redo_store(struct shard *shard, struct redo *redo, const struct origin *ori
 void redo_pause(struct shard *shard, struct redo *redo, const struct origin *origin);
 void redo_finish(struct shard *shard, struct redo *redo, const struct origin *origin, struct instant until,
                  struct redo_client client);
-/* Sends the entry's delta without waiting for an answer. The entry stays unwritten for redo_finish(). */
+/* Sends the entry's delta now. redo_finish() sends it again unless it has been acknowledged by then. */
 void redo_merge_early(struct shard *shard, const struct redo *redo, struct redo_place place);
 /* The entry's key was written through its lock, and is durable on W nodes. */
 void redo_mark_written(struct redo *redo, uint32_t entry);

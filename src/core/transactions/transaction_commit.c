@@ -485,7 +485,8 @@ static void take_unrecorded(struct shard *shard, struct transaction *transaction
     }
 }
 
-/* The locks of a batch that has failed linger only briefly, so its deltas cannot wait for the other batches. */
+/* A failed batch's keys are unlocked, or block other writers until their deltas arrive. Those deltas therefore do not
+ * wait for the other batches. */
 static void merge_batch_early(struct shard *shard, const struct transaction_key *first) {
     struct transaction *transaction = first->transaction;
     const bool was_asking = transaction->is_asking;
