@@ -32,20 +32,11 @@ static bool has_added_to_part(const struct object *before, const struct object *
            object_value_bytes(after) > object_value_bytes(before);
 }
 
-static bool has_only_tombstones(const struct object *object) {
-    for (uint32_t i = 0; i < object->value_count; i++) {
-        if (object->values[i].type != VALUE_TOMBSTONE) {
-            return false;
-        }
-    }
-    return true;
-}
-
 bool commit_grows(struct shard *shard, const struct object *before, const struct object *after) {
     if (object_is_absent(after) || after->collection != NULL) {
         return !object_is_absent(after) && has_added_to_part(before, after);
     }
-    if (has_only_tombstones(after)) {
+    if (!object_is_key(after)) {
         return false; /* its context can be longer than the value that it deletes, but it will be purged */
     }
     size_t bytes_before = object_is_absent(before) ? 0 : encode(shard, before).size;

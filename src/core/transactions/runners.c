@@ -15,8 +15,8 @@ enum {
     VIRTUAL_READING_NS = 2500,
     /* A slice that seems to take longer has most likely been interrupted, as by a pause of the process. */
     SLICE_CHARGED_MS_MAX = 250,
-    /* Using a key costs far more than in Redis, so each one adds this to the time limit. The memory limit bounds them.
-     */
+    /* Using a key costs far more than in Redis, so each key adds this to the time limit. The memory limit bounds the
+     * number of keys. */
     US_PER_KEY = 500,
     /* SCRIPT KILL spares the ordinary scripts that happen to be suspended. */
     KILLABLE_AFTER_MS = 10,
