@@ -5,6 +5,7 @@
 #include "rocksdb/room.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -99,10 +100,25 @@ static char *write_table(struct rocksdb_leaf *leaf, const char *path, const stru
     return error;
 }
 
+/* RocksDB's table writer drops what it has written from the page cache, and its C API cannot turn that off. A compaction
+ * will soon read the table anyway. The kernel shortens a request for more than the device's read-ahead. */
+static void read_back(const char *path) {
+    enum { PIECE_BYTES = 128 * 1024 };
+    int file = open(path, O_RDONLY | O_CLOEXEC);
+    if (file < 0) {
+        return;
+    }
+    for (off_t at = 0, size = lseek(file, 0, SEEK_END); at < size; at += PIECE_BYTES) {
+        (void)posix_fadvise(file, at, PIECE_BYTES, POSIX_FADV_WILLNEED);
+    }
+    close(file);
+}
+
 static char *take_in(struct rocksdb_leaf *leaf, enum leaf_family family, const char *path) {
     char *error = NULL;
     const char *const files[] = {path};
     rocksdb_ingestexternalfileoptions_t *options = rocksdb_ingestexternalfileoptions_create();
+    read_back(path);
     rocksdb_ingestexternalfileoptions_set_move_files(options, 1);
     rocksdb_ingest_external_file_cf(leaf->database, leaf->families[family], files, 1, options, &error);
     rocksdb_ingestexternalfileoptions_destroy(options);

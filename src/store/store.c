@@ -243,7 +243,9 @@ static void evict(void *self, enum storage_family of, struct partition partition
     struct store *store = self;
     const struct record_name name = name_of(store, of, partition, key);
     struct object_entry *entry = object_buffer_find(&store->objects, &name);
-    record_cache_remove(&store->cache, &name);
+    if (entry == NULL || !entry->dirty) {
+        record_cache_remove(&store->cache, &name);
+    }
     if (entry != NULL) {
         object_buffer_evict(&store->objects, entry);
     }

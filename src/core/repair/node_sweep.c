@@ -78,7 +78,7 @@ static void note_finished_cleanups(struct shard *shard) {
     for (uint32_t index = 0; index < partitions; index++) {
         struct partition partition = {(uint16_t)index};
         bool is_unread = trees->of[index] != NULL && trees->states[index] != TREE_BUILT;
-        if (!is_busy[index] && !is_unread && replica_role(shard, partition) != ROLE_NONE) {
+        if (!is_busy[index] && !shard->collection_work->has_failed[index] && !is_unread && replica_role(shard, partition) != ROLE_NONE) {
             cleanup_note_done(shard, partition);
         }
     }

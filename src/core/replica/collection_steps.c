@@ -78,6 +78,7 @@ static size_t run(struct shard *shard, struct work_item *item) {
     } else if (status == STORAGE_PENDING) {
         replica_park(shard, PARKED_WORK, key, item->kind);
     } else {
+        shard->collection_work->has_failed[item->partition.value] |= status == STORAGE_ERROR;
         collection_work_end(shard, item);
     }
     return set != NULL ? forest_loaded_bytes(set->forest) + set->work_bytes : 0;
