@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { LISTS_PER_MILLION = 10000 };
+enum { LISTS_PER_MILLION = 10000, MGETS_PER_MILLION = 300000, MGET_KEYS = 8 };
 
 static void client_begin(struct world *world, struct world_event *event);
 static void client_time_out(struct world *world, struct world_event *event);
@@ -90,6 +90,7 @@ static bool client_open(struct client *client, uint32_t node, uint32_t shard) {
     client->database = 0;
     client->is_selecting = false;
     client->ahead = 0;
+    client->mget_position = 0;
     return node_session_open(&client->workload->cluster->nodes[node], shard, &client->session);
 }
 
@@ -235,6 +236,24 @@ struct view client_number_text(struct client *client, uint64_t number) {
     return view_of(text, (size_t)snprintf(text, 24, "%llu", (unsigned long long)number));
 }
 
+/* Sends a GET, or an MGET of which the checkers see one value. The MGET repeats the key, so that enough reads for a
+ * batch reach one shard in a cluster of any size. */
+static void ask_get(struct client *client, struct view key_name) {
+    struct workload *workload = client->workload;
+    struct view arguments[1 + MGET_KEYS] = {VIEW("MGET")};
+    if (!workload->has_all_commands || client->stopped || !rng_chance(&client->rng, MGETS_PER_MILLION)) {
+        client_ask(client, (struct view[]){VIEW("GET"), key_name}, 2);
+        return;
+    }
+    uint32_t position = 1 + (uint32_t)rng_below(&client->rng, MGET_KEYS);
+    for (uint32_t i = 1; i <= MGET_KEYS; i++) {
+        const struct key_record *other = &workload->history->keys[rng_below(&client->rng, workload->usual_key_count)];
+        arguments[i] = i == position || i % 2 == 0 ? key_name : client_name_of(other);
+    }
+    client->mget_position = position;
+    client_ask(client, arguments, 1 + MGET_KEYS);
+}
+
 static void ask_counter(struct client *client, uint32_t key, enum operation_name name) {
     struct key_record *counter = &client->workload->history->keys[key];
     struct op_record *operation = &client->workload->history->operations[client->operation];
@@ -242,7 +261,7 @@ static void ask_counter(struct client *client, uint32_t key, enum operation_name
     struct view number = client_number_text(client, operation->value_id);
     operation->added = counter->added;
     if (name == OP_COUNT) {
-        client_ask(client, (struct view[]){VIEW("GET"), key_name}, 2);
+        ask_get(client, key_name);
     } else if (name == OP_NUMBER) {
         client_ask(client, (struct view[]){VIEW("SET"), key_name, number}, 3);
     } else {
@@ -278,7 +297,7 @@ static void ask(struct client *client, uint32_t key, enum operation_name name) {
         client_ask(client, (struct view[]){VIEW("DEL"), key_name}, 2);
         break;
     case OP_GET:
-        client_ask(client, (struct view[]){VIEW("GET"), key_name}, 2);
+        ask_get(client, key_name);
         break;
     case OP_READ:
         client_ask(client, (struct view[]){VIEW("GRAMME.GET"), key_name}, 2);
@@ -712,6 +731,7 @@ static void client_answered(struct client *client, const struct resp_reply *repl
         trace_items(client, reply);
     }
     client->is_busy = false;
+    client->mget_position = 0;
     world_cancel(client->workload->world, &client->timeout);
     client->is_listing = operation->name == OP_LIST && outcome == OP_OK && take_names(client, operation, reply);
     client->is_watching = outcome == OP_OK && transaction_goes_on(client, operation, reply);
@@ -759,6 +779,8 @@ static void client_received(struct sim_session *session, struct view bytes) {
         } else if (client->ahead > 0) {
             client->ahead--;
             client->ahead_failed = client->ahead_failed || reply->kind == RESP_REPLY_ERROR;
+        } else if (client->mget_position > 0 && reply->kind == RESP_REPLY_ARRAY && reply->count == MGET_KEYS) {
+            client_answered(client, &reply->items[client->mget_position - 1]);
         } else {
             client_answered(client, reply);
         }

@@ -39,10 +39,11 @@ struct client {
     struct world_event timeout; /* of the one under way */
     bool is_busy;
     size_t operation;
-    uint8_t database;  /* of the session */
-    bool is_selecting; /* the next reply is to SELECT */
-    uint32_t ahead;    /* replies before the one that counts, to commands of the same operation */
-    bool ahead_failed; /* one of them was an error */
+    uint8_t database;       /* of the session */
+    bool is_selecting;      /* the next reply is to SELECT */
+    uint32_t ahead;         /* replies before the one that counts, to commands of the same operation */
+    bool ahead_failed;      /* one of them was an error */
+    uint32_t mget_position; /* if the operation was sent as an MGET, its key's position from 1; otherwise 0 */
     enum client_role role;
     struct scenario_client scenario;
     struct blob moved_item; /* the last item that it moved, and has not removed yet */

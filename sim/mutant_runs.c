@@ -15,6 +15,7 @@ enum trait {
     CALM = 1 << 4,
     LONG_TASKS = 1 << 5,
     UPGRADE = 1 << 6,
+    ALL_COMMANDS = 1 << 7,
 };
 
 #define MISSED_WRITES (FAULT_BIT(LOSS) | FAULT_BIT(PARTITION) | FAULT_BIT(CRASH))
@@ -33,6 +34,7 @@ static const struct mutant_run {
     [MUTANT_SECOND_FORGETS_FIRST] = {1, STRINGS, MISSED_WRITES, 3, 0},
     [MUTANT_CLOCK_BELOW_BOUND] = {2, STRINGS, FAULT_BIT(CLOCK) | FAULT_BIT(STOP), 3, MANY_FAULTS},
     [MUTANT_READ_ONE] = {1, STRINGS, MISSED_WRITES, 3, 0},
+    [MUTANT_BATCH_IGNORES_VERDICT] = {5, STRINGS, FAULT_BIT(MEMORY), 3, STRICT | MANY_FAULTS | ALL_COMMANDS},
     [MUTANT_OUTLINE_IS_OBJECT] = {3, STRINGS, 0, 0, 0},
     [MUTANT_FALLBACK_IS_OWNER] = {3, STRINGS, FAULT_BIT(CRASH), 5, STRICT | MANY_FAULTS},
     [MUTANT_HANDOFF_UNSYNCED] = {1, STRINGS, MISSED_WRITES, 5, 0},
@@ -134,7 +136,7 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.has_frequent_flushes = (row->traits & MANY_FLUSHES) != 0;
     run.is_quiet_network = row->faults == NO_FAULTS;
     run.faults = run.is_quiet_network ? 0 : row->faults;
-    run.is_basic = workload != OUTAGE;
+    run.is_basic = workload != OUTAGE && (row->traits & ALL_COMMANDS) == 0;
     run.draws_no_scenarios = true;
     run.has_outage = workload == OUTAGE;
     run.has_long_tasks = (row->traits & LONG_TASKS) != 0;

@@ -19,7 +19,7 @@ struct run_plan {
     uint32_t replica_count;
     bool reads_one;
     bool has_strict_quorums;
-    bool has_all_commands; /* the clients of pairs, queues and keyspaces use commands that a basic run lacks */
+    bool has_all_commands; /* the clients of strings, pairs, queues and keyspaces use more than the basic commands */
     uint32_t scenarios;
     bool changes_keyspaces;
     bool has_outage;

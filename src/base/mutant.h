@@ -94,6 +94,7 @@
     X(CRASH_DISTRUSTS_SYNC, "crash-distrusts-sync", "once a keyspace was set, a crashed node distrusts `sync` keys")   \
     X(HEADER_IS_COLLECTION, "header-is-collection", "a replica acknowledges a header without fetching its elements")   \
     X(READ_SKIPS_CATCH_UP, "read-skips-catch-up", "a read goes on although another replica has more elements")         \
+    X(BATCH_IGNORES_VERDICT, "batch-ignores-verdict", "a batched read counts a replica that has another copy")         \
     X(SWEEP_IGNORES_HINTS, "sweep-ignores-hints", "the tree nodes of a hint are deleted as unused")                    \
     X(NODES_UNSWEPT, "nodes-unswept", "tree nodes stay when their header is gone")                                     \
     X(LOST_CHILDREN_STAY, "lost-children-stay", "the children of a damaged tree node are never deleted")               \

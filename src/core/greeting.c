@@ -2,6 +2,7 @@
  * it does; what a knock is answered; and the way of each message from there on. */
 #include "base/limits.h"
 #include "base/mutant.h"
+#include "coordinator/read_batch.h"
 #include "core/shard.h"
 #include "core/steps.h"
 #include "links/lane.h"
@@ -532,7 +533,7 @@ static void expect_more(struct shard *shard, struct expected *expected, struct v
     }
 }
 
-void shard_link_input(struct shard *shard, struct link *link, struct view bytes, struct moment moment) {
+static void receive_frames(struct shard *shard, struct link *link, struct view bytes, struct moment moment) {
     struct frame frame;
     struct expected expected = {.count = 0};
     shard_step_begin(shard, moment);
@@ -558,6 +559,12 @@ void shard_link_input(struct shard *shard, struct link *link, struct view bytes,
             return;
         }
     }
+}
+
+void shard_link_input(struct shard *shard, struct link *link, struct view bytes, struct moment moment) {
+    read_batches_gather(shard);
+    receive_frames(shard, link, bytes, moment);
+    read_batches_start(shard);
 }
 
 void *link_handle(const struct link *link) {

@@ -3,6 +3,7 @@
 #include "coordinator/coordinator.h"
 #include "coordinator/delegation.h"
 #include "coordinator/node_reads.h"
+#include "coordinator/read_batch.h"
 #include "coordinator/router.h"
 #include "core/shard.h"
 #include "core/steps.h"
@@ -134,6 +135,7 @@ void shard_tick(struct shard *shard, struct moment moment) {
         case ALARM_REQUEST_DEADLINE:
         case ALARM_REQUEST_HEDGE:
         case ALARM_DEFERRED_REQUESTS:
+        case ALARM_READ_BATCH:
             coordinator_on_alarm(shard, alarm);
             break;
         case ALARM_EVERYONE:
@@ -223,12 +225,16 @@ void shard_session_enter_as_operator(struct shard *shard, struct session *sessio
 
 void shard_session_input(struct shard *shard, struct session *session, struct view bytes, struct moment moment) {
     shard_step_begin(shard, moment);
+    read_batches_gather(shard);
     front_input(shard->front, session, bytes, moment.now, moment.wall, &shard->scratch);
+    read_batches_start(shard);
 }
 
 void shard_session_resume(struct shard *shard, struct session *session, struct moment moment) {
     shard_step_begin(shard, moment);
+    read_batches_gather(shard);
     front_resume(shard->front, session, moment.now, moment.wall, &shard->scratch);
+    read_batches_start(shard);
 }
 
 void shard_session_closed(struct shard *shard, struct session *session, struct moment moment) {
@@ -254,6 +260,9 @@ static void receive_of_members(struct shard *shard, const struct source *source,
     switch (kind) {
     case MESSAGE_MEMBERSHIP:
         roster_receive(shard, source, body);
+        break;
+    case MESSAGE_KEYSPACES:
+        keyspaces_receive(shard, body);
         break;
     case MESSAGE_REPORT:
         advance_receive(shard, source, body);
@@ -347,6 +356,12 @@ void shard_receive(struct shard *shard, const struct source *source, uint8_t kin
     case MESSAGE_READ_ANSWER:
         coordinator_on_read_answer(shard, source, body);
         break;
+    case MESSAGE_COMPARE:
+        replica_on_compare(shard, source, body);
+        break;
+    case MESSAGE_COMPARED:
+        read_batches_on_answer(shard, source, body);
+        break;
     case MESSAGE_OPERATION:
         router_on_operation(shard, source, body);
         break;
@@ -389,9 +404,6 @@ void shard_receive(struct shard *shard, const struct source *source, uint8_t kin
         break;
     case MESSAGE_MISSED: /* only the sorted indexes of release 0.2.0 need it */
         break;
-    case MESSAGE_KEYSPACES:
-        keyspaces_receive(shard, body);
-        break;
     default:
         receive_of_members(shard, source, kind, body);
         break;
@@ -406,11 +418,13 @@ struct buffer *shard_mail_output(struct shard *shard, uint32_t to_shard) {
 void shard_mail_input(struct shard *shard, uint32_t from_shard, struct view bytes, struct moment moment) {
     struct source source = {.shard = from_shard};
     struct frame frame;
+    read_batches_gather(shard);
     for (;;) {
         shard_step_begin(shard, moment);
         enum frame_status status = frame_reader_next(&shard->mailboxes[from_shard].reader, &bytes, &frame);
         ENSURE(status != FRAME_CORRUPT); /* it never left this process */
         if (status == FRAME_MORE) {
+            read_batches_start(shard);
             return;
         }
         shard_receive(shard, &source, frame.kind, frame.body);
@@ -436,6 +450,9 @@ static void run_parked(struct shard *shard, const struct parked *parked) {
         break;
     case PARKED_READ:
         replica_on_read(shard, &parked->source, body);
+        break;
+    case PARKED_COMPARE:
+        replica_on_compare(shard, &parked->source, body);
         break;
     case PARKED_ANSWER:
         coordinator_on_read_answer(shard, &parked->source, body);

@@ -59,6 +59,7 @@ enum {
     PROTOCOL_WITH_REDO = 10,           /* OPERATION_REDO, OPERATION_MERGE, and a SETTLE that is decided */
     PROTOCOL_WITH_LONG_SCRIPTS = 10,   /* locks can be renewed (wire/transfer_message.h); SCRIPT KILL */
     PROTOCOL_WITH_TREES = 10,          /* objects with a collection part, and wire/catch_up_message.h */
+    PROTOCOL_WITH_READ_BATCHES = 10,   /* wire/compare_message.h */
     PROTOCOL_WITH_MOVE_WAITS = 10,     /* OPERATION_FOR_MOVE; a blocked client waits on past a key of another type */
 };
 
@@ -81,7 +82,9 @@ enum message_kind {
     MESSAGE_LEAVING = 10,       /* no body: its sender takes no new requests (links/leaving.h) */
     MESSAGE_GROUP = 11,         /* bodies of PUTs, each behind its size in four bytes: they are taken in one step */
     MESSAGE_STILL_WORKING = 12, /* the id of an OPERATION whose sender should wait for another deadline */
-    MESSAGE_PROBE = 20,         /* wire/detector_message.h */
+    MESSAGE_COMPARE = 13,       /* wire/compare_message.h */
+    MESSAGE_COMPARED = 14,
+    MESSAGE_PROBE = 20, /* wire/detector_message.h */
     MESSAGE_PROBE_ACK = 21,
     MESSAGE_PROBE_ASK = 22,
     MESSAGE_PROBE_NACK = 23,

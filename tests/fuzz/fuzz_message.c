@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "ring/keyspace.h"
 #include "wire/catch_up_message.h"
+#include "wire/compare_message.h"
 #include "wire/consensus_message.h"
 #include "wire/detector_message.h"
 #include "wire/exchange_message.h"
@@ -419,6 +420,20 @@ static void check_catch_up(uint8_t kind, struct view body) {
     buffer_release(&again);
 }
 
+static void check_compare(uint8_t kind, struct view body) {
+    struct message_compare compare;
+    struct message_compared compared;
+    if (kind == MESSAGE_COMPARE && message_decode_compare(body, &compare)) {
+        struct buffer again = {0};
+        ENSURE(compare.count >= 1 && compare.count <= COMPARE_KEYS_MAX);
+        message_add_compare(&again, compare.batch, compare.keys, compare.count);
+        ENSURE(view_equal(buffer_view(&again), body));
+        buffer_release(&again);
+    } else if (kind == MESSAGE_COMPARED && message_decode_compared(body, &compared)) {
+        ENSURE(compared.count >= 1 && compared.count <= COMPARE_KEYS_MAX);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size == 0) {
         return 0;
@@ -442,6 +457,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_replica_states(body);
     } else if (kind == MESSAGE_CATCH_UP || kind == MESSAGE_CATCH_UP_ANSWER) {
         check_catch_up(kind, body);
+    } else if (kind == MESSAGE_COMPARE || kind == MESSAGE_COMPARED) {
+        check_compare(kind, body);
     } else if (kind == MESSAGE_PARCEL) {
         check_parcel(body);
     } else if (kind >= MESSAGE_FAREWELL && kind <= MESSAGE_FILL) {

@@ -2,6 +2,7 @@
 #include "core_harness.h"
 
 #include "wire/catch_up_message.h"
+#include "wire/compare_message.h"
 #include "wire/consensus_message.h"
 #include "wire/farewell_message.h"
 #include "wire/filling_message.h"
@@ -113,6 +114,26 @@ static void print_read(struct rig *rig, struct view body) {
     /* Who has nothing asks for the whole, who has something doesn't: that goes without saying. */
     bool has_nothing = read.has_digest && digest_equal(read.digest, hash128((struct view){0}));
     print_format(&rig->log, read.wants_whole == has_nothing ? "" : read.wants_whole ? ", whole" : ", an outline");
+}
+
+static void print_compare(struct rig *rig, struct view body) {
+    struct message_compare compare;
+    assert_true(message_decode_compare(body, &compare));
+    rig->last_batch = compare.batch;
+    print_format(&rig->log, "compare");
+    for (uint32_t i = 0; i < compare.count; i++) {
+        print_format(&rig->log, " ");
+        line_of_key(rig, compare.keys[i].key);
+    }
+}
+
+static void print_compared(struct rig *rig, struct view body) {
+    struct message_compared compared;
+    assert_true(message_decode_compared(body, &compared));
+    print_format(&rig->log, "compared");
+    for (uint32_t i = 0; i < compared.count; i++) {
+        print_format(&rig->log, " %u%c", compared.verdicts[i].index, compared.verdicts[i].is_confirmed ? '+' : '-');
+    }
 }
 
 static const char *verb_of(const struct operation *operation) {
@@ -493,6 +514,13 @@ static void print_word_of_members(struct rig *rig, const struct frame *frame) {
     case MESSAGE_GOSSIP_WANT:
         print_gossip(rig, frame);
         break;
+    case MESSAGE_QUESTION:
+    case MESSAGE_REPLY:
+        print_question(rig, frame);
+        break;
+    case MESSAGE_KEYSPACES:
+        print_format(&rig->log, "keyspaces of a later version");
+        break;
     default:
         fail_msg("a message of unknown kind %u", frame->kind);
     }
@@ -518,6 +546,12 @@ void line_of_frame(struct rig *rig, const char *who, const struct frame *frame) 
         break;
     case MESSAGE_READ_ANSWER:
         print_read_answer(rig, frame->body);
+        break;
+    case MESSAGE_COMPARE:
+        print_compare(rig, frame->body);
+        break;
+    case MESSAGE_COMPARED:
+        print_compared(rig, frame->body);
         break;
     case MESSAGE_OPERATION:
         print_operation(rig, frame->body);
@@ -554,13 +588,6 @@ void line_of_frame(struct rig *rig, const char *who, const struct frame *frame) 
         break;
     case MESSAGE_REAP:
         print_proof(rig, "reap", frame->body);
-        break;
-    case MESSAGE_QUESTION:
-    case MESSAGE_REPLY:
-        print_question(rig, frame);
-        break;
-    case MESSAGE_KEYSPACES:
-        print_format(&rig->log, "keyspaces of a later version");
         break;
     default:
         print_word_of_members(rig, frame);

@@ -179,6 +179,7 @@ static void myid_and_keyslot(void **state) {
 /* Programs read them: what version 0.1.0 told is told by every later one. */
 static const char *const released_figures[] = {
     "gramme_background_share",
+    "gramme_batched_reads",
     "gramme_clock_off",
     "gramme_collection_catch_up_bytes",
     "gramme_collection_catch_ups",

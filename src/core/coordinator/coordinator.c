@@ -11,6 +11,7 @@
 #include "coordinator/merge_write.h"
 #include "coordinator/optimistic.h"
 #include "coordinator/read.h"
+#include "coordinator/read_batch.h"
 #include "coordinator/router_choice.h"
 #include "coordinator/versioning.h"
 #include "links/progress.h"
@@ -34,6 +35,7 @@ void coordinator_init(struct shard *shard) {
     list_init(&coordinator->unversioned);
     list_init(&coordinator->behind_puts);
     delegation_init(shard);
+    read_batches_init(shard);
     coordinator->next_step.kind = ALARM_DEFERRED_REQUESTS;
     coordinator->hedge_credit = HEDGE_CREDIT_MAX;
 }
@@ -46,6 +48,7 @@ void coordinator_release(struct shard *shard) {
         ring_free(CONTAINER_OF(node, struct request, active)->ring);
     }
     delegation_release(shard);
+    read_batches_release(shard);
     map_release(&coordinator->requests);
     map_release(&coordinator->key_locks);
     map_release(&coordinator->retired_actors);
@@ -201,6 +204,7 @@ static struct participant *find_asked(struct request *request, struct member_ind
 
 /* A request that ends may start or end others, so this collects their ids first. */
 void coordinator_peer_lost(struct shard *shard, struct member_index member) {
+    read_batches_peer_lost(shard);
     locks_peer_lost(shard, member);
     struct list *active = &shard->coordinator->active;
     uint64_t *ids = ARENA_ARRAY(&shard->scratch, uint64_t, shard->coordinator->requests.size);
@@ -329,6 +333,8 @@ void coordinator_tick(struct shard *shard) {
 void coordinator_on_alarm(struct shard *shard, struct alarm *alarm) {
     if (alarm->kind == ALARM_DEFERRED_REQUESTS) {
         request_start_deferred(shard);
+    } else if (alarm->kind == ALARM_READ_BATCH) {
+        read_batches_on_alarm(shard, alarm);
     } else if (alarm->kind == ALARM_REQUEST_DEADLINE) {
         on_deadline(shard, CONTAINER_OF(alarm, struct request, deadline));
     } else {
@@ -387,6 +393,7 @@ bool coordinator_is_behind(const struct shard *shard) {
 void coordinator_figures(const struct shard *shard, const struct figure_list *list) {
     const struct coordinator *coordinator = shard->coordinator;
     figure_count(list, VIEW("gramme_coordinated_reads"), coordinator->reads);
+    figure_count(list, VIEW("gramme_batched_reads"), coordinator->read_batches.answered);
     figure_count(list, VIEW("gramme_coordinated_writes"), coordinator->puts);
     figure_count(list, VIEW("gramme_shared_quorums"), coordinator->followers);
     figure_count(list, VIEW("gramme_second_rounds"), coordinator->second_rounds);

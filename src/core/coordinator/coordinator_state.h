@@ -2,12 +2,22 @@
 #ifndef GRAMME_CORE_COORDINATOR_COORDINATOR_STATE_H
 #define GRAMME_CORE_COORDINATOR_COORDINATOR_STATE_H
 
+#include "base/buffer.h"
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
 #include "shared/alarm.h"
 
 enum { UNLOCKED_WRITE_BUCKETS = 1024 };
+
+/* See read_batch.h. */
+struct read_batches {
+    struct map by_id;
+    struct list all;
+    struct buffer gathered; /* an array of reads that have not started */
+    bool is_gathering;
+    uint64_t answered;
+};
 
 struct coordinator {
     struct map requests; /* by id */
@@ -30,6 +40,7 @@ struct coordinator {
     struct map retired_actors; /* by hash of key */
     struct pool retired_actor_pool;
     uint32_t hedge_credit;
+    struct read_batches read_batches;
 
     struct map delegations; /* by partition */
     struct list delegated;  /* the same entries */

@@ -125,13 +125,16 @@ static uint8_t *add_timing(uint8_t *to, struct view name, uint64_t us, bool is_k
 }
 
 struct view participants_describe_timing(struct shard *shard, const struct request *request) {
-    const struct quorum *quorum = &request->quorum;
     uint64_t took_us = (shard_now(shard).ns - request->begun.ns) / NS_PER_US;
     if (took_us < front_slow_us(shard->front)) {
         return (struct view){0};
     }
+    return participants_describe(shard, &request->quorum, request->queued_us);
+}
+
+struct view participants_describe(struct shard *shard, const struct quorum *quorum, uint32_t queued_us) {
     uint8_t *text = arena_take(&shard->scratch, (size_t)TIMING_BYTES_MAX * (2 + quorum->count));
-    uint8_t *to = add_timing(text, VIEW("queued"), request->queued_us, true);
+    uint8_t *to = add_timing(text, VIEW("queued"), queued_us, true);
     /* A follower in a batch has asked no node itself, and a read from memory has no start time. */
     const struct participant self = quorum->count > 0 ? quorum->participants[quorum->self] : (struct participant){0};
     to = add_timing(to, VIEW("store"), self.asked.ns == 0 ? 0 : self.took_us, self.state == PARTICIPANT_ANSWERED);

@@ -43,5 +43,7 @@ static inline void participant_mark_answered(const struct shard *shard, struct p
  * The numbers are microseconds: behind other requests, at this node's store, and at each node that was asked. A dash
  * means that there is no answer yet. The text is empty unless the request was slow. */
 struct view participants_describe_timing(struct shard *shard, const struct request *request);
+/* Returns the text of participants_describe_timing() for a slow read that has no request. */
+struct view participants_describe(struct shard *shard, const struct quorum *quorum, uint32_t queued_us);
 
 #endif

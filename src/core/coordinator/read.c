@@ -13,7 +13,7 @@
 #include "types/type_call.h"
 #include "replica/catch_ups.h"
 
-enum { HEDGE_DELAY_MS_MIN = 2, OWN_OBJECT_BYTES_MAX = 1024 };
+enum { OWN_OBJECT_BYTES_MAX = 1024 };
 
 /* ---- asking ---- */
 
@@ -47,7 +47,7 @@ static struct participant *fastest_idle_replica(const struct shard *shard, struc
         if (replica->state != PARTICIPANT_IDLE || !participant_is_reachable(shard, request, replica)) {
             continue;
         }
-        uint64_t latency = shard->peers[replica->member.value].latency_p95_ns / (NS_PER_MS / 2);
+        uint64_t latency = read_latency_class(&shard->peers[replica->member.value]);
         if (latency < best_latency) {
             best_latency = latency;
             best = replica;
@@ -381,7 +381,7 @@ static void read_own_copy(struct shard *shard, struct request *request) {
 
 void read_begin(struct shard *shard, struct request *request) {
     struct request_read *read = &request->read;
-    shard->coordinator->hedge_credit += shard->coordinator->hedge_credit < HEDGE_CREDIT_MAX ? 1 : 0;
+    read_earn_hedge_credit(shard->coordinator);
     request->state = REQUEST_READING;
     request->write.mode = request->write.mode == WRITE_SHARED ? WRITE_SHARED : WRITE_ALONE;
     request->losses = shard->replica->losses[request->partition.value];

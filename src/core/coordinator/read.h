@@ -19,7 +19,17 @@
 enum {
     HEDGE_COST = 10, /* in credits; every read earns one */
     HEDGE_CREDIT_MAX = 2000 * HEDGE_COST,
+    HEDGE_DELAY_MS_MIN = 2,
 };
+
+static inline void read_earn_hedge_credit(struct coordinator *coordinator) {
+    coordinator->hedge_credit += coordinator->hedge_credit < HEDGE_CREDIT_MAX ? 1 : 0;
+}
+
+/* A read prefers the replicas of the lowest class. Those of one class count as equally fast. */
+static inline uint64_t read_latency_class(const struct peer *peer) {
+    return peer->latency_p95_ns / (NS_PER_MS / 2);
+}
 
 /* Begins the phase, or begins it again. When it is over, a read is answered and a write goes on to its batch. */
 void read_begin(struct shard *shard, struct request *request);

@@ -3,6 +3,7 @@
 #include "coordinator/coordinator.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/old_formats.h"
+#include "coordinator/read_batch.h"
 #include "coordinator/router_choice.h"
 #include "front/front.h"
 #include "links/lane.h"
@@ -699,8 +700,7 @@ static const char *old_member_error(const struct shard *shard, const struct oper
     return NULL;
 }
 
-/* At the shard of its key. */
-static void route_key(struct shard *shard, const struct operation *operation, const struct origin *origin,
+void router_route_key(struct shard *shard, const struct operation *operation, const struct origin *origin,
                       struct partition partition, bool hopped) {
     if (operation_has_target(operation)) {
         route_to_target(shard, operation, origin, partition, hopped);
@@ -751,8 +751,8 @@ static void route(struct shard *shard, const struct operation *operation, const 
         route_of_all(shard, operation, origin, hopped);
     } else if (is_for_thread) {
         route_to_thread(shard, operation, origin);
-    } else {
-        route_key(shard, operation, origin, partition, hopped);
+    } else if (!read_batches_take(shard, operation, origin, partition, hopped)) {
+        router_route_key(shard, operation, origin, partition, hopped);
     }
 }
 

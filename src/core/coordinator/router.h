@@ -47,6 +47,9 @@ void router_release(struct shard *shard);
 
 /* Routes an operation that begins in this shard to the node and shard that serve it. */
 void router_route(struct shard *shard, const struct operation *operation, const struct origin *origin);
+/* Routes an operation that has been admitted at the shard of its key. `hopped`: another node forwarded it. */
+void router_route_key(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                      struct partition partition, bool hopped);
 
 /* Sends the operation to that replica of the partition, and to no other. */
 void router_forward_to(struct shard *shard, const struct operation *operation, const struct origin *origin,

@@ -23,6 +23,10 @@ static bool operation_is_conditional(const struct operation *operation) {
            (operation->kind == OPERATION_PUT && (operation->flags & OPERATION_READS) != 0);
 }
 
+bool router_may_read(const struct shard *shard) {
+    return !shard->is_rolled_back && roster_has_heard(shard);
+}
+
 bool router_may_stamp(const struct shard *shard) {
     return !lanes_clock_is_off(shard) && !shard->has_failed_store && !shard->is_rolled_back;
 }
@@ -33,8 +37,7 @@ static bool follows_writes(const struct shard *shard, const struct operation *op
 }
 
 static bool may_coordinate(const struct shard *shard, const struct operation *operation) {
-    return !shard->is_rolled_back && roster_has_heard(shard) &&
-           (!follows_writes(shard, operation) || router_may_stamp(shard)) &&
+    return router_may_read(shard) && (!follows_writes(shard, operation) || router_may_stamp(shard)) &&
            (!operation_is_write(operation) || (router_may_stamp(shard) && load_fits_disk(shard, operation)));
 }
 

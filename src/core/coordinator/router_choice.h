@@ -16,5 +16,7 @@ bool router_may_stamp(const struct shard *shard);
 bool router_may_stand_in(const struct shard *shard, const struct operation *operation, struct partition partition);
 /* Whether this node may coordinate an operation that another node has forwarded. */
 bool router_may_take_over(const struct shard *shard, const struct operation *operation, struct partition partition);
+/* Whether this node is fit to coordinate reads. */
+bool router_may_read(const struct shard *shard);
 
 #endif

@@ -15,6 +15,7 @@
 #include "replica/trees.h"
 #include "ring/page.h"
 #include "shared/shard_state.h"
+#include "wire/compare_message.h"
 
 /* ---- others' puts ---- */
 
@@ -495,16 +496,15 @@ static bool answer_by_head(struct shard *shard, const struct message_read *read,
     return true;
 }
 
-/* False: it is parked until storage has read the record. */
-static bool answer_by_record(struct shard *shard, const struct source *source, struct view body,
-                             const struct message_read *read, struct message_read_answer *answer) {
+/* Returns false if the disk must first read the record `ret_awaited`. */
+static bool answer_by_record(struct shard *shard, const struct source *source, const struct message_read *read,
+                             struct message_read_answer *answer, struct view *ret_awaited) {
     struct view object = {0};
-    struct view awaited = read->key;
+    *ret_awaited = read->key;
     enum storage_status status = old_pages_are_merged_for(shard, source, read->partition, read->key)
-                                     ? old_pages_load_merged(shard, read->partition, read->key, &object, &awaited)
+                                     ? old_pages_load_merged(shard, read->partition, read->key, &object, ret_awaited)
                                      : replica_load_bytes(shard, read->partition, read->key, &object);
     if (status == STORAGE_PENDING) {
-        replica_park_read(shard, awaited, source, body);
         return false;
     }
     answer->status = ANSWER_FAILED;
@@ -529,31 +529,89 @@ static bool may_be_read(const struct shard *shard, const struct message_read *re
     return !replica_is_filling(shard, read->partition);
 }
 
-void replica_on_read(struct shard *shard, const struct source *source, struct view body) {
-    struct message_read read;
-    if (!message_decode_read(body, &read)) {
-        shard->replica->refusals++;
-        return;
-    }
+/* Returns false if the disk must first read the record `ret_awaited`. */
+static bool prepare_answer(struct shard *shard, const struct source *source, const struct message_read *read,
+                           struct message_read_answer *ret_answer, struct view *ret_awaited) {
     load_asked(shard);
-    struct message_read_answer answer = {.request = read.request};
-    if (!placement_holds(shard, read.key, read.partition, read.placement_mark) || !may_be_read(shard, &read)) {
+    *ret_answer = (struct message_read_answer){.request = read->request};
+    if (!placement_holds(shard, read->key, read->partition, read->placement_mark) || !may_be_read(shard, read)) {
         shard->replica->refusals++;
-        answer.status = ANSWER_REFUSED;
-        answer_read(shard, source, &answer);
-        return;
+        ret_answer->status = ANSWER_REFUSED;
+        return true;
     }
-    if (!answer_by_head(shard, &read, &answer) && !answer_by_record(shard, source, body, &read, &answer)) {
-        return;
+    if (!answer_by_head(shard, read, ret_answer) && !answer_by_record(shard, source, read, ret_answer, ret_awaited)) {
+        return false;
     }
     shard->replica->reads++;
-    answer.informed = replica_family(shard, read.partition) == STORAGE_OBJECTS &&
-                      replica_is_informed(shard, keyspace_of_key(shard->options.keyspaces, read.key), read.partition);
-    answer_read(shard, source, &answer);
+    ret_answer->informed =
+        replica_family(shard, read->partition) == STORAGE_OBJECTS &&
+        replica_is_informed(shard, keyspace_of_key(shard->options.keyspaces, read->key), read->partition);
+    return true;
+}
+
+void replica_on_read(struct shard *shard, const struct source *source, struct view body) {
+    struct message_read read;
+    struct message_read_answer answer;
+    struct view awaited;
+    if (!message_decode_read(body, &read)) {
+        shard->replica->refusals++;
+    } else if (prepare_answer(shard, source, &read, &answer, &awaited)) {
+        answer_read(shard, source, &answer);
+    } else {
+        replica_park_read(shard, awaited, source, body);
+    }
+}
+
+/* Adds the key's verdict to `compared`. A key on disk is parked as a COMPARE of its own, so that it delays no other. */
+static void compare_key(struct shard *shard, const struct source *source, const struct compared_key *key,
+                        struct message_compared *compared) {
+    const struct message_read read = {
+        .partition = key->partition,
+        .placement_mark = key->placement_mark,
+        .has_digest = true,
+        .digest = key->digest,
+        .key = key->key,
+    };
+    struct message_read_answer answer = {.status = ANSWER_FAILED};
+    struct view awaited;
+    if (!load_step_is_full(shard) && !prepare_answer(shard, source, &read, &answer, &awaited)) {
+        buffer_clear(&shard->encoded);
+        message_add_compare(&shard->encoded, compared->batch, key, 1);
+        replica_park_message(shard, PARKED_COMPARE, awaited, source, buffer_view(&shard->encoded));
+        return;
+    }
+    bool is_same = answer.status == ANSWER_SAME ||
+                   (answer.status == ANSWER_ABSENT && digest_equal(key->digest, hash128((struct view){0})));
+    compared->verdicts[compared->count++] = (struct compare_verdict){key->index, is_same && answer.informed};
+}
+
+void replica_on_compare(struct shard *shard, const struct source *source, struct view body) {
+    struct message_compare compare;
+    if (!message_decode_compare(body, &compare)) {
+        shard->replica->refusals++;
+        return;
+    }
+    struct message_compared compared = {.batch = compare.batch};
+    for (uint32_t i = 0, ahead = 1; i < compare.count; i++) {
+        for (; ahead < compare.count && ahead <= i + REPLICA_PREFETCHED_KEYS; ahead++) {
+            replica_prefetch(shard, compare.keys[ahead].partition, compare.keys[ahead].key);
+        }
+        compare_key(shard, source, &compare.keys[i], &compared);
+    }
+    struct buffer *output = compared.count > 0 ? source_output(shard, source, 0) : NULL;
+    if (output != NULL) {
+        message_encode_compared(output, &compared);
+    }
+}
+
+void replica_prefetch(struct shard *shard, struct partition partition, struct view key) {
+    struct storage *storage = &shard->options.storage;
+    if (storage->expect != NULL && partition.value < ring_partition_count(shard->ring)) {
+        storage->expect(storage->self, replica_family(shard, partition), partition, key);
+    }
 }
 
 void replica_expect(struct shard *shard, const struct frame *frame) {
-    struct storage *storage = &shard->options.storage;
     struct message_read read = {0};
     struct message_put put = {0};
     if (frame->kind == MESSAGE_READ && message_decode_read(frame->body, &read)) {
@@ -561,7 +619,5 @@ void replica_expect(struct shard *shard, const struct frame *frame) {
     } else if (frame->kind != MESSAGE_PUT || !message_decode_put(frame->body, &put)) {
         return;
     }
-    if (put.partition.value < ring_partition_count(shard->ring)) {
-        storage->expect(storage->self, replica_family(shard, put.partition), put.partition, put.key);
-    }
+    replica_prefetch(shard, put.partition, put.key);
 }

@@ -10,6 +10,11 @@ void replica_on_group(struct shard *shard, const struct source *source, struct v
 /* Takes one decoded write, which is borrowed until this returns. */
 void replica_put(struct shard *shard, const struct source *source, const struct message_put *put);
 void replica_on_read(struct shard *shard, const struct source *source, struct view body);
+void replica_on_compare(struct shard *shard, const struct source *source, struct view body);
+
+/* Lets the store fetch a record into the CPU's cache. A loop over keys calls this REPLICA_PREFETCHED_KEYS ahead. */
+enum { REPLICA_PREFETCHED_KEYS = 4 };
+void replica_prefetch(struct shard *shard, struct partition partition, struct view key);
 /* Tells the store about the key of a message that will probably be handled soon. */
 void replica_expect(struct shard *shard, const struct frame *frame);
 

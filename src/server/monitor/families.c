@@ -85,6 +85,7 @@ static const struct {
     {"gramme_requests_now", NULL, "Requests that this node is coordinating now"},
     {"gramme_requests_turned_away", NULL, "Requests rejected with BUSY"},
     {"gramme_usual_latency_us", NULL, "Typical latency of requests that involve other nodes"},
+    {"gramme_batched_reads", NULL, "Coordinated reads that shared their messages to the replicas with other reads"},
     {"gramme_hedged_reads", NULL, "Reads that asked an extra replica because an answer was late"},
     {"gramme_read_repairs", NULL, "Stale replicas updated by read repair"},
     /* What nobody waits for. */
