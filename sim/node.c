@@ -400,16 +400,20 @@ static struct shard_driver driver_of(struct sim_shard *shard) {
                                  .trace_keys = true};
 }
 
-static void shard_start(struct node *node, struct sim_shard *shard, const struct start *start) {
-    struct cluster *cluster = node->cluster;
-    const struct store_birth *birth = start->birth;
+static void shard_prepare(struct node *node, struct sim_shard *shard) {
     shard->node = node;
     list_init(&shard->dirty_links);
     list_init(&shard->dirty_sessions);
     list_init(&shard->sessions);
-    shard->store = store_new(shard->port, (struct store_options){.buffer_bytes = cluster->options.buffer_bytes,
+    shard->store = store_new(shard->port, (struct store_options){.buffer_bytes = node->cluster->options.buffer_bytes,
                                                                  .hash_seed = SIM_PLACE_SEED,
                                                                  .shard_index = shard->index});
+}
+
+static void shard_start(struct node *node, struct sim_shard *shard, const struct start *start) {
+    struct cluster *cluster = node->cluster;
+    const struct store_birth *birth = start->birth;
+    shard_prepare(node, shard);
     struct shard_options options = {
         .ring = start->ring,
         .log = &start->log,

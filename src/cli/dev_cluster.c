@@ -3,6 +3,7 @@
 #include "cli/command.h"
 #include "cli/ports.h"
 #include "cli/random_id.h"
+#include "server/memory.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -149,6 +150,9 @@ static void write_config(FILE *file, const struct dev_cluster *cluster, const st
         fprintf(file, "unix-socket \"%s\"\n", cluster->nodes[own].unix_socket);
     }
     fprintf(file, "http-port %u\n", cluster->nodes[own].http_port);
+    /* The nodes share one machine or cgroup, and each would otherwise size its cache as if it were alone. */
+    fprintf(file, "object-buffer %llumb\n",
+            (unsigned long long)(memory_of_machine() / 3 / cluster->node_count >> 20) + 1);
     fprintf(file, "empty-folder stop\n");
     fprintf(file, "answers-for cluster\nmoved-port-offset %u\n", (unsigned)DEV_MOVED_PORT_STEP);
     for (uint32_t i = 0; i < cluster->node_count; i++) {

@@ -100,8 +100,8 @@ static char *write_table(struct rocksdb_leaf *leaf, const char *path, const stru
     return error;
 }
 
-/* RocksDB's table writer drops what it has written from the page cache, and its C API cannot turn that off. A compaction
- * will soon read the table anyway. The kernel shortens a request for more than the device's read-ahead. */
+/* RocksDB's table writer drops what it has written from the page cache, and its C API cannot turn that off. A
+ * compaction will soon read the table anyway. The kernel shortens a request for more than the device's read-ahead. */
 static void read_back(const char *path) {
     enum { PIECE_BYTES = 128 * 1024 };
     int file = open(path, O_RDONLY | O_CLOEXEC);

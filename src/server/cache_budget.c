@@ -6,6 +6,7 @@
 enum {
     STEADY_DIVISOR = 32, /* within this part of the limit below the target, the cache neither grows nor shrinks */
     MACHINE_RESERVE_DIVISOR = 8,
+    LARGE_FREE_DIVISOR = 8,
     SHRINK_BYTES_MAX = 16 * 1024 * 1024,
     CACHE_BYTES_MIN = 1024 * 1024,
 };
@@ -52,4 +53,19 @@ void cache_budget_make_room(struct store *store, uint64_t memory_limit, size_t b
         (void)resize(store, room);
         memory_give_back();
     }
+}
+
+/* The allocator keeps freed pages for seconds, and the next large command may need pieces of other sizes. */
+void cache_budget_end_turn(struct allocation_watch *watch, struct store *store, uint64_t memory_limit) {
+    if (watch->allocated == NULL) {
+        memory_thread_counters(&watch->allocated, &watch->freed);
+    }
+    if (*watch->freed - watch->freed_seen > memory_limit / LARGE_FREE_DIVISOR) {
+        memory_give_back();
+    }
+    if (*watch->allocated - watch->allocated_seen > memory_limit / STEADY_DIVISOR) {
+        cache_budget_make_room(store, memory_limit, 0);
+        watch->allocated_seen = *watch->allocated;
+    }
+    watch->freed_seen = *watch->freed;
 }

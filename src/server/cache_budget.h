@@ -19,10 +19,23 @@ struct memory_state {
 size_t cache_budget_max(const struct config *config);
 /* The bytes by which the node's caches may grow, or must shrink if the result is negative. */
 int64_t cache_budget_room(struct memory_state memory);
-/* Gives a shard its part of that room. The cache shrinks only by a few megabytes a call, so that no client waits long.
+/* Gives a shard its part of cache_budget_room(). The cache shrinks only by a few megabytes a call, so that no client
+ * waits long.
  */
 void cache_budget_adjust(struct store *store, int64_t room);
 /* Called within a step that is about to allocate `bytes` more: shrinks the cache at once by as much as is needed. */
 void cache_budget_make_room(struct store *store, uint64_t memory_limit, size_t bytes);
+
+/* What a shard's thread has allocated. All zeros is a valid start. */
+struct allocation_watch {
+    const uint64_t *allocated;
+    const uint64_t *freed;
+    uint64_t allocated_seen;
+    uint64_t freed_seen;
+};
+
+/* Called after every turn. A command can take all free memory between two adjustments, so this makes room whenever the
+ * thread has allocated another few percent of the limit. It costs almost nothing otherwise. */
+void cache_budget_end_turn(struct allocation_watch *watch, struct store *store, uint64_t memory_limit);
 
 #endif

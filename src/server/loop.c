@@ -4,7 +4,6 @@
 #include "server/script_log.h"
 #include "server/acceptor.h"
 #include "server/backup.h"
-#include "server/cache_budget.h"
 #include "server/certificates.h"
 #include "server/config_rewrite.h"
 #include "server/connection.h"
@@ -347,11 +346,25 @@ static void loop_flush(struct loop *loop) {
     }
 }
 
+static void on_housekeeping(uv_timer_t *timer);
+
+/* Most of what an idle node costs is waking up. The shard's tick has the same period as the housekeeping, so the
+ * housekeeping runs with it, and its own timer is only a fallback. */
+static void do_housekeeping_if_near(struct loop *loop) {
+    enum { SLACK_MS = HOUSEKEEPING_MS / 10 };
+    if (loop->phase == NODE_RUNNING && uv_timer_get_due_in(&loop->housekeeping) <= 2 * SLACK_MS) {
+        (void)uv_timer_start(&loop->housekeeping, on_housekeeping, HOUSEKEEPING_MS + SLACK_MS,
+                             HOUSEKEEPING_MS + SLACK_MS);
+        on_housekeeping(&loop->housekeeping);
+    }
+}
+
 static void on_alarm(uv_timer_t *timer) {
     struct loop *loop = timer->data;
     loop->alarm_armed = false;
     loop->has_moment = false; /* that of the sockets' callbacks is before the time the timer waited for */
     shard_tick(loop->shard, loop_step(loop));
+    do_housekeeping_if_near(loop);
 }
 
 static void loop_arm_alarm(struct loop *loop) {
@@ -399,6 +412,7 @@ static void loop_turn(struct loop *loop) {
         (void)loop_drain_store(loop);
         loop_flush_early(loop);
         store_end_turn(loop->store);
+        cache_budget_end_turn(&loop->allocations, loop->store, loop->node->config->memory_limit_bytes);
         /* What was written at once is answered in this turn. */
         loop->has_work |= loop_drain_store(loop);
         loop_send_mail(loop);
@@ -551,7 +565,8 @@ static void on_wake(uv_async_t *async) {
 }
 
 /* What the allocator kept is given back first; values are taken again when there is some room. */
-static void look_at_memory(struct node *node) {
+static void look_at_memory(struct loop *loop) {
+    struct node *node = loop->node;
     uint64_t limit = node->config->memory_limit_bytes;
     if (limit == 0) {
         return;
@@ -563,9 +578,12 @@ static void look_at_memory(struct node *node) {
         memory_give_back();
         resident = memory_resident_bytes();
     }
-    struct memory_state memory = {.limit = limit, .resident = resident};
-    memory_available(&memory.machine_total, &memory.machine_available);
-    atomic_store_explicit(&node->cache_room, cache_budget_room(memory), memory_order_relaxed);
+    loop->memory.limit = limit;
+    loop->memory.resident = resident;
+    if (loop->housekeepings % HOUSEKEEPINGS_PER_TIDY == 0) {
+        memory_available(&loop->memory.machine_total, &loop->memory.machine_available);
+    }
+    atomic_store_explicit(&node->cache_room, cache_budget_room(loop->memory), memory_order_relaxed);
     bool is_short = resident > most;
     if (is_short != was_short) {
         atomic_store_explicit(&node->memory_is_short, is_short, memory_order_relaxed);
@@ -601,7 +619,7 @@ static void look_at_standing(struct loop *loop) {
 static void on_housekeeping(uv_timer_t *timer) {
     struct loop *loop = timer->data;
     if (loop->index == 0) {
-        look_at_memory(loop->node);
+        look_at_memory(loop);
         condition_look(loop);
         log_tick();
     }

@@ -16,6 +16,7 @@
 #include "base/list.h"
 #include "base/pool.h"
 #include "core/shard.h"
+#include "server/cache_budget.h"
 #include "server/condition.h"
 #include "server/log.h"
 #include "server/node.h"
@@ -89,6 +90,8 @@ struct loop {
     enum node_phase phase; /* as far as this loop has come */
     bool is_quiet;
     uint32_t housekeepings;
+    struct allocation_watch allocations;
+    struct memory_state memory; /* only the first loop measures it */
 
     pthread_mutex_t arrivals_mutex;
     struct list arrivals;

@@ -47,6 +47,18 @@ uint64_t memory_allocated_bytes(uint64_t otherwise) {
     return mallctl("stats.allocated", &allocated, &allocated_size, NULL, 0) == 0 ? allocated : otherwise;
 }
 
+static const uint64_t *thread_counter(const char *name) {
+    static const uint64_t zero;
+    uint64_t *counter;
+    size_t size = sizeof(counter);
+    return mallctl != NULL && mallctl(name, &counter, &size, NULL, 0) == 0 ? counter : &zero;
+}
+
+void memory_thread_counters(const uint64_t **ret_allocated, const uint64_t **ret_freed) {
+    *ret_allocated = thread_counter("thread.allocatedp");
+    *ret_freed = thread_counter("thread.deallocatedp");
+}
+
 void memory_give_back(void) {
     if (mallctl != NULL) {
         (void)mallctl("arena.4096.purge", NULL, NULL, NULL, 0); /* 4096: all arenas */

@@ -9,6 +9,8 @@ uint64_t memory_resident_bytes(void);
 /* As the allocator counts, where it tells. */
 uint64_t memory_allocated_bytes(uint64_t otherwise);
 bool memory_is_jemalloc(void);
+/* Counters of the bytes that the calling thread has allocated and freed. They stay 0 without jemalloc. */
+void memory_thread_counters(const uint64_t **ret_allocated, const uint64_t **ret_freed);
 /* Gives back to the system what the allocator keeps for later. */
 void memory_give_back(void);
 /* Of the machine, or of the control group if that has less: where `memory-limit` is not said, three quarters of it. */

@@ -36,7 +36,7 @@ bool node_leaf_was_repaired(const struct node_leaf *leaf);
 struct leaf_port *node_leaf_port(struct node_leaf *leaf, uint32_t shard);
 
 struct node_leaf_usage {
-    uint64_t memory_bytes; /* memtables, block cache, filters and indexes */
+    uint64_t memory_bytes; /* memtables, filters and indexes */
     uint64_t file_bytes;
     uint64_t objects_about; /* records, an estimate */
     uint64_t groups;        /* of batches that were written together */

@@ -35,9 +35,10 @@ enum {
     EXIT_CODE_FAILURE = 1,
     EXIT_CODE_CONFIGURATION = 3,
     OUTLINE_BYTES = 2048,
-    HEADS_SHARE = 16,   /* of the memory for records, one part in so many */
-    SCAN_RECORDS = 256, /* that background work reads at once */
-    START_SAMPLE_BYTES = 2 * 1024 * 1024,
+    HEADS_SHARE = 16,                   /* of the memory for records, one part in so many */
+    HEADS_BYTES_MAX = 32 * 1024 * 1024, /* for each shard: this cache does not shrink under pressure */
+    SCAN_RECORDS = 256,                 /* that background work reads at once */
+    START_SAMPLE_BYTES = 4 * 1024 * 1024,
     PRUNE_PAUSE_MS = 30000,
     PIPELINED_MOST = 256, /* commands of one session under way; the rest of its input waits */
     DRAIN_LEAST_MS = 2000,
@@ -337,7 +338,8 @@ static void set_sizes(struct shard_options *options, const struct stage *stage) 
     options->tree_limits = tree_limits(stage->config);
     options->tree_step_bytes = 256 * 1024;
     options->long_write_elements = getenv("GRAMME_TINY_TREE_NODES") != NULL ? 32 : 4096;
-    options->heads_bytes = shard_record_bytes(stage) / HEADS_SHARE;
+    size_t heads_bytes = shard_record_bytes(stage) / HEADS_SHARE;
+    options->heads_bytes = heads_bytes < HEADS_BYTES_MAX ? heads_bytes : HEADS_BYTES_MAX;
     options->scan_records = SCAN_RECORDS;
     options->start_sample_bytes = START_SAMPLE_BYTES / stage->node.shard_count;
     options->budget = budget_for(stage->config->memory_limit_bytes, stage->node.shard_count);

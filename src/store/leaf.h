@@ -106,7 +106,7 @@ struct leaf_port_operations {
                                   uint32_t records_most, size_t bytes_most, uint64_t token);
     /* See shared/storage.h. NULL: there is nothing to gain. */
     void (*expect)(struct leaf_port *port, enum leaf_family family, struct partition partition, uint64_t hash);
-    /* Appends the summary log (store/summary_log.h) as it was when the leaf was opened. Only one call need return it.
+    /* Appends the summary log (store/summary_log.h) as it was when the engine was opened. Only one call need return it.
      */
     void (*take_summary_log)(struct leaf_port *port, struct buffer *log);
     /* Durably marks the store as format 2, which releases before 0.3.0 refuse to open. It blocks the first time. False

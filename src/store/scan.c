@@ -115,11 +115,13 @@ static void take_entry(struct scans *scans, const struct leaf_entry *entry, bool
     if (buffered != NULL && buffered->state == OBJECT_ABSENT) {
         return;
     }
+    struct view cached;
     bool is_whole = !is_sealed || seal_open(entry->value, record.hash, &record.record);
     if (buffered != NULL && buffered->state == OBJECT_FOUND) {
         record.record = blob_view(&buffered->record);
         record.is_bad_on_disk = !is_whole;
-    } else if (is_sealed && record_cache_peek(scans->cache, &name, &record.record)) {
+    } else if (is_sealed && record_cache_peek(scans->cache, &name, &cached) && cached.size > 0) {
+        record.record = cached;
         record.is_bad_on_disk = !is_whole;
     } else if (!is_whole) {
         record.status = STORAGE_DAMAGED;

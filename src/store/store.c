@@ -16,7 +16,7 @@ struct store {
     struct leaf_port *port;
     struct store_options options;
     struct object_buffer objects;
-    struct record_cache cache;
+    struct record_cache cache; /* an empty record there means that a reader thread has found the key absent */
     struct group_commit group;
     struct scans scans;
     struct buffer summary_entries; /* of this turn */
@@ -115,7 +115,7 @@ static enum storage_status read_missing(struct store *store, const struct record
     if (store->port->is_near && (status == LEAF_ABSENT || seal_take_off(value, ret_record))) {
         return status == LEAF_ABSENT ? STORAGE_ABSENT : STORAGE_FOUND;
     }
-    if (status == LEAF_DONE && seal_open(value, name->hash, ret_record)) {
+    if (status == LEAF_DONE && seal_open(value, name->hash, ret_record) && ret_record->size > 0) {
         *ret_record = record_cache_put(&store->cache, name, *ret_record);
         return STORAGE_FOUND;
     }
@@ -137,7 +137,10 @@ static enum storage_status read_record(void *self, enum storage_family of, struc
         return read_missing(store, &name, ret_record);
     }
     store->hits++;
-    return entry == NULL ? STORAGE_FOUND : answer(entry, ret_record);
+    if (entry == NULL) {
+        return ret_record->size > 0 ? STORAGE_FOUND : STORAGE_ABSENT;
+    }
+    return answer(entry, ret_record);
 }
 
 static void expect(void *self, enum storage_family family, struct partition partition, struct view key) {
@@ -193,7 +196,7 @@ static enum storage_status write_record(void *self, enum storage_family of, stru
                                    SEAL_BYTES + record.size, durability);
     seal_write(to, record, entry->node.hash);
     object_buffer_write(&store->objects, entry, record, store->group.number);
-    if (record.size <= WRITE_THROUGH_BYTES_MAX) {
+    if (record.size > 0 && record.size <= WRITE_THROUGH_BYTES_MAX) {
         (void)record_cache_put(&store->cache, &name, blob_view(&entry->record));
     } else {
         record_cache_remove(&store->cache, &name);
@@ -595,6 +598,13 @@ static void settle(struct store *store, uint64_t batch) {
     }
 }
 
+/* A command keeps its own copies of the tree nodes that it has waited for, up to half of the memory limit. */
+static bool is_worth_caching(const struct store *store, struct partition partition, const struct object_entry *entry) {
+    size_t size = blob_view(&entry->record).size;
+    return (size > 0 || entry->state == OBJECT_ABSENT) && size < store->cache.budget_bytes &&
+           (size <= WRITE_THROUGH_BYTES_MAX || !storage_holds_nodes(partition));
+}
+
 static bool take_read(struct store *store, const struct leaf_completion *completion, struct store_event *ret_event) {
     struct partition partition;
     uint64_t hash;
@@ -607,7 +617,7 @@ static bool take_read(struct store *store, const struct leaf_completion *complet
     object_buffer_read_over(&store->objects, entry);
     if (entry->state == OBJECT_READING) {
         resolve(store, entry, completion->status, completion->value);
-        if (entry->state == OBJECT_FOUND && blob_view(&entry->record).size < store->cache.budget_bytes) {
+        if (is_worth_caching(store, partition, entry)) {
             (void)record_cache_put(&store->cache, &name, blob_view(&entry->record));
         }
     }

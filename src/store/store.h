@@ -1,4 +1,4 @@
-/* A shard's store: the object buffer (Dynamo, section 6.1) with a byte budget, and group commit, above a leaf port. All
+/* A shard's store: a record cache (the object buffer of Dynamo, section 6.1) and group commit, above a leaf port. All
  * writes of a turn go down as one batch at store_end_turn(); acknowledgements leave when their batch is as durable as
  * the keyspace asks. Every record rests with an XXH3-64 checksum that is verified when it comes up from the leaf.
  *

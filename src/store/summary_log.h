@@ -6,7 +6,7 @@
  * The log need not be reliable. Each note also has the sum of the checksums of all notes that its shard has written in
  * this incarnation, and a shard's last note is an ordinary record, exactly as durable as the data. A start adds up
  * these sums and the id of the last incarnation, and uses the log only if replaying it gives the same total. So a log
- * that has lost or repeated a note is discarded, and so is one that an older release has not kept up. */
+ * that has lost or repeated a note is discarded, and so is one that an older release has not maintained. */
 #ifndef GRAMME_STORE_SUMMARY_LOG_H
 #define GRAMME_STORE_SUMMARY_LOG_H
 

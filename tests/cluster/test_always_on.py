@@ -141,7 +141,7 @@ def has_met_and_read_all(node):
     return met == owned and doubt == 0 and unread == 0
 
 
-def test_a_node_that_was_stopped_cleanly_keeps_its_trees_and_one_that_was_killed_has_none():
+def test_a_node_keeps_its_trees_when_it_is_stopped_or_killed():
     with Cluster(3, settings={"exchange-period-ms": 2000}) as cluster:
         first, second, third = cluster.nodes
         set_all(first, "before")
@@ -155,9 +155,9 @@ def test_a_node_that_was_stopped_cleanly_keeps_its_trees_and_one_that_was_killed
         assert cluster_info(third, "gramme_trees_built") == 0 and cluster_info(third, "gramme_trees_diverged") == 0
         third.kill()
         seen = start_and_see(third)
-        assert seen["gramme_trees_kept"] == 0 and seen["gramme_trees_unread"] == 0, seen
-        eventually(lambda: has_met_and_read_all(third), 60, "its trees are built, and it met the owners")
-        assert cluster_info(third, "gramme_trees_built") == seen["gramme_partitions_owned"]
+        assert seen["gramme_trees_kept"] == seen["gramme_partitions_owned"], seen
+        eventually(lambda: has_met_and_read_all(third), 60, "its trees are checked, and it met the owners")
+        assert cluster_info(third, "gramme_trees_built") == cluster_info(third, "gramme_trees_diverged") == 0
         assert third.stop() == 0 and third.log_text().count("clean=yes") == 3  # stopped twice, and once started so
         cluster.write_config(third, {"shards": 2})
         seen = start_and_see(third)  # of both of its shards

@@ -72,7 +72,9 @@ def one_key_changed_and_one_removed(count):
         began = time.monotonic()
         eventually(nodes[2].is_ready, 60, "the node is ready")
         ready = time.monotonic() - began
-        eventually(lambda: info(nodes[2], "gramme_trees_unread") == [0], 120, "all of its partitions were read")
+        nodes[2].explain([key(changed)])  # a read that finds damage makes the node check all of its data
+        eventually(lambda: info(nodes[2], "gramme_trees_scrubbed")[0] > 1000 and
+                   info(nodes[2], "gramme_trees_unread") == [0], 120, "all of its partitions were read")
         read = time.monotonic() - began
         eventually(lambda: met_all(nodes[2]), 120, "it met the other owners of every partition")
         mended = time.monotonic() - began

@@ -165,9 +165,18 @@ def test_a_collection_on_disk_with_large_elements_is_not_loaded_whole():
         for number in range(300):
             client.command("HSET", "hash", number, b"x" * MIB)
         # One command may take half of the limit, on top of what the writes still hold.
-        eventually(lambda: status_mib_of(node, "VmRSS") < LIMIT_MIB // 2 - 10, 60, "the memtables are flushed")
+        eventually(lambda: int(node.info()["gramme_storage_memory_bytes"]) < 30 * MIB, 60, "the memtables are flushed")
         expect_refusal(client, "needs more memory", ["HKEYS", "hash"])
         assert len(client.command("HSCAN", "hash", 0)[1]) > 0
+
+
+def test_the_cache_takes_the_free_memory_and_gives_it_up_for_a_command():
+    with bounded_node(storage="rocksdb", durability="none", shards=1) as (node, client):
+        fill(client, "ZADD", "scores", 440000, lambda number: [number, number])
+        for start in range(0, 30000, 100):
+            pipeline(client, [["SET", number, b"x" * 10000] for number in range(start, start + 100)])
+        assert int(node.info()["gramme_storage_buffer_bytes"]) > LIMIT_MIB * MIB // 4
+        expect_refusal(client, "needs more memory", ["ZRANGE", "scores", 0, -1])
 
 
 def test_many_clients_that_do_not_read():

@@ -6,6 +6,7 @@
 #include "replica/trees.h"
 #include "ring/database.h"
 #include "shared/hash_tree.h"
+#include "shared/cleanup.h"
 #include "shared/shard_state.h"
 #include "shared/token.h"
 #include "version/shown.h"
@@ -221,7 +222,8 @@ static bool tell_by_tree(struct shard *shard, struct listing_request *request, s
         return false;
     }
     uint64_t keys;
-    if (request->question == LISTING_COUNT && !floor_is_mixed(&shard->floor) &&
+    bool may_have_flushed = floor_is_mixed(&shard->floor) && cleanup_is_pending(shard, partition);
+    if (request->question == LISTING_COUNT && !may_have_flushed &&
         trees_count_keys(shard, partition, request->database, &keys)) {
         add_count(shard, request, partition, keys, trees_expired_keys(shard, partition, request->database).keys);
         return true;

@@ -66,19 +66,22 @@ static void note_finished_cleanups(struct shard *shard) {
     uint32_t partitions = ring_partition_count(shard->ring);
     struct map_cursor cursor = {0};
     struct map_node *node;
-    if (floor_is_mixed(&shard->floor) || !list_empty(&shard->tree_nodes->staged)) {
+    if (floor_is_mixed(&shard->floor)) {
         return;
     }
     bool *is_busy = ARENA_ARRAY(&shard->scratch, bool, partitions);
     memcpy(is_busy, shard->tree_nodes->has_orphans, partitions * sizeof(bool));
     is_busy[shard->node_sweep->partition.value] |= shard->node_sweep->state != SWEEP_IDLE;
+    is_busy[trees->building] |= trees->is_building;
+    staging_mark_partitions(shard, is_busy);
     while ((node = map_each(&shard->collection_work->items, &cursor)) != NULL) {
         is_busy[CONTAINER_OF(node, struct work_item, node)->partition.value] = true;
     }
     for (uint32_t index = 0; index < partitions; index++) {
         struct partition partition = {(uint16_t)index};
         bool is_unread = trees->of[index] != NULL && trees->states[index] != TREE_BUILT;
-        if (!is_busy[index] && !shard->collection_work->has_failed[index] && !is_unread && replica_role(shard, partition) != ROLE_NONE) {
+        if (!is_busy[index] && !shard->collection_work->is_unfinished[index] && !is_unread &&
+            replica_role(shard, partition) != ROLE_NONE) {
             cleanup_note_done(shard, partition);
         }
     }

@@ -554,6 +554,7 @@ void reaper_on_scanned(struct shard *shard, enum storage_status status, const st
     struct reaper *reaper = shard->reaper;
     struct partition partition = shard->due->passes[DUE_REAPER].partition;
     uint32_t keys = reaper->keys;
+    size_t bytes = 0;
     reaper->is_scanning = false;
     if (status == STORAGE_ERROR) {
         reaper->is_midway = false;
@@ -562,18 +563,19 @@ void reaper_on_scanned(struct shard *shard, enum storage_status status, const st
     }
     reaper->unconverted_root = 0;
     for (uint32_t index = 0; index < count; index++) {
+        bytes += records[index].key.size + records[index].record.size;
         take_record(shard, partition, &records[index]);
     }
     for (uint32_t aim = 0; aim < PROOF_AIMS; aim++) {
         begin_proof(shard, partition, (enum proof_aim)aim);
     }
     reaper->next_hash = next_hash;
-    if (is_end &&
-        !due_next_range(shard, hash_tree_segment(reaper->last_hash) + 1, &reaper->next_hash, &reaper->last_hash)) {
-        reaper->is_midway = false;
+    reaper->is_midway = !is_end || due_next_range(shard, hash_tree_segment(reaper->last_hash) + 1, &reaper->next_hash,
+                                                  &reaper->last_hash);
+    due_advance_pass(shard, reaper->next_hash, bytes);
+    if (!reaper->is_midway) {
         due_end_pass(shard, DUE_REAPER);
     }
-    due_advance_pass(shard, reaper->next_hash);
     rest(shard, reaper->keys > keys ? REAPER_REST_MS : REAPER_IDLE_REST_MS);
 }
 
@@ -638,6 +640,7 @@ void reaper_beat(struct shard *shard) {
         wanted = number > shard->label->passed && number > wanted ? number : wanted;
     }
     fence_want(shard, wanted, time);
+    due_tick(shard);
     if (!reaper->is_scanning && !timer_is_scheduled(&reaper->rest.timer)) {
         step(shard);
     }

@@ -62,6 +62,7 @@ static size_t run(struct shard *shard, struct work_item *item) {
     struct orset *set = NULL;
     struct copy copy;
     if (item->kind == WORK_WRITE) {
+        shard->collection_work->is_unfinished[item->partition.value] = true;
         shard->up.write_upkeep(shard, item->partition, key);
         collection_work_end(shard, item);
         return shard->options.tree_step_bytes;
@@ -78,7 +79,7 @@ static size_t run(struct shard *shard, struct work_item *item) {
     } else if (status == STORAGE_PENDING) {
         replica_park(shard, PARKED_WORK, key, item->kind);
     } else {
-        shard->collection_work->has_failed[item->partition.value] |= status == STORAGE_ERROR;
+        shard->collection_work->is_unfinished[item->partition.value] |= status == STORAGE_ERROR;
         collection_work_end(shard, item);
     }
     return set != NULL ? forest_loaded_bytes(set->forest) + set->work_bytes : 0;

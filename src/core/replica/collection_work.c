@@ -9,8 +9,8 @@ enum { QUEUE_FULL = 4096, REST_US = 2000 };
 
 void collection_work_init(struct shard *shard) {
     struct collection_work *work = shard->collection_work;
-    work->has_failed = ARENA_ARRAY(&shard->permanent, bool, ring_partition_count(shard->ring));
-    memset(work->has_failed, 0, ring_partition_count(shard->ring) * sizeof(bool));
+    work->is_unfinished = ARENA_ARRAY(&shard->permanent, bool, ring_partition_count(shard->ring));
+    memset(work->is_unfinished, 0, ring_partition_count(shard->ring) * sizeof(bool));
     map_init(&work->items, 0);
     list_init(&work->wakes);
     list_init(&work->queue);

@@ -33,8 +33,8 @@ struct work_item {
 struct collection_work {
     struct map items; /* struct work_item by hash of key */
     struct list wakes;
-    struct list queue; /* the other kinds, except those that wait for the disk */
-    bool *has_failed; /* by partition: some work has ended in an error, so the next start looks for it again */
+    struct list queue;   /* the other kinds, except those that wait for the disk */
+    bool *is_unfinished; /* by partition: some work has left the queue, and may not have succeeded */
     struct pool pool;
     struct alarm alarm;
 };

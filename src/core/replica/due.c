@@ -9,12 +9,15 @@
 
 enum {
     RUN_TAGS = 1 << 16,
-    DUE_UNSEEN = 1, /* as any of the due times: the segment must be read to find out what it holds */
-    /* The pause between two counts of a partition grows with the records that the first one read, so that counting
-     * takes a few percent of a core at most. */
+    DUE_UNSEEN = 1, /* a due time that means: read the segment to find out what it holds */
+    /* The pause between two counts of a partition grows with the bytes that the first one read, so that more expiries
+     * share each scan. */
     COUNT_PAUSE_MS = 1000,
-    COUNT_PAUSE_MS_PER_RECORD = 4,
+    COUNT_BYTES_PER_PAUSE_MS = 32,
 };
+
+/* The due time of data that cannot be converted while a member runs release 0.2.0. */
+#define DUE_AFTER_UPGRADE UINT64_MAX
 
 static uint64_t sooner_ms(uint64_t a, uint64_t b) {
     return a == 0 || (b != 0 && b < a) ? b : a;
@@ -109,13 +112,17 @@ static struct due_time time_for(struct shard *shard, struct view key, const stru
     uint64_t at_ms = reapable_ms(object);
     uint64_t wall_ms = shard_wall(shard).ms;
     bool is_old_format = due_needs_conversion(object) || page_is(key);
+    bool awaits_upgrade = is_old_format && !collections_use_trees(shard);
+    shard->due->awaits_upgrade = shard->due->awaits_upgrade || awaits_upgrade;
     time.expiry_ms = expires_at_ms > counted_ms ? expires_at_ms : 0;
-    if (at_ms == 1 || (is_old_format && collections_use_trees(shard))) {
+    if (at_ms == 1 || (is_old_format && !awaits_upgrade)) {
         time.at_ms = now_ms(shard) + DUE_TOMBSTONES_MS;
-    } else if (is_old_format || has_prunable(shard, object, prunable_min)) {
+    } else if (has_prunable(shard, object, prunable_min)) {
         time.at_ms = now_ms(shard) + shard->options.prune_pause_ms;
     } else if (time.expiry_ms == 0 && (at_ms != 0 || expires_at_ms != 0)) {
         time.at_ms = now_ms(shard) + (at_ms > wall_ms + DUE_EXPIRED_MS ? at_ms - wall_ms : DUE_EXPIRED_MS);
+    } else if (awaits_upgrade) {
+        time.at_ms = DUE_AFTER_UPGRADE;
     }
     return time;
 }
@@ -219,21 +226,10 @@ void due_init(struct shard *shard) {
     due_runs_changed(shard);
 }
 
-/* A member that has not been met has run 0. Nothing is pruned until all members are reachable. */
+/* The incarnation of a member that has not connected yet is 0. Nothing is pruned until all members are reachable. */
 static void add_run(struct due *due, uint64_t run) {
     uint16_t tag = lanes_run_tag(run);
     due->runs[tag / 64] |= run == 0 ? 0 : UINT64_C(1) << (tag % 64);
-}
-
-/* A conversion or a prune may have waited for just this restart. */
-static void end_pauses(struct shard *shard, struct partition partition) {
-    const struct due_partition *state = &shard->due->partitions[partition.value];
-    for (uint32_t segment = 0; state->earliest.at_ms != 0 && segment < HASH_TREE_SEGMENTS; segment++) {
-        uint64_t at_ms = state->segments[segment].at_ms;
-        if (at_ms != 0 && at_ms <= now_ms(shard) + shard->options.prune_pause_ms) {
-            (void)make_due(shard->due, partition, segment, (struct due_time){.at_ms = now_ms(shard)});
-        }
-    }
 }
 
 void due_runs_changed(struct shard *shard) {
@@ -249,8 +245,20 @@ void due_runs_changed(struct shard *shard) {
         if (is_first_replica(shard, partition) != due->partitions[index].is_first) {
             due_look_again(shard, partition);
         }
-        end_pauses(shard, partition);
     }
+}
+
+void due_tick(struct shard *shard) {
+    struct due *due = shard->due;
+    bool has_upgraded = due->awaits_upgrade && collections_use_trees(shard);
+    bool was_set_back = due->counted_ms_max > shard_wall(shard).ms + DUE_MARGIN_MS;
+    for (uint32_t index = 0; (has_upgraded || was_set_back) && index < ring_partition_count(shard->ring); index++) {
+        if (due->partitions[index].is_first) {
+            due_look_again(shard, (struct partition){(uint16_t)index});
+        }
+    }
+    due->awaits_upgrade = due->awaits_upgrade && !has_upgraded;
+    due->counted_ms_max = was_set_back ? 0 : due->counted_ms_max;
 }
 
 /* ---- writes ---- */
@@ -367,7 +375,6 @@ void due_found(struct shard *shard, enum due_reader reader, uint64_t place, stru
         count_expired(state, key, if_expired(life, state->counted_ms), if_expired(life, pass->counting_ms));
     }
     pass->cursor = place + 1;
-    pass->records++;
     struct due_time time = time_for(shard, key, object, counted_ms_at(shard->due, pass->partition, place), 1);
     time.at_ms = sooner_ms(time.at_ms, reader == DUE_TREES ? part_due_ms(shard, object) : 0);
     bring_forward(&pass->found[hash_tree_segment(place)], time);
@@ -378,8 +385,9 @@ void due_found_part(struct shard *shard, uint64_t place, const struct object *ob
                   (struct due_time){.at_ms = part_due_ms(shard, object)});
 }
 
-void due_advance_pass(struct shard *shard, uint64_t place) {
+void due_advance_pass(struct shard *shard, uint64_t place, size_t bytes) {
     shard->due->passes[DUE_REAPER].cursor = place;
+    shard->due->passes[DUE_REAPER].bytes += bytes;
 }
 
 /* Returns whether the segment must be saved. A pass that purges nothing must not postpone a purge. */
@@ -401,7 +409,11 @@ void due_end_pass(struct shard *shard, enum due_reader reader) {
     }
     if (pass->counting_ms != 0) {
         state->counted_ms = pass->counting_ms;
-        state->next_count_ms = now_ms(shard) + COUNT_PAUSE_MS + pass->records * COUNT_PAUSE_MS_PER_RECORD;
+        state->next_count_ms =
+            now_ms(shard) + sooner_ms(COUNT_PAUSE_MS + pass->bytes / COUNT_BYTES_PER_PAUSE_MS, DUE_EXPIRED_MS);
+        if (state->counted_ms > shard->due->counted_ms_max) {
+            shard->due->counted_ms_max = state->counted_ms;
+        }
         pass->counting_ms = 0;
     }
     state->earliest = (struct due_time){0};
@@ -419,7 +431,7 @@ void due_end_pass(struct shard *shard, enum due_reader reader) {
     }
 }
 
-/* ---- figures ---- */
+/* ---- metrics ---- */
 
 /* If the clock has been set back, some of the counted keys may be alive again. */
 struct key_count due_expired_keys(const struct shard *shard, struct partition partition, uint8_t database) {

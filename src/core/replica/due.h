@@ -20,7 +20,7 @@ enum {
     DUE_TOMBSTONES_MS = 5000,  /* from a deletion to the pass that purges it */
     DUE_EXPIRED_MS = 60000,    /* the least time between two purges of a segment's expired values */
     DUE_MARGIN_MS = 2 * 60000, /* from an expiry to its purge: twice the clock error that a coordinator may have */
-    /* A write makes its segment due if the key has so many version entries to prune. Fewer are left to the scrub, or
+    /* A write makes its segment due if the key has this many version entries to prune. Fewer are left to the scrub, or
      * every overwrite after a restart would cost a purge. */
     DUE_PRUNABLE_ENTRIES = 4,
 };
@@ -36,7 +36,7 @@ struct due_time {
 };
 
 struct due_partition {
-    bool is_first;             /* this shard is the first replica; otherwise nothing else here is kept up */
+    bool is_first;             /* this shard is the first replica; otherwise nothing else here is maintained */
     struct due_time earliest;  /* of all its segments */
     struct due_time *segments; /* NULL until this shard has been the first replica */
     struct key_count *expired; /* by database; allocated with `segments` */
@@ -52,14 +52,16 @@ struct due_pass {
     bool purges;
     uint64_t counting_ms; /* the new `counted_ms`, valid below `cursor` and in skipped segments; 0: it does not count */
     uint64_t cursor;
-    uint64_t records;
+    uint64_t bytes; /* that it has read */
 };
 
 struct due {
     struct due_partition *partitions;
     struct due_pass passes[DUE_READERS];
-    uint64_t *runs;   /* a bit for the tag of each member's current incarnation */
-    uint64_t expired; /* INFO's expired_keys */
+    uint64_t *runs;          /* a bit for the tag of each member's current incarnation */
+    uint64_t expired;        /* INFO's expired_keys */
+    uint64_t counted_ms_max; /* of all partitions */
+    bool awaits_upgrade;     /* some data cannot be converted yet */
 };
 
 /* `live_runs` has one bit for the run tag of each running process. A process that has ended can share its tag with a
@@ -70,6 +72,8 @@ static inline bool actor_has_ended(const uint64_t *live_runs, uint64_t actor) {
 }
 
 void due_init(struct shard *shard);
+/* Makes everything due when the last member has been upgraded, or when the wall clock has been set far back. */
+void due_tick(struct shard *shard);
 /* The ring has changed, or a member has restarted. */
 void due_runs_changed(struct shard *shard);
 /* The partition's data is not what was written, or a pass has failed, so all of it must be read again. */
@@ -79,11 +83,11 @@ void due_look_again(struct shard *shard, struct partition partition);
 
 void due_stored(struct shard *shard, struct partition partition, uint64_t place, struct view key,
                 const struct object *object);
-/* Keeps up the count of expired keys. Every change of a record must be reported. */
+/* Maintains the count of expired keys. Every change of a record must be reported. */
 void due_changed(struct shard *shard, struct partition partition, uint64_t place, struct view key,
                  const struct tree_change *change);
 /* Counts an expired key for INFO when it is purged or overwritten. Only the key's coordinator counts it, so that the
- * figures of all nodes add up. */
+ * counts of all nodes add up. */
 void due_replaced(struct shard *shard, struct partition partition, struct key_life was, struct key_life is);
 
 /* ---- passes ---- */
@@ -101,10 +105,10 @@ void due_found(struct shard *shard, enum due_reader reader, uint64_t place, stru
                const struct object *object);
 /* The object's collection part may have something to forget; only the reaper finds out whether it has. */
 bool due_part_may_forget(const struct object *object);
-/* The reaper has found that it has, so the segment stays due until that is done. */
+/* The reaper has found something to forget in the part, so the segment stays due until that is done. */
 void due_found_part(struct shard *shard, uint64_t place, const struct object *object);
-/* The reaper's pass will read nothing more below this place. */
-void due_advance_pass(struct shard *shard, uint64_t place);
+/* The reaper's pass has read `bytes` more, and will read nothing else below this place. */
+void due_advance_pass(struct shard *shard, uint64_t place, size_t bytes);
 void due_end_pass(struct shard *shard, enum due_reader reader);
 
 /* ---- objects ---- */
@@ -116,7 +120,7 @@ uint32_t due_next_prunable(const struct shard *shard, const struct object *objec
 /* Whether the object has a format of release 0.2.0 that needs upgrade/conversion.h. */
 bool due_needs_conversion(const struct object *object);
 
-/* ---- figures ---- */
+/* ---- metrics ---- */
 
 /* The stored keys that are known to have expired. Only the first replica knows of any. */
 struct key_count due_expired_keys(const struct shard *shard, struct partition partition, uint8_t database);

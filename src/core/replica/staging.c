@@ -85,6 +85,12 @@ void staging_beat(struct shard *shard) {
     }
 }
 
+void staging_mark_partitions(const struct shard *shard, bool *has_staged) {
+    for (struct staged_tree *tree = next_tree(shard, NULL); tree != NULL; tree = next_tree(shard, tree)) {
+        has_staged[tree->partition.value] = true;
+    }
+}
+
 void staging_on_stored(struct shard *shard, uint64_t generation) {
     for (struct staged_tree *tree = next_tree(shard, NULL); tree != NULL; tree = next_tree(shard, tree)) {
         if (tree->generation == generation) {

@@ -36,5 +36,7 @@ enum storage_status staging_install(struct collection_access *access, uint64_t i
 void staging_on_stored(struct shard *shard, uint64_t generation);
 /* Appends the generation of each staged tree, as a uint64_t. */
 void staging_list_generations(const struct shard *shard, struct buffer *generations);
+/* Sets the entry of each partition that has a staged tree. */
+void staging_mark_partitions(const struct shard *shard, bool *has_staged);
 
 #endif

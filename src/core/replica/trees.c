@@ -20,7 +20,7 @@ static void set_state(struct trees *trees, uint32_t partition, enum tree_state s
     trees->has_root[partition] = false;
 }
 
-/* A tree that this shard will not keep up must not reach a later start. */
+/* A tree that this shard will not maintain must not reach a later start. */
 static void take_kept(struct shard *shard, struct partition partition) {
     struct trees *trees = shard->trees;
     const struct summary *summary = summaries_find(shard->options.summaries, partition);
@@ -83,8 +83,11 @@ void trees_init(struct shard *shard) {
         }
         take_kept(shard, (struct partition){(uint16_t)index});
     }
-    /* Nodes that start together do not scan the same partitions at the same time. */
     trees->building = (uint32_t)rng_below(&shard->rng, partitions);
+    /* The scrub follows the wall clock, so a restart does not set it back. Each node has its own offset. */
+    struct node_id self = ring_member(shard->ring, shard->self)->id;
+    uint64_t steps = shard_wall(shard).ms / (shard->options.scrub_period_ms / partitions + 1);
+    trees->scrubbing = (uint32_t)((steps + hash64(view_of(&self, sizeof(self)), 0)) % partitions);
 }
 
 uint64_t trees_place(const struct shard *shard, struct view key) {
@@ -181,16 +184,24 @@ void trees_doubt(struct shard *shard, struct partition partition) {
 
 /* ---- building and scrubbing ---- */
 
-static void trust_kept_after_sample(struct shard *shard) {
+static void trust_kept(struct shard *shard) {
     struct trees *trees = shard->trees;
-    bool is_sample_good = trees->scanned_bytes >= shard->options.start_sample_bytes && trees->divergences == 0 &&
-                          shard->replica->damaged == 0;
-    for (uint32_t index = 0; is_sample_good && trees->count[TREE_KEPT] > 0 && index < ring_partition_count(shard->ring);
-         index++) {
+    for (uint32_t index = 0; trees->count[TREE_KEPT] > 0 && index < ring_partition_count(shard->ring); index++) {
         if (trees->states[index] == TREE_KEPT && !cleanup_is_pending(shard, (struct partition){(uint16_t)index})) {
             set_state(trees, index, TREE_BUILT);
+            trees->has_trusted = true;
         }
     }
+}
+
+static void withdraw_trust(struct shard *shard) {
+    struct trees *trees = shard->trees;
+    for (uint32_t index = 0; trees->has_trusted && index < ring_partition_count(shard->ring); index++) {
+        if (trees->states[index] == TREE_BUILT) {
+            set_state(trees, index, TREE_KEPT);
+        }
+    }
+    trees->has_trusted = false;
 }
 
 /* The next partition that is to be scanned, from the one behind the last: those in doubt first, then those that nobody
@@ -198,20 +209,27 @@ static void trust_kept_after_sample(struct shard *shard) {
 static bool choose_partition(struct shard *shard) {
     struct trees *trees = shard->trees;
     uint32_t partitions = ring_partition_count(shard->ring);
-    trust_kept_after_sample(shard);
+    if (trees->divergences > 0 || shard->replica->damaged > 0) {
+        withdraw_trust(shard);
+    } else if (trees->sampled_bytes >= shard->options.start_sample_bytes) {
+        trust_kept(shard);
+    }
     enum tree_state wanted = trees->count[TREE_IN_DOUBT] > 0 ? TREE_IN_DOUBT
                              : trees->count[TREE_KEPT] > 0   ? TREE_KEPT
                                                              : TREE_BUILT;
     if (trees->owned == 0 || (wanted == TREE_BUILT && shard_now(shard).ns < trees->scrub_due.ns)) {
         return false;
     }
+    trees->building = wanted == TREE_BUILT ? trees->scrubbing : trees->building;
     do {
         trees->building = (trees->building + 1) % partitions;
     } while (trees->of[trees->building] == NULL || trees->states[trees->building] != wanted);
+    trees->scrubbing = wanted == TREE_BUILT ? trees->building : trees->scrubbing;
     trees->scrub_due = instant_after_ms(shard_now(shard), shard->options.scrub_period_ms / trees->owned);
     memset(&trees->next, 0, sizeof(trees->next));
     trees->cursor = 0;
     trees->is_building = true;
+    shard->collection_work->is_unfinished[trees->building] = false; /* this scan queues that work again */
     due_begin_pass(shard, DUE_TREES, (struct partition){(uint16_t)trees->building});
     return true;
 }
@@ -313,6 +331,7 @@ void trees_on_scanned(struct shard *shard, enum storage_status status, const str
     struct trees *trees = shard->trees;
     trees->is_scanning = false;
     if (status == STORAGE_ERROR) {
+        shard->collection_work->is_unfinished[trees->building] = true;
         trees->is_building = false; /* begins anew; a store that has failed says so itself */
         return;
     }
@@ -322,7 +341,9 @@ void trees_on_scanned(struct shard *shard, enum storage_status status, const str
     }
     for (uint32_t index = 0; index < count; index++) {
         take_record(shard, &records[index]);
-        trees->scanned_bytes += records[index].key.size + records[index].record.size;
+        if (trees->states[trees->building] == TREE_KEPT) {
+            trees->sampled_bytes += records[index].key.size + records[index].record.size;
+        }
     }
     trees->cursor = next_hash;
     trees->scans_left += count == 0 ? 1 : 0; /* it cost nothing */

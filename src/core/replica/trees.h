@@ -6,13 +6,12 @@
  *
  * Each write updates a BUILT or KEPT tree, and only those take part in anti-entropy. A KEPT tree is from the previous
  * incarnation (shared/summary.h), and is exact unless the disk has changed by itself. A start checks a sample of these
- * trees, and all of them if the sample shows any damage. It leaves the rest to the scrub, except for partitions with
- * unfinished cleanup (shared/cleanup.h).
+ * trees, and those with unfinished cleanup (shared/cleanup.h). It leaves the rest to the scrub, but checks them all as
+ * soon as anything finds damage.
  *
- * One partition is scanned at a time, some records a heartbeat, into a tree of its own; a write whose place lies behind
- * the scan's cursor goes into that one too, and a scan shows what is there when it is told, so the new tree is exact. A
- * scrub that finds another tree than the one kept up, or damaged records, has found that the data changed behind our
- * backs: the replica counts as uninformed (replica.h), and exchange mends the rest. */
+ * The shard scans one partition at a time into a new tree, a few records in each tick. A write behind the scan's cursor
+ * also updates the new tree, so that tree is exact. If it differs from the live tree, or if a record is damaged, the
+ * replica is catching up (replica.h) until anti-entropy has repaired it. */
 #ifndef GRAMME_CORE_REPLICA_TREES_H
 #define GRAMME_CORE_REPLICA_TREES_H
 
@@ -41,11 +40,13 @@ struct trees {
     uint32_t count[TREE_STATES]; /* of those owned */
     uint32_t turns;              /* how often one became known, or unknown */
     uint32_t kept;               /* taken from the previous incarnation */
-    uint64_t scanned_bytes;      /* since the start */
+    uint64_t sampled_bytes;      /* of records that were checked against KEPT trees */
+    bool has_trusted;            /* some KEPT trees became BUILT without a scan */
     struct hash_tree next;       /* the tree that is being built */
     bool is_building;            /* of `building`, up to `cursor` */
     bool is_scanning;            /* storage owes an answer */
     uint32_t building;           /* partition */
+    uint32_t scrubbing;          /* the partition that the scrub has reached */
     uint64_t cursor;             /* places below it are in `next` */
     uint32_t scans_left;         /* in this heartbeat */
     struct instant scrub_due;    /* of the next partition */

@@ -69,7 +69,7 @@ struct shard_driver {
     enum password_outcome (*ask_password)(void *self, struct view question, uint64_t token, struct buffer *ret_answer);
     /* Random bytes that nobody can guess. NULL: the shard's own will do. */
     void (*draw)(void *self, uint8_t *ret_bytes, size_t size);
-    /* The step is about to take so much more scratch memory, so caches should give way. May be NULL. */
+    /* The step is about to take this much more scratch memory, so caches should give way. May be NULL. */
     void (*make_room)(void *self, size_t bytes);
     /* redis.log(): see front_port. NULL: there is no log. */
     void (*script_log)(int level, struct view text);

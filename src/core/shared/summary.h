@@ -15,7 +15,7 @@
 /* The format changes with the entries below, and with the definition of a tree. */
 enum { SUMMARY_FORMAT = 1 };
 
-/* Any other due time is that of the segment's first expiry, in seconds since 1970. */
+/* A segment's due time is one of these, or that of its first expiry in seconds since 1970. */
 enum { SUMMARY_NEVER_DUE = 0, SUMMARY_DUE_NOW = 1 };
 
 struct summary {
