@@ -55,6 +55,7 @@
 #include "replica/long_tasks.h"
 #include "replica/replica.h"
 #include "replica/trees.h"
+#include "replica/unsynced_batches.h"
 #include "shared/cleanup.h"
 #include "shared/shard_state.h"
 #include "transactions/atomic_batch.h"
@@ -305,6 +306,7 @@ struct whole {
     struct catch_ups catch_ups;
     struct collection_work collection_work;
     struct long_tasks long_tasks;
+    struct unsynced_batches unsynced_batches;
     struct node_sweep node_sweep;
     struct filling filling;
     struct farewell farewell;
@@ -361,6 +363,7 @@ static struct shard *take_whole(struct arena *permanent) {
     shard->catch_ups = &whole->catch_ups;
     shard->collection_work = &whole->collection_work;
     shard->long_tasks = &whole->long_tasks;
+    shard->unsynced_batches = &whole->unsynced_batches;
     shard->node_sweep = &whole->node_sweep;
     shard->filling = &whole->filling;
     shard->farewell = &whole->farewell;
@@ -469,6 +472,7 @@ static void stored_data_init(struct shard *shard) {
     catch_ups_init(shard);
     collection_work_init(shard);
     long_tasks_init(shard);
+    unsynced_batches_init(shard);
     replica_init(shard);
     hint_count_init(shard);
     hints_init(shard);
@@ -564,6 +568,7 @@ void shard_free(struct shard *shard) {
     tree_nodes_release(shard);
     catch_ups_release(shard);
     long_tasks_release(shard);
+    unsynced_batches_release(shard);
     collection_work_release(shard);
     node_sweep_release(shard);
     hints_release(shard);

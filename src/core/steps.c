@@ -47,6 +47,7 @@
 #include "replica/staging.h"
 #include "replica/tree_nodes.h"
 #include "replica/trees.h"
+#include "replica/unsynced_batches.h"
 #include "shared/shard_state.h"
 #include "shared/token.h"
 #include "transactions/redo.h"
@@ -590,6 +591,9 @@ void shard_storage_written(struct shard *shard, uint64_t token, enum storage_sta
         break;
     case WRITE_REDO:
         redo_log_on_written(shard, token, is_durable);
+        break;
+    case WRITE_ATOMIC_BATCH:
+        unsynced_batches_on_written(shard, token, is_durable);
         break;
     case WRITE_FILLING:
         filling_on_durable(shard, token);

@@ -119,8 +119,10 @@ void group_lose(struct group *group, char to) {
 
 /* Returns false if the member had nothing to do. */
 static bool advance(struct group *group, struct rig *rig) {
-    bool is_busy = rig->disk.write_count > 0;
-    disk_done(rig);
+    bool is_busy = rig->disk.write_count > 0 && (char)('A' + rig->options.self) != group->stalled_disk;
+    if (is_busy) {
+        disk_done(rig);
+    }
     for (size_t i = 0; i < rig->sent_count;) {
         if (group->holds[rig->sent[i].kind] || rig->sent[i].peer == group->held_for) {
             i++;

@@ -12,6 +12,7 @@ struct group {
     uint64_t incarnations;
     bool holds[UINT8_MAX + 1]; /* by kind: such messages wait */
     char held_for;             /* all messages to this member wait; 0: none */
+    char stalled_disk;         /* the writes of this member do not become durable; 0: none */
 };
 
 /* Zeros in the options mean the defaults. All nodes have tiny tree nodes. */

@@ -516,6 +516,26 @@ static void a_replay_deletes_the_source_if_the_destination_was_written(void **st
     group_free(group);
 }
 
+/* A crash of B would otherwise leave C with the elements that it had fetched by then. */
+static void no_part_of_the_destination_is_copied_before_it_is_durable(void **state) {
+    (void)state;
+    struct group *group = group_with_source();
+    struct rig *c = group_rig(group, 'C');
+    rename_until(group, ", decided");
+    group->stalled_disk = 'B';
+    group->holds[MESSAGE_OPERATION] = false;
+    group->holds[MESSAGE_PUT] = true;
+    group_run(group, 10);
+    group_disconnect(group, 'A', "C");
+    client_of(c, 1, "HGET to 0");
+    group_run(group, 50);
+    assert_int_equal(buffer_size(&disk_record(&c->disk, rig_key_name(c, "to"))->bytes), 0);
+    group->stalled_disk = 0;
+    group_run(group, 100);
+    assert_int_equal(part_count(disk_object(c, "to").collection), FIELDS);
+    group_free(group);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_key_is_written_before_w_nodes_have_the_record),
@@ -539,6 +559,7 @@ int main(void) {
         cmocka_unit_test(a_merge_leaves_the_lock_of_a_batch_that_waits_for_the_disk),
         cmocka_unit_test(a_replay_keeps_the_source_if_the_destination_was_never_written),
         cmocka_unit_test(a_replay_deletes_the_source_if_the_destination_was_written),
+        cmocka_unit_test(no_part_of_the_destination_is_copied_before_it_is_durable),
         cmocka_unit_test(a_failed_settle_does_not_wait_for_slower_ones),
         cmocka_unit_test(no_record_is_stored_when_the_locks_are_about_to_expire),
     };

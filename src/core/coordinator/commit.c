@@ -12,6 +12,7 @@
 #include "links/progress.h"
 #include "replica/hint_count.h"
 #include "replica/trees.h"
+#include "replica/unsynced_batches.h"
 
 static struct view encode(struct shard *shard, const struct object *object) {
     buffer_clear(&shard->encoded);
@@ -120,9 +121,11 @@ static void send_put(struct shard *shard, struct request *request, struct partic
                      const struct digest *base, enum urgency urgency) {
     struct member_index member = participant->member;
     struct buffer *output = NULL;
+    bool must_wait = unsynced_batches_have(shard, request->operation.key);
     if (participant_is_reachable(shard, request, participant)) {
-        output = urgency == SEND_LATER ? lane_output_later(shard, member, request->partition, object.size)
-                                       : lane_output(shard, member, request->partition, object.size);
+        output = must_wait ? key_lane_output(shard, request->operation.key, member, request->partition, object.size)
+                 : urgency == SEND_LATER ? lane_output_later(shard, member, request->partition, object.size)
+                                         : lane_output(shard, member, request->partition, object.size);
     }
     if (output == NULL) {
         participant->state = PARTICIPANT_FAILED;
@@ -144,7 +147,7 @@ static void send_put(struct shard *shard, struct request *request, struct partic
         put.flags |= PUT_CHANGE;
         put.before = *base;
     }
-    if (!bundle_add(shard, member, &put)) {
+    if (must_wait || !bundle_add(shard, member, &put)) {
         message_encode_put(output, &put);
     }
     participant_mark_asked(shard, participant);

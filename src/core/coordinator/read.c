@@ -12,6 +12,7 @@
 #include "replica/label.h"
 #include "types/type_call.h"
 #include "replica/catch_ups.h"
+#include "replica/unsynced_batches.h"
 
 enum { OWN_OBJECT_BYTES_MAX = 1024 };
 
@@ -133,7 +134,7 @@ static void schedule_hedge(struct shard *shard, struct request *request) {
 
 static void send_repair(struct shard *shard, const struct request *request, struct member_index member,
                         struct view object) {
-    struct buffer *output = lane_output(shard, member, request->partition, object.size);
+    struct buffer *output = key_lane_output(shard, request->operation.key, member, request->partition, object.size);
     if (output == NULL) {
         return;
     }
@@ -281,6 +282,12 @@ static enum storage_status load_merged(struct shard *shard, const struct request
                                          ? STORAGE_FOUND
                                          : load_encoded(shard, request, &ret_copy->record.object_bytes);
         if (status != STORAGE_FOUND || !object_bytes_have_collection(ret_copy->record.object_bytes)) {
+            return status;
+        }
+    }
+    if (request_has(request, OPERATION_HOLD)) { /* the transaction may put the copy into a redo record */
+        enum storage_status status = unsynced_batches_await(shard, request->operation.key);
+        if (status == STORAGE_PENDING || status == STORAGE_ERROR) {
             return status;
         }
     }

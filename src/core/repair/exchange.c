@@ -4,6 +4,7 @@
 #include "repair/filling.h"
 #include "replica/informed.h"
 #include "replica/replica.h"
+#include "replica/unsynced_batches.h"
 #include "shared/shard_state.h"
 #include "shared/token.h"
 
@@ -134,7 +135,7 @@ bool exchange_object(const struct shard *shard, const struct storage_scanned *sc
 }
 
 static void send_repair(struct shard *shard, const struct exchange_job *job, struct view key, struct view object) {
-    struct buffer *output = lane_output(shard, job->peer, job->partition, object.size);
+    struct buffer *output = key_lane_output(shard, key, job->peer, job->partition, object.size);
     if (output == NULL) {
         return;
     }

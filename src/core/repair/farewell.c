@@ -8,6 +8,7 @@
 #include "replica/replica.h"
 #include "replica/replica_answers.h"
 #include "replica/trees.h"
+#include "replica/unsynced_batches.h"
 #include "shared/shard_state.h"
 #include "shared/token.h"
 
@@ -263,7 +264,7 @@ void farewell_receive(struct shard *shard, const struct source *source, uint8_t 
 
 static void bring(struct shard *shard, struct member_index owner, struct view key, struct view object) {
     struct farewell *farewell = shard->farewell;
-    struct buffer *output = lane_output(shard, owner, farewell->partition, object.size);
+    struct buffer *output = key_lane_output(shard, key, owner, farewell->partition, object.size);
     if (output == NULL || farewell->under_way_count == FAREWELL_OBJECTS_MOST) {
         farewell->has_failed = true;
         return;

@@ -5,6 +5,7 @@
 #include "repair/filling.h"
 #include "replica/label.h"
 #include "replica/replica.h"
+#include "replica/unsynced_batches.h"
 #include "shared/shard_state.h"
 #include "shared/token.h"
 
@@ -88,10 +89,12 @@ static void send_parcel(struct shard *shard, const struct fill_request *request,
                         uint32_t count, bool is_end, uint64_t next_hash) {
     struct filling *filling = shard->filling;
     struct partition partition = request->fill.partition;
+    struct view latest = VIEW("");
     for (uint32_t index = 0; index < count; index++) {
         struct view object;
         if (exchange_object(shard, &records[index], &object)) {
             parcel_add(&filling->list, &(struct parcel_object){.key = records[index].key, .object = object});
+            latest = unsynced_batches_later_key(shard, latest, records[index].key);
             filling->objects_sent++;
         }
     }
@@ -105,7 +108,7 @@ static void send_parcel(struct shard *shard, const struct fill_request *request,
         .list = buffer_view(&filling->list),
     };
     /* Beside what clients wait for, not before it. */
-    struct buffer *output = lane_output(shard, request->peer, partition, BULK_BYTES);
+    struct buffer *output = key_lane_output(shard, latest, request->peer, partition, BULK_BYTES + parcel.list.size);
     size_t before = output == NULL ? 0 : buffer_size(output);
     if (output != NULL && message_encode_parcel(output, &parcel, &filling->compressor)) {
         filling->bytes_sent += buffer_size(output) - before;

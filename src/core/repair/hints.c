@@ -7,6 +7,7 @@
 #include "replica/label.h"
 #include "replica/replica_answers.h"
 #include "replica/tree_nodes.h"
+#include "replica/unsynced_batches.h"
 #include "shared/shard_state.h"
 #include "shared/token.h"
 
@@ -93,7 +94,7 @@ static struct message_put handoff_of(const struct shard *shard, const struct hin
 
 static void deliver(struct shard *shard, struct partition partition, struct view key, struct view object,
                     struct member_index owner) {
-    struct buffer *output = lane_output(shard, owner, partition, object.size);
+    struct buffer *output = key_lane_output(shard, key, owner, partition, object.size);
     if (output == NULL) {
         return;
     }

@@ -5,6 +5,7 @@
 #include "replica/collection_work.h"
 #include "replica/label.h"
 #include "replica/tree_nodes.h"
+#include "replica/unsynced_batches.h"
 #include "shared/shard_state.h"
 #include "wire/catch_up_message.h"
 
@@ -105,7 +106,7 @@ static void on_request(struct shard *shard, const struct source *source, struct 
         replica_park_message(shard, PARKED_CATCH_UP_REQUEST, message.key, source, body);
         return;
     }
-    struct buffer *output = source_output(shard, source, answer.update.size);
+    struct buffer *output = key_source_output(shard, message.key, source, answer.update.size);
     if (output != NULL) {
         message_encode_catch_up_answer(output, &answer);
     }

@@ -13,6 +13,7 @@
 #include "replica/replica_answers.h"
 #include "replica/staging.h"
 #include "replica/trees.h"
+#include "replica/unsynced_batches.h"
 #include "ring/page.h"
 #include "shared/shard_state.h"
 #include "wire/compare_message.h"
@@ -331,6 +332,9 @@ static void take_put(struct shard *shard, const struct source *source, const str
     } else if (has_part) {
         shard->replica->puts++;
         put_store(shard, source, &put, &copy, &incoming, &merge, is_admitted);
+        if (!is_admitted && staging_named_by(&incoming) != 0) { /* a catch-up would copy the tree in parts */
+            unsynced_batches_add(shard, shard->next_request++, put.partition, &put.key, 1);
+        }
         catch_up_after(shard, source, &put, &incoming, &merge);
     } else {
         shard->replica->puts++;
@@ -396,7 +400,8 @@ void replica_on_group(struct shard *shard, const struct source *source, struct v
     struct copy copy;
     int64_t growth = 0;
     bool lacks_tree = false;
-    while (reader_left(&reader) > 0 && !reader.failed) {
+    uint32_t count = 0;
+    for (; reader_left(&reader) > 0 && !reader.failed; count++) {
         struct view one = read_bytes(&reader, read_u32(&reader));
         bool is_ours = message_decode_put(one, &put) &&
                        placement_holds(shard, put.key, put.partition, put.placement_mark) &&
@@ -409,15 +414,21 @@ void replica_on_group(struct shard *shard, const struct source *source, struct v
         growth += status == STORAGE_FOUND || status == STORAGE_ABSENT ? growth_by(shard, &put, &copy) : 0;
     }
     bool is_admitted = !lacks_tree && (growth <= 0 || load_takes_put(shard));
+    struct view *keys = ARENA_ARRAY(&shard->scratch, struct view, count);
+    uint32_t taken = 0;
     reader = reader_of(body);
     while (reader_left(&reader) > 0 && !reader.failed) {
         bool is_put = message_decode_put(read_bytes(&reader, read_u32(&reader)), &put);
         if (is_put && is_admitted) {
             load_asked(shard);
             take_put(shard, source, &put, true);
+            keys[taken++] = put.key;
         } else if (is_put) {
             turn_down(shard, source, &put, ANSWER_FAILED);
         }
+    }
+    if (taken > 0) {
+        unsynced_batches_add(shard, shard->next_request++, ring_partition_of_key(shard->ring, keys[0]), keys, taken);
     }
 }
 
@@ -463,8 +474,16 @@ struct waiting_write *replica_on_storage_written(struct shard *shard, uint64_t t
 
 /* ---- others' reads ---- */
 
-static void answer_read(struct shard *shard, const struct source *source, const struct message_read_answer *answer) {
-    struct buffer *output = source_output(shard, source, answer->object.size);
+/* An answer without an object never waits for the disk. If the object may not be sent, the read fails at once. */
+static void answer_read(struct shard *shard, const struct source *source, struct view key,
+                        const struct message_read_answer *answer) {
+    const struct message_read_answer failure = {.request = answer->request, .status = ANSWER_FAILED};
+    bool has_object = answer->object.size > 0;
+    struct buffer *output = has_object ? key_source_output(shard, key, source, answer->object.size) : NULL;
+    if (output == NULL) {
+        output = source_output(shard, source, 0);
+        answer = has_object ? &failure : answer;
+    }
     if (output != NULL) {
         message_encode_read_answer(output, answer);
     }
@@ -556,7 +575,7 @@ void replica_on_read(struct shard *shard, const struct source *source, struct vi
     if (!message_decode_read(body, &read)) {
         shard->replica->refusals++;
     } else if (prepare_answer(shard, source, &read, &answer, &awaited)) {
-        answer_read(shard, source, &answer);
+        answer_read(shard, source, read.key, &answer);
     } else {
         replica_park_read(shard, awaited, source, body);
     }

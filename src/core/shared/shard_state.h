@@ -135,6 +135,7 @@ struct shard {
     struct catch_ups *catch_ups;
     struct collection_work *collection_work;
     struct long_tasks *long_tasks;
+    struct unsynced_batches *unsynced_batches;
     struct label *label;
     struct hint_count *hint_count;
     struct redo_log *redo_log;

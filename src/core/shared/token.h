@@ -31,6 +31,7 @@ enum write_owner {
     WRITE_USERS = 10,
     WRITE_USERS_PROMISE = 11,
     WRITE_REDO = 12,
+    WRITE_ATOMIC_BATCH = 13,
 };
 
 enum { TOKEN_NUMBER_BITS = 56 };

@@ -9,6 +9,7 @@
 #include "orset/staged.h"
 #include "replica/collections.h"
 #include "replica/staging.h"
+#include "replica/unsynced_batches.h"
 #include "wire/group_message.h"
 #include "wire/limit_errors.h"
 
@@ -109,6 +110,9 @@ void atomic_batch_answered(struct shard *shard, uint64_t id, const struct result
     }
     bool wrote_all = batch->done == batch->count;
     bool wrote_nothing = batch->done == 0 && !batch->is_in_doubt;
+    if (wrote_all) {
+        unsynced_batches_on_quorum(shard, id);
+    }
     end(shard, batch, wrote_all ? OUTCOME_DONE : wrote_nothing ? batch->failure : OUTCOME_INDOUBT, "");
 }
 
@@ -139,7 +143,11 @@ static bool load(struct shard *shard, struct atomic_batch *batch, struct change 
         fail(shard, batch, OUTCOME_NOREPLICAS, "");
         return false;
     }
-    enum storage_status status = replica_load(shard, request->partition, request->operation.key, &change->copy);
+    /* Another coordinator's batch may have written the key under the lock. */
+    enum storage_status status = unsynced_batches_await(shard, request->operation.key);
+    if (status == STORAGE_FOUND) {
+        status = replica_load(shard, request->partition, request->operation.key, &change->copy);
+    }
     if (status == STORAGE_PENDING) {
         request_await_disk(shard, request, WAIT_DISK);
     } else if (status == STORAGE_DAMAGED || status == STORAGE_ERROR) {
@@ -338,17 +346,27 @@ static bool flush_may_tear(const struct shard *shard, const struct change *chang
     return flush_may_part(shard->flush, first, last);
 }
 
+/* The batch may end, and be freed, with the commit of its last key. */
 static void commit_all(struct shard *shard, struct atomic_batch *batch, struct change *changes, uint32_t count) {
+    const uint64_t id = batch->id;
+    const struct partition partition = changes[0].request->partition;
+    struct view *keys = ARENA_ARRAY(&shard->scratch, struct view, count);
+    bool may_tear = count > 1 && batch->fingerprints.size == 0; /* a redo record would complete it */
     batch->is_committing = true;
     shard->atomic_batches->written++;
-    struct bundle_frame outer = bundle_begin(shard, changes[0].request->partition);
+    struct bundle_frame outer = bundle_begin(shard, partition);
     for (uint32_t i = 0; i < count; i++) {
         struct request *request = changes[i].request;
         blob_give(&shard->blobs, &request->reply.object); /* replay() has copied what the draft needs of it */
         request->write.arrivals = UINT32_MAX;
+        keys[i] = changes[i].part.key;
+        may_tear = may_tear || changes[i].staged_tree != 0;
         commit_draft(shard, request, &changes[i].copy, &changes[i].draft, NULL, &(struct write_log){0});
     }
     bundle_end(shard, outer);
+    if (may_tear) {
+        unsynced_batches_add(shard, id, partition, keys, count);
+    }
 }
 
 /* Commits all keys in this step. If one of them must wait, everything is done again afterwards. */

@@ -1,0 +1,196 @@
+/* The keys of an atomic batch do not leave a node one by one before the batch is durable
+ * (replica/unsynced_batches.h). */
+#include "core_harness.h"
+
+#include "repair/filling.h"
+#include "wire/exchange_message.h"
+
+static struct rig *with_two_keys(struct rig_options options) {
+    struct rig *rig = rig_new(options);
+    rig_key_beside(rig, "j", "k");
+    pass_ms(rig, 4000); /* all Merkle trees are built */
+    rig_forget(rig);
+    return rig;
+}
+
+static void lock_both(struct rig *rig) {
+    peer_holds(rig, 'B', "k", 1);
+    answer(rig, 'B', "absent");
+    peer_holds(rig, 'B', "j", 1);
+    answer(rig, 'B', "absent");
+    rig_forget(rig);
+}
+
+/* A has written k and j and sent them to B and C. No disk has them yet. */
+static struct rig *as_coordinator(uint32_t members) {
+    struct rig *rig = with_two_keys((struct rig_options){.members = members});
+    lock_both(rig);
+    peer_settles(rig, 'B', "set k v", "set j w");
+    says(rig, "disk: write k a1=v", "disk: write j aa1=w", "B: group of...", "C: group of...");
+    return rig;
+}
+
+/* A has received k and j from B, and its disk does not have them yet. */
+static struct rig *as_replica(void) {
+    struct rig *rig = with_two_keys((struct rig_options){0});
+    peer_groups(rig, 'B', "k", "b1=v", "j", "b1=w");
+    says(rig, "disk: write k b1=v", "disk: write j b1=w");
+    return rig;
+}
+
+static void is_said_only_after_the_fsync(struct rig *rig, const char *text) {
+    pass_ms(rig, 100);
+    assert_false(was_said(rig, text));
+    disk_done(rig);
+    pass_ms(rig, 1);
+    assert_true(was_said(rig, text));
+}
+
+/* ---- what waits ---- */
+
+static void a_peer_reads_a_key_only_after_the_fsync(void **state) {
+    (void)state;
+    struct rig *rigs[] = {as_coordinator(3), as_replica()};
+    for (size_t i = 0; i < 2; i++) {
+        peer_reads_whole(rigs[i], 'C', "k");
+        is_said_only_after_the_fsync(rigs[i], "C: object");
+        rig_free(rigs[i]);
+    }
+}
+
+static void a_key_never_leaves_if_the_fsync_fails(void **state) {
+    (void)state;
+    struct rig *rig = as_coordinator(3);
+    peer_reads_whole(rig, 'C', "k");
+    disk_fails(rig);
+    says_nothing(rig);
+    peer_reads_whole(rig, 'C', "j");
+    says(rig, "C: failed...");
+    rig_free(rig);
+}
+
+static void read_repair_waits_but_the_client_does_not(void **state) {
+    (void)state;
+    struct rig *rig = as_replica();
+    client(rig, "GET k");
+    answer(rig, 'B', "absent");
+    assert_non_null(last_reply(rig, 0));
+    is_said_only_after_the_fsync(rig, "B: repair k");
+    rig_free(rig);
+}
+
+static void a_later_write_waits(void **state) {
+    (void)state;
+    struct rig *rig = as_replica();
+    client(rig, "APPEND k x");
+    answer(rig, 'B', "same");
+    is_said_only_after_the_fsync(rig, "C: put k");
+    rig_free(rig);
+}
+
+static void a_late_hint_waits(void **state) {
+    (void)state;
+    struct rig *rig = as_coordinator(4);
+    peer_dies(rig, 'C');
+    is_said_only_after_the_fsync(rig, "D: hint");
+    rig_free(rig);
+}
+
+static void a_lock_waits(void **state) {
+    (void)state;
+    struct rig *rig = as_replica();
+    peer_holds(rig, 'C', "k", 1);
+    answer(rig, 'B', "same");
+    is_said_only_after_the_fsync(rig, "C: held");
+    rig_free(rig);
+}
+
+static void a_batch_waits_for_one_that_arrived_under_its_lock(void **state) {
+    (void)state;
+    struct rig *rig = with_two_keys((struct rig_options){0});
+    rig_key_beside(rig, "i", "k");
+    lock_both(rig);
+    peer_groups(rig, 'C', "k", "c1=x", "i", "c1=y");
+    peer_settles(rig, 'B', "set k v", "set j w");
+    is_said_only_after_the_fsync(rig, "B: group of");
+    rig_free(rig);
+}
+
+static void anti_entropy_waits(void **state) {
+    (void)state;
+    struct rig *rig = as_replica();
+    struct buffer frames = {0};
+    message_end(&frames, message_begin_keys(&frames, MESSAGE_KEYS, rig_partition(rig, "k"), 0, UINT64_MAX));
+    peer_sends(rig, 'C', 0, false, &frames);
+    buffer_release(&frames);
+    is_said_only_after_the_fsync(rig, "C: repair");
+    rig_free(rig);
+}
+
+static void a_bootstrap_waits(void **state) {
+    (void)state;
+    struct rig *rig = as_replica();
+    struct buffer frames = {0};
+    message_encode_fill(&frames, &(struct message_fill){.partition = rig_partition(rig, "k"), .pull = 5});
+    peer_sends(rig, 'C', 0, false, &frames);
+    buffer_release(&frames);
+    is_said_only_after_the_fsync(rig, "parcel");
+    rig_free(rig);
+}
+
+/* ---- what does not wait ---- */
+
+static void a_matching_digest_is_confirmed_at_once(void **state) {
+    (void)state;
+    struct rig *rig = as_replica();
+    peer_reads(rig, 'C', "k", "b1=v");
+    says(rig, "C: same");
+    rig_free(rig);
+}
+
+static void a_message_does_not_wait_for_later_batches(void **state) {
+    (void)state;
+    struct rig *rig = as_replica();
+    size_t writes = rig->disk.write_count;
+    peer_reads_whole(rig, 'C', "k");
+    peer_groups(rig, 'B', "k", "b2=x", "j", "b2=y");
+    says(rig, "disk: write k b2=x", "disk: write j b2=y");
+    while (writes-- > 0) {
+        disk_done_first(rig);
+    }
+    says(rig, "B: stored", "B: stored", "C: object b1=v");
+    peer_reads_whole(rig, 'C', "k");
+    says_nothing(rig);
+    rig_free(rig);
+}
+
+static void a_write_quorum_of_other_nodes_ends_the_wait(void **state) {
+    (void)state;
+    struct rig *rig = as_coordinator(3);
+    for (int key = 0; key < 2; key++) {
+        answer(rig, 'B', "stored");
+        answer(rig, 'C', "stored");
+    }
+    rig_forget(rig);
+    peer_reads_whole(rig, 'C', "k");
+    says(rig, "C: object a1=v");
+    rig_free(rig);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_peer_reads_a_key_only_after_the_fsync),
+        cmocka_unit_test(a_key_never_leaves_if_the_fsync_fails),
+        cmocka_unit_test(read_repair_waits_but_the_client_does_not),
+        cmocka_unit_test(a_later_write_waits),
+        cmocka_unit_test(a_late_hint_waits),
+        cmocka_unit_test(a_lock_waits),
+        cmocka_unit_test(a_batch_waits_for_one_that_arrived_under_its_lock),
+        cmocka_unit_test(anti_entropy_waits),
+        cmocka_unit_test(a_bootstrap_waits),
+        cmocka_unit_test(a_matching_digest_is_confirmed_at_once),
+        cmocka_unit_test(a_message_does_not_wait_for_later_batches),
+        cmocka_unit_test(a_write_quorum_of_other_nodes_ends_the_wait),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
