@@ -23,6 +23,8 @@ struct store {
     uint64_t summary_checksum;
     struct buffer leaf_key; /* scratch */
     bool needs_mark;        /* before the first object with a collection part (leaf.h) */
+    uint32_t atomic_depth;  /* of begin_atomic() */
+    bool was_behind;        /* at the outermost begin_atomic() */
     uint64_t hits;
     uint64_t misses;
     uint64_t corrupt_records;
@@ -152,12 +154,27 @@ static void expect(void *self, enum storage_family family, struct partition part
     store->port->operations->expect(store->port, leaf_family_of(family), partition, hash);
 }
 
+static bool is_behind(const struct store *store) {
+    return store->atomic_depth > 0 ? store->was_behind : group_commit_backlog(&store->group) > STORE_BACKLOG_BYTES_MOST;
+}
+
+static void begin_atomic(void *self) {
+    struct store *store = self;
+    store->was_behind = is_behind(store);
+    store->atomic_depth++;
+}
+
+static void end_atomic(void *self) {
+    struct store *store = self;
+    store->atomic_depth--;
+}
+
 /* The entry that is about to change, or NULL when the store takes no changes. */
 static struct object_entry *entry_to_change(struct store *store, const struct record_name *name) {
     if (store->group.failed) {
         return NULL;
     }
-    if (group_commit_backlog(&store->group) > STORE_BACKLOG_BYTES_MOST && !storage_holds_nodes(name->partition)) {
+    if (is_behind(store) && !storage_holds_nodes(name->partition)) {
         store->refusals++;
         return NULL;
     }
@@ -541,6 +558,8 @@ struct storage store_storage(struct store *store) {
         .write_again = write_again,
         .forget = forget,
         .evict = evict,
+        .begin_atomic = begin_atomic,
+        .end_atomic = end_atomic,
         .scan = scan,
         .barrier = barrier,
         .raise_doubt = raise_doubt,

@@ -147,6 +147,7 @@ static enum storage_status disk_write(void *self, enum storage_family family, st
     place->family = family;
     disk_record_set(place, record);
     loans_end_of(disk, place);
+    disk->is_behind = disk->is_nearly_behind && disk->atomic_depth == 0;
     tell(disk, "write", key, buffer_view(&place->bytes));
     return disk->writes_at_once ? STORAGE_FOUND : disk_promise(disk, token, false);
 }
@@ -225,6 +226,16 @@ static enum storage_status disk_barrier(void *self, enum durability durability, 
         return STORAGE_ERROR;
     }
     return disk->writes_at_once || disk->write_count == 0 ? STORAGE_FOUND : disk_promise(disk, token, false);
+}
+
+static void disk_begin_atomic(void *self) {
+    struct disk *disk = self;
+    disk->atomic_depth++;
+}
+
+static void disk_end_atomic(void *self) {
+    struct disk *disk = self;
+    disk->atomic_depth--;
 }
 
 static enum storage_status disk_raise_doubt(void *self) {
@@ -312,6 +323,8 @@ struct storage disk_storage(struct disk *disk) {
         .read = disk_read,
         .write = disk_write,
         .remove = disk_remove,
+        .begin_atomic = disk_begin_atomic,
+        .end_atomic = disk_end_atomic,
         .write_again = disk_write_again,
         .forget = disk_forget,
         .scan = disk_scan,

@@ -45,9 +45,11 @@ struct disk {
     size_t loan_sizes[DISK_LOANS];
     const struct disk_record *loan_of[DISK_LOANS];
     size_t loan_count;
-    bool writes_at_once;  /* a write is durable when it returns */
-    bool has_stopped;     /* writes answer ERROR */
-    bool is_behind;       /* writes answer ERROR, for now */
+    bool writes_at_once;   /* a write is durable when it returns */
+    bool has_stopped;      /* writes answer ERROR */
+    bool is_behind;        /* writes answer ERROR, for now */
+    bool is_nearly_behind; /* the next write makes it so */
+    uint32_t atomic_depth;
     bool holds_flush;     /* remember_flush() is PENDING */
     bool holds_keyspaces; /* remember_keyspaces() is PENDING */
     bool holds_clock;     /* remember_clock() is PENDING */

@@ -303,7 +303,7 @@ void peer_holds_alone(struct rig *rig, char peer, const char *key, int64_t age);
     rig_peer_settles((rig), (peer), (const char *const[]){__VA_ARGS__},                                                \
                      sizeof((const char *const[]){__VA_ARGS__}) / sizeof(const char *))
 void rig_peer_settles(struct rig *rig, char peer, const char *const *changes, size_t count);
-/* Two puts in one GROUP. */
+/* Two puts in one GROUP. A fallback node gets them as hints for that peer. */
 void peer_groups(struct rig *rig, char peer, const char *key, const char *object, const char *other_key,
                  const char *other_object);
 void peer_sends(struct rig *rig, char peer, uint16_t shard, bool is_bulk, const struct buffer *frames);

@@ -740,13 +740,17 @@ void rig_peer_settles(struct rig *rig, char peer, const char *const *texts, size
 
 void peer_groups(struct rig *rig, char peer, const char *key, const char *object, const char *other_key,
                  const char *other_object) {
-    const struct message_put puts[] = {put_of(rig, key, object, 0), put_of(rig, other_key, other_object, 0)};
+    struct message_put puts[] = {put_of(rig, key, object, 0), put_of(rig, other_key, other_object, 0)};
     struct buffer frames;
     buffer_init(&frames);
     size_t frame = frame_begin(&frames, MESSAGE_GROUP);
     for (size_t i = 0; i < 2; i++) {
         struct buffer put;
         buffer_init(&put);
+        if (!ring_is_owner(rig->ring, puts[i].partition, (struct member_index){(uint16_t)rig->options.self})) {
+            puts[i].flags = PUT_HINT;
+            puts[i].hint_for = rig->ids[peer - 'A'];
+        }
         message_add_put(&put, &puts[i]);
         write_u32(&frames, (uint32_t)buffer_size(&put));
         buffer_append_view(&frames, buffer_view(&put));

@@ -3,6 +3,8 @@
 #include "core_harness.h"
 
 #include "repair/filling.h"
+#include "replica/hint_count.h"
+#include "shared/shard_state.h"
 #include "wire/exchange_message.h"
 
 static struct rig *with_two_keys(struct rig_options options) {
@@ -177,6 +179,48 @@ static void a_write_quorum_of_other_nodes_ends_the_wait(void **state) {
     rig_free(rig);
 }
 
+/* ---- a node stores all of a batch or none ---- */
+
+static void a_coordinator_finishes_the_batch_that_fills_its_backlog(void **state) {
+    (void)state;
+    struct rig *rig = with_two_keys((struct rig_options){0});
+    lock_both(rig);
+    rig->disk.is_nearly_behind = true;
+    peer_settles(rig, 'B', "set k v", "set j w");
+    says(rig, "disk: write k a1=v", "disk: write j aa1=w", "B: group of...", "C: group of...");
+    rig_free(rig);
+}
+
+static void a_replica_finishes_the_batch_that_fills_its_backlog(void **state) {
+    (void)state;
+    struct rig *rig = with_two_keys((struct rig_options){0});
+    rig->disk.is_nearly_behind = true;
+    peer_groups(rig, 'B', "k", "b1=v", "j", "b1=w");
+    says(rig, "disk: write k b1=v", "disk: write j b1=w");
+    rig_free(rig);
+}
+
+static void a_replica_that_cannot_read_one_key_stores_none(void **state) {
+    (void)state;
+    struct rig *rig = with_two_keys((struct rig_options){0});
+    disk_unreadable(rig, "j");
+    peer_groups(rig, 'B', "k", "b1=v", "j", "b1=w");
+    says(rig, "B: failed...", "B: failed...");
+    rig_free(rig);
+}
+
+static void a_fallback_takes_a_whole_batch_and_hands_it_off_after_the_fsync(void **state) {
+    (void)state;
+    struct rig *rig = with_two_keys((struct rig_options){.members = 4, .self = 3});
+    rig->shard->hint_count->held_most = 1;
+    peer_groups(rig, 'B', "k", "b1=v", "j", "b1=w");
+    says(rig, "disk: write k b1=v for B", "disk: write j b1=w for B");
+    peer_groups(rig, 'B', "k", "b2=v", "j", "b2=w");
+    says(rig, "B: failed...", "B: failed...");
+    is_said_only_after_the_fsync(rig, "B: home");
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_peer_reads_a_key_only_after_the_fsync),
@@ -191,6 +235,10 @@ int main(void) {
         cmocka_unit_test(a_matching_digest_is_confirmed_at_once),
         cmocka_unit_test(a_message_does_not_wait_for_later_batches),
         cmocka_unit_test(a_write_quorum_of_other_nodes_ends_the_wait),
+        cmocka_unit_test(a_coordinator_finishes_the_batch_that_fills_its_backlog),
+        cmocka_unit_test(a_replica_finishes_the_batch_that_fills_its_backlog),
+        cmocka_unit_test(a_replica_that_cannot_read_one_key_stores_none),
+        cmocka_unit_test(a_fallback_takes_a_whole_batch_and_hands_it_off_after_the_fsync),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

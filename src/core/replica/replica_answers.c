@@ -147,13 +147,13 @@ static bool hint_can_travel(const struct object *merged) {
 
 /* A fallback without room says so before anything is done, and the next one is tried. */
 static bool put_fits(struct shard *shard, const struct message_put *put, struct copy *copy, const struct object *merged,
-                     bool *changes) {
+                     bool is_admitted, bool *changes) {
     if ((put->flags & PUT_HINT) == 0) {
         return true;
     }
     uint32_t before = copy->hint_for.count;
-    bool fits =
-        hint_can_travel(merged) && hint_count_has_room(shard) && hint_owners_add(&copy->hint_for, put->hint_for);
+    bool fits = hint_can_travel(merged) && (is_admitted || hint_count_has_room(shard)) &&
+                hint_owners_add(&copy->hint_for, put->hint_for);
     *changes = *changes || copy->hint_for.count > before;
     return fits;
 }
@@ -203,7 +203,7 @@ static void put_store(struct shard *shard, const struct source *source, const st
     /* What a hint brings home is taken in any case, or no fence would pass. */
     bool grows = !is_admitted && (put->flags & PUT_HANDOFF) == 0 &&
                  (object_value_bytes(&merged) > held_bytes(copy) || merge->adds_elements);
-    if ((grows && !load_takes_put(shard)) || !put_fits(shard, put, copy, &merged, &changes) ||
+    if ((grows && !load_takes_put(shard)) || !put_fits(shard, put, copy, &merged, is_admitted, &changes) ||
         !context_fits(&merged.context)) {
         shard->replica->refusals++;
         turn_down(shard, source, put, ANSWER_FAILED);
@@ -400,6 +400,7 @@ void replica_on_group(struct shard *shard, const struct source *source, struct v
     struct copy copy;
     int64_t growth = 0;
     bool lacks_tree = false;
+    bool can_store_all = true;
     uint32_t count = 0;
     for (; reader_left(&reader) > 0 && !reader.failed; count++) {
         struct view one = read_bytes(&reader, read_u32(&reader));
@@ -411,11 +412,15 @@ void replica_on_group(struct shard *shard, const struct source *source, struct v
             replica_park_group(shard, put.key, source, body);
             return;
         }
+        bool lacks_room =
+            is_ours && replica_family(shard, put.partition) == STORAGE_HINTS && !hint_count_has_room(shard);
+        can_store_all = can_store_all && !lacks_room && !(is_ours && status == STORAGE_ERROR);
         growth += status == STORAGE_FOUND || status == STORAGE_ABSENT ? growth_by(shard, &put, &copy) : 0;
     }
-    bool is_admitted = !lacks_tree && (growth <= 0 || load_takes_put(shard));
+    bool is_admitted = can_store_all && !lacks_tree && (growth <= 0 || load_takes_put(shard));
     struct view *keys = ARENA_ARRAY(&shard->scratch, struct view, count);
     uint32_t taken = 0;
+    shard->options.storage.begin_atomic(shard->options.storage.self);
     reader = reader_of(body);
     while (reader_left(&reader) > 0 && !reader.failed) {
         bool is_put = message_decode_put(read_bytes(&reader, read_u32(&reader)), &put);
@@ -427,6 +432,7 @@ void replica_on_group(struct shard *shard, const struct source *source, struct v
             turn_down(shard, source, &put, ANSWER_FAILED);
         }
     }
+    shard->options.storage.end_atomic(shard->options.storage.self);
     if (taken > 0) {
         unsynced_batches_add(shard, shard->next_request++, ring_partition_of_key(shard->ring, keys[0]), keys, taken);
     }

@@ -92,6 +92,11 @@ struct storage {
     enum storage_status (*remove)(void *self, enum storage_family family, struct partition partition, struct view key,
                                   enum durability durability, uint64_t token);
 
+    /* These enclose the writes of an atomic batch, within one step, and may be nested. If the disk was not too far
+     * behind at the beginning, none of those writes is refused for that reason. */
+    void (*begin_atomic)(void *self);
+    void (*end_atomic)(void *self);
+
     /* Writes again what memory has of the partition, because the disk has something else. No event follows. */
     void (*write_again)(void *self, enum storage_family family, struct partition partition);
 

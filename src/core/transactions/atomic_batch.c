@@ -354,6 +354,7 @@ static void commit_all(struct shard *shard, struct atomic_batch *batch, struct c
     bool may_tear = count > 1 && batch->fingerprints.size == 0; /* a redo record would complete it */
     batch->is_committing = true;
     shard->atomic_batches->written++;
+    shard->options.storage.begin_atomic(shard->options.storage.self);
     struct bundle_frame outer = bundle_begin(shard, partition);
     for (uint32_t i = 0; i < count; i++) {
         struct request *request = changes[i].request;
@@ -364,6 +365,7 @@ static void commit_all(struct shard *shard, struct atomic_batch *batch, struct c
         commit_draft(shard, request, &changes[i].copy, &changes[i].draft, NULL, &(struct write_log){0});
     }
     bundle_end(shard, outer);
+    shard->options.storage.end_atomic(shard->options.storage.self);
     if (may_tear) {
         unsynced_batches_add(shard, id, partition, keys, count);
     }

@@ -562,6 +562,22 @@ static void above_a_synchronous_leaf_everything_is_done_at_once(void **state) {
     rig_free(&rig);
 }
 
+static void the_backlog_limit_never_splits_an_atomic_batch(void **state) {
+    (void)state;
+    static const char value[1024 * 1024];
+    struct rig rig = rig_new(MEMORY_LEAF_SIMULATED, 0);
+    enum storage_status first = STORAGE_PENDING;
+    for (size_t i = 0; first == STORAGE_PENDING; i++) {
+        assert_true(i < 2 * (STORE_BACKLOG_BYTES_MOST / sizeof(value)));
+        rig.storage.begin_atomic(rig.storage.self);
+        first = write_at(&rig, VIEW("k"), view_of(value, sizeof(value)), DURABILITY_SYNC, 0);
+        assert_int_equal(write_at(&rig, VIEW("j"), VIEW("v"), DURABILITY_SYNC, 0), first);
+        rig.storage.end_atomic(rig.storage.self);
+        store_end_turn(rig.store);
+    }
+    rig_free(&rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_write_is_read_at_once_and_acknowledged_when_durable),
@@ -586,6 +602,7 @@ int main(void) {
         cmocka_unit_test(the_buffer_keeps_to_its_budget_and_keeps_what_is_used),
         cmocka_unit_test(what_is_forgotten_is_read_from_the_disk_again),
         cmocka_unit_test(above_a_synchronous_leaf_everything_is_done_at_once),
+        cmocka_unit_test(the_backlog_limit_never_splits_an_atomic_batch),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
