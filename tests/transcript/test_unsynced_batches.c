@@ -1,7 +1,8 @@
 /* The keys of an atomic batch do not leave a node one by one before the batch is durable
  * (replica/unsynced_batches.h). */
-#include "core_harness.h"
+#include "core_group.h"
 
+#include "orset/part.h"
 #include "repair/filling.h"
 #include "replica/hint_count.h"
 #include "shared/shard_state.h"
@@ -140,6 +141,32 @@ static void a_bootstrap_waits(void **state) {
     rig_free(rig);
 }
 
+static void a_catch_up_copies_no_part_of_an_unsynced_write(void **state) {
+    (void)state;
+    enum { FIELDS = 60 };
+    struct group *group = group_new((struct rig_options){0});
+    struct rig *a = group_rig(group, 'A');
+    struct rig *c = group_rig(group, 'C');
+    for (int field = 0; field < FIELDS; field++) {
+        assert_string_equal(group_ask(group, 'A', "HSETNX k %d v", field), ":1");
+    }
+    group_disconnect(group, 'B', "C");
+    group->stalled_disk = 'A';
+    group->holds[MESSAGE_PUT] = true;
+    client(a, "MULTI");
+    client(a, "HSET k one v");
+    client(a, "HSET k two v");
+    client(a, "EXEC");
+    group_run(group, 5);
+    client(c, "HGET k 0");
+    group_run(group, 50);
+    assert_int_equal(part_count(disk_object(c, "k").collection), FIELDS);
+    group->stalled_disk = 0;
+    group_run(group, 50);
+    assert_int_equal(part_count(disk_object(c, "k").collection), FIELDS + 2);
+    group_free(group);
+}
+
 /* ---- what does not wait ---- */
 
 static void a_matching_digest_is_confirmed_at_once(void **state) {
@@ -232,6 +259,7 @@ int main(void) {
         cmocka_unit_test(a_batch_waits_for_one_that_arrived_under_its_lock),
         cmocka_unit_test(anti_entropy_waits),
         cmocka_unit_test(a_bootstrap_waits),
+        cmocka_unit_test(a_catch_up_copies_no_part_of_an_unsynced_write),
         cmocka_unit_test(a_matching_digest_is_confirmed_at_once),
         cmocka_unit_test(a_message_does_not_wait_for_later_batches),
         cmocka_unit_test(a_write_quorum_of_other_nodes_ends_the_wait),

@@ -106,7 +106,7 @@ static void on_request(struct shard *shard, const struct source *source, struct 
         replica_park_message(shard, PARKED_CATCH_UP_REQUEST, message.key, source, body);
         return;
     }
-    struct buffer *output = key_source_output(shard, message.key, source, answer.update.size);
+    struct buffer *output = tree_source_output(shard, message.key, source, answer.update.size);
     if (output != NULL) {
         message_encode_catch_up_answer(output, &answer);
     }

@@ -383,6 +383,11 @@ enum storage_status replica_store(struct shard *shard, struct partition partitio
     enum storage_status status = storage->write(storage->self, family, partition, key, buffer_view(&shard->record),
                                                 durability, (uint64_t)(uintptr_t)waiting);
     note_refusal(shard, status);
+    if (status == STORAGE_PENDING && waiting != NULL && object->collection != NULL &&
+        object->collection->generation != 0) {
+        waiting->tree_writes = replica_unsynced_tree_writes(shard, key);
+        ++*waiting->tree_writes;
+    }
     if (object->collection != NULL && status != STORAGE_ERROR) {
         collections_after_store(shard, partition, key, object->collection, durability);
     }
@@ -405,6 +410,10 @@ enum storage_status replica_store(struct shard *shard, struct partition partitio
         heads_drop(shard, key);
     }
     return status;
+}
+
+uint32_t *replica_unsynced_tree_writes(const struct shard *shard, struct view key) {
+    return &shard->replica->tree_writes[hash64(key, 0) % TREE_WRITE_COUNTERS];
 }
 
 enum durability replica_durability(const struct shard *shard, struct view key) {

@@ -24,6 +24,8 @@ enum replica_role {
     ROLE_NONE,     /* another shard's */
 };
 
+enum { TREE_WRITE_COUNTERS = 4096 };
+
 struct replica {
     enum replica_role *roles; /* by partition */
     uint32_t held;            /* partitions of which it is a holder */
@@ -38,6 +40,7 @@ struct replica {
     uint32_t *losses; /* by partition: how often it lost something in this run: what was read before is not known now */
     uint64_t *refreshed; /* by partition: the round of exchange in which its disk was last written from memory */
     uint64_t puts, reads, merges, refusals, damaged;
+    uint32_t tree_writes[TREE_WRITE_COUNTERS]; /* by hash of key */
 };
 
 void replica_init(struct shard *shard);
@@ -223,6 +226,7 @@ struct waiting_write {
     uint32_t round;
     bool informed;
     struct blob kept;
+    uint32_t *tree_writes; /* the counter that includes this write, or NULL */
 };
 
 void waiting_write_free(struct shard *shard, struct waiting_write *waiting);
@@ -237,6 +241,8 @@ enum storage_status replica_store(struct shard *shard, struct partition partitio
                                   const struct copy *copy, const struct object *object, enum durability durability,
                                   struct waiting_write *waiting);
 enum durability replica_durability(const struct shard *shard, struct view key);
+/* Counts the writes to the key's tree that are not durable, including failed ones. Several keys can share a counter. */
+uint32_t *replica_unsynced_tree_writes(const struct shard *shard, struct view key);
 /* `is_repair`: it was merged with what another owner answered to a read, or sent by exchange. */
 void replica_trace_stored(struct shard *shard, struct view key, const struct object *object, bool is_repair);
 /* The object after merging; false when the copy has everything already. The caller asks whether it context_fits(). */

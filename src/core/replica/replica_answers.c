@@ -463,6 +463,9 @@ struct waiting_write *replica_on_storage_written(struct shard *shard, uint64_t t
     struct waiting_write *waiting = (struct waiting_write *)(uintptr_t)token;
     shard->has_failed_store = shard->has_failed_store || status == STORAGE_ERROR; /* it takes nothing any more */
     progress_disk_moved(shard);
+    if (waiting->tree_writes != NULL && status == STORAGE_FOUND) {
+        --*waiting->tree_writes;
+    }
     if (waiting->is_own) {
         return waiting;
     }

@@ -190,22 +190,32 @@ static enum durability strongest_durability(const struct shard *shard, const str
     return strongest;
 }
 
-/* The barrier shares the fsync of the batch's own writes. A store that refuses it has refused those too. */
-void unsynced_batches_add(struct shard *shard, uint64_t id, struct partition partition, const struct view *keys,
-                          uint32_t count) {
-    struct unsynced_batches *batches = shard->unsynced_batches;
+/* The barrier shares the fsync of the writes before it. */
+static enum storage_status ask_disk(struct shard *shard, uint64_t id, enum durability durability) {
     struct storage *storage = &shard->options.storage;
-    enum durability durability = strongest_durability(shard, keys, count);
-    if (storage->barrier(storage->self, durability, write_token(WRITE_ATOMIC_BATCH, id)) != STORAGE_PENDING) {
-        return;
-    }
+    return storage->barrier(storage->self, durability, write_token(WRITE_ATOMIC_BATCH, id));
+}
+
+static struct unsynced_batch *batch_new(struct shard *shard, uint64_t id, uint32_t count) {
+    struct unsynced_batches *batches = shard->unsynced_batches;
     struct blob memory = blob_take(&shard->blobs, sizeof(struct unsynced_batch) + count * sizeof(struct unsynced_key));
     struct unsynced_batch *batch = (void *)memory.data;
-    *batch = (struct unsynced_batch){
-        .position = batches->added++, .partition = partition, .memory = memory, .key_count = count};
+    *batch = (struct unsynced_batch){.position = batches->added++, .memory = memory, .key_count = count};
     list_init(&batch->messages);
     list_push_back(&batches->all, &batch->link);
     map_insert(&batches->by_id, &batch->node, token_number(id));
+    return batch;
+}
+
+/* A store that refuses the barrier has refused the batch too. */
+void unsynced_batches_add(struct shard *shard, uint64_t id, struct partition partition, const struct view *keys,
+                          uint32_t count) {
+    struct unsynced_batches *batches = shard->unsynced_batches;
+    if (ask_disk(shard, id, strongest_durability(shard, keys, count)) != STORAGE_PENDING) {
+        return;
+    }
+    struct unsynced_batch *batch = batch_new(shard, id, count);
+    batch->partition = partition;
     for (uint32_t i = 0; i < count; i++) {
         uint64_t hash = hash64(keys[i], 0);
         struct map_node *earlier = map_first(&batches->by_key, hash);
@@ -215,6 +225,20 @@ void unsynced_batches_add(struct shard *shard, uint64_t id, struct partition par
         batch->keys[i] = (struct unsynced_key){.batch = batch};
         map_insert(&batches->by_key, &batch->keys[i].node, hash);
     }
+}
+
+/* The answer gets a batch without keys, so that no other message waits with it. */
+struct buffer *tree_source_output(struct shard *shard, struct view key, const struct source *source, size_t bytes) {
+    if (*replica_unsynced_tree_writes(shard, key) == 0) {
+        return key_source_output(shard, key, source, bytes);
+    }
+    uint64_t id = shard->next_request++;
+    enum storage_status status = ask_disk(shard, id, replica_durability(shard, key));
+    if (status != STORAGE_PENDING) {
+        return status == STORAGE_FOUND ? key_source_output(shard, key, source, bytes) : NULL;
+    }
+    const struct held_output message = {.is_answer = true, .source = *source, .bytes = bytes};
+    return hold(shard, batch_new(shard, id, 0), key, &message);
 }
 
 void unsynced_batches_init(struct shard *shard) {

@@ -47,4 +47,8 @@ struct buffer *key_lane_output(struct shard *shard, struct view key, struct memb
                                struct partition partition, size_t bytes);
 struct buffer *key_source_output(struct shard *shard, struct view key, const struct source *source, size_t bytes);
 
+/* Like key_source_output(), for a catch-up, which could split even a write to one key. The answer also waits for all
+ * writes to the key's tree. */
+struct buffer *tree_source_output(struct shard *shard, struct view key, const struct source *source, size_t bytes);
+
 #endif
