@@ -838,11 +838,18 @@ static void wait_for_words_under_way(struct run *run) {
 }
 
 /* After a conversion, the pages, the root's version vector and the root's mark are purged one after the other. Each
- * needs a round of the reaper, so the run goes on for as long as the rounds purge something. */
+ * needs a round of the reaper, so the run goes on for as long as the rounds purge something. Conversions and purges
+ * both need epochs, which wait for a clock that is far behind. */
 static void wait_for_purging(struct run *run) {
-    enum { ROUND_S = 15, ROUNDS_MAX = 6 };
+    enum { ROUND_S = 15, ROUNDS_MAX = 6, CLOCK_WAIT_MS_MAX = 120000 };
     uint64_t let_go_before;
     uint32_t rounds = 0;
+    uint64_t latest_ms = hybrid_time_wall(run->account.latest).ms;
+    uint64_t slowest_ms = cluster_clocks(&run->cluster).slowest_ms;
+    if (latest_ms > slowest_ms) {
+        pass(run,
+             (latest_ms - slowest_ms < CLOCK_WAIT_MS_MAX ? latest_ms - slowest_ms : CLOCK_WAIT_MS_MAX) * NS_PER_MS);
+    }
     do {
         let_go_before = run->account.let_go;
         pass(run, ROUND_S * NS_PER_S);
