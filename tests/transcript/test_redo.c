@@ -536,6 +536,33 @@ static void no_part_of_the_destination_is_copied_before_it_is_durable(void **sta
     group_free(group);
 }
 
+/* The source is then the only complete copy of the elements. */
+static void a_replay_keeps_the_source_if_the_only_copy_of_the_destination_is_lost(void **state) {
+    (void)state;
+    struct group *group = group_with_source();
+    struct rig *c = group_rig(group, 'C');
+    rename_until(group, ", decided");
+    group->holds[MESSAGE_OPERATION] = false;
+    group->holds[MESSAGE_PUT] = true;
+    group->holds[MESSAGE_GROUP] = true;
+    group->holds[MESSAGE_CATCH_UP] = true;
+    group_run(group, 10);
+    group_disconnect(group, 'A', "C");
+    client_of(c, 1, "HGET to 0");
+    group_run(group, 10);
+    while (part_count(disk_object(c, "to").collection) == 0) {
+        group_deliver(group, 'B', MESSAGE_CATCH_UP);
+        group_run(group, 1);
+    }
+    group_wipe(group, 'B');
+    memset(group->holds, 0, sizeof(group->holds));
+    group_connect(group, 'A', "C");
+    run_until_no_record_is_left(group);
+    assert_in_range(part_count(disk_object(c, "to").collection), 1, FIELDS - 1);
+    expect(group, 'C', "HLEN from", ":60");
+    group_free(group);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_key_is_written_before_w_nodes_have_the_record),
@@ -562,6 +589,7 @@ int main(void) {
         cmocka_unit_test(no_part_of_the_destination_is_copied_before_it_is_durable),
         cmocka_unit_test(a_failed_settle_does_not_wait_for_slower_ones),
         cmocka_unit_test(no_record_is_stored_when_the_locks_are_about_to_expire),
+        cmocka_unit_test(a_replay_keeps_the_source_if_the_only_copy_of_the_destination_is_lost),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
