@@ -431,7 +431,7 @@ static void scan_on(struct shard *shard) {
     }
     enum storage_status status =
         storage->scan(storage->self, STORAGE_OBJECTS, shard->due->passes[DUE_REAPER].partition, reaper->next_hash,
-                      reaper->last_hash, shard->options.scan_records, REAPER_SCAN_BYTES, scan_token(SCAN_REAPER, 0));
+                      reaper->last_hash, load_scan_records(shard), REAPER_SCAN_BYTES, scan_token(SCAN_REAPER, 0));
     reaper->is_scanning = status == STORAGE_PENDING;
 }
 

@@ -244,7 +244,7 @@ static void scan_on(struct shard *shard) {
     trees->scans_left--;
     enum storage_status status =
         storage->scan(storage->self, STORAGE_OBJECTS, (struct partition){(uint16_t)trees->building}, trees->cursor,
-                      UINT64_MAX, shard->options.scan_records, TREE_SCAN_BYTES, scan_token(SCAN_TREES, 0));
+                      UINT64_MAX, load_scan_records(shard), TREE_SCAN_BYTES, scan_token(SCAN_TREES, 0));
     trees->is_scanning = status == STORAGE_PENDING;
 }
 

@@ -135,6 +135,11 @@ void load_beat(struct shard *shard) {
     load->window_ends = instant_after_ms(shard_now(shard), LOAD_WINDOW_MS);
 }
 
+uint32_t load_scan_records(const struct shard *shard) {
+    enum { IDLE_FACTOR = 16 };
+    return shard->options.scan_records * (shard->load.is_idle ? IDLE_FACTOR : 1);
+}
+
 uint32_t load_share(const struct shard *shard, uint32_t budget) {
     uint32_t share = (uint32_t)((uint64_t)budget * shard->load.share / LOAD_SHARE_WHOLE);
     return share == 0 ? 1 : share;

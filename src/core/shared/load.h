@@ -86,6 +86,9 @@ void load_asked(struct shard *shard);
 /* An operation that was coordinated here took so long. */
 void load_measured(struct shard *shard, uint64_t ns);
 void load_beat(struct shard *shard);
+/* The records for one step of a long scan. Most of a step's cost is fixed, so steps are longer while no client waits.
+ */
+uint32_t load_scan_records(const struct shard *shard);
 /* What is left of a budget of background work; at least 1. */
 uint32_t load_share(const struct shard *shard, uint32_t budget);
 /* How long work that goes on by itself rests after a step that took so long. */
