@@ -5,7 +5,19 @@
 enum { NODES = 4, BUSIER = 3, SHORTER = 3 };
 
 /* OLD_ELEMENTS are stored as values, as they are until an upgrade from release 0.2.0 has ended. */
-enum workload_kind { STRINGS, ELEMENTS, OLD_ELEMENTS, TRANSACTIONS, QUEUES, PAGES, IDLE_KEYS, USERS, OUTAGE, BANK };
+enum workload_kind {
+    STRINGS,
+    ELEMENTS,
+    OLD_ELEMENTS,
+    TRANSACTIONS,
+    QUEUES,
+    PAGES,
+    IDLE_KEYS,
+    USERS,
+    OUTAGE,
+    BANK,
+    TTLS
+};
 
 enum trait {
     LONG = 1 << 0,
@@ -62,7 +74,7 @@ static const struct mutant_run {
     [MUTANT_LIST_ANYWHERE] = {8, QUEUES, FAULT_BIT(SLOW), 3, STRICT},
     [MUTANT_SUMMARY_LOG_UNCHECKED] = {1, STRINGS, FAULT_BIT(STOP) | FAULT_BIT(CRASH), 3, 0},
     [MUTANT_SUMMARY_MISSES_WRITES] = {1, STRINGS, FAULT_BIT(STOP) | FAULT_BIT(CRASH), 3, 0},
-    [MUTANT_EXPIRED_COUNT_FROZEN] = {1, STRINGS, FAULT_BIT(STOP), 3, CALM | LONG | MANY_FAULTS | ALL_COMMANDS},
+    [MUTANT_EXPIRED_COUNT_FROZEN] = {2, TTLS, FAULT_BIT(STOP), 3, CALM | LONG},
     [MUTANT_TREES_KEPT_FROZEN] = {2, STRINGS, FAULT_BIT(STOP) | FAULT_BIT(CRASH), 3, 0},
     [MUTANT_CENSUS_ASKS_ONE] = {15, STRINGS, MISSED_WRITES, 3, 0},
     [MUTANT_EXCHANGE_ONE_WAY] = {3, IDLE_KEYS, FAULT_BIT(MEMORY), 3, MANY_FAULTS | CALM},
@@ -146,7 +158,10 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.queues = workload == QUEUES ? QUEUES_ALONE : QUEUES_NONE;
     run.bank = workload == BANK ? BANK_SOME : BANK_NONE;
     run.guests = workload == USERS ? GUESTS_SOME : GUESTS_NONE;
-    run.scenarios = workload == PAGES ? SCENARIO_BIT(PAGED) : workload == IDLE_KEYS ? SCENARIO_BIT(GROWTH) : 0;
+    run.scenarios = workload == PAGES       ? SCENARIO_BIT(PAGED)
+                    : workload == IDLE_KEYS ? SCENARIO_BIT(GROWTH)
+                    : workload == TTLS      ? SCENARIO_BIT(EXPIRY)
+                                            : 0;
     return run;
 }
 

@@ -377,6 +377,9 @@ void due_found(struct shard *shard, enum due_reader reader, uint64_t place, stru
     pass->cursor = place + 1;
     struct due_time time = time_for(shard, key, object, counted_ms_at(shard->due, pass->partition, place), 1);
     time.at_ms = sooner_ms(time.at_ms, reader == DUE_TREES ? part_due_ms(shard, object) : 0);
+    if (!pass->purges && (due_needs_conversion(object) || page_is(key)) && collections_use_trees(shard)) {
+        time.at_ms = now_ms(shard); /* this pass starts no conversion, and clients may be waiting for one */
+    }
     bring_forward(&pass->found[hash_tree_segment(place)], time);
 }
 
