@@ -184,13 +184,25 @@ class Run:
         if self.measure_cpu("load", lambda: self.write_each(self.keys))["failed"] == 0:
             self.loaded_marker.touch()
 
+    def prepare_page_cache(self) -> None:
+        """Otherwise the system that has loaded its keys last would have an advantage."""
+        with open(os.devnull, "wb") as nowhere:
+            for path in self.system.folder.rglob("*.sst"):
+                with contextlib.suppress(FileNotFoundError), path.open("rb") as table:  # a compaction may delete it
+                    if self.options.page_cache == "cold":
+                        os.posix_fadvise(table.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+                    else:
+                        os.sendfile(nowhere.fileno(), table.fileno(), 0, os.fstat(table.fileno()).st_size)
+
     def warm_up(self) -> None:
+        self.prepare_page_cache()
         if self.options.warm_up > 0:
             self.send("--mix", "get", "--pipeline", 16, "--operations", SERVERS * self.keys,
                       "--seconds", self.options.warm_up)
 
     def cpu(self) -> None:
         for workload in self.options.workloads:
+            self.prepare_page_cache()
             self.measure_cpu(workload, lambda: self.send(*WORKLOADS[workload], "--seconds", self.options.seconds))
 
     def mget(self) -> None:
@@ -307,6 +319,7 @@ class Run:
         for name, step in steps.items():
             if name in sections:
                 self.await_quiet()
+                self.prepare_page_cache()
                 step()
 
 
@@ -365,6 +378,8 @@ def parse_options() -> argparse.Namespace:
     add("--workloads", type=names_from(WORKLOADS), default=",".join(WORKLOADS), help="for cpu and latency")
     add("--seconds", type=float, default=10, help="length of each measurement")
     add("--warm-up", type=float, default=20, help="most seconds of reads that fill the caches after a start")
+    add("--page-cache", choices=["warm", "cold"], default="warm",
+        help="whether each measurement starts with the tables in the kernel's page cache")
     add("--patience", type=float, default=120, help="most seconds to wait for quiet servers or a stalled purge")
     add("--rate", type=int, default=3000, help="operations a second for latency and join")
     add("--setting", action="append", default=[], metavar="LINE", help="a line for gramme.conf; may be repeated")
