@@ -296,16 +296,17 @@ class Run:
         quiet = self.send(*workload, "--seconds", self.options.seconds)
         self.latency_row("A-zipfian, before the join", quiet)
         before = self.begin()
-        with self.background_load(*workload, "--seconds", 4 * PATIENCE_S) as process:
+        with self.background_load(*workload, "--seconds", self.options.join_seconds + PATIENCE_S) as process:
             gramme.run("cluster", "commit", digest, gramme.address(0))
-            gramme.run("cluster", "watch", gramme.address(0))
+            has_ended = gramme.await_join(self.options.join_seconds)
             process.send_signal(signal.SIGUSR1)
             joining = self.report_of(process)
         used = self.used_since(before)
         self.latency_row("A-zipfian, during the join", joining)
         self.tables.row({"join, s": used.seconds,
                          "p99, x before": joining["latency_us"]["p99"] / quiet["latency_us"]["p99"],
-                         "CPU s": used.cpu_us / 1e6, "read MiB": used.read / MIB, "peak MiB": self.peak_mib()})
+                         "CPU s": used.cpu_us / 1e6, "read MiB": used.read / MIB, "peak MiB": self.peak_mib(),
+                         "problems": "" if has_ended else "stopped before its end"})
 
     def measure(self, sections: set[str]) -> None:
         steps: dict[str, Callable[[], None]] = {"cpu": self.cpu, "mget": self.mget, "latency": self.latency,
@@ -381,6 +382,7 @@ def parse_options() -> argparse.Namespace:
     add("--page-cache", choices=["warm", "cold"], default="warm",
         help="whether each measurement starts with the tables in the kernel's page cache")
     add("--patience", type=float, default=120, help="most seconds to wait for quiet servers or a stalled purge")
+    add("--join-seconds", type=float, default=7200, help="most seconds to follow a join")
     add("--rate", type=int, default=3000, help="operations a second for latency and join")
     add("--setting", action="append", default=[], metavar="LINE", help="a line for gramme.conf; may be repeated")
     add("--data", type=Path, help="keep the data in this folder; a run without the section 'load' reuses it")

@@ -150,6 +150,13 @@ class Gramme(System):
     def purged_copies(self) -> int:
         return sum(int(info(port, "everything")["gramme_tombstones_reaped"]) for port in self.ports)
 
+    def await_join(self, seconds: float) -> bool:
+        try:
+            return subprocess.run([self.binary, "cluster", "watch", self.address(0)], capture_output=True,
+                                  timeout=seconds, check=False).returncode == 0
+        except subprocess.TimeoutExpired:
+            return False
+
     def stage_join(self) -> str:
         """Starts a fourth node, stages its join, and returns the digest of the plan."""
         self.run("init", self.address(SERVERS), "--join", self.node_folder(0) / "gramme.conf",
