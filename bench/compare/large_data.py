@@ -281,6 +281,7 @@ class Run:
         before = self.begin()
         grace = self.watch(EXPIRY_GRACE_S)
         purged = self.await_purge(gramme, purged_before, count)
+        processes.await_true(gramme.has_nothing_due, PATIENCE_S, "the scan that follows a purge has ended")
         self.await_quiet()
         used = self.used_since(before)
         self.tables.row({"keys that expire together": count, "writing, CPU s": writing.cpu_us / 1e6,

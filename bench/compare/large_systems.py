@@ -150,6 +150,10 @@ class Gramme(System):
     def purged_copies(self) -> int:
         return sum(int(info(port, "everything")["gramme_tombstones_reaped"]) for port in self.ports)
 
+    def has_nothing_due(self) -> bool:
+        time.sleep(1)  # frequent INFO commands would add to the CPU time that is being measured
+        return all(info(port, "everything")["gramme_tombstone_partitions"] == "0" for port in self.ports)
+
     def await_join(self, seconds: float) -> bool:
         try:
             return subprocess.run([self.binary, "cluster", "watch", self.address(0)], capture_output=True,
