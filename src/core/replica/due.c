@@ -236,8 +236,8 @@ void due_runs_changed(struct shard *shard) {
     struct due *due = shard->due;
     memset(due->runs, 0, RUN_TAGS / 8);
     add_run(due, shard->options.run);
-    for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
-        bool is_present = ring_is_present(shard->ring, (struct member_index){index});
+    for (size_t index = 0; index < ring_member_count(shard->ring); index++) {
+        bool is_present = ring_is_present(shard->ring, (struct member_index){(uint16_t)index});
         add_run(due, is_present ? shard->peers[index].run : 0);
     }
     for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
