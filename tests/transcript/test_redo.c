@@ -7,6 +7,7 @@
 #include "replica/label.h"
 #include "replica/redo_log.h"
 #include "shared/shard_state.h"
+#include "wire/catch_up_message.h"
 
 /* A keeper replays a record that it has had for this long. */
 enum { PATIENCE_MS = 2000 };

@@ -235,7 +235,13 @@ static void reads_of_a_key_are_joined(void **state) {
     gives_nothing(&rig);
     assert_int_equal(read_at(&rig, VIEW("k"), &record), STORAGE_ABSENT);
     store_end_turn(rig.store);
-    assert_int_equal(read_at(&rig, VIEW("k"), &record), STORAGE_PENDING);
+    assert_int_equal(read_at(&rig, VIEW("k"), &record), STORAGE_ABSENT); /* the absence is cached */
+    write_at(&rig, VIEW("k"), VIEW("v"), DURABILITY_SYNC, 1);
+    store_end_turn(rig.store);
+    memory_leaf_complete_all(rig.leaf);
+    gives(&rig, STORAGE_FOUND, 1);
+    store_end_turn(rig.store);
+    reads_as(&rig, VIEW("k"), VIEW("v"));
     rig_free(&rig);
 }
 
