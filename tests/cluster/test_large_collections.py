@@ -10,6 +10,7 @@ import shutil
 import sys
 import threading
 import types
+from pathlib import Path
 
 import members
 from harness import Cluster, ReplyError, encode, eventually, pipelined, replies, run_tests
@@ -140,6 +141,13 @@ def leave_alone(cluster, node):
 
 # --- restarts and crashes ---------------------------------------------------------------------------------------------
 
+def drop_page_cache(node):
+    """A read of the tables then has to wait for the disk."""
+    for path in Path(node.folder, "db").glob("*.sst"):
+        with path.open("rb") as table:
+            os.posix_fadvise(table.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
 def test_collections_survive_a_restart_and_are_read_in_parts():
     numbers = range(1, 10001)
     with Cluster(4, settings=SETTINGS) as cluster:
@@ -148,12 +156,14 @@ def test_collections_survive_a_restart_and_are_read_in_parts():
         for node in cluster.nodes:
             assert node.stop() == 0
         start(cluster, cluster.nodes)
+        for node in replicas:
+            drop_page_cache(node)
         script = ("local found = redis.call('XRANGE', KEYS[1], 5000, '+', 'COUNT', 500) "
                   "redis.call('SET', KEYS[2], found[#found][1]) return found")
         assert STREAM.values(ask(outsider, "EVAL", script, 2, key_of(STREAM), "position")) == values(
             range(5000, 5500), 20)
         assert ask(outsider, "GET", "position") == b"5499-1"
-        assert sum(metric(node, "collection_nodes_awaited") for node in replicas) > 0, "the caches were cold"
+        eventually(lambda: sum(metric(node, "storage_misses") for node in replicas) > 2, 30, "the caches were cold")
         expect_in_all(replicas[1], numbers, 20)
 
         text = value(7001, 20)
