@@ -169,13 +169,13 @@ def test_a_mixed_cluster_serves_paged_collections_through_every_node():
         for n, ((kind, key), node) in enumerate(itertools.product(keys, nodes)):
             for commands in commands_on(kind, key, n):
                 found = outcome(node, commands)
-                if isinstance(found, str) and found.startswith("BUSY") and shares_partition(cluster, key, commands):
+                if str(found).startswith(("BUSY", "NOREPLICAS")) and shares_partition(cluster, key, commands):
                     refused += 1
                     continue
                 if found != (wanted := outcome(oracle, commands)):
                     wrong.append(f"{commands}"[:90] + f" at node {node.index}: {found!r:.100}, not {wanted!r:.40}")
         assert not wrong, "\n".join([f"{len(wrong)} wrong replies", *wrong[:40]])
-        print(f"{refused} transactions got BUSY because their keys share a partition")
+        print(f"{refused} transactions were refused because their keys share a partition")
         assert is_busy(replies(nodes[0], [encode("WATCH", keys[0][1])])[0])
         for node, (_, key) in zip(nodes, keys[-4:]):
             for target in (node, oracle):
@@ -191,8 +191,23 @@ def test_a_mixed_cluster_serves_paged_collections_through_every_node():
                 assert contents(nodes[1], key) == contents(oracle, key), (program, key)
 
 
+def test_a_transaction_that_an_old_node_cannot_lock_is_refused_and_not_in_doubt():
+    with old_cluster(3, {**SETTINGS, "deadline-ms": 300}) as cluster:
+        first = cluster.replicas_and_others("{tag}paged")[0][0]
+        run(first, fill("zset", "{tag}paged", range(300)))
+        restart(first, BINARY)
+        wait_healthy(first)
+        script = "redis.call('INCR', KEYS[1]) return redis.call('ZCARD', KEYS[2])"
+        small = next(name for name in (f"small {number}" for number in range(1000))
+                     if shares_partition(cluster, "{tag}paged", [[name]]))
+        for _ in range(5):
+            reply, = replies(first, [encode("EVAL", script, 2, small, "{tag}paged")])
+            assert str(reply).startswith(("BUSY", "NOREPLICAS")), reply
+        assert replies(first, [encode("GET", small)]) == [None]
+
+
 def shares_partition(cluster, key, commands):
-    """A transaction gets BUSY if its paged key is locked at an old node, and another of that partition at a new one."""
+    """A transaction fails if its paged key is locked at an old node, and another of that partition at a new one."""
     prefixes = ("small ", "few ", "common ", "copy ")
     others = {word for words in commands for word in words if str(word).startswith(prefixes)}
     explained = replies(cluster.nodes[0], [encode("GRAMME.EXPLAIN", name) for name in (key, *others)])

@@ -35,6 +35,7 @@ struct relay {
     struct origin origin;
     uint64_t id;
     struct instant deadline;
+    uint32_t margin_ms;         /* by which the coordinator's deadline is earlier */
     struct operation operation; /* its views lie in `encoded` */
     struct blob encoded;
     struct partition partition;
@@ -225,7 +226,7 @@ static bool relay_send(struct shard *shard, struct relay *relay) {
     struct operation operation = relay->operation;
     uint64_t left_ms = relay_left_ms(shard, relay);
     bool is_brief = !relay->by_mail && operation_is_write(&operation) && operation_may_repeat(&operation);
-    operation.deadline_ms = (uint32_t)left_ms;
+    operation.deadline_ms = (uint32_t)(left_ms > relay->margin_ms ? left_ms - relay->margin_ms : left_ms);
     if (is_brief) { /* one that was forwarded to this node keeps the limit that its first sender relies on */
         uint64_t limit_ms = operation.stamp_ms != 0 ? operation.stamp_ms : left_ms;
         operation.stamp_ms = (uint32_t)(limit_ms < try_ms(relay) ? limit_ms : try_ms(relay));
@@ -538,6 +539,8 @@ bool router_forward_to_old_release(struct shard *shard, const struct operation *
     }
     struct relay *relay = relay_new(shard, operation, origin, partition);
     relay->tried = ~(UINT64_C(1) << place);
+    /* An old node retries a transaction until its deadline. Its refusal must arrive before this node gives up. */
+    relay->margin_ms = (operation->flags & OPERATION_ON_KEYS) != 0 ? operation->deadline_ms / 4 : 0;
     shard->router->forwarded++;
     relay_try(shard, relay);
     return true;
