@@ -269,7 +269,7 @@ class Run:
         count = min(EXPIRING_KEYS, self.keys)
         rate = self.write_each(max(1, count // 20))["operations_per_second"]
         self.await_quiet()
-        expires_at = time.time() + 2 * count / rate + 2
+        expires_at = time.time() + 2 * count / rate + 30
         purged_before = gramme.purged_copies()
         before = self.begin()
         report = self.write_each(count, "--keys", count, "--first-key", self.keys,

@@ -184,6 +184,7 @@ static bool has_background_error(struct rocksdb_leaf *leaf) {
 static void wait_for_compaction(struct rocksdb_leaf *leaf) {
     while (rocksdb_leaf_young_tables(leaf) > YOUNG_TABLES_MOST && !atomic_load(&leaf->gives_up) &&
            !atomic_load(&leaf->failed) && !has_background_error(leaf)) {
+        rocksdb_leaf_resume_compactions(leaf);
         atomic_store(&leaf->is_behind, true);
         room_pause();
     }
@@ -232,6 +233,9 @@ static char *flush_when_there_is_room(struct rocksdb_leaf *leaf, struct journal_
 
 /* False: no more can be flushed. */
 static bool flush_one(struct rocksdb_leaf *leaf, struct journal_volume *volume) {
+    if (volume->filled_ms != 0) {
+        rocksdb_leaf_resume_compactions(leaf);
+    }
     wait_for_compaction(leaf);
     char *error = atomic_load(&leaf->failed) ? NULL : flush_when_there_is_room(leaf, volume);
     bool is_flushed = error == NULL;

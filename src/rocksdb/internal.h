@@ -72,6 +72,7 @@ struct rocksdb_leaf {
     atomic_bool is_full;    /* little room is left on the disk */
     atomic_bool lacks_room; /* a write has found none */
     atomic_bool is_behind;  /* more young tables wait to be merged than reading can bear */
+    atomic_bool defers_compactions;
     atomic_bool gives_up;
     atomic_bool is_damaged; /* noted: the next opening mends it */
     atomic_bool is_halted;  /* RocksDB ran out of space, and writes again only after it is reopened */

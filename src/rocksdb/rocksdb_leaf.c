@@ -200,7 +200,8 @@ char *rocksdb_leaf_open_database(struct rocksdb_leaf *leaf, enum open_mode mode)
     const rocksdb_options_t *options[FAMILIES];
     for (size_t i = 0; i < FAMILIES; i++) {
         rocksdb_options_t *family = leaf->family_options[i < LEAF_FAMILY_COUNT ? i : LEAF_METADATA];
-        rocksdb_options_set_disable_auto_compactions(family, mode == OPEN_FOR_REPAIR);
+        bool is_deferred = i == LEAF_OBJECTS && atomic_load(&leaf->defers_compactions);
+        rocksdb_options_set_disable_auto_compactions(family, mode == OPEN_FOR_REPAIR || is_deferred);
         options[i] = family;
     }
     rocksdb_options_set_paranoid_checks(leaf->database_options, mode == OPEN_NORMALLY);
@@ -215,6 +216,20 @@ char *rocksdb_leaf_open_database(struct rocksdb_leaf *leaf, enum open_mode mode)
                                                       options, leaf->families, &error);
     }
     return error;
+}
+
+/* RocksDB writes a file when an option changes, so this waits while the disk is full. After an error, the next
+ * call tries again. */
+void rocksdb_leaf_resume_compactions(struct rocksdb_leaf *leaf) {
+    static const char *const names[] = {"disable_auto_compactions"};
+    static const char *const values[] = {"false"};
+    char *error = NULL;
+    if (!rocksdb_leaf_is_full(leaf) && !atomic_load(&leaf->failed) &&
+        atomic_exchange(&leaf->defers_compactions, false)) {
+        rocksdb_set_options_cf(leaf->database, leaf->families[LEAF_OBJECTS], 1, names, values, &error);
+        atomic_store(&leaf->defers_compactions, error != NULL);
+        rocksdb_free(error);
+    }
 }
 
 void rocksdb_leaf_close_database(struct rocksdb_leaf *leaf) {
@@ -430,6 +445,7 @@ static struct rocksdb_leaf *new_leaf(const char *path, const struct rocksdb_leaf
                                      char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
     struct rocksdb_leaf *leaf = heap_take_zeroed(sizeof(*leaf));
     leaf->options = *options;
+    atomic_store(&leaf->defers_compactions, options->defers_compactions);
     work_queue_init(&leaf->writes);
     work_queue_init(&leaf->reads);
     init_locks(leaf);
@@ -456,6 +472,9 @@ struct rocksdb_leaf *rocksdb_leaf_open(const char *path, const struct rocksdb_le
             return NULL;
         }
         if (open_database(leaf, ret_text)) {
+            if (rocksdb_leaf_file_bytes(leaf) < leaf->options.write_buffer_bytes) {
+                rocksdb_leaf_resume_compactions(leaf); /* there is too little data to matter */
+            }
             start_threads(leaf);
             return leaf;
         }

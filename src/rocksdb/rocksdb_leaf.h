@@ -28,6 +28,8 @@ struct rocksdb_leaf_options {
     uint32_t reader_threads;   /* reads from the disk that go on at the same time */
     uint32_t sync_interval_ms; /* durability `interval` */
     bool writes_inline;        /* submit() may answer DONE, and then has waited for the operating system */
+    bool
+        defers_compactions; /* until rocksdb_leaf_resume_compactions(), or until new writes have filled a WAL segment */
     /* For a copy that must stay as it is: nothing is written or mended, no lock is taken, submit() must not be called.
      * What is damaged of its logs is passed over. */
     bool is_read_only;
@@ -103,6 +105,8 @@ void rocksdb_leaf_look_for_errors(struct rocksdb_leaf *leaf);
 /* Starts a flush or a compaction if many records were deleted. The thread that will close the leaf calls this every few
  * seconds. */
 void rocksdb_leaf_reclaim_space(struct rocksdb_leaf *leaf);
+/* Does nothing unless compactions are deferred. From any thread that may wait for a disk. */
+void rocksdb_leaf_resume_compactions(struct rocksdb_leaf *leaf);
 bool rocksdb_leaf_is_full(const struct rocksdb_leaf *leaf);
 /* Marks the store as format 2 (`mark_trees` in store/leaf.h), and says whether it is marked. From any thread. */
 bool rocksdb_leaf_mark_trees(struct rocksdb_leaf *leaf);

@@ -12,7 +12,10 @@
 #include <string.h>
 #include <uv.h>
 
-enum { START_AGAIN_MS = 30 * 1000 };
+enum {
+    START_AGAIN_MS = 30 * 1000,
+    COMPACTION_DELAY_MS = 60 * 1000, /* after a start, the disk is needed for catching up and for filling the cache */
+};
 
 struct waker {
     void (*wake)(void *self, uint32_t shard);
@@ -45,6 +48,7 @@ static void wake_port(void *self) {
 static struct rocksdb_leaf_options options_within(uint64_t memory_limit) {
     struct rocksdb_leaf_options options = rocksdb_leaf_defaults();
     options.writes_inline = true;
+    options.defers_compactions = true;
     if (memory_limit == 0) {
         return options;
     }
@@ -218,6 +222,9 @@ void node_leaf_look(struct node_leaf *leaf) {
     }
     rocksdb_leaf_look_for_room(leaf->rocksdb);
     rocksdb_leaf_look_for_errors(leaf->rocksdb);
+    if (now_ms() - leaf->opened_ms >= COMPACTION_DELAY_MS) {
+        rocksdb_leaf_resume_compactions(leaf->rocksdb);
+    }
     if (++leaf->looks % LOOKS_PER_RECLAIM == 0) {
         rocksdb_leaf_reclaim_space(leaf->rocksdb);
     }
