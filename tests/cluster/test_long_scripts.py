@@ -61,13 +61,15 @@ def test_the_time_limit_can_be_set_under_both_names(cluster):
     for node in cluster.nodes:
         with node.connect() as client:
             assert client.command("CONFIG", "GET", "lua-time-limit") == [b"lua-time-limit", b"5000"]
-            client.command("CONFIG", "SET", "lua-time-limit", 30)
-            assert client.command("CONFIG", "GET", "busy-reply-threshold") == [b"busy-reply-threshold", b"30"]
+            client.command("CONFIG", "SET", "lua-time-limit", 300)
+            assert client.command("CONFIG", "GET", "busy-reply-threshold") == [b"busy-reply-threshold", b"300"]
     with cluster.nodes[0].connect() as client:
         client.send(encode("EVAL", FOREVER, 1, "late"))
         assert "busy-reply-threshold" in error_of(client)
         assert client.command("MGET", "late", "beside") == [None, None]
-        assert client.command(*commands_over(30000)["declared keys"]) == 30000  # each key adds to the limit
+        # Each key that the script has used adds to the limit, so it then has time for a loop that takes longer.
+        _, script, *keys = commands_over(30000)["declared keys"]
+        assert client.command("EVAL", script.replace("return", "for i = 1, 1e8 do end return"), *keys) == 30000
     for node in cluster.nodes:
         with node.connect() as client:
             client.command("CONFIG", "SET", "busy-reply-threshold", 5000)
