@@ -91,6 +91,7 @@ static size_t first_stream(const struct view *arguments, size_t count) {
         if (view_equal_ignoring_case(arguments[i], VIEW("streams"))) {
             return i * (count - i) <= STREAMS_SEARCH_STEPS_MAX ? i + 1 : 0;
         }
+        i += view_equal_ignoring_case(arguments[i], VIEW("group")) ? 2 : 0; /* either name can be "streams" */
     }
     return 0;
 }

@@ -1,20 +1,11 @@
 /* Commands of Redis that Gramme knows by name and refuses. Each error gives the reason or an alternative. */
 #include "front/command.h"
 
-#define NO_GROUPS    ": streams do not have consumer groups"
 #define NO_FUNCTIONS ": Gramme does not have functions; use EVAL"
 #define NO_PRIMARY   ": Gramme has no primary node; use 'gramme cluster' to see and change the members"
 #define DURABILITY   ": Gramme persists writes according to the durability setting; use 'gramme backup' for a snapshot"
 
 static const struct refusal table[] = {
-    {"xreadgroup", NO_GROUPS},
-    {"xgroup", NO_GROUPS},
-    {"xack", NO_GROUPS},
-    {"xclaim", NO_GROUPS},
-    {"xautoclaim", NO_GROUPS},
-    {"xpending", NO_GROUPS},
-    {"xinfo", ": use XLEN and XRANGE to inspect a stream"},
-    {"xsetid", ": only XADD can advance a stream's last ID"},
     {"pfdebug", ": this command tests Redis internals"},
     {"pfselftest", ": this command tests Redis internals"},
 

@@ -522,6 +522,8 @@ static const struct table_entry {
     {.on_collections = &list_commands},
     {.own = &queue_part},
     {.on_collections = &stream_commands},
+    {.own = &stream_part},
+    {.on_collections = &stream_pending_commands},
     {.on_collections = &geo_commands},
     {.on_collections = &sort_commands},
     {.own = &hyperloglog_part},
@@ -561,8 +563,9 @@ size_t command_count(void) {
 
 command_handler *command_handler_of(const struct command *command) {
     static command_handler *const routes[] = {
-        [ROUTE_KEY] = run_on_type, [ROUTE_REMOVAL] = run_range_removal, [ROUTE_KEYS] = run_on_types,
-        [ROUTE_SORT] = run_sort,   [ROUTE_XREAD] = run_xread,           [ROUTE_INTERNAL] = NULL,
+        [ROUTE_KEY] = run_on_type,   [ROUTE_REMOVAL] = run_range_removal,
+        [ROUTE_KEYS] = run_on_types, [ROUTE_SORT] = run_sort,
+        [ROUTE_INTERNAL] = NULL,
     };
     const struct type_command *on_collection = type_command_of(command);
     return on_collection != NULL ? routes[on_collection->route] : command->run;

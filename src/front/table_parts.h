@@ -16,6 +16,7 @@ struct command_part {
     { (rows), sizeof(rows) / sizeof((rows)[0]), (notes), sizeof(notes) / sizeof((notes)[0]) }
 
 extern const struct command_part queue_part;
+extern const struct command_part stream_part;
 extern const struct command_part hyperloglog_part;
 
 #endif

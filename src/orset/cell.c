@@ -197,7 +197,10 @@ bool cell_show(struct cell cell, enum value_type kind, struct view name, struct 
     if (reading.latest == NULL) {
         return false;
     }
-    struct shown_element element = {.time = reading.latest->time, .dot = reading.first->dot, .added = reading.added};
+    struct shown_element element = {.time = reading.latest->time,
+                                    .dot = reading.first->dot,
+                                    .added = reading.added,
+                                    .has_siblings = cell.count > 1};
     if (kind == VALUE_SCORE) {
         element.bytes = score_bytes(&reading, &element, arena);
     } else if (kind == VALUE_ENTRY && name.size == 0) {

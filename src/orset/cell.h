@@ -59,6 +59,7 @@ struct shown_element {
     struct dot dot;          /* the least of the visible versions */
     double set_score;        /* a score is this plus `added` */
     struct fixed added;
+    bool has_siblings;
 };
 
 /* Everything that a client saw of one element, so that its write can replace just that. Increments that it saw stay if

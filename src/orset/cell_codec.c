@@ -50,7 +50,7 @@ void writer_table_add(struct writer_table *table, struct cell cell, struct arena
             *table = (struct writer_table){writers, place, 2 * place + 1};
         }
         table->count += place == table->count ? 1 : 0;
-        table->writers[place] = (struct writer){version->dot.actor, hybrid_time_wall(version->time).ms};
+        table->writers[place] = (struct writer){version->dot.actor, hybrid_time_wall(version->time).ms, 0};
     }
 }
 
@@ -70,7 +70,7 @@ struct writer_table writer_table_read(struct reader *reader, struct arena *arena
     }
     struct writer *writers = ARENA_ARRAY(arena, struct writer, count);
     for (uint64_t i = 0; i < count; i++) {
-        writers[i].actor = read_u64(reader);
+        writers[i] = (struct writer){.actor = read_u64(reader)};
         writers[i].base_ms = read_varint(reader);
     }
     return (struct writer_table){writers, (uint32_t)count, (uint32_t)count};

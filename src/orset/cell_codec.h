@@ -10,6 +10,7 @@
 struct writer {
     uint64_t actor; /* 0: the place is free */
     uint64_t base_ms;
+    uint64_t earlier_ms; /* how much older than `base_ms` its stream entries can be; only a header has this */
 };
 
 struct writer_table {

@@ -1,12 +1,13 @@
 #include "orset/header.h"
 
 /* state  = registers, dot set context, dot set partial, u64 digest
- * header = u8 format, state, u8 kinds, varint count*, bounds, table of writers, varint last node,
- *          varint garbage, u8 (jobs << 4 | roots), sized root*, sized key*, [varint unchecked node]
+ * header = u8 format, state, u8 kinds, varint count*, bounds, table of writers, varint earlier ms*,
+ *          varint last node, varint garbage, u8 (jobs << 4 | roots), sized root*, sized key*, [varint unchecked node]
  * bounds = varint (greatest - time min), varint (greatest ms - born min), varint (greatest ms - born max)
  *
- * `kinds`, `roots` and `jobs` have a bit for each entry that follows. */
-enum { HEADER_FORMAT = 1 };
+ * `kinds`, `roots` and `jobs` have a bit for each entry that follows. With HAS_EARLIER in `kinds`, each writer has an
+ * `earlier ms`. */
+enum { HEADER_FORMAT = 1, HAS_EARLIER = 0x80 };
 
 void orset_state_write(struct buffer *buffer, const struct orset_state *state) {
     registers_write(buffer, &state->registers);
@@ -55,6 +56,9 @@ void orset_header_encode(struct buffer *buffer, const struct orset_header *heade
     for (uint32_t i = 0; i < KIND_COUNT; i++) {
         kinds |= (uint8_t)(header->counts[i] > 0 ? 1U << i : 0);
     }
+    for (uint32_t i = 0; i < header->writers.count; i++) {
+        kinds |= header->writers.writers[i].earlier_ms > 0 ? HAS_EARLIER : 0;
+    }
     write_u8(buffer, kinds);
     for (uint32_t i = 0; i < KIND_COUNT; i++) {
         if (header->counts[i] > 0) {
@@ -65,6 +69,9 @@ void orset_header_encode(struct buffer *buffer, const struct orset_header *heade
     write_varint(buffer, hybrid_time_wall(greatest).ms - header->born_min.ms);
     write_varint(buffer, hybrid_time_wall(greatest).ms - header->born_max.ms);
     writer_table_write(buffer, &header->writers);
+    for (uint32_t i = 0; (kinds & HAS_EARLIER) != 0 && i < header->writers.count; i++) {
+        write_varint(buffer, header->writers.writers[i].earlier_ms);
+    }
     write_varint(buffer, header->forest.last_id);
     write_varint(buffer, header->forest.garbage.value);
     write_u8(buffer, (uint8_t)(bits_of_views(header->jobs, ORSET_JOBS) << ORSET_TREES) |
@@ -94,6 +101,9 @@ bool orset_header_decode(struct view bytes, struct arena *arena, struct orset_he
     header->born_min.ms = hybrid_time_wall(greatest).ms - read_varint(&reader);
     header->born_max.ms = hybrid_time_wall(greatest).ms - read_varint(&reader);
     header->writers = writer_table_read(&reader, arena);
+    for (uint32_t i = 0; (kinds & HAS_EARLIER) != 0 && i < header->writers.count; i++) {
+        header->writers.writers[i].earlier_ms = read_varint(&reader);
+    }
     header->forest.last_id = read_varint(&reader);
     header->forest.garbage.value = read_varint(&reader);
     uint8_t bits = read_u8(&reader);

@@ -88,6 +88,15 @@ static void widen_bounds(struct orset *set, struct cell cell) {
     }
 }
 
+/* orset/search.h needs a lower bound on the times of each writer's entries, which can arrive in any order. */
+static void widen_writer_bounds(struct writer_table *table, struct cell cell) {
+    for (uint32_t i = 0; i < cell.count; i++) {
+        struct writer *writer = &table->writers[writer_table_find(table, cell.versions[i].dot.actor)];
+        uint64_t ms = hybrid_time_wall(cell.versions[i].time).ms;
+        writer->earlier_ms = ms + writer->earlier_ms < writer->base_ms ? writer->base_ms - ms : writer->earlier_ms;
+    }
+}
+
 void orset_put_cell(struct orset *set, struct view key, struct cell before, struct cell after) {
     struct orset_header *header = &set->header;
     uint64_t digest_before = cell_digest(before);
@@ -107,6 +116,9 @@ void orset_put_cell(struct orset *set, struct view key, struct cell before, stru
     }
     widen_bounds(set, after);
     writer_table_add(&header->writers, after, set->arena);
+    if (element_key_kind(key) == VALUE_ENTRY) {
+        widen_writer_bounds(&header->writers, after);
+    }
     struct view value = cell_encode(after, &header->writers, set->arena);
     set->work_bytes += value.size;
     tree_put(&set->trees[ORSET_ELEMENTS], key, value);

@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "base/mutant.h"
+#include "orset/read.h"
 
 enum { CHANGES_FIRST = 4, CHUNK_ITEMS_FIRST = 8, CHUNK_ITEMS_MAX = 512 };
 
@@ -84,6 +85,26 @@ bool collection_contains(const struct collection *collection, struct view name) 
 struct context_check collection_check_context(const struct collection *hash, struct view name,
                                               const struct context *context) {
     return hash->source->functions->check_context(hash->source, name, context);
+}
+
+const struct item *collection_siblings(const struct collection *stream, const struct item *item, uint32_t *ret_count) {
+    struct cell cell =
+        item->has_siblings ? orset_find(stream->source->set, stream->kind, item->name) : (struct cell){0};
+    *ret_count = cell.count > 0 ? cell.count : 1;
+    if (cell.count == 0) {
+        return item;
+    }
+    struct item *items = ARENA_ARRAY(stream->arena, struct item, cell.count);
+    for (uint32_t i = 0; i < cell.count; i++) {
+        const struct version *version = &cell.versions[i];
+        items[i] =
+            (struct item){.name = item->name, .bytes = version->bytes, .time = version->time, .dot = version->dot};
+    }
+    return items;
+}
+
+bool collection_has_gaps(const struct collection *collection) {
+    return collection->source->set != NULL && collection->source->set->header.state.partial.count > 0;
 }
 
 /* ---- ordered reads ---- */
@@ -381,6 +402,7 @@ static bool write_change(struct collection *collection, struct pending_change *c
                          struct view bytes) {
     bool is_new = !change_is_present(change);
     change->item.bytes = bytes;
+    change->item.has_siblings = false;
     change->state = state;
     collection->count += is_new ? 1 : 0;
     collection->is_changed = true;

@@ -46,6 +46,10 @@ const struct item *collection_find(const struct collection *collection, struct v
 bool collection_contains(const struct collection *collection, struct view name);
 struct context_check collection_check_context(const struct collection *hash, struct view name,
                                               const struct context *context);
+/* Returns one item for each stored value of a stream's element, and at least one. */
+const struct item *collection_siblings(const struct collection *stream, const struct item *item, uint32_t *ret_count);
+/* Whether the replica has heard of writes that it has not applied. */
+bool collection_has_gaps(const struct collection *collection);
 
 /* ---- ordered reads ---- */
 

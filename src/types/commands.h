@@ -27,6 +27,9 @@
 
 /* A command that only nodes send. These rows come last in their table. */
 #define INTERNAL(full_name, handler, use) {{.name = (full_name)}, {0}, handler, use, ROUTE_INTERNAL}
+/* Likewise for a write that stands for a client's command on a stream. `command_flags` may have COMMAND_DENYOOM. */
+#define INTERNAL_ON_STREAM(full_name, handler, command_flags) \
+    {{.name = (full_name), .flags = (command_flags), .group = GROUP_STREAM}, {0}, handler, TYPE_WRITES, ROUTE_INTERNAL}
 /* clang-format on */
 
 struct type_table {
@@ -46,6 +49,10 @@ extern const struct type_table sorted_set_range_commands;
 extern const struct type_table sorted_set_operation_commands;
 extern const struct type_table list_commands;
 extern const struct type_table stream_commands;
+extern const struct type_table stream_pending_commands;
+extern const struct type_table stream_read_commands;
+extern const struct type_table stream_xgroup_commands;
+extern const struct type_table stream_xinfo_commands;
 extern const struct type_table geo_commands;
 extern const struct type_table sort_commands;
 extern const struct type_table queue_commands;

@@ -21,6 +21,7 @@ struct item {
     struct dot dot;           /* the least dot of the live values; a whole hash or set is listed in this order */
     double set_score;         /* sorted sets: the score that was last set */
     struct fixed added_score; /* sorted sets: the sum of the increments on top of `set_score` */
+    bool has_siblings;        /* concurrent writes have left several values; see collection_siblings() */
 };
 
 enum element_order {
@@ -39,6 +40,11 @@ struct span {
 
 static inline uint32_t span_count(struct span span) {
     return span.to > span.from ? span.to - span.from : 0;
+}
+
+/* At most the first `count` ranks of the span. */
+static inline struct span span_start(struct span span, uint64_t count) {
+    return (struct span){span.from, count < span_count(span) ? span.from + (uint32_t)count : span.to};
 }
 
 /* A place between two elements in ORDER_BY_NAME or ORDER_BY_SCORE. */
@@ -66,6 +72,7 @@ struct context_check {
 };
 
 struct element_source;
+struct orset;
 
 struct element_source_functions {
     bool (*find)(struct element_source *source, struct view name, struct item *ret_item);
@@ -87,6 +94,7 @@ struct element_source {
     enum value_type kind;
     uint32_t count;
     bool removes_ranges; /* the backend can write element_write.ranges; otherwise it gets one removal for each name */
+    struct orset *set;   /* the versions behind the elements, for consumer groups; NULL in other backends */
 };
 
 #endif

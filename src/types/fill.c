@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "types/commands.h"
+#include "types/stream_call.h"
 #include "types/element_cost.h"
 
 enum { FILL_KIND = 2, FILL_EXPIRY = 3, FILL_ABSENCE = 4, FILL_FIRST = 5 /* arguments */ };
@@ -72,7 +73,12 @@ static void type_fill(struct type_call *call) {
     }
     struct collection *collection = type_replace(call, (enum value_type)kind);
     for (size_t i = FILL_FIRST; i < call->count; i += 2) {
-        (void)collection_set(collection, call->arguments[i], call->arguments[i + 1]);
+        const struct view name = call->arguments[i];
+        if (kind != VALUE_ENTRY || !stream_name_is_record(name) || !call->writes_old_format) {
+            (void)collection_set(collection, name, call->arguments[i + 1]);
+        } else if (!stream_name_has_tag(name, STREAM_RECORD_STATISTICS) && !stream_require_records(call)) {
+            return;
+        }
     }
     collection->expires_at_ms = expires_at_ms;
     resp_write_integer(call->reply, 1);

@@ -9,21 +9,13 @@
 enum { SCANNED_WHOLE_MAX = 128, SCANNED_WHOLE_SET_MAX = 512, SCANNED_WHOLE_BYTES_MAX = 128 * 1024 };
 enum { SORTED_CHANGES_MIN = 256 };
 
-struct orset_source {
-    struct element_source source;
-    struct orset *set;
-};
-
-static struct orset *set_of(struct element_source *source) {
-    return ((struct orset_source *)source)->set;
-}
-
 static struct item item_of(struct view name, const struct shown_element *shown) {
-    return (struct item){name, shown->bytes, shown->time, shown->dot, shown->set_score, shown->added};
+    return (struct item){name,         shown->bytes,       shown->time, shown->dot, shown->set_score,
+                         shown->added, shown->has_siblings};
 }
 
 static bool find(struct element_source *source, struct view name, struct item *ret_item) {
-    struct orset *set = set_of(source);
+    struct orset *set = source->set;
     struct shown_element shown;
     if (source->count == 0 || !cell_show(orset_find(set, source->kind, name), source->kind, name, set->arena, &shown)) {
         return false;
@@ -33,7 +25,7 @@ static bool find(struct element_source *source, struct view name, struct item *r
 }
 
 static uint32_t rank(struct element_source *source, enum element_order order, struct element_bound bound) {
-    struct orset *set = set_of(source);
+    struct orset *set = source->set;
     struct view key;
     if (source->count == 0) {
         return 0;
@@ -51,7 +43,7 @@ static uint32_t rank(struct element_source *source, enum element_order order, st
 
 static uint32_t read(struct element_source *source, enum element_order order, struct span span,
                      enum direction direction, struct item *items) {
-    struct orset *set = set_of(source);
+    struct orset *set = source->set;
     struct named_element *elements = ARENA_ARRAY(set->arena, struct named_element, span_count(span));
     uint32_t count = (uint32_t)orset_read(set, source->kind, order == ORDER_BY_SCORE ? ORDER_OF_SCORES : ORDER_OF_KEYS,
                                           span.from, span_count(span), elements);
@@ -62,7 +54,7 @@ static uint32_t read(struct element_source *source, enum element_order order, st
 }
 
 static uint32_t rank_of_hash(struct element_source *source, uint64_t hash) {
-    struct orset *set = set_of(source);
+    struct orset *set = source->set;
     if (hash > UINT32_MAX) {
         return source->count;
     }
@@ -72,7 +64,7 @@ static uint32_t rank_of_hash(struct element_source *source, uint64_t hash) {
 
 /* A few elements can still be too long for one reply. The reads double, so few of those are loaded to find out. */
 static bool is_scanned_whole(struct element_source *source) {
-    struct orset *set = set_of(source);
+    struct orset *set = source->set;
     if (source->count > (source->kind == VALUE_SCORE ? SCANNED_WHOLE_MAX : SCANNED_WHOLE_SET_MAX)) {
         return false;
     }
@@ -92,7 +84,7 @@ static bool is_scanned_whole(struct element_source *source) {
 
 /* The cursor is the hash at which the batch starts. Names with the same hash are in the same batch. */
 static struct scan_step scan(struct element_source *source, uint64_t cursor, uint64_t wanted) {
-    struct orset *set = set_of(source);
+    struct orset *set = source->set;
     uint32_t from = cursor == 0 ? 0 : rank_of_hash(source, cursor);
     struct named_element last;
     if (wanted >= source->count - from || is_scanned_whole(source) ||
@@ -108,7 +100,7 @@ static struct scan_step scan(struct element_source *source, uint64_t cursor, uin
  * with other resets than pairs for totals names counters that have since moved into the part. */
 static struct context_check check_context(struct element_source *source, struct view name,
                                           const struct context *context) {
-    struct orset *set = set_of(source);
+    struct orset *set = source->set;
     struct cell cell = orset_find(set, VALUE_FIELD, name);
     struct cell_past past = client_context_past(context, set->arena);
     struct context_check check = {.is_outdated = context->reset_count != 2 * past.resets.count};
@@ -126,11 +118,11 @@ static struct context_check check_context(struct element_source *source, struct 
 static const struct element_source_functions functions = {find, rank, read, scan, check_context};
 
 struct element_source *orset_source_of(struct orset *set) {
-    struct orset_source *self = ARENA_ARRAY(set->arena, struct orset_source, 1);
+    struct element_source *source = ARENA_ARRAY(set->arena, struct element_source, 1);
     enum value_type kind = orset_header_kind(&set->header);
     uint64_t count = kind == VALUE_TOMBSTONE ? 0 : orset_count(set, kind);
-    *self = (struct orset_source){{&functions, kind, count < UINT32_MAX ? (uint32_t)count : UINT32_MAX, true}, set};
-    return &self->source;
+    *source = (struct element_source){&functions, kind, count < UINT32_MAX ? (uint32_t)count : UINT32_MAX, true, set};
+    return source;
 }
 
 static struct dot write_change(struct orset_write *write, enum value_type kind, const struct element_change *change) {

@@ -2,6 +2,7 @@
 
 #include "types/fill.h"
 #include "types/sorted_set.h"
+#include "types/stream_groups.h"
 #include "wire/transfer_message.h"
 
 /* ---- encoding ---- */
@@ -123,7 +124,7 @@ struct recipe_size recipe_least_size(const struct recipe *recipe, const uint64_t
 void recipe_list_elements(const struct collection *collection, struct buffer *elements) {
     struct item_list list = collection_list(collection);
     for (uint32_t i = 0; i < list.count; i++) {
-        element_list_add(elements, list.items[i]->name, list.items[i]->bytes);
+        element_list_add(elements, list.items[i]->name, element_bytes_for_copy(collection->source, list.items[i]));
     }
 }
 

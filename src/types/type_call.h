@@ -47,6 +47,7 @@ struct type_call {
     /* A command that knows beforehand that it will change more elements may set `is_long` and stop; 0: no limit. */
     uint32_t short_changes_max;
     int protocol;
+    bool writes_old_format; /* the elements stay in the object, where release 0.2.0 can read them */
     /* The positions of list items that are leased to other clients. The command does not see those items. */
     const struct view *reserved;
     size_t reserved_count;
@@ -59,6 +60,7 @@ struct type_call {
     bool has_failed;               /* the reply is an error */
     bool is_long;                  /* see `short_changes_max`; the reply is void */
     bool is_conditional;           /* this run of a TYPE_SETS command depends on the stored elements after all */
+    bool wakes_all; /* every client that is blocked on the key must look again, although nothing was added */
 };
 
 enum type_use {
@@ -74,13 +76,12 @@ enum type_route {
     ROUTE_REMOVAL,  /* likewise, and then the command for the rest of its range (range_removal.h) */
     ROUTE_KEYS,     /* it reads each source, runs the command itself, and stores any result in the first key */
     ROUTE_SORT,     /* as SORT_RO, or with STORE as ROUTE_KEYS */
-    ROUTE_XREAD,    /* asks each key's coordinator, and can wait */
     ROUTE_INTERNAL, /* clients cannot send the command */
 };
 
 /* One row of a table in commands.h. */
 struct type_command {
-    struct command info; /* an internal command has only a name */
+    struct command info; /* an internal command has little more than a name */
     struct command_note note;
     void (*run)(struct type_call *call);
     enum type_use use;
@@ -122,6 +123,9 @@ void type_remove_named(struct type_call *call, enum value_type kind);
 void type_error(struct type_call *call, struct view text);
 /* Writes an error whose text is the pieces joined together. */
 void type_error_of(struct type_call *call, const struct view *pieces, size_t count);
+#define TYPE_ERROR_OF(call, ...)                                                                                       \
+    type_error_of((call), (const struct view[]){__VA_ARGS__},                                                          \
+                  sizeof((const struct view[]){__VA_ARGS__}) / sizeof(struct view))
 void type_syntax_error(struct type_call *call);
 void type_arity_error(struct type_call *call); /* "ERR wrong number of arguments for 'hset' command" */
 

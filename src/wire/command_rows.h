@@ -34,8 +34,9 @@
 /* The argument before the first key gives the number of keys. */
 #define COUNTED_KEYS(counted_by, flags)                                                                                \
     { (counted_by) + 1, 0, 1, (flags), (counted_by) }
-#define STREAM_KEYS(flags)                                                                                             \
-    { 1, -1, 1, (flags), KEYS_BEHIND_STREAMS }
+/* COMMAND tells clients to look for the word STREAMS from the argument `first` on. */
+#define STREAM_KEYS(first, flags)                                                                                      \
+    { (first), -1, 1, (flags), KEYS_BEHIND_STREAMS }
 #define ALL_PAIRS(flags)                                                                                               \
     { 1, -1, 2, (flags), 0 }
 

@@ -384,15 +384,68 @@ def streams(draw):
         keys = of.keys()
         return [*of.options(of.count()), of.word("STREAMS", "STREAMS"), *keys, *[an_id() for _ in keys]]
 
+    def any_key():
+        """XSETID has a key without groups: if it lowers the last id, only Redis' groups skip the next entries."""
+        return "no groups" if of.chance(0.15) else of.key()
+
     def added():
         fields = [word for name in of.names()[:4] for word in (name, "v")]
         options = of.options(["NOMKSTREAM"], trimming(), trimming())
-        return [of.key(), *options, "*" if of.chance(0.05) else next_id(), *fields]
+        return [any_key(), *options, "*" if of.chance(0.05) else next_id(), *fields]
+
+    def group():
+        return "g" if of.chance(0.8) else of.any(["h", "", "streams", "\xff"])
+
+    def consumer():
+        return of.any(["a", "a", "b", "ab", "", "streams"])
+
+    def recent_id():
+        return an_id() if of.chance(0.2) else f"{max(draw.last_id - draw.random.randint(0, 4), 0)}-{of.any('00123')}"
+
+    def ids():
+        return [recent_id() for _ in range(draw.random.randint(1, 8))]
+
+    def idle():
+        return of.any(["0", "0", "0", "-1", "600000", "x"])
+
+    def group_reading():
+        keys = [of.key()] if of.chance(0.7) else of.keys()
+        return [of.word("GROUP"), group(), consumer(), *of.options(of.count(), of.count(), ["NOACK"]),
+                of.word("STREAMS"), *keys, *[of.any([">", ">", ">", "0", recent_id()]) for _ in keys]]
+
+    def managing():
+        start = [of.any(["0", "0", "$", recent_id()]), *of.options(["MKSTREAM"], ["ENTRIESREAD", of.index()])]
+        verb, *rest = of.any([["CREATE", "0", "MKSTREAM"]] * 4 + [["CREATE", *start]] * 2 + [
+            ["SETID", *start], ["DESTROY"], ["CREATECONSUMER", consumer()], ["DELCONSUMER", consumer()]])
+        return [of.word(verb), of.key(), group(), *rest]
+
+    def describing():
+        verb, *rest = of.any([["STREAM"], ["STREAM", of.word("FULL"), *of.options(of.count())], ["GROUPS"],
+                              ["CONSUMERS", group()]])
+        return [of.word(verb), any_key(), *rest]
+
+    def listing_pending():
+        query = [*of.options(["IDLE", idle()]), first(), last(), of.index(), *of.any([[], [consumer()]])]
+        return [of.key(), group(), *of.any([[], query, query])]
+
+    def claiming():
+        return [of.key(), group(), consumer(), idle(), *ids(),
+                *of.options(["FORCE"], ["JUSTID"], ["IDLE", of.any(["900000", "-5", "x"])], ["TIME", of.index()],
+                            ["RETRYCOUNT", of.index()], ["LASTID", recent_id()])]
 
     return {
+        "XREADGROUP": group_reading,
+        "XGROUP": managing,
+        "XINFO": describing,
+        "XPENDING": listing_pending,
+        "XCLAIM": claiming,
+        "XAUTOCLAIM": lambda: [of.key(), group(), consumer(), idle(), first(), *of.options(of.count(), ["JUSTID"])],
+        "XACK": lambda: [of.key(), group(), *ids()],
+        "XSETID": lambda: ["no groups", recent_id(),
+                           *of.options(["ENTRIESADDED", of.index()], ["MAXDELETEDID", recent_id()])],
         "XADD": added,
         "XLEN": lambda: [of.key()],
-        "XDEL": lambda: [of.key(), *[an_id() for _ in of.keys()]],
+        "XDEL": lambda: [any_key(), *[recent_id() for _ in of.keys()]],
         "XRANGE": lambda: [of.key(), first(), last(), *of.options(of.count())],
         "XREVRANGE": lambda: [of.key(), last(), first(), *of.options(of.count())],
         "XREAD": reading,
@@ -443,4 +496,4 @@ def cleared_away(command):
 def look_at(key):
     """All that any type holds; the other types say that it is not theirs."""
     return [["HGETALL", key], ["SMEMBERS", key], ["ZRANGE", key, "0", "-1", "WITHSCORES"], ["LRANGE", key, "0", "-1"],
-            ["XRANGE", key, "-", "+"]]
+            ["XRANGE", key, "-", "+"], ["XINFO", "STREAM", key, "FULL"]]

@@ -140,6 +140,22 @@ def same_scores(_, ours, theirs):
     return with_scores_read(ours) == with_scores_read(theirs)
 
 
+def same_but_for_times(command, ours, theirs):
+    """For XINFO and XPENDING. A time follows its label, or stands before the count at the end of a pending entry."""
+    if not isinstance(ours, (list, tuple)) or type(ours) is not type(theirs) or len(ours) != len(theirs):
+        return ours == theirs
+    is_pending_entry = [type(item) for item in ours[-3:]] == [bytes, int, int]
+
+    def is_same_at(place):
+        label = ours[place - 1] if place % 2 == 1 else None
+        if label in (b"idle", b"seen-time") or (is_pending_entry and place == len(ours) - 2):
+            return abs(ours[place] - theirs[place]) <= CLOSE_MS
+        is_estimate = label in (b"radix-tree-keys", b"radix-tree-nodes")
+        return is_estimate or same_but_for_times(command, ours[place], theirs[place])
+
+    return all(is_same_at(place) for place in range(len(ours)))
+
+
 NO_ORDER = (in_any_order, "sets and hashes have no order")
 NO_ORDER_OF_PAIRS = (pairs_in_any_order, "sets and hashes have no order")
 SCANNED = (all_scanned, "a scan has no order, and its cursors mean something to their own server only")
@@ -170,6 +186,8 @@ ALLOWANCES = {
     "TTL": (close_seconds, CLOCK), "EXPIRETIME": (close_seconds, CLOCK),
     "PTTL": (close_milliseconds, CLOCK), "PEXPIRETIME": (close_milliseconds, CLOCK),
     "XADD": (new_id, "of XADD * the id is made of the time, and here of chance too"),
+    "XPENDING": (same_but_for_times, CLOCK),
+    "XINFO": (same_but_for_times, CLOCK + "; Gramme has no radix tree"),
     "HINCRBYFLOAT": (nearly_equal, "sums of decimals are exact here, and there rounded to 64 bits"),
     "DBSIZE": (at_least, "what has expired is counted until its space is given back"),
     "GET": (same_text, "a HyperLogLog is written in its long form here, and keeps no count"),

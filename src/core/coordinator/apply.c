@@ -214,6 +214,11 @@ static struct result too_long(struct effect *effect) {
     return (struct result){.outcome = OUTCOME_DONE};
 }
 
+/* These commands write small records, but a full node must accept them, or its streams could never shrink. */
+static bool drains_stream(const struct type_command *command) {
+    return command->info.group == GROUP_STREAM && (command->info.flags & COMMAND_DENYOOM) == 0;
+}
+
 static struct result evaluate_command(const struct object *object, const struct operation *operation,
                                       const struct apply_env *env, struct effect *effect) {
     static const struct context no_context;
@@ -225,6 +230,7 @@ static struct result evaluate_command(const struct object *object, const struct 
         .arena = env->arena,
         .reply = env->reply,
         .reply_bytes_max = env->reply_bytes_max,
+        .writes_old_format = !collection_takes_changes(object, env),
         .reserved = env->leased,
         .reserved_count = env->leased_count,
     };
@@ -260,7 +266,8 @@ static struct result evaluate_command(const struct object *object, const struct 
     if (writes) {
         const struct context *follows = effect_follows(effect);
         effect->kind = is_for_part ? EFFECT_COLLECTION : EFFECT_ELEMENTS;
-        effect->grows = collection_grew(call.collection);
+        effect->grows = collection_grew(call.collection) && !drains_stream(command);
+        effect->wakes_all = call.wakes_all;
         effect->past = follows != NULL ? *follows : context_empty();
         if (object->context.greatest.value > effect->past.greatest.value) {
             effect->past.greatest = object->context.greatest;

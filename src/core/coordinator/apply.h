@@ -75,6 +75,7 @@ struct effect {
     struct view leases;      /* a list item that the command leased */
     struct view releases;    /* a list item whose lease the command ended */
     bool grows;              /* the collection gets larger */
+    bool wakes_all;          /* see `struct type_call` */
     bool is_long;            /* see `short_changes_max`; the command has no result and no effect yet */
     bool is_conditional;     /* a command that is usually unconditional was not, like ZADD with NX */
 };

@@ -13,6 +13,7 @@
 #include "members/flush.h"
 #include "queues/item_leases.h"
 #include "wire/limit_errors.h"
+#include "types/stream_layout.h"
 #include "replica/collections.h"
 
 enum {
@@ -197,13 +198,21 @@ static void keep_reply_context(struct shard *shard, const struct batch *batch, s
     request_keep_context(shard, &request->reply.context, &context);
 }
 
-/* Each new element can serve one blocked client, but an entry of a stream serves them all. */
-static uint32_t count_arrivals(const struct effect *effect) {
-    uint32_t count = 0;
-    for (uint32_t i = 0; effect_has_elements(effect) && i < effect->elements.count; i++) {
-        count += effect->elements.changes[i].verb != ELEMENT_REMOVE ? 1 : 0;
+/* Each new element can serve one blocked client. The consumers of a stream must also hear that it has been replaced. */
+static uint32_t count_arrivals(const struct copy *copy, const struct effect *effect) {
+    const struct element_write *elements = &effect->elements;
+    const bool was_stream = copy->object.collection != NULL && copy->object.collection->kind == VALUE_ENTRY;
+    const bool replaces = effect_has_elements(effect) ? elements->replaces_all : effect->kind == EFFECT_VALUE;
+    if (effect->wakes_all || (was_stream && replaces)) {
+        return UINT32_MAX;
     }
-    return count > 0 && effect->elements.kind == VALUE_ENTRY ? UINT32_MAX : count;
+    uint32_t count = 0;
+    for (uint32_t i = 0; effect_has_elements(effect) && i < elements->count; i++) {
+        const struct element_change *change = &elements->changes[i];
+        bool is_for_clients = elements->kind != VALUE_ENTRY || stream_name_is_entry(change->name);
+        count += change->verb != ELEMENT_REMOVE && is_for_clients ? 1 : 0;
+    }
+    return count;
 }
 
 /* Checks the limits on a single operation's effect, and assigns its version. */
@@ -270,7 +279,7 @@ static enum step_outcome apply_operation(struct shard *shard, struct batch *batc
     }
     update_leases(shard, request, effect);
     keep_reply_context(shard, batch, request, stamp);
-    uint32_t arrivals = count_arrivals(effect);
+    uint32_t arrivals = count_arrivals(batch->copy, effect);
     batch->arrivals = arrivals > UINT32_MAX - batch->arrivals ? UINT32_MAX : batch->arrivals + arrivals;
     if (batch->leader->write.mode == WRITE_SHARED) {
         batch->bytes += object_value_bytes(&draft->object);
@@ -517,7 +526,7 @@ static void commit_long(struct shard *shard, struct request *request, struct cop
     } else {
         keep_reply(shard, request, &write->result);
         update_leases(shard, request, &write->effect);
-        request->write.arrivals = count_arrivals(&write->effect);
+        request->write.arrivals = count_arrivals(copy, &write->effect);
         commit_draft(shard, request, copy, &write->draft, &write->effect, &(struct write_log){0});
     }
 }

@@ -26,8 +26,7 @@ bool optimistic_suits_request(const struct shard *shard, const struct request *r
     if (command == NULL || command->use == TYPE_SETS) {
         return command != NULL;
     }
-    bool is_on_sequence =
-        command->route != ROUTE_INTERNAL && (command->info.group == GROUP_LIST || command->info.group == GROUP_STREAM);
+    bool is_on_sequence = command->info.group == GROUP_LIST || command->info.group == GROUP_STREAM;
     return is_on_sequence && quorum->primary_read_quorum <= 1 && collections_use_trees(shard);
 }
 

@@ -7,6 +7,7 @@
 #include "types/orset_source.h"
 #include "types/recipe.h"
 #include "version/object_codec.h"
+#include "types/stream_groups.h"
 #include "wire/group_message.h"
 
 enum { SLICE_COST_MAX = 4 * 1024 * 1024 };
@@ -41,6 +42,9 @@ static struct view list_slice(struct shard *shard, struct orset *set, const stru
     struct item *items = ARENA_ARRAY(&shard->scratch, struct item, span_count(span));
     uint32_t count =
         source->functions->read(source, is_selected ? ORDER_BY_SCORE : ORDER_OF_STORAGE, span, FORWARDS, items);
+    for (uint32_t i = 0; i < count; i++) {
+        items[i].bytes = element_bytes_for_copy(whole, &items[i]);
+    }
     buffer_clear(&shard->encoded);
     for (uint32_t i = 0; i < count && buffer_size(&shard->encoded) < budget.cost_max; i++) {
         element_list_add(&shard->encoded, items[i].name, items[i].bytes);

@@ -1,8 +1,13 @@
 #include "queues/waits.h"
 
+#include "types/type_call.h"
 #include "shared/shard_state.h"
 
-/* Of one key, in the order in which they came. */
+/* XREAD takes nothing away, so one entry serves all its clients, whichever ids they ask for. */
+enum { QUESTION_OF_READERS = 0 };
+
+/* The clients that ask one key the same question, such as the consumers of one group, in the order in which they came.
+ */
 struct crowd {
     struct map_node node;
     struct blob key;
@@ -10,8 +15,7 @@ struct crowd {
     struct list_node woken; /* in waits.woken, ... */
     uint32_t owed;          /* until so many have been */
     uint32_t mover_count;
-    uint64_t question; /* hash of the first client's */
-    bool is_mixed;     /* the clients wait for different things, so a write may be of no use to the first in line */
+    uint64_t question; /* its hash */
 };
 
 struct wait {
@@ -36,12 +40,14 @@ void waits_release(struct shard *shard) {
     pool_release(&shard->waits->wait_pool);
 }
 
-static struct crowd *find_crowd(const struct shard *shard, struct view key) {
+/* Returns the key's crowd after `previous`, or its first one. */
+static struct crowd *next_crowd(const struct shard *shard, struct view key, struct crowd *previous) {
     if (shard->waits->crowds.size == 0) {
         return NULL;
     }
-    for (struct map_node *node = map_first(&shard->waits->crowds, hash64(key, 0)); node != NULL;
-         node = map_next(node)) {
+    struct map_node *node =
+        previous != NULL ? map_next(&previous->node) : map_first(&shard->waits->crowds, hash64(key, 0));
+    for (; node != NULL; node = map_next(node)) {
         struct crowd *crowd = CONTAINER_OF(node, struct crowd, node);
         if (view_equal(blob_view(&crowd->key), key)) {
             return crowd;
@@ -51,8 +57,11 @@ static struct crowd *find_crowd(const struct shard *shard, struct view key) {
 }
 
 bool waits_has_mover(const struct shard *shard, struct view key) {
-    const struct crowd *crowd = find_crowd(shard, key);
-    return crowd != NULL && crowd->mover_count > 0;
+    struct crowd *crowd = next_crowd(shard, key, NULL);
+    while (crowd != NULL && crowd->mover_count == 0) {
+        crowd = next_crowd(shard, key, crowd);
+    }
+    return crowd != NULL;
 }
 
 static void forget_if_empty(struct shard *shard, struct crowd *crowd) {
@@ -95,16 +104,20 @@ static struct wait *find_earlier(const struct crowd *crowd, const struct wait *t
 void waits_begin(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     struct view key = operation->key;
     held_replies_mover_done(shard, key, operation->addend, origin);
-    struct crowd *crowd = find_crowd(shard, key);
+    const bool only_reads = view_equal(type_arguments_name(operation->value), VIEW("gramme.news"));
+    const uint64_t question = only_reads ? QUESTION_OF_READERS : hash64(operation->value, 0);
+    struct crowd *crowd = next_crowd(shard, key, NULL);
+    while (crowd != NULL && crowd->question != question) {
+        crowd = next_crowd(shard, key, crowd);
+    }
     struct wait *wait = pool_take(&shard->waits->wait_pool);
     if (crowd == NULL) {
         crowd = pool_take(&shard->waits->crowd_pool);
         crowd->key = blob_copy(&shard->blobs, key);
-        crowd->question = hash64(operation->value, 0);
+        crowd->question = question;
         list_init(&crowd->waits);
         map_insert(&shard->waits->crowds, &crowd->node, hash64(key, 0));
     }
-    crowd->is_mixed = crowd->is_mixed || crowd->question != hash64(operation->value, 0);
     wait->crowd = crowd;
     wait->origin = *origin;
     wait->waiter = operation->addend;
@@ -138,19 +151,17 @@ static void wake_all_owed(struct shard *shard) {
 /* Who is answered may wait again at once: that one comes last, and is not woken twice. Or it has another woken, of this
  * key or of one that it pushes to, and so on for thousands: that is left to the loop which is under way. */
 void waits_wake(struct shard *shard, struct view key, uint32_t count) {
-    struct crowd *crowd = find_crowd(shard, key);
-    if (crowd == NULL) {
-        return;
-    }
-    uint64_t wanted = crowd->is_mixed ? UINT32_MAX : (uint64_t)crowd->owed + count;
-    crowd->owed = 0;
-    for (const struct list_node *node = list_first(&crowd->waits); node != NULL && crowd->owed < wanted;
-         node = list_next(&crowd->waits, node)) {
-        crowd->owed++;
-    }
     bool is_under_way = !list_empty(&shard->waits->woken);
-    if (!list_node_linked(&crowd->woken)) {
-        list_push_back(&shard->waits->woken, &crowd->woken);
+    for (struct crowd *crowd = next_crowd(shard, key, NULL); crowd != NULL; crowd = next_crowd(shard, key, crowd)) {
+        uint64_t wanted = crowd->question == QUESTION_OF_READERS ? UINT32_MAX : (uint64_t)crowd->owed + count;
+        crowd->owed = 0;
+        for (const struct list_node *node = list_first(&crowd->waits); node != NULL && crowd->owed < wanted;
+             node = list_next(&crowd->waits, node)) {
+            crowd->owed++;
+        }
+        if (!list_node_linked(&crowd->woken)) {
+            list_push_back(&shard->waits->woken, &crowd->woken);
+        }
     }
     if (!is_under_way) {
         wake_all_owed(shard);

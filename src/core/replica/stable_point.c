@@ -4,6 +4,7 @@
 #include "replica/collections.h"
 #include "replica/due.h"
 #include "replica/trees.h"
+#include "types/stream_groups.h"
 #include "shared/shard_state.h"
 
 /* Only a guess says that a writer has ended. A replica that is using the writer never guesses so, and its claim then
@@ -38,6 +39,9 @@ bool stable_point_forget(struct shard *shard, struct partition partition, struct
         *ret_object = copy->object;
         ret_object->collection = NULL;
         return true;
+    }
+    if (stream_groups_lack_writes(set)) {
+        return false;
     }
     const struct dot_set context = set->header.state.context;
     orset_settle(set, orset_seen_anywhere(set));

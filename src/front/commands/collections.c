@@ -33,12 +33,17 @@ static bool fits_memory(const struct call *call, const struct type_command *comm
 
 void run_on_type(struct call *call) {
     struct buffer *encoded = &call->front->encoding;
-    struct view name = view_of_string(call->command->name);
+    char full_name[COMMAND_NAME_BYTES];
+    struct view name = view_of(full_name, command_full_name(call->command, full_name));
     const struct type_command *command = type_command_find(name);
     struct view *arguments = ARENA_ARRAY(call->turn->arena, struct view, call->count);
     ENSURE(command != NULL);
     memcpy(arguments, call->arguments, sizeof(*arguments) * call->count);
     arguments[0] = name;
+    if (call->command->parent != NULL) { /* a handler expects the key first, so it swaps places with the subcommand */
+        arguments[1] = call->arguments[2];
+        arguments[2] = call->arguments[1];
+    }
     buffer_clear(encoded);
     type_arguments_encode(encoded, arguments, call->count, call_protocol(call));
     if (!fits_memory(call, command, buffer_size(encoded))) {
@@ -49,7 +54,7 @@ void run_on_type(struct call *call) {
                 &(struct operation){
                     .kind = command->use != TYPE_READS ? OPERATION_PUT : OPERATION_READ,
                     .flags = OPERATION_ON_TYPE,
-                    .key = call->arguments[1],
+                    .key = arguments[1],
                     .value = buffer_view(encoded),
                 });
 }

@@ -94,7 +94,7 @@ static void write_key_specification(struct buffer *reply, const struct command_k
     if (is_of_streams) {
         resp_write_bulk(reply, VIEW("keyword"));
         resp_write_bulk(reply, VIEW("STREAMS"));
-        write_pair(reply, VIEW("startfrom"), 1);
+        write_pair(reply, VIEW("startfrom"), keys->first);
     } else {
         write_pair(reply, VIEW("index"), is_counted ? keys->counted_by : keys->first);
     }

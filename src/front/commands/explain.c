@@ -11,6 +11,7 @@
 #include "types/type_call.h"
 #include "version/counter.h"
 #include "version/object_codec.h"
+#include "types/stream_layout.h"
 #include "version/shown.h"
 
 enum { ELEMENTS_TOLD = 48, TEXT_BYTES_TOLD = 512, COMPARED_BYTES = 256 * 1024 };
@@ -101,6 +102,9 @@ static struct view element_text(const struct value *value, struct arena *arena) 
     if (value->type != VALUE_ENTRY) {
         return bytes;
     }
+    if (stream_name_is_record(element_name(value))) {
+        return VIEW("");
+    }
     if (element_name(value).size == 0) {
         return stream_id_text(stream_id_of_name(bytes), arena_take(arena, STREAM_ID_TEXT_BYTES_MOST));
     }
@@ -115,6 +119,9 @@ static struct view element_text(const struct value *value, struct arena *arena) 
 /* An item's name is where it stands, which says nothing to anybody. */
 static struct view name_text(const struct value *value, struct arena *arena) {
     struct view name = element_name(value);
+    if (value->type == VALUE_ENTRY && stream_name_is_record(name)) {
+        return stream_name_has_tag(name, STREAM_RECORD_STATISTICS) ? VIEW("statistics") : VIEW("consumer group");
+    }
     if (value->type == VALUE_ENTRY) {
         return name.size == 0 ? VIEW("last id")
                               : stream_id_text(stream_id_of_name(name), arena_take(arena, STREAM_ID_TEXT_BYTES_MOST));

@@ -1,0 +1,286 @@
+/* XREAD and XREADGROUP. They ask one key after the other (types/stream_reads.h), so that no stream has to be read in
+ * full. With BLOCK, the command waits if no key has new entries, and then asks again.
+ *
+ *      CHECKING --> READING --nothing new--> blocked --> CHECKING ...
+ *
+ * Only XREADGROUP on several keys checks first. An error at one key must not leave entries of another pending. */
+#include "types/stream_reads.h"
+#include "front/commands/blocking.h"
+#include "front/commands/commands.h"
+#include "ring/database.h"
+#include "types/stream_id.h"
+#include "wire/limit_errors.h"
+
+enum read_phase { READS_CHECKING, READS_READING, READS_REFUSED, READS_CUT_SHORT };
+
+struct read_key {
+    struct view key; /* in `extra` */
+    uint8_t after[STREAM_ID_TEXT_BYTES_MOST];
+    uint8_t after_size;
+    bool has_nothing; /* by the last check */
+};
+
+/* The start of the command's `extra`. Its pieces are what was found, or an error. */
+struct reads {
+    struct blocking blocking;
+    struct stream_read options;
+    struct view group; /* in `extra`, like the consumer */
+    struct view consumer;
+    enum read_phase phase;
+    uint32_t next; /* key to ask */
+    uint32_t found;
+    struct read_key keys[];
+};
+
+static struct reads *reads_of(struct pending *pending) {
+    return (struct reads *)(void *)pending->extra.data;
+}
+
+static bool has_group(const struct reads *reads) {
+    return reads->options.group != 0;
+}
+
+static void begin_round(struct reads *reads) {
+    reads->phase = has_group(reads) && reads->options.key_count > 1 ? READS_CHECKING : READS_READING;
+    reads->next = 0;
+}
+
+static void set_after(struct read_key *key, struct view text) {
+    struct stream_id id;
+    if (stream_id_parse(text, 0, &id)) {
+        key->after_size = (uint8_t)stream_id_text(id, key->after).size;
+    } else {
+        key->after[0] = text.size == 1 ? text.data[0] : '?'; /* which stands for any invalid id */
+        key->after_size = 1;
+    }
+}
+
+/* ---- asking the keys ---- */
+
+static struct view encode(struct answer *answer, const struct view *arguments, size_t count, int protocol) {
+    struct buffer *encoded = &answer->front->encoding;
+    buffer_clear(encoded);
+    type_arguments_encode(encoded, arguments, count, protocol);
+    return arena_copy(answer->arena, buffer_view(encoded));
+}
+
+static struct view flag(bool is_set) {
+    return is_set ? VIEW("1") : VIEW("0");
+}
+
+/* All blocked consumers of a group send the same bytes, so the coordinator wakes them in turn (queues/waits.h). */
+static struct view check_command(struct answer *answer, const struct read_key *key, bool was_blocked) {
+    const struct view arguments[] = {VIEW("gramme.undelivered"), key->key, reads_of(answer->pending)->group,
+                                     view_of(key->after, key->after_size), flag(was_blocked)};
+    return encode(answer, arguments, 5, 2);
+}
+
+static struct view read_command(struct answer *answer, const struct read_key *key, int64_t limit) {
+    const struct reads *reads = reads_of(answer->pending);
+    const struct view after = view_of(key->after, key->after_size);
+    uint8_t digits[DECIMAL_BYTES_MOST];
+    const struct view count =
+        view_of(digits, (size_t)(decimal_store(digits, limit > 0 ? (uint64_t)limit : 0) - digits));
+    if (!has_group(reads)) {
+        const struct view news[] = {VIEW("gramme.news"), key->key, database_strip(key->key), after, count};
+        return encode(answer, news, 5, answer->pending->protocol);
+    }
+    const struct view deliver[] = {
+        VIEW("gramme.deliver"),         key->key,        reads->group, after,
+        flag(reads->blocking.turn > 0), reads->consumer, count,        flag(reads->options.skips_pending)};
+    return encode(answer, deliver, 8, answer->pending->protocol);
+}
+
+/* Entries that a group has delivered must reach the client, so a full reply or a later failure only ends the command.
+ */
+static void keep_entries(struct answer *answer, struct reads *reads, struct view entries) {
+    const size_t bytes = answer->pending->pieces_bytes + entries.size;
+    if (has_group(reads)) {
+        reads->phase = bytes > answer->front->options.reply_bytes / 2 ? READS_CUT_SHORT : reads->phase;
+    } else if (reads->found > 0 && bytes > answer->front->options.reply_bytes) {
+        answer_count_failure(answer, OUTCOME_REFUSED, VIEW(LIMIT_ERROR_REPLY));
+        return;
+    }
+    reads->found++;
+    pending_add_piece(answer->front, answer->pending, entries);
+}
+
+static void gather_read(struct answer *answer) {
+    struct reads *reads = reads_of(answer->pending);
+    struct read_key *key = &reads->keys[reads->next++];
+    const struct view reply = answer->result->object;
+    const bool is_error = view_starts_with(reply, VIEW("-"));
+    if (has_group(reads) && reads->found > 0 && (is_error || answer->result->outcome != OUTCOME_DONE)) {
+        reads->phase = READS_CUT_SHORT;
+        return;
+    }
+    answer_count(answer);
+    if (answer->pending->tally.failed > 0 || blocking_skips_reply(answer)) {
+        return;
+    }
+    if (is_error) {
+        reads->phase = READS_REFUSED;
+        answer->pending->pieces_bytes = 0;
+        pending_add_piece(answer->front, answer->pending, reply);
+    } else if (reads->phase == READS_CHECKING) {
+        key->has_nothing = view_equal(reply, VIEW(":0\r\n"));
+    } else if (view_equal(reply, VIEW(":1\r\n"))) {
+        reads->next--;
+    } else if (reply.size > 3 && reply.data[0] == '+') {
+        set_after(key, view_slice(reply, 1, reply.size - 3));
+    } else if (!view_equal(reply, VIEW(":0\r\n"))) {
+        keep_entries(answer, reads, reply);
+    }
+}
+
+/* Returns false if the round has asked all keys. */
+static bool ask_next_key(struct answer *answer, struct reads *reads, struct operation *ret_operation) {
+    if (reads->phase == READS_CHECKING && reads->next == reads->options.key_count) {
+        reads->phase = READS_READING;
+        reads->next = 0;
+    }
+    const bool is_checking = reads->phase == READS_CHECKING;
+    while (!is_checking && reads->next < reads->options.key_count && reads->keys[reads->next].has_nothing) {
+        reads->next++;
+    }
+    if (reads->next == reads->options.key_count) {
+        return false;
+    }
+    const struct read_key *key = &reads->keys[reads->next];
+    *ret_operation = (struct operation){
+        .kind = has_group(reads) && !is_checking ? OPERATION_PUT : OPERATION_READ,
+        .flags = OPERATION_ON_TYPE,
+        .key = arena_copy(answer->arena, key->key),
+        .value = is_checking ? check_command(answer, key, reads->blocking.turn > 0)
+                             : read_command(answer, key, reads->options.limit),
+    };
+    return true;
+}
+
+/* Returns true if the command now sleeps. */
+static bool wait_for_entries(struct answer *answer, const struct reads *reads) {
+    const uint32_t count = (uint32_t)reads->options.key_count;
+    struct view *names = ARENA_ARRAY(answer->arena, struct view, count);
+    struct view *questions = ARENA_ARRAY(answer->arena, struct view, count);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct read_key *key = &reads->keys[i];
+        names[i] = arena_copy(answer->arena, key->key);
+        questions[i] = has_group(reads) ? check_command(answer, key, true) : read_command(answer, key, 1);
+    }
+    return blocking_begin_with(answer, names, questions, count);
+}
+
+static bool next_read(struct answer *answer, struct operation *ret_operation) {
+    struct reads *reads = reads_of(answer->pending);
+    while ((reads->phase == READS_CHECKING || reads->phase == READS_READING) && !reads->blocking.is_over &&
+           answer->pending->tally.failed == 0) {
+        if (ask_next_key(answer, reads, ret_operation)) {
+            return true;
+        }
+        if (reads->found > 0 || !reads->blocking.may_wait) {
+            return false;
+        }
+        begin_round(reads);
+        if (wait_for_entries(answer, reads)) {
+            return false;
+        }
+    }
+    return false;
+}
+
+static void finish_read(struct answer *answer) {
+    const struct reads *reads = reads_of(answer->pending);
+    struct reader pieces = pending_pieces(answer->pending);
+    const int protocol = answer->pending->protocol;
+    if (!answer_all_good(answer)) {
+        return;
+    }
+    if (reads->phase == READS_REFUSED) {
+        answer_relay(answer, read_sized(&pieces));
+        return;
+    }
+    if (reads->found == 0) {
+        if (!blocking_was_refused(answer)) {
+            resp_write_null_array(answer->reply, protocol);
+        }
+        return;
+    }
+    if (protocol >= 3) {
+        resp_write_map(answer->reply, reads->found, protocol);
+    } else {
+        resp_write_array(answer->reply, reads->found);
+    }
+    while (reader_left(&pieces) > 0) {
+        answer_relay(answer, read_sized(&pieces));
+    }
+}
+
+static const struct pending_kind read_kind = {
+    .gather = gather_read,
+    .next = next_read,
+    .finish = finish_read,
+    .is_alone = true,
+};
+
+/* ---- starting ---- */
+
+static bool parse(struct call *call, struct stream_read *ret) {
+    struct type_call parsing = {.arguments = call->arguments, .count = call->count, .reply = call->reply};
+    /* ACL rules and the database apply to the keys that the command's row finds, so only those may be read. */
+    if (stream_read_parse(&parsing, call->session->is_script, ret) &&
+        ret->first_key != command_next_key(call->command, call->arguments, call->count, 0)) {
+        type_syntax_error(&parsing);
+    }
+    if (parsing.has_failed) {
+        call->front->statistics.errors++;
+        return false;
+    }
+    for (size_t i = 0; i < ret->key_count; i++) {
+        if (!call_key_fits(call, call->arguments[ret->first_key + i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void keep_arguments(struct call *call, const struct stream_read *options, struct pending *pending) {
+    const size_t head_bytes = sizeof(struct reads) + options->key_count * sizeof(struct read_key);
+    const struct view *keys = call->arguments + options->first_key;
+    struct buffer *kept = &call->front->encoding;
+    buffer_clear(kept);
+    memset(buffer_reserve(kept, head_bytes), 0, head_bytes);
+    buffer_commit(kept, head_bytes);
+    write_sized(kept, options->group != 0 ? call->arguments[options->group] : VIEW(""));
+    write_sized(kept, options->group != 0 ? call->arguments[options->group + 1] : VIEW(""));
+    for (size_t i = 0; i < options->key_count; i++) {
+        write_sized(kept, keys[i]);
+    }
+    pending->extra = blob_copy(&call->front->blobs, buffer_view(kept));
+
+    struct reads *reads = reads_of(pending);
+    struct reader names = reader_of(blob_view(&pending->extra));
+    names.position = head_bytes;
+    reads->options = *options;
+    reads->group = read_sized(&names);
+    reads->consumer = read_sized(&names);
+    for (size_t i = 0; i < options->key_count; i++) {
+        reads->keys[i].key = read_sized(&names);
+        set_after(&reads->keys[i], keys[options->key_count + i]);
+    }
+}
+
+void run_xread(struct call *call) {
+    struct stream_read options;
+    if (!parse(call, &options) || call_must_wait_alone(call)) {
+        return;
+    }
+    struct pending *pending = pending_begin(call->front, call->session, &read_kind, 0);
+    keep_arguments(call, &options, pending);
+    struct reads *reads = reads_of(pending);
+    const uint64_t time_ms = (uint64_t)options.timeout_ms;
+    reads->blocking =
+        blocking_for(call, time_ms > UINT64_MAX / NS_PER_MS ? UINT64_MAX : time_ms * NS_PER_MS, VALUE_ENTRY);
+    reads->blocking.may_wait = reads->blocking.may_wait && options.blocks;
+    begin_round(reads);
+    pending_begin_chain(call->front, pending, call->turn);
+}

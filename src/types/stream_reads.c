@@ -1,0 +1,237 @@
+#include "types/stream_reads.h"
+
+#include "base/mutant.h"
+#include "ring/database.h"
+#include "types/commands.h"
+#include "types/stream_call.h"
+
+/* ---- options ---- */
+
+static void read_timeout(struct type_call *call, size_t argument, bool is_in_script, struct stream_read *read) {
+    read->blocks = true;
+    if (is_in_script) {
+        TYPE_ERROR_OF(call, VIEW("ERR "), call->arguments[0],
+                      VIEW(" command is not allowed with BLOCK option from scripts"));
+    } else if (!view_to_int64(call->arguments[argument], &read->timeout_ms)) {
+        type_error(call, VIEW("ERR timeout is not an integer or out of range"));
+    } else if (read->timeout_ms < 0) {
+        type_error(call, VIEW("ERR timeout is negative"));
+    }
+}
+
+static void require_xreadgroup(struct type_call *call, struct view option) {
+    if (!type_is(call, 0, VIEW("xreadgroup"))) {
+        TYPE_ERROR_OF(call, VIEW("ERR The "), option,
+                      VIEW(" option is only supported by XREADGROUP. You called XREAD instead."));
+    }
+}
+
+/* Returns how many arguments the option at `place` takes, or 0 if there is no option. */
+static size_t read_option(struct type_call *call, size_t place, bool is_in_script, struct stream_read *read) {
+    bool has_value = place + 1 < call->count;
+    if (has_value && type_is(call, place, VIEW("count"))) {
+        (void)type_integer(call, place + 1, &read->limit);
+        return 2;
+    }
+    if (has_value && type_is(call, place, VIEW("block"))) {
+        read_timeout(call, place + 1, is_in_script, read);
+        return 2;
+    }
+    if (place + 2 < call->count && type_is(call, place, VIEW("group"))) {
+        require_xreadgroup(call, VIEW("GROUP"));
+        read->group = place + 1;
+        return 3;
+    }
+    if (type_is(call, place, VIEW("noack"))) {
+        require_xreadgroup(call, VIEW("NOACK"));
+        read->skips_pending = true;
+        return 1;
+    }
+    return 0;
+}
+
+bool stream_read_parse(struct type_call *call, bool is_in_script, struct stream_read *ret) {
+    *ret = (struct stream_read){0};
+    size_t place = 1;
+    for (size_t used = 1; used > 0 && place < call->count && !call->has_failed; place += used) {
+        used = read_option(call, place, is_in_script, ret);
+    }
+    if (place + 1 >= call->count || !type_is(call, place, VIEW("streams"))) {
+        type_syntax_error(call);
+        return false;
+    }
+    ret->first_key = place + 1;
+    ret->key_count = (call->count - ret->first_key) / 2;
+    if ((call->count - ret->first_key) % 2 == 1) {
+        type_error(call, VIEW("ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be "
+                              "specified."));
+    } else if (ret->group == 0 && type_is(call, 0, VIEW("xreadgroup"))) {
+        type_error(call, VIEW("ERR Missing GROUP option for XREADGROUP"));
+    }
+    return !call->has_failed;
+}
+
+static void write_key(struct type_call *call, struct view key) {
+    if (call->protocol < 3) {
+        resp_write_array(call->reply, 2);
+    }
+    resp_write_bulk(call->reply, key);
+}
+
+/* ---- XREAD ---- */
+
+static void type_news(struct type_call *call) {
+    struct stream stream;
+    struct stream_id after;
+    int64_t limit;
+    if (!stream_open(call, &stream) || !type_integer(call, 4, &limit)) {
+        return;
+    }
+    if (type_is(call, 3, VIEW(">"))) {
+        type_error(call, VIEW("ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
+                              "<consumer> option."));
+    } else if (type_is(call, 3, VIEW("$"))) {
+        uint8_t text[STREAM_ID_TEXT_BYTES_MOST];
+        resp_write_simple(call->reply, stream_id_text(stream.last, text));
+    } else if (!stream_read_id(call, 3, &after)) {
+        return;
+    } else if (stream_id_compare(stream.newest, after) > 0) {
+        struct span news = {stream_rank(&stream, after, true), stream.entries.to};
+        write_key(call, call->arguments[2]);
+        stream_write_entries(call, &stream, news, limit <= 0 ? INT64_MAX : limit, FORWARDS);
+    } else {
+        resp_write_integer(call->reply, 0);
+    }
+}
+
+/* ---- XREADGROUP ---- */
+
+enum { READ_AFTER = 3, READ_WAS_BLOCKED = 4, READ_CONSUMER = 5, READ_COUNT = 6, READ_NOACK = 7 /* arguments */ };
+
+struct group_read {
+    struct stream stream;
+    struct stream_group group;
+    bool wants_new;
+    struct stream_id first; /* of the consumer's pending entries, unless it wants new ones */
+};
+
+static bool is_still_there(struct type_call *call) {
+    if (type_key_kind(call) != VALUE_ENTRY) {
+        type_error(call, VIEW("UNBLOCKED the stream key no longer exists"));
+    } else if (!group_exists(&(struct stream_group){type_open(call, VALUE_ENTRY), call->arguments[2]})) {
+        type_error(call, VIEW("NOGROUP the consumer group this client was blocked on no longer exists"));
+    }
+    return !call->has_failed;
+}
+
+static bool open_group_read(struct type_call *call, struct group_read *ret) {
+    if ((type_is(call, READ_WAS_BLOCKED, VIEW("1")) && !is_still_there(call)) ||
+        !stream_open_group(call, VIEW(" in XREADGROUP with GROUP option"), &ret->stream, &ret->group)) {
+        return false;
+    }
+    ret->first = STREAM_ID_MAX;
+    if (type_is(call, READ_AFTER, VIEW("$"))) {
+        type_error(call, VIEW("ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history "
+                              "of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ "
+                              "ID would just return an empty result set."));
+    } else if (!type_is(call, READ_AFTER, VIEW(">"))) {
+        (void)stream_read_id(call, READ_AFTER, &ret->first);
+    }
+    ret->wants_new = !stream_id_next(&ret->first); /* as in Redis, the greatest id means the same as > */
+    return !call->has_failed;
+}
+
+static void type_undelivered(struct type_call *call) {
+    struct group_read read;
+    if (open_group_read(call, &read)) {
+        const struct stream_cursor cursor = group_cursor(&read.group);
+        const struct undelivered next = stream_cursor_next(&cursor, &read.stream, 1);
+        resp_write_integer(call->reply, !read.wants_new || next.count > 0 || next.is_paused ? 1 : 0);
+    }
+}
+
+static void begin_delivery(struct type_call *call, const struct stream_group *group, uint32_t count) {
+    group_set_consumer(group, (struct group_consumer){call->arguments[READ_CONSUMER], call->now.ms});
+    write_key(call, database_strip(call->arguments[1]));
+    resp_write_array(call->reply, count);
+}
+
+/* An outdated cursor is stored even if there is nothing to deliver, so that its search is not repeated. */
+static void deliver_new(struct type_call *call, const struct group_read *read, int64_t limit) {
+    struct stream_cursor cursor = group_cursor(&read->group);
+    const struct undelivered next = stream_cursor_next(&cursor, &read->stream, limit);
+    const bool is_pending = !type_is(call, READ_NOACK, VIEW("1"));
+    if (next.count > 0 || next.is_paused || cursor.is_outdated) {
+        struct cursor_move move = group_move_to(&read->group, next.reached, call->now);
+        if (next.count > 0 && is_pending) {
+            move.first = stream_id_of_name(next.entries[0].name);
+            move.oldest_pending = stream_id_min(move.oldest_pending, move.first);
+        }
+        cursor.entries_read = group_count_delivery(&cursor, &read->stream, &next);
+        group_set_cursor(&read->group, &cursor, &move);
+    }
+    if (next.count == 0) {
+        resp_write_integer(call->reply, next.is_paused ? 1 : 0);
+        return;
+    }
+    begin_delivery(call, &read->group, next.count);
+    for (uint32_t i = 0; i < next.count; i++) {
+        stream_write_entry(call, &next.entries[i]);
+        if (is_pending && !MUTANT(GROUP_FORGETS_PENDING)) {
+            group_set_pending(&read->group, &(struct pending_entry){stream_id_of_name(next.entries[i].name),
+                                                                    call->arguments[READ_CONSUMER], call->now.ms, 1});
+        }
+    }
+}
+
+static void deliver_again(struct type_call *call, const struct group_read *read, int64_t limit) {
+    const struct stream_group *group = &read->group;
+    const struct span span =
+        group_pending(group, &call->arguments[READ_CONSUMER], (struct stream_range){read->first, STREAM_ID_MAX});
+    struct collection_cursor walk = collection_cursor(group->elements, ORDER_BY_NAME, span, FORWARDS);
+    struct item *entries = ARENA_ARRAY(call->arena, struct item, span_count(span_start(span, (uint64_t)limit)));
+    uint32_t count = 0;
+    size_t bytes = 0;
+    for (const struct item *record;
+         count < limit && bytes < DELIVERY_BYTES_MAX && (record = collection_next(&walk)) != NULL;) {
+        struct pending_entry pending;
+        if (!group_read_pending(group, record, &pending)) {
+            collection_remove(group->elements, record);
+            continue;
+        }
+        const struct item *entry = stream_find(&read->stream, pending.id);
+        if (entry == NULL && collection_has_gaps(group->elements)) {
+            continue; /* it may not have arrived yet, and a client acknowledges what is reported as deleted */
+        }
+        entries[count++] = entry != NULL ? *entry : (struct item){.name = stream_id_name(pending.id, call->arena)};
+        if (entry != NULL) {
+            bytes += entry->bytes.size;
+            pending.delivered_ms = call->now.ms;
+            pending.deliveries++;
+            group_set_pending(group, &pending);
+        }
+    }
+    begin_delivery(call, group, count);
+    for (uint32_t i = 0; i < count; i++) {
+        stream_write_entry(call, &entries[i]);
+    }
+}
+
+static void type_deliver(struct type_call *call) {
+    struct group_read read;
+    int64_t limit;
+    if (open_group_read(call, &read) && type_integer(call, READ_COUNT, &limit)) {
+        limit = limit > 0 && limit < DELIVERY_ENTRIES_MAX ? limit : DELIVERY_ENTRIES_MAX;
+        (read.wants_new ? deliver_new : deliver_again)(call, &read, limit);
+    }
+}
+
+/* ---- the table ---- */
+
+static const struct type_command rows[] = {
+    INTERNAL("gramme.news", type_news, TYPE_READS),
+    INTERNAL("gramme.undelivered", type_undelivered, TYPE_READS),
+    INTERNAL_ON_STREAM("gramme.deliver", type_deliver, 0),
+};
+
+const struct type_table stream_read_commands = TYPE_TABLE(rows);
