@@ -16,6 +16,8 @@ ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
 ANSWER_S = 60
 # Chromium's sandbox needs what containers and root don't have; it only sees pages of this machine here.
 ARGUMENTS = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--hide-scrollbars"]
+# Chromium's own start page loads slowly, and chromedriver can take the end of that for the end of the first navigation.
+BLANK_START = {"session": {"restore_on_startup": 4, "startup_urls": ["about:blank"]}}
 
 
 class Browser:
@@ -26,7 +28,8 @@ class Browser:
         self.driver = subprocess.Popen(["chromedriver", f"--port={port}", "--allowed-ips=127.0.0.1"], stdout=subprocess.DEVNULL,
                                        stderr=subprocess.DEVNULL, preexec_fn=die_with_parent)
         eventually(self._is_ready, 30, "chromedriver answers")
-        options = {"args": [*ARGUMENTS, f"--window-size={width},{height}", f"--user-data-dir={self.profile.name}"]}
+        options = {"args": [*ARGUMENTS, f"--window-size={width},{height}", f"--user-data-dir={self.profile.name}"],
+                   "prefs": BLANK_START}
         asked = {"capabilities": {"alwaysMatch": {"browserName": "chrome", "goog:chromeOptions": options,
                                                   "goog:loggingPrefs": {"browser": "ALL"}}}}
         self.base += f"/session/{self._ask('POST', '/session', asked)['sessionId']}"
@@ -56,7 +59,11 @@ class Browser:
             return False
 
     def open(self, address: str) -> None:
-        self._ask("POST", "/url", {"url": address})
+        def arrives() -> bool:
+            self._ask("POST", "/url", {"url": address})
+            return self.run("location.href === arguments[0] && document.readyState === 'complete'", address)
+
+        eventually(arrives, ANSWER_S, f"the browser shows {address}")
 
     def run(self, script: str, *arguments: object):
         """The value of a JavaScript expression; `arguments` are there by that name."""
