@@ -5,6 +5,7 @@
 #include "orset/merge.h"
 #include "orset/upkeep.h"
 #include "server/node.h"
+#include "types/stream_groups.h"
 
 enum { STEP_BYTES = 512 * 1024, NODE_BYTES = 4096 };
 
@@ -23,6 +24,7 @@ struct restore_collection {
     struct arena lasting;
     struct arena scratch;   /* of one step */
     struct source *sources; /* NULL if the collection is read from pages */
+    struct orset *merged;   /* what `sources` have in the current step */
     struct restore_pages pages;
     struct buffer from; /* the first key of the next step from `sources` */
 
@@ -112,6 +114,8 @@ static enum step_status read_parts(struct restore_collection *collection, struct
     *ret_update = update_of(merged);
     ret_update->state.context = dot_set_union(context, ret_update->state.context, &collection->scratch);
     continue_at(collection, update_add_cells(ret_update, merged, range, 2 * (size_t)STEP_BYTES));
+    merged->header.state.context = ret_update->state.context;
+    collection->merged = merged;
     return view_equal(buffer_view(&collection->from), ALL_KEYS.end) ? STEP_LAST : STEP_READ;
 }
 
@@ -151,6 +155,19 @@ static uint32_t plain_versions(const struct piece_entry *entry, struct arena *ar
     return has_total ? 1 : count;
 }
 
+/* A consumer group's cursor names dots, so it must change when they do. */
+static struct view renumbered_bytes(struct restore_collection *collection, struct view key, struct view bytes) {
+    if (element_key_kind(key) != VALUE_ENTRY || !stream_name_has_tag(element_key_name(key), STREAM_RECORD_CURSOR) ||
+        collection->sources == NULL) {
+        return bytes;
+    }
+    struct orset **copies = ARENA_ARRAY(&collection->scratch, struct orset *, collection->key->copy_count);
+    for (uint32_t i = 0; i < collection->key->copy_count; i++) {
+        copies[i] = part_open(&collection->sources[i].object, &collection->sources[i].env, &collection->scratch);
+    }
+    return stream_cursor_bytes_for_copy(collection->merged, element_key_name(key), copies, collection->key->copy_count);
+}
+
 /* Returns the step's visible elements, and adds them to the digest. */
 static struct piece take_elements(struct restore_collection *collection, const struct update *step) {
     struct arena *arena = &collection->scratch;
@@ -165,8 +182,10 @@ static struct piece take_elements(struct restore_collection *collection, const s
                 uint64_t seed = hash64(entry->key, collection->digest) + versions[v].time.value;
                 collection->digest = hash64(versions[v].bytes, seed);
                 collection->dots++;
-                versions[v].dot =
-                    collection->actor != 0 ? (struct dot){collection->actor, collection->dots} : versions[v].dot;
+                if (collection->actor != 0) {
+                    versions[v].dot = (struct dot){collection->actor, collection->dots};
+                    versions[v].bytes = renumbered_bytes(collection, entry->key, versions[v].bytes);
+                }
             }
             if (cell.count > 0) {
                 entries = arena_grow(arena, entries, count, sizeof(*entries));

@@ -103,8 +103,8 @@ const struct item *collection_siblings(const struct collection *stream, const st
     return items;
 }
 
-bool collection_has_gaps(const struct collection *collection) {
-    return collection->source->set != NULL && collection->source->set->header.state.partial.count > 0;
+bool collection_awaits(const struct collection *collection, struct dot dot) {
+    return collection->source->set != NULL && dot_set_has(collection->source->set->header.state.partial, dot);
 }
 
 /* ---- ordered reads ---- */

@@ -48,8 +48,8 @@ struct context_check collection_check_context(const struct collection *hash, str
                                               const struct context *context);
 /* Returns one item for each stored value of a stream's element, and at least one. */
 const struct item *collection_siblings(const struct collection *stream, const struct item *item, uint32_t *ret_count);
-/* Whether the replica has heard of writes that it has not applied. */
-bool collection_has_gaps(const struct collection *collection);
+/* Whether the replica has heard of the write, but has not applied it. */
+bool collection_awaits(const struct collection *collection, struct dot dot);
 
 /* ---- ordered reads ---- */
 

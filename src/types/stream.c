@@ -384,7 +384,7 @@ static const struct type_command rows[] = {
            "New IDs keep increasing even after the last entry is deleted."),
     ON_KEY("xsetid", type_xsetid, TYPE_WRITES, -3, ADD_FLAGS, GROUP_STREAM, ONE_KEY(KEY_RW | KEY_UPDATE), NULL, "5.0.0",
            "Sets the last ID", "O(log N)",
-           "If this lowers the ID, consumer groups still deliver all entries that are added afterwards."),
+           "If this lowers the ID, a consumer group does not skip new entries below the last one it delivered."),
 };
 
 const struct type_table stream_commands = TYPE_TABLE(rows);

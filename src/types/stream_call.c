@@ -56,6 +56,13 @@ bool stream_require_records(struct type_call *call) {
 
 /* ---- arguments ---- */
 
+bool stream_name_fits(struct type_call *call, size_t argument) {
+    if (call->arguments[argument].size > GROUP_NAME_BYTES_MAX) {
+        type_error(call, VIEW("ERR the name of a consumer group or consumer cannot be longer than 512 bytes"));
+    }
+    return !call->has_failed;
+}
+
 bool stream_read_id(struct type_call *call, size_t argument, struct stream_id *ret) {
     if (!stream_id_parse(call->arguments[argument], 0, ret)) {
         type_error(call, VIEW(STREAM_INVALID_ID));

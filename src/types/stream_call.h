@@ -19,6 +19,8 @@ bool stream_require_group(struct type_call *call, const struct stream_group *gro
 /* A node of release 0.2.0 would take a record for an entry, so none may be written while a member runs it. */
 bool stream_require_records(struct type_call *call);
 
+/* Checks the name of a new group or consumer against GROUP_NAME_BYTES_MAX. */
+bool stream_name_fits(struct type_call *call, size_t argument);
 bool stream_read_id(struct type_call *call, size_t argument, struct stream_id *ret);
 /* Reads one end of a range: -, +, an id, or an id after a parenthesis, which excludes that id. */
 bool stream_read_bound(struct type_call *call, size_t argument, bool is_first, struct stream_id *ret);

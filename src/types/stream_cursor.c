@@ -1,5 +1,6 @@
-/* cursor     = u64 identity, varint (entries read + 1), id start, id oldest pending, checkpoint, checkpoint, pass+
- * checkpoint = varint n, [u64 actor, varint taken ms, id lowest]
+/* cursor     = u64 identity, varint created ms, varint (entries read + 1), id start, id oldest pending, pass,
+ *              checkpoint, checkpoint, pass*
+ * checkpoint = varint taken ms, [id lowest, dot set applied since]
  * pass       = id last, dot set
  * id         = varint ms, varint number
  *
@@ -55,29 +56,44 @@ static void normalise(struct stream_cursor *cursor, struct arena *arena) {
     cursor->pass_count = count - kept;
 }
 
-/* Siblings of one cursor cover what either covers. If a client has moved one of them, they cover only what both cover,
- * so that the conflict repeats entries and skips none. */
+/* Adds what both cursors cover, so that a conflict repeats entries and skips none. */
+static void add_intersection(struct stream_cursor *merged, const struct stream_cursor *a, const struct stream_cursor *b,
+                             struct arena *arena) {
+    for (uint32_t i = 0; i < a->pass_count; i++) {
+        for (uint32_t j = 0; j < b->pass_count; j++) {
+            add_pass(merged, stream_id_min(a->passes[i].last, b->passes[j].last),
+                     dot_set_intersection(a->passes[i].dots, b->passes[j].dots, arena), arena);
+        }
+    }
+}
+
+/* A node that has none of the stream answers NOGROUP, and the application then creates the group again. That newer
+ * cursor has no say about the entries that it never saw, or the group would repeat its whole history. */
+static void add_undisputed(struct stream_cursor *merged, const struct stream_cursor *cursor,
+                           const struct stream_cursor *other, struct arena *arena) {
+    const bool is_same = cursor->identity == other->identity || MUTANT(GROUP_UNITES_MOVED_CURSORS);
+    for (uint32_t i = 0; i < cursor->pass_count; i++) {
+        const struct cursor_pass *pass = &cursor->passes[i];
+        add_pass(merged, is_same ? pass->last : stream_id_min(pass->last, other->start), pass->dots, arena);
+        if (cursor->created_ms < other->created_ms && other->pass_count > 0) {
+            add_pass(merged, pass->last, dot_set_minus(pass->dots, other->passes[0].dots, arena), arena);
+        }
+    }
+}
+
+/* Siblings with one identity cover what either covers. */
 static struct stream_cursor merge(const struct stream_cursor *a, const struct stream_cursor *b, struct arena *arena) {
-    const bool is_same = a->identity == b->identity || MUTANT(GROUP_UNITES_MOVED_CURSORS);
     struct stream_cursor merged = {
-        .identity = is_same ? a->identity : a->identity + b->identity,
+        .identity = a->identity == b->identity ? a->identity : a->identity + b->identity,
+        .created_ms = a->created_ms < b->created_ms ? a->created_ms : b->created_ms,
         .start = stream_id_min(a->start, b->start),
         .entries_read = a->entries_read > b->entries_read ? a->entries_read : b->entries_read,
         .is_outdated = true,
         .lacks_writes = a->lacks_writes || b->lacks_writes,
     };
-    for (uint32_t i = 0; i < b->pass_count; i++) {
-        add_pass(&merged, stream_id_min(b->passes[i].last, is_same ? STREAM_ID_MAX : a->start), b->passes[i].dots,
-                 arena);
-    }
-    for (uint32_t i = 0; i < a->pass_count; i++) {
-        const struct cursor_pass *pass = &a->passes[i];
-        add_pass(&merged, stream_id_min(pass->last, is_same ? STREAM_ID_MAX : b->start), pass->dots, arena);
-        for (uint32_t j = 0; !is_same && j < b->pass_count; j++) {
-            add_pass(&merged, stream_id_min(pass->last, b->passes[j].last),
-                     dot_set_intersection(pass->dots, b->passes[j].dots, arena), arena);
-        }
-    }
+    add_undisputed(&merged, a, b, arena);
+    add_undisputed(&merged, b, a, arena);
+    add_intersection(&merged, a, b, arena);
     normalise(&merged, arena);
     return merged;
 }
@@ -87,11 +103,9 @@ static struct stream_cursor merge(const struct stream_cursor *a, const struct st
 /* A missing write may have made entries pending, and may never arrive. The cursor must not cover those entries. None
  * of them is older than the writer's oldest pending entry, or than what was delivered since a checkpoint before it. */
 static void rewind_for(struct stream_cursor *cursor, struct dot_set missing, struct stream_id from) {
-    const struct dot_run *first = &missing.runs[0];
-    bool has_one_writer = first->actor == missing.runs[missing.count - 1].actor;
-    for (uint32_t i = 0; i < CURSOR_CHECKPOINTS && has_one_writer; i++) {
+    for (uint32_t i = 0; i < CURSOR_CHECKPOINTS; i++) {
         const struct cursor_checkpoint *checkpoint = &cursor->checkpoints[i];
-        if (checkpoint->dot.actor == first->actor && checkpoint->dot.n < first->first) {
+        if (checkpoint->taken_ms != 0 && !dot_set_overlaps(checkpoint->applied, missing)) {
             from = stream_id_max(from, checkpoint->lowest);
         }
     }
@@ -102,12 +116,12 @@ static void rewind_for(struct stream_cursor *cursor, struct dot_set missing, str
     }
 }
 
-static struct cursor_checkpoint read_checkpoint(struct reader *reader) {
-    struct cursor_checkpoint checkpoint = {.dot.n = read_varint(reader)};
-    if (checkpoint.dot.n != 0) {
-        checkpoint.dot.actor = read_u64(reader);
-        checkpoint.taken_ms = read_varint(reader);
+static struct cursor_checkpoint read_checkpoint(struct reader *reader, struct dot_set applied, struct arena *arena) {
+    struct cursor_checkpoint checkpoint = {.taken_ms = read_varint(reader)};
+    if (checkpoint.taken_ms != 0) {
         checkpoint.lowest = stream_id_read(reader);
+        struct dot_set since = dot_set_read(reader, arena);
+        checkpoint.applied = reader->failed ? applied : dot_set_minus(applied, since, arena);
     }
     return checkpoint;
 }
@@ -117,16 +131,17 @@ static struct stream_cursor decode(const struct collection *elements, const stru
     struct reader reader = reader_of(version->bytes);
     struct stream_cursor cursor = {
         .identity = read_u64(&reader), .written = version->dot, .written_time = version->time};
+    cursor.created_ms = read_varint(&reader);
     cursor.entries_read = (int64_t)(read_varint(&reader) - 1);
     cursor.start = stream_id_read(&reader);
     const struct stream_id oldest_pending = stream_id_read(&reader);
-    for (uint32_t i = 0; i < CURSOR_CHECKPOINTS; i++) {
-        cursor.checkpoints[i] = read_checkpoint(&reader);
-    }
     const struct dot_set known = known_dots(elements);
     do {
         struct stream_id last = stream_id_read(&reader);
         struct dot_set dots = dot_set_read(&reader, arena);
+        for (uint32_t i = 0; cursor.pass_count == 0 && i < CURSOR_CHECKPOINTS; i++) {
+            cursor.checkpoints[i] = read_checkpoint(&reader, dots, arena);
+        }
         if (reader.failed) {
             return (struct stream_cursor){.entries_read = ENTRIES_READ_UNKNOWN, .is_outdated = true};
         }
@@ -162,19 +177,18 @@ struct stream_cursor stream_cursor_load(const struct collection *elements, const
 
 /* ---- storing ---- */
 
-static void write_checkpoints(struct buffer *bytes, const struct stream_cursor *cursor,
-                              const struct cursor_move *move) {
+static void write_checkpoints(struct buffer *bytes, const struct stream_cursor *cursor, struct dot_set applied,
+                              const struct cursor_move *move, struct arena *arena) {
     struct cursor_checkpoint kept[CURSOR_CHECKPOINTS] = {cursor->checkpoints[0], cursor->checkpoints[1]};
-    if (kept[0].dot.actor != cursor->written.actor || move->now.ms - kept[0].taken_ms >= CHECKPOINT_INTERVAL_MS) {
+    if (move->now.ms - kept[0].taken_ms >= CHECKPOINT_INTERVAL_MS) {
         kept[1] = kept[0];
-        kept[0] = (struct cursor_checkpoint){cursor->written, move->now.ms, STREAM_ID_MAX};
+        kept[0] = (struct cursor_checkpoint){move->now.ms, applied, STREAM_ID_MAX};
     }
     for (uint32_t i = 0; i < CURSOR_CHECKPOINTS; i++) {
-        write_varint(bytes, kept[i].dot.n);
-        if (kept[i].dot.n != 0) {
-            write_u64(bytes, kept[i].dot.actor);
-            write_varint(bytes, kept[i].taken_ms);
+        write_varint(bytes, kept[i].taken_ms);
+        if (kept[i].taken_ms != 0) {
             stream_id_write(bytes, stream_id_min(kept[i].lowest, move->first));
+            dot_set_write(bytes, dot_set_minus(applied, kept[i].applied, arena));
         }
     }
 }
@@ -183,12 +197,13 @@ static struct view encode(const struct stream_cursor *cursor, struct dot_set app
                           struct arena *arena) {
     struct buffer bytes = {0};
     write_u64(&bytes, cursor->identity);
+    write_varint(&bytes, cursor->created_ms);
     write_varint(&bytes, (uint64_t)cursor->entries_read + 1);
     stream_id_write(&bytes, cursor->start);
     stream_id_write(&bytes, move->oldest_pending);
-    write_checkpoints(&bytes, cursor, move);
     stream_id_write(&bytes, move->reached);
     dot_set_write(&bytes, applied);
+    write_checkpoints(&bytes, cursor, applied, move, arena);
     for (uint32_t i = 0; i < cursor->pass_count; i++) {
         const struct cursor_pass *pass = &cursor->passes[i];
         if (stream_id_compare(pass->last, move->reached) > 0 || !dot_set_covers(applied, pass->dots)) {
@@ -207,11 +222,12 @@ struct view stream_cursor_encode(const struct stream_cursor *cursor, const struc
     return encode(cursor, dots, move, elements->arena);
 }
 
-struct view stream_cursor_encode_copy(const struct stream_cursor *cursor, const struct stream *stream) {
+struct view stream_cursor_encode_copy(const struct stream_cursor *cursor, struct stream_id position,
+                                      struct arena *arena) {
     struct stream_cursor copy = {
         .identity = cursor->identity, .start = cursor->start, .entries_read = cursor->entries_read};
-    struct cursor_move move = {.reached = stream_cursor_position(cursor, stream), .oldest_pending = STREAM_ID_MAX};
-    return encode(&copy, (struct dot_set){0}, &move, stream->elements->arena);
+    struct cursor_move move = {.reached = position, .oldest_pending = STREAM_ID_MAX};
+    return encode(&copy, (struct dot_set){0}, &move, arena);
 }
 
 /* ---- finding what is not covered ---- */

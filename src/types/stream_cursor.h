@@ -19,15 +19,16 @@ struct cursor_pass {
     struct dot_set dots;
 };
 
-/* An earlier write of the cursor. It limits how far the cursor must go back if later writes are lost. */
+/* An earlier moment. It limits how far the cursor must go back if only later writes are lost. */
 struct cursor_checkpoint {
-    struct dot dot; /* n = 0: none */
-    uint64_t taken_ms;
+    uint64_t taken_ms; /* 0: none */
+    struct dot_set applied;
     struct stream_id lowest; /* of the entries delivered since */
 };
 
 struct stream_cursor {
     uint64_t identity;      /* XGROUP CREATE and SETID draw a new one */
+    uint64_t created_ms;    /* by XGROUP CREATE; 0 after SETID */
     struct stream_id start; /* the group was told to skip every id up to this one */
     int64_t entries_read;   /* as Redis counts them, for XINFO */
     /* The cursor was merged or rewound, or another writer has changed the stream since it was stored. */
@@ -56,7 +57,8 @@ struct cursor_move {
 struct view stream_cursor_encode(const struct stream_cursor *cursor, const struct collection *elements,
                                  const struct cursor_move *move);
 /* The record's bytes for a copy of the stream, in which every element gets a new dot. */
-struct view stream_cursor_encode_copy(const struct stream_cursor *cursor, const struct stream *stream);
+struct view stream_cursor_encode_copy(const struct stream_cursor *cursor, struct stream_id position,
+                                      struct arena *arena);
 
 /* Limits on one delivery. They are constants, because a transaction's replay must deliver the same entries. */
 enum { DELIVERY_ENTRIES_MAX = 10000, DELIVERY_BYTES_MAX = 4 * 1024 * 1024 };

@@ -225,6 +225,8 @@ static struct pending_entry decode_pending(struct stream_id id, struct view byte
     struct reader reader = reader_of(bytes);
     struct pending_entry entry = {.id = id, .delivered_ms = read_varint(&reader)};
     entry.deliveries = read_varint(&reader);
+    entry.added.actor = read_u64(&reader);
+    entry.added.n = read_varint(&reader);
     entry.consumer = read_rest(&reader);
     return entry;
 }
@@ -272,10 +274,12 @@ bool group_remove_pending(const struct stream_group *group, struct stream_id id)
 }
 
 void group_set_pending(const struct stream_group *group, const struct pending_entry *entry) {
-    size_t capacity = 2 * (size_t)VARINT_BYTES_MOST + entry->consumer.size;
+    size_t capacity = 4 * (size_t)VARINT_BYTES_MOST + entry->consumer.size;
     struct buffer bytes = {.data = arena_take(group->elements->arena, capacity), .capacity = capacity};
     write_varint(&bytes, entry->delivered_ms);
     write_varint(&bytes, entry->deliveries);
+    write_u64(&bytes, entry->added.actor);
+    write_varint(&bytes, entry->added.n);
     write_bytes(&bytes, entry->consumer);
     (void)group_remove_pending(group, entry->id);
     (void)collection_set(group->elements, pending_name(group, NULL, entry->id), buffer_view(&bytes));
@@ -284,22 +288,37 @@ void group_set_pending(const struct stream_group *group, const struct pending_en
 
 /* ---- whole collections ---- */
 
+/* A replica that shows another type counts as an empty stream. */
 static struct stream stream_of_set(struct orset *set) {
-    return stream_of(collection_open(orset_source_of(set), (struct wall_time){0}, set->arena));
+    struct element_source *source = orset_source_of(set);
+    source->count = source->kind == VALUE_ENTRY ? source->count : 0;
+    source->kind = VALUE_ENTRY;
+    return stream_of(collection_open(source, (struct wall_time){0}, set->arena));
 }
 
-/* The collection is opened again, because its source may be limited to what the caller has read already. */
+struct view stream_cursor_bytes_for_copy(struct orset *merged, struct view name, struct orset *const *replicas,
+                                         uint32_t count) {
+    const struct collection *elements = stream_of_set(merged).elements;
+    const struct item *record = collection_find(elements, name);
+    const struct stream_cursor cursor =
+        record != NULL ? stream_cursor_load(elements, record) : (struct stream_cursor){0};
+    struct stream_id position = stream_cursor_top(&cursor);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct stream stream = stream_of_set(replicas[i]);
+        position = stream_id_min(position, stream_cursor_position(&cursor, &stream));
+    }
+    return stream_cursor_encode_copy(&cursor, position, merged->arena);
+}
+
 struct view element_bytes_for_copy(const struct element_source *source, const struct item *item) {
     if (source->kind != VALUE_ENTRY || source->set == NULL || !stream_name_has_tag(item->name, STREAM_RECORD_CURSOR)) {
         return item->bytes;
     }
-    const struct stream stream = stream_of_set(source->set);
-    const struct stream_cursor cursor = stream_cursor_load(stream.elements, item);
-    return stream_cursor_encode_copy(&cursor, &stream);
+    return stream_cursor_bytes_for_copy(source->set, item->name, &source->set, 1);
 }
 
 bool stream_groups_lack_writes(struct orset *set) {
-    if (orset_header_kind(&set->header) != VALUE_ENTRY || set->header.state.partial.count == 0) {
+    if (set->header.state.partial.count == 0) {
         return false;
     }
     const struct stream stream = stream_of_set(set);

@@ -4,7 +4,8 @@
  *      'c', group                                  the cursor (stream_cursor.h)
  *      'g', sized group, 'c', consumer             varint ms when the consumer was last seen
  *      'g', sized group, 'i', sized consumer, id   nothing; an index of the consumer's pending entries
- *      'g', sized group, 'p', id                   a pending entry: varint delivered ms, varint deliveries, consumer
+ *      'g', sized group, 'p', id                   a pending entry: varint delivered ms, varint deliveries,
+ *                                                  u64 actor and varint n of the entry's dot, consumer
  *
  * A write of a pending entry always writes its index record too, so both win against the same concurrent removals.
  *
@@ -16,6 +17,9 @@
 #define GRAMME_TYPES_STREAM_GROUPS_H
 
 #include "types/stream_cursor.h"
+
+/* For groups and consumers. Every pending entry repeats both names. */
+enum { GROUP_NAME_BYTES_MAX = 512 };
 
 struct stream_group {
     struct collection *elements;
@@ -72,6 +76,7 @@ struct pending_entry {
     struct view consumer;
     uint64_t delivered_ms;
     uint64_t deliveries;
+    struct dot added; /* of the stream's entry; optional */
 };
 
 /* The ranks of the pending entries in the range: those of one consumer, or all if `consumer` is NULL. */
@@ -94,6 +99,10 @@ static inline int64_t idle_since(uint64_t ms, struct wall_time now) {
 
 /* The bytes that the element must have in a copy of its collection. Only a group's cursor differs from the original. */
 struct view element_bytes_for_copy(const struct element_source *source, const struct item *item);
+/* Likewise for a copy that is made from several replicas. `merged` has their cursors of that name, and their context.
+ */
+struct view stream_cursor_bytes_for_copy(struct orset *merged, struct view name, struct orset *const *replicas,
+                                         uint32_t count);
 /* Whether a group is rewound because the replica lacks writes. The replica must then go on remembering that gap. */
 bool stream_groups_lack_writes(struct orset *set);
 

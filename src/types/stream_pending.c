@@ -129,8 +129,9 @@ static void claim_entry(struct type_call *call, struct claim *claim, struct stre
     struct pending_entry pending = {.id = id, .deliveries = 1};
     const bool is_pending = group_find_pending(&claim->group, id, &pending);
     const struct item *entry = stream_find(&claim->stream, id);
-    /* A replica that has missed writes cannot tell a deleted entry from one that has not arrived. */
-    if (entry == NULL && !collection_has_gaps(claim->group.elements) && group_remove_pending(&claim->group, id)) {
+    /* An entry that has not arrived at this replica yet must stay pending. */
+    if (entry == NULL && !collection_awaits(claim->group.elements, pending.added) &&
+        group_remove_pending(&claim->group, id)) {
         claim->dropped = arena_grow(call->arena, claim->dropped, claim->dropped_count, sizeof(id));
         claim->dropped[claim->dropped_count++] = id;
     }
@@ -138,6 +139,7 @@ static void claim_entry(struct type_call *call, struct claim *claim, struct stre
         (is_pending ? idle_since(pending.delivered_ms, call->now) < claim->idle_min_ms : !claim->is_forced)) {
         return;
     }
+    pending.added = entry->dot;
     pending.consumer = call->arguments[CLAIM_CONSUMER];
     pending.delivered_ms = claim->delivered_ms;
     pending.deliveries += claim->wants_ids ? 0 : 1;
@@ -216,7 +218,7 @@ static void type_xclaim(struct type_call *call) {
     }
     if (!stream_open_group(call, VIEW(""), &claim.stream, &claim.group) ||
         !read_named_integer(call, CLAIM_IDLE, VIEW("min-idle-time"), &claim.idle_min_ms) ||
-        !read_claim_options(call, end, &claim)) {
+        !read_claim_options(call, end, &claim) || !stream_name_fits(call, CLAIM_CONSUMER)) {
         return;
     }
     skip_to_last_id(call, &claim);
@@ -246,7 +248,7 @@ static void type_xautoclaim(struct type_call *call) {
     int64_t limit = COUNT_DEFAULT;
     if (!read_named_integer(call, CLAIM_IDLE, VIEW("min-idle-time"), &claim.idle_min_ms) ||
         !stream_read_bound(call, CLAIM_FIRST_ID, true, &range.first) || !read_autoclaim_options(call, &claim, &limit) ||
-        !stream_open_group(call, VIEW(""), &claim.stream, &claim.group)) {
+        !stream_name_fits(call, CLAIM_CONSUMER) || !stream_open_group(call, VIEW(""), &claim.stream, &claim.group)) {
         return;
     }
     struct collection_cursor walk =

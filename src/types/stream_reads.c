@@ -146,7 +146,8 @@ static void type_undelivered(struct type_call *call) {
     if (open_group_read(call, &read)) {
         const struct stream_cursor cursor = group_cursor(&read.group);
         const struct undelivered next = stream_cursor_next(&cursor, &read.stream, 1);
-        resp_write_integer(call->reply, !read.wants_new || next.count > 0 || next.is_paused ? 1 : 0);
+        resp_write_integer(call->reply,
+                           !read.wants_new || next.count > 0 || next.is_paused || cursor.is_outdated ? 1 : 0);
     }
 }
 
@@ -179,7 +180,8 @@ static void deliver_new(struct type_call *call, const struct group_read *read, i
         stream_write_entry(call, &next.entries[i]);
         if (is_pending && !MUTANT(GROUP_FORGETS_PENDING)) {
             group_set_pending(&read->group, &(struct pending_entry){stream_id_of_name(next.entries[i].name),
-                                                                    call->arguments[READ_CONSUMER], call->now.ms, 1});
+                                                                    call->arguments[READ_CONSUMER], call->now.ms, 1,
+                                                                    next.entries[i].dot});
         }
     }
 }
@@ -200,8 +202,8 @@ static void deliver_again(struct type_call *call, const struct group_read *read,
             continue;
         }
         const struct item *entry = stream_find(&read->stream, pending.id);
-        if (entry == NULL && collection_has_gaps(group->elements)) {
-            continue; /* it may not have arrived yet, and a client acknowledges what is reported as deleted */
+        if (entry == NULL && collection_awaits(group->elements, pending.added)) {
+            continue; /* it has not arrived yet, and a client acknowledges what is reported as deleted */
         }
         entries[count++] = entry != NULL ? *entry : (struct item){.name = stream_id_name(pending.id, call->arena)};
         if (entry != NULL) {
@@ -220,7 +222,8 @@ static void deliver_again(struct type_call *call, const struct group_read *read,
 static void type_deliver(struct type_call *call) {
     struct group_read read;
     int64_t limit;
-    if (open_group_read(call, &read) && type_integer(call, READ_COUNT, &limit)) {
+    if (open_group_read(call, &read) && type_integer(call, READ_COUNT, &limit) &&
+        stream_name_fits(call, READ_CONSUMER)) {
         limit = limit > 0 && limit < DELIVERY_ENTRIES_MAX ? limit : DELIVERY_ENTRIES_MAX;
         (read.wants_new ? deliver_new : deliver_again)(call, &read, limit);
     }

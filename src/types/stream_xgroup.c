@@ -51,11 +51,17 @@ static bool read_start(struct type_call *call, struct stream_id *ret) {
 }
 
 /* An id skips everything up to it, even what arrives later. $ skips only the entries that this replica has now. */
-static void place_cursor(struct type_call *call, const struct xgroup *xgroup, struct stream_id start) {
-    const struct stream_cursor cursor = {
-        .identity = rng_next(call->rng), .start = start, .entries_read = xgroup->entries_read};
+static void place_cursor(struct type_call *call, const struct xgroup *xgroup, struct stream_id start,
+                         uint64_t created_ms) {
     const struct cursor_move move = {.reached = type_is(call, XGROUP_ID, VIEW("$")) ? xgroup->stream.last : start,
                                      .oldest_pending = STREAM_ID_MAX};
+    /* A stream that is still in the format of release 0.2.0 does not show its dots, so only an id can skip its entries.
+     */
+    const bool has_dots = xgroup->stream.elements->source->set != NULL;
+    const struct stream_cursor cursor = {.identity = rng_next(call->rng),
+                                         .created_ms = created_ms,
+                                         .start = has_dots ? start : move.reached,
+                                         .entries_read = xgroup->entries_read};
     group_set_cursor(&xgroup->group, &cursor, &move);
     resp_write_simple(call->reply, VIEW("OK"));
 }
@@ -64,13 +70,13 @@ static void type_create(struct type_call *call) {
     struct xgroup xgroup = {0};
     struct stream_id start = STREAM_ID_MIN;
     if (!read_options(call, true, &xgroup) || !open_key(call, &xgroup) || !has_at_most(call, XGROUP_OPTIONS + 3) ||
-        !read_start(call, &start) || !stream_require_records(call)) {
+        !read_start(call, &start) || !stream_require_records(call) || !stream_name_fits(call, XGROUP_NAME)) {
         return;
     }
     if (group_exists(&xgroup.group)) {
         type_error(call, VIEW("BUSYGROUP Consumer Group name already exists"));
     } else {
-        place_cursor(call, &xgroup, start);
+        place_cursor(call, &xgroup, start, call->now.ms);
     }
 }
 
@@ -80,7 +86,7 @@ static void type_setid(struct type_call *call) {
     struct stream_id start = is_end ? STREAM_ID_MAX : STREAM_ID_MIN;
     if (read_options(call, false, &xgroup) && open_group(call, &xgroup) && has_at_most(call, XGROUP_OPTIONS + 2) &&
         (is_end || type_is(call, XGROUP_ID, VIEW("-")) || read_start(call, &start))) {
-        place_cursor(call, &xgroup, start);
+        place_cursor(call, &xgroup, start, 0);
         call->wakes_all = true;
     }
 }
@@ -100,7 +106,7 @@ static void type_destroy(struct type_call *call) {
 
 static void type_createconsumer(struct type_call *call) {
     struct xgroup xgroup = {0};
-    if (!open_group(call, &xgroup)) {
+    if (!open_group(call, &xgroup) || !stream_name_fits(call, XGROUP_CONSUMER)) {
         return;
     }
     bool is_new = !group_has_consumer(&xgroup.group, call->arguments[XGROUP_CONSUMER]);

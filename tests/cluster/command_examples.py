@@ -49,6 +49,10 @@ lmove KEY NEW LEFT LEFT; lmove OWN KEY LEFT LEFT; blmove KEY NEW LEFT LEFT 0.01;
 brpoplpush KEY NEW 0.01
 xadd KEY 2-1 m v; xlen KEY; xrange KEY - +; xrevrange KEY + -; xtrim KEY MAXLEN 0; xdel KEY 1-1
 xread STREAMS OWN KEY 0 0; xread COUNT 1 BLOCK 10 STREAMS KEY 0
+xgroup create KEY g 0; xgroup setid KEY g 0; xgroup createconsumer KEY g c; xreadgroup GROUP g c STREAMS KEY >
+xreadgroup GROUP streams streams STREAMS OWN KEY > >; xpending KEY g; xclaim KEY g c 0 1-1; xautoclaim KEY g c 0 0
+xack KEY g 1-1; xinfo stream KEY; xinfo groups KEY; xinfo consumers KEY g; xsetid KEY 9-9
+xgroup delconsumer KEY g c; xgroup destroy KEY g
 geoadd KEY 1 1 m; geopos KEY m; geodist KEY m n; geohash KEY m; geosearch KEY FROMMEMBER m BYRADIUS 9 km WITHCOORD
 geosearchstore NEW KEY FROMMEMBER m BYRADIUS 9 km; georadius KEY 0 0 9000 km WITHCOORD; georadius_ro KEY 0 0 9000 km
 georadiusbymember KEY m 9 km WITHCOORD; georadiusbymember_ro KEY m 9 km WITHCOORD

@@ -27,6 +27,10 @@ foreach(layer base users http tree ring version orset wire types script front co
         target_sources(${layer}_tests PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/tls/authority.c)
         target_include_directories(${layer}_tests PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/tls)
     endif()
+    if(layer STREQUAL types) # consumer groups are tested on several replicas
+        target_sources(${layer}_tests PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/orset/orset_rig.c)
+        target_include_directories(${layer}_tests PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/orset)
+    endif()
     foreach(source ${tests})
         get_filename_component(name ${source} NAME_WE)
         add_test(NAME ${layer}/${name} COMMAND ${layer}_tests ${name})

@@ -62,6 +62,14 @@ static void test_errors(void **state) {
     ask(world, "XREAD BLOCK 0 STREAMS s x", "-ERR Invalid stream ID specified as stream command argument\r\n");
     ask(world, "XREAD BLOCK 0 COUNT x STREAMS s 0", "-ERR value is not an integer or out of range\r\n");
     ask(world, "XREAD BLOCK 0 STREAMS", "-ERR syntax error\r\n");
+    ask(world, "XREAD COUNT 1 s 0", "-ERR syntax error\r\n");
+    ask(world, "XREAD STREAMS s t 0",
+        "-ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.\r\n");
+    ask(world, "XREAD GROUP g c STREAMS s 0",
+        "-ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.\r\n");
+    ask(world, "XREAD NOACK STREAMS s 0",
+        "-ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.\r\n");
+    ask(world, "XREADGROUP COUNT 1 NOACK STREAMS s >", "-ERR Missing GROUP option for XREADGROUP\r\n");
     ask(world, "SADD set a", ":1\r\n");
     ask(world, "XREAD BLOCK 0 STREAMS s set 0 0",
         "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n");

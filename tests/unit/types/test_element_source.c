@@ -172,7 +172,7 @@ static struct computed_source *source_new(struct world *world, enum shape shape,
     static const enum value_type kinds[] = {VALUE_FIELD, VALUE_MEMBER, VALUE_ITEM, VALUE_ENTRY,
                                             VALUE_SCORE, VALUE_SCORE,  VALUE_SCORE};
     struct computed_source *self = ARENA_ARRAY(&world->arena, struct computed_source, 1);
-    *self = (struct computed_source){{&functions, kinds[shape], count, true}, shape, world};
+    *self = (struct computed_source){{&functions, kinds[shape], count, true, NULL}, shape, world};
     return self;
 }
 
@@ -289,19 +289,34 @@ static const struct example examples[] = {
     {LIST, 1, "gramme.leave k @"},
 
     {STREAM, 4, "xadd k * f v"},
-    {STREAM, 6, "xadd k maxlen 5 * f v"},
-    {STREAM, 6, "xadd k maxlen 0 * f v"},
-    {STREAM, 7, "xadd k minid 2000000000 * f v"},
+    {STREAM, 8, "xadd k maxlen 5 * f v"},
+    {STREAM, 8, "xadd k maxlen 0 * f v"},
+    {STREAM, 9, "xadd k minid 2000000000 * f v"},
     {STREAM, 2, "xlen k"},
-    {STREAM, 7, "xdel k 7 40 1000000000"},
-    {STREAM, 6, "xtrim k maxlen 0"},
-    {STREAM, 6, "xtrim k minid 900000000"},
-    {STREAM, 6, "xtrim k minid ~ 30 limit 5"},
+    {STREAM, 9, "xdel k 7 40 1000000000"},
+    {STREAM, 8, "xtrim k maxlen 0"},
+    {STREAM, 8, "xtrim k minid 900000000"},
+    {STREAM, 8, "xtrim k minid ~ 30 limit 5"},
     {STREAM, 6, "xrange k (7 + count 5"},
     {STREAM, 6, "xrevrange k + 7 count 5"},
     {STREAM, 4, "xrange k 9 7"},
-    {STREAM, 12, "xread count 5 streams k s 7 0"},
     {STREAM, 6, "gramme.news k k 7 5"},
+    /* These streams have no groups. test_stream_groups.c checks the costs with one. */
+    {STREAM, 5, "xsetid k 2000000000"},
+    {STREAM, 4, "xgroup|create k create g $"},
+    {STREAM, 3, "xgroup|setid k setid g 0"},
+    {STREAM, 3, "xgroup|destroy k destroy g"},
+    {STREAM, 3, "xgroup|createconsumer k createconsumer g c"},
+    {STREAM, 3, "xgroup|delconsumer k delconsumer g c"},
+    {STREAM, 8, "xinfo|stream k stream"},
+    {STREAM, 4, "xinfo|groups k groups"},
+    {STREAM, 3, "xinfo|consumers k consumers g"},
+    {STREAM, 3, "gramme.undelivered k g > 0"},
+    {STREAM, 3, "gramme.deliver k g > 0 c 5 0"},
+    {STREAM, 1, "xack k g 7"},
+    {STREAM, 3, "xpending k g"},
+    {STREAM, 3, "xclaim k g c 0 7"},
+    {STREAM, 3, "xautoclaim k g c 0 0"},
 
     {SCORES, 4, "zadd k 1 m7 2 x"},
     {SCORES, 2, "zadd k gt incr 1 m7"},

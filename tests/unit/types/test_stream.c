@@ -102,23 +102,6 @@ static void test_ids_never_go_back(void **state) {
     RIG_EXPECT(rig, "XADD s 6-* a 1", "\"6-2\"");
 }
 
-static void test_several_streams_are_read_at_once(void **state) {
-    struct type_rig *rig = *state;
-    RIG_EXPECT(rig, "XADD s 5 a 1", "\"5-0\"");
-    RIG_EXPECT(rig, "XADD s 6 a 2", "\"6-0\"");
-    rig->sources[0] = rig->object;
-    rig->sources[2] = rig->object;
-    rig->source_count = 3;
-    RIG_EXPECT(rig, "XREAD STREAMS a b c 5 0 0",
-               "[[\"a\", [[\"6-0\", [\"a\", \"2\"]]]], [\"c\", [[\"5-0\", [\"a\", \"1\"]], [\"6-0\", [\"a\", "
-               "\"2\"]]]]]");
-    RIG_EXPECT(rig, "XREAD COUNT 1 STREAMS a b c $ $ 0", "[[\"c\", [[\"5-0\", [\"a\", \"1\"]]]]]");
-    RIG_EXPECT(rig, "XREAD STREAMS a b c 6 5 18446744073709551615-18446744073709551615", "null");
-    rig->protocol = 3;
-    RIG_EXPECT(rig, "XREAD STREAMS a b c 5 0 $", "{\"a\": [[\"6-0\", [\"a\", \"2\"]]]}");
-    RIG_EXPECT(rig, "XREAD STREAMS a b c 6 $ $", "null");
-}
-
 static void test_errors_of_reading(void **state) {
     struct type_rig *rig = *state;
     RIG_EXPECT(rig, "XRANGE s x +", invalid);
@@ -129,16 +112,6 @@ static void test_errors_of_reading(void **state) {
     RIG_EXPECT(rig, "XRANGE s - + COUNT", "(error) ERR syntax error");
     RIG_EXPECT(rig, "XRANGE s - + COUNT x", "(error) ERR value is not an integer or out of range");
     RIG_EXPECT(rig, "XDEL s x", "0");
-    rig->source_count = 2;
-    RIG_EXPECT(rig, "XREAD COUNT 1 a 0", "(error) ERR syntax error");
-    RIG_EXPECT(rig, "XREAD STREAMS a x", invalid);
-    RIG_EXPECT(rig, "XREAD COUNT x STREAMS a 0", "(error) ERR value is not an integer or out of range");
-    RIG_EXPECT(rig, "XREAD BLOCK x STREAMS a 0", "(error) ERR timeout is not an integer or out of range");
-    RIG_EXPECT(rig, "XREAD BLOCK -1 STREAMS a 0", "(error) ERR timeout is negative");
-    assert_non_null(strstr(rig_say(rig, "XREAD STREAMS a b 0"), "ERR Unbalanced XREAD list of streams"));
-    assert_non_null(strstr(rig_say(rig, "XREAD STREAMS a >"), "ERR The > ID can be specified only"));
-    assert_non_null(strstr(rig_say(rig, "XREAD GROUP a b STREAMS a 0"), "ERR The GROUP option is only supported"));
-    assert_non_null(strstr(rig_say(rig, "XREAD NOACK STREAMS a 0"), "ERR The NOACK option is only supported"));
 }
 
 static void test_errors_of_writing(void **state) {
@@ -206,7 +179,6 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_ids_of_the_present, setup, teardown),
         cmocka_unit_test_setup_teardown(test_trimming, setup, teardown),
         cmocka_unit_test_setup_teardown(test_ids_never_go_back, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_several_streams_are_read_at_once, setup, teardown),
         cmocka_unit_test_setup_teardown(test_errors_of_reading, setup, teardown),
         cmocka_unit_test_setup_teardown(test_errors_of_writing, setup, teardown),
         cmocka_unit_test_setup_teardown(test_two_sides_keep_what_they_added, setup, teardown),
