@@ -290,6 +290,55 @@ static void what_expired_goes_when_no_clock_can_differ(void **state) {
     rig_free(rig);
 }
 
+static struct rig *rig_proving_expired_key(void) {
+    struct rig *rig = rig_new((struct rig_options){0});
+    peer_puts(rig, 'B', "k", "b1=v~5000", 0);
+    disk_done(rig);
+    rig_forget(rig);
+    pass_ms(rig, 126000);
+    says(rig, "B: prove k, fence 1", "C: prove k, fence 1");
+    return rig;
+}
+
+static void a_segment_is_not_scanned_again_after_its_expired_keys_were_purged(void **state) {
+    (void)state;
+    struct rig *rig = rig_proving_expired_key();
+    peer_proves(rig, 'B', MESSAGE_PROVEN, "k", NULL, 1);
+    peer_proves(rig, 'C', MESSAGE_PROVEN, "k", NULL, 1);
+    everybody_drains(rig, 2);
+    everybody_drains(rig, 3);
+    peer_proves(rig, 'B', MESSAGE_CONFIRMED, "k", NULL, 3);
+    peer_proves(rig, 'C', MESSAGE_CONFIRMED, "k", NULL, 3);
+    assert_true(was_said(rig, "disk: remove k"));
+    disk_done(rig);
+    rig_forget(rig);
+    rig->holds_scans = true;
+    pass_ms(rig, DUE_EXPIRED_MS + 1000);
+    assert_false(rig->shard->reaper->is_scanning);
+    rig_free(rig);
+}
+
+static void a_failed_purge_of_an_expired_key_is_repeated(void **state) {
+    (void)state;
+    struct rig *rig = rig_proving_expired_key();
+    pass_ms(rig, DUE_EXPIRED_MS + 1000);
+    says(rig, "B: prove k, fence 1", "C: prove k, fence 1");
+    rig_free(rig);
+}
+
+static void counting_an_expired_key_starts_no_prune(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    pass_ms(rig, 5000);
+    peer_puts(rig, 'B', "k", "b1=v~5000 over c3", 0);
+    disk_done(rig);
+    rig_forget(rig);
+    pass_ms(rig, 100000);
+    assert_int_equal(due_expired_keys(rig->shard, rig_partition(rig, "k"), 0).keys, 1);
+    says_nothing(rig);
+    rig_free(rig);
+}
+
 static uint64_t expired_at(uint32_t self, const char *before, uint32_t ms, const char *after) {
     struct rig *rig = rig_new((struct rig_options){.self = self});
     struct key_counts counts;
@@ -637,6 +686,9 @@ int main(void) {
         cmocka_unit_test(an_owner_confirms_what_it_proved_or_nothing),
         cmocka_unit_test(a_value_is_never_reaped),
         cmocka_unit_test(what_expired_goes_when_no_clock_can_differ),
+        cmocka_unit_test(a_segment_is_not_scanned_again_after_its_expired_keys_were_purged),
+        cmocka_unit_test(a_failed_purge_of_an_expired_key_is_repeated),
+        cmocka_unit_test(counting_an_expired_key_starts_no_prune),
         cmocka_unit_test(what_expired_is_counted_at_its_first_owner),
         cmocka_unit_test(what_expired_is_counted_when_it_goes),
         cmocka_unit_test(an_owner_to_whom_it_has_not_surely_expired_proves_nothing),

@@ -300,8 +300,11 @@ static void let_go(struct shard *shard, const struct message_proof *message, con
     } else if (message->aim == PROOF_PRUNES) {
         bool is_done = replica_prune(shard, message->partition, key->key, copy, proof_entry(key->what));
         reaper->pruned += is_done ? 1 : 0;
-    } else {
-        reaper->reaped += replica_reap(shard, message->partition, key->key, copy) ? 1 : 0;
+    } else if (replica_reap(shard, message->partition, key->key, copy)) {
+        reaper->reaped++;
+        if (copy->was.is_key) {
+            due_expired_key_purged(shard, message->partition, trees_place(shard, key->key));
+        }
     }
 }
 
@@ -528,6 +531,9 @@ static void take_record(struct shard *shard, struct partition partition, const s
     if (page_is(scanned->key) || due_is_reapable(shard, &object)) {
         propose(shard, partition, scanned->key, PROOF_REAPS, trees_entry(shard, scanned->key, record.object_bytes),
                 object_greatest_time(&object));
+        return;
+    }
+    if (!forgets && !due_should_prune(shard, scanned->hash, &object)) {
         return;
     }
     const struct context *context = &object.context;

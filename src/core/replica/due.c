@@ -23,6 +23,10 @@ static uint64_t sooner_ms(uint64_t a, uint64_t b) {
     return a == 0 || (b != 0 && b < a) ? b : a;
 }
 
+static bool is_reached(uint64_t due_ms, uint64_t until_ms) {
+    return due_ms != 0 && due_ms <= until_ms;
+}
+
 /* ---- when an object is due ---- */
 
 uint32_t due_next_prunable(const struct shard *shard, const struct object *object, uint32_t from) {
@@ -117,8 +121,10 @@ static struct due_time time_for(struct shard *shard, struct view key, const stru
     time.expiry_ms = expires_at_ms > counted_ms ? expires_at_ms : 0;
     if (at_ms == 1 || (is_old_format && !awaits_upgrade)) {
         time.at_ms = now_ms(shard) + DUE_TOMBSTONES_MS;
+        time.prunes = true;
     } else if (has_prunable(shard, object, prunable_min)) {
         time.at_ms = now_ms(shard) + shard->options.prune_pause_ms;
+        time.prunes = true;
     } else if (time.expiry_ms == 0 && (at_ms != 0 || expires_at_ms != 0)) {
         time.at_ms = now_ms(shard) + (at_ms > wall_ms + DUE_EXPIRED_MS ? at_ms - wall_ms : DUE_EXPIRED_MS);
     } else if (awaits_upgrade) {
@@ -129,18 +135,19 @@ static struct due_time time_for(struct shard *shard, struct view key, const stru
 
 /* ---- the times of segments ---- */
 
-static const struct due_time unseen = {.at_ms = DUE_UNSEEN, .expiry_ms = DUE_UNSEEN};
+static const struct due_time unseen = {.at_ms = DUE_UNSEEN, .expiry_ms = DUE_UNSEEN, .prunes = true};
 
 static void bring_forward(struct due_time *time, struct due_time other) {
     time->at_ms = sooner_ms(time->at_ms, other.at_ms);
     time->oldest_ms = sooner_ms(time->oldest_ms, other.oldest_ms);
     time->expiry_ms = sooner_ms(time->expiry_ms, other.expiry_ms);
+    time->prunes = time->prunes || other.prunes;
 }
 
 /* Monotonic times mean nothing after a restart, so a segment that waits for a purge is then read at once. */
 static uint32_t saved_form(struct due_time time) {
     uint64_t expiry_s = time.expiry_ms / 1000;
-    if (time.at_ms != 0 || (time.expiry_ms != 0 && expiry_s == 0)) {
+    if (time.at_ms != 0 || time.purging > 0 || (time.expiry_ms != 0 && expiry_s == 0)) {
         return SUMMARY_DUE_NOW;
     }
     return expiry_s < UINT32_MAX ? (uint32_t)expiry_s : UINT32_MAX;
@@ -248,8 +255,24 @@ void due_runs_changed(struct shard *shard) {
     }
 }
 
+static void retry_purges(struct shard *shard, struct partition partition) {
+    struct due_partition *state = &shard->due->partitions[partition.value];
+    state->retry_ms = 0;
+    for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
+        if (state->segments[segment].purging > 0) {
+            (void)make_due(shard->due, partition, segment, (struct due_time){.at_ms = now_ms(shard)});
+            state->segments[segment].purging = 0;
+        }
+    }
+}
+
 void due_tick(struct shard *shard) {
     struct due *due = shard->due;
+    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
+        if (is_reached(due->partitions[index].retry_ms, now_ms(shard))) {
+            retry_purges(shard, (struct partition){(uint16_t)index});
+        }
+    }
     bool has_upgraded = due->awaits_upgrade && collections_use_trees(shard);
     bool was_set_back = due->counted_ms_max > shard_wall(shard).ms + DUE_MARGIN_MS;
     for (uint32_t index = 0; (has_upgraded || was_set_back) && index < ring_partition_count(shard->ring); index++) {
@@ -308,10 +331,6 @@ void due_changed(struct shard *shard, struct partition partition, uint64_t place
 
 /* ---- passes ---- */
 
-static bool is_reached(uint64_t due_ms, uint64_t until_ms) {
-    return due_ms != 0 && due_ms <= until_ms;
-}
-
 static bool is_time_to_count(const struct shard *shard, const struct due_partition *state) {
     return is_reached(state->earliest.expiry_ms, shard_wall(shard).ms) && now_ms(shard) >= state->next_count_ms;
 }
@@ -363,6 +382,26 @@ bool due_next_range(const struct shard *shard, uint32_t segment, uint64_t *ret_f
     return true;
 }
 
+/* A mass expiry reads most segments, and must not turn into a prune of every key that was written before a restart. */
+static uint32_t prunable_min_of(const struct due *due, enum due_reader reader, uint64_t place,
+                                const struct object *object) {
+    const struct due_partition *state = &due->partitions[due->passes[reader].partition.value];
+    bool prunes = reader == DUE_TREES || state->segments[hash_tree_segment(place)].prunes;
+    return prunes || due_part_may_forget(object) ? 1 : DUE_PRUNABLE_ENTRIES;
+}
+
+bool due_should_prune(const struct shard *shard, uint64_t place, const struct object *object) {
+    return has_prunable(shard, object, prunable_min_of(shard->due, DUE_REAPER, place, object));
+}
+
+void due_expired_key_purged(struct shard *shard, struct partition partition, uint64_t place) {
+    struct due_partition *state = &shard->due->partitions[partition.value];
+    uint32_t segment = hash_tree_segment(place);
+    if (state->is_first && state->segments[segment].purging > 0 && --state->segments[segment].purging == 0) {
+        save_segments(shard, partition, segment, 1);
+    }
+}
+
 void due_found(struct shard *shard, enum due_reader reader, uint64_t place, struct view key,
                const struct object *object) {
     struct due_pass *pass = &shard->due->passes[reader];
@@ -375,7 +414,13 @@ void due_found(struct shard *shard, enum due_reader reader, uint64_t place, stru
         count_expired(state, key, if_expired(life, state->counted_ms), if_expired(life, pass->counting_ms));
     }
     pass->cursor = place + 1;
-    struct due_time time = time_for(shard, key, object, counted_ms_at(shard->due, pass->partition, place), 1);
+    struct due_time time = time_for(shard, key, object, counted_ms_at(shard->due, pass->partition, place),
+                                    prunable_min_of(shard->due, reader, place, object));
+    if (pass->purges && object_is_key(object) && due_is_reapable(shard, object)) {
+        state->segments[hash_tree_segment(place)].purging++;
+        state->retry_ms = sooner_ms(state->retry_ms, now_ms(shard) + DUE_EXPIRED_MS);
+        time.at_ms = time.prunes ? time.at_ms : 0;
+    }
     time.at_ms = sooner_ms(time.at_ms, reader == DUE_TREES ? part_due_ms(shard, object) : 0);
     if (!pass->purges && (due_needs_conversion(object) || page_is(key)) && collections_use_trees(shard)) {
         time.at_ms = now_ms(shard); /* this pass starts no conversion, and clients may be waiting for one */
@@ -399,6 +444,7 @@ static bool take_found(struct due_time *time, struct due_time found, bool purges
     if (!purges && time->at_ms > DUE_UNSEEN) {
         found.at_ms = sooner_ms(found.at_ms, time->at_ms);
     }
+    found.purging = time->purging;
     *time = found;
     return saved != saved_form(found);
 }

@@ -33,6 +33,8 @@ struct due_time {
     uint64_t at_ms;     /* monotonic: when there may be something to purge */
     uint64_t oldest_ms; /* wall clock: the oldest known tombstone */
     uint64_t expiry_ms; /* wall clock: the first expiry that has not been counted */
+    uint32_t purging;   /* of a segment: expired keys that a pass found ready for a purge, and that are still stored */
+    bool prunes;        /* it is due for more than expiries, so its pass prunes every version entry that it can */
 };
 
 struct due_partition {
@@ -42,6 +44,7 @@ struct due_partition {
     struct key_count *expired; /* by database; allocated with `segments` */
     uint64_t counted_ms;       /* wall clock */
     uint64_t next_count_ms;    /* monotonic: no pass raises `counted_ms` sooner */
+    uint64_t retry_ms;         /* monotonic: segments that are still `purging` then become due again; 0: none is */
 };
 
 /* The current pass, or the last one. */
@@ -72,7 +75,8 @@ static inline bool actor_has_ended(const uint64_t *live_runs, uint64_t actor) {
 }
 
 void due_init(struct shard *shard);
-/* Makes everything due when the last member has been upgraded, or when the wall clock has been set far back. */
+/* Makes segments due whose purge has failed. Makes everything due when the last member has been upgraded, or when the
+ * wall clock has been set far back. */
 void due_tick(struct shard *shard);
 /* The ring has changed, or a member has restarted. */
 void due_runs_changed(struct shard *shard);
@@ -110,6 +114,10 @@ void due_found_part(struct shard *shard, uint64_t place, const struct object *ob
 /* The reaper's pass has read `bytes` more, and will read nothing else below this place. */
 void due_advance_pass(struct shard *shard, uint64_t place, size_t bytes);
 void due_end_pass(struct shard *shard, enum due_reader reader);
+/* Whether the reaper's pass should prune the object at that place. */
+bool due_should_prune(const struct shard *shard, uint64_t place, const struct object *object);
+/* An expired key has been purged. Its segment needs no further scan once all of them have been. */
+void due_expired_key_purged(struct shard *shard, struct partition partition, uint64_t place);
 
 /* ---- objects ---- */
 
