@@ -43,7 +43,9 @@ static void print_workload(const struct run_options *options) {
     static const char *const transactions[] = {
         [TRANSACTIONS_DRAWN] = "", [TRANSACTIONS_NONE] = " --no-transactions", [TRANSACTIONS_SOME] = " --transactions"};
     static const char *const bank[] = {[BANK_DRAWN] = "", [BANK_NONE] = " --no-bank", [BANK_SOME] = " --bank"};
-    printf("%s%s%s%s%s", bank[options->bank], hashes[options->hashes],
+    static const char *const groups[] = {
+        [GROUPS_NONE] = " --no-groups", [GROUPS_DRAWN] = "", [GROUPS_SOME] = " --groups"};
+    printf("%s%s%s%s%s%s", bank[options->bank], groups[options->groups], hashes[options->hashes],
            options->queues == QUEUES_ALONE ? " --queues" : transactions[options->transactions], guests[options->guests],
            options->reads_one ? " --read-one" : "");
     printf("%s%s%s%s", options->has_one_replica ? " --one-replica" : "", options->has_outage ? " --outage" : "",

@@ -426,7 +426,8 @@ static void client_begin(struct world *world, struct world_event *event) {
     if (client->role != CLIENT_USUAL) {
         static void (*const begin[CLIENT_ROLES])(struct client *) = {[CLIENT_TRANSACTING] = transaction_begin,
                                                                      [CLIENT_OF_SCENARIOS] = scenario_begin,
-                                                                     [CLIENT_OF_BANK] = bank_begin};
+                                                                     [CLIENT_OF_BANK] = bank_begin,
+                                                                     [CLIENT_OF_GROUPS] = groups_begin};
         begin[client->role](client);
         return;
     }
@@ -688,7 +689,8 @@ static void take_answer(struct client *client, struct op_record *operation, cons
 static void take_success(struct client *client, struct op_record *operation, const struct resp_reply *reply) {
     struct workload *workload = client->workload;
     if (operation->name == OP_SCENARIO_WRITE || operation->name == OP_SCENARIO_READ) {
-        scenario_take_answer(client, operation, reply);
+        bool has_groups = workload->history->keys[operation->key].part == PART_GROUP_STREAM;
+        (has_groups ? groups_take_answer : scenario_take_answer)(client, operation, reply);
     } else if (operation->name == OP_BALANCES) {
         bank_take_balances(client, operation, reply);
     } else {
@@ -863,7 +865,9 @@ static void ask_at(struct client *client, uint32_t node, uint32_t key, enum oper
     node_session_close(&client->session);
     bool is_up = client_open(client, node, 0);
     ENSURE(is_up);
-    if (name == OP_SCENARIO_READ) {
+    if (workload->history->keys[key].part == PART_GROUP_STREAM) {
+        groups_ask(client, key, name);
+    } else if (name == OP_SCENARIO_READ) {
         scenario_read(client, key);
     } else if (name == OP_BALANCES) {
         bank_read(client, key);

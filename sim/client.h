@@ -4,6 +4,7 @@
 #define GRAMME_SIM_CLIENT_H
 
 #include "sim/bank.h"
+#include "sim/groups.h"
 #include "sim/cluster.h"
 #include "sim/history.h"
 #include "sim/scenarios.h"
@@ -18,7 +19,14 @@ enum {
 };
 
 /* Each role has keys of its own. */
-enum client_role { CLIENT_USUAL, CLIENT_TRANSACTING, CLIENT_OF_SCENARIOS, CLIENT_OF_BANK, CLIENT_ROLES };
+enum client_role {
+    CLIENT_USUAL,
+    CLIENT_TRANSACTING,
+    CLIENT_OF_SCENARIOS,
+    CLIENT_OF_BANK,
+    CLIENT_OF_GROUPS,
+    CLIENT_ROLES
+};
 
 /* What a client knows of a key: the context it was last given, and the ids it was shown with it. */
 struct client_context {
@@ -46,6 +54,7 @@ struct client {
     uint32_t mget_position; /* if the operation was sent as an MGET, its key's position from 1; otherwise 0 */
     enum client_role role;
     struct scenario_client scenario;
+    struct group_client consumer;
     struct blob moved_item; /* the last item that it moved, and has not removed yet */
     uint32_t moved_to;
     bool is_watching;                /* between the two halves of COUNT_UP */
@@ -68,6 +77,7 @@ struct workload {
     uint32_t first_scenario_key; /* ... and then those of the scenarios */
     uint32_t scenario_keys_end;
     struct bank *bank;
+    struct groups *groups;
     bool has_all_commands;     /* see struct run_plan */
     uint64_t fastest_clock_ms; /* the greatest that any node's clock has shown */
     uint64_t think_ns;         /* mean, of one client */

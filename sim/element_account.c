@@ -1,6 +1,7 @@
 #include "sim/element_account_state.h"
 
 #include "links/lane.h"
+#include "types/stream_layout.h"
 #include "sim/element_rules.h"
 
 #include <stdio.h>
@@ -16,8 +17,9 @@ void element_account_init(struct element_account *elements, struct account *acco
     ENSURE(elements->keys != NULL);
     for (uint32_t index = 0; index < history->key_count; index++) {
         elements->keys[index].described = &history->keys[index];
-        elements->keys[index].is_unfollowed =
-            key_began_paged(&history->keys[index]) || history->keys[index].part == PART_ACCOUNT;
+        elements->keys[index].is_unfollowed = key_began_paged(&history->keys[index]) ||
+                                              history->keys[index].part == PART_ACCOUNT ||
+                                              history->keys[index].part == PART_GROUP_STREAM;
     }
     map_init(&elements->versions, 1024);
     arena_init(&elements->memory);
@@ -136,8 +138,8 @@ static struct version_record *find_version(const struct element_account *element
 }
 
 static uint32_t element_of(const struct key_record *key, const struct held_version *held, uint32_t id) {
-    if (held->kind < VALUE_FIELD || (held->kind == VALUE_ENTRY && held->name.size == 0)) {
-        return ANY_ELEMENT; /* any write replaces a string, or the last id of a stream */
+    if (held->kind < VALUE_FIELD || (held->kind == VALUE_ENTRY && !stream_name_is_entry(held->name))) {
+        return ANY_ELEMENT; /* any write replaces a string, or a stream's marker and statistics */
     }
     if (key->collection != COLLECTION_NONE) {
         return field_of_name(held->name);

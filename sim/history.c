@@ -92,7 +92,7 @@ bool operation_only_reads(enum operation_name name) {
 
 bool key_has_causal_account(const struct key_record *key) {
     return key->collection == COLLECTION_NONE && key->part != PART_QUEUE && key->part != PART_SCENARIO &&
-           key->part != PART_ACCOUNT && key->part != PART_MARKER;
+           key->part != PART_ACCOUNT && key->part != PART_MARKER && key->part != PART_GROUP_STREAM;
 }
 
 bool key_began_paged(const struct key_record *key) {
@@ -103,7 +103,7 @@ enum operation_name key_read_operation(const struct key_record *key) {
     if (key->part == PART_QUEUE || key->part == PART_ACCOUNT) {
         return key->part == PART_QUEUE ? OP_QUEUE_READ : OP_BALANCES;
     }
-    if (key->part == PART_SCENARIO || key->part == PART_MARKER) {
+    if (key->part == PART_SCENARIO || key->part == PART_MARKER || key->part == PART_GROUP_STREAM) {
         return OP_SCENARIO_READ;
     }
     return key->collection != COLLECTION_NONE ? OP_COLLECTION_READ : key->is_counter ? OP_COUNT : OP_GET;

@@ -114,6 +114,7 @@ enum key_part {
     PART_SCENARIO,
     PART_ACCOUNT, /* sim/bank.h */
     PART_MARKER,
+    PART_GROUP_STREAM, /* sim/groups.h */
 };
 
 enum scenario {

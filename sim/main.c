@@ -41,11 +41,12 @@ static const char *const usage_text =
     "  --transactions   add clients that run transactions and scripts (1/3)\n"
     "  --queues         add clients that push, pop and move list items instead (1/6)\n"
     "  --bank           add clients that move money between slots, and aim faults at their commits (1/4)\n"
+    "  --groups         add clients that read streams through consumer groups (1/4)\n"
     "  --scenarios A,B  add these scenarios: expiry, bundle, smove, rename, stream, idle (1/4 each), paged (1/5),\n"
     "                   growth (1/8), or all\n"
     "  --many-flushes   make one operation in fifty a flush (1/32)\n"
     "  --guests         create and delete users while clients log in as them (1/4)\n"
-    "  --no-hashes, --no-guests, --no-transactions, --no-scenarios, --no-bank\n"
+    "  --no-hashes, --no-guests, --no-transactions, --no-scenarios, --no-bank, --no-groups\n"
     "                   leave out that workload, whatever the seed chooses\n"
     "  --basic          use fewer commands, and let the seed choose no scenarios, bank, outage, upgrade, R=1 or N=1\n"
     "\n"
@@ -113,6 +114,8 @@ enum option_code {
     OPTION_GUESTS,
     OPTION_BANK,
     OPTION_NO_BANK,
+    OPTION_GROUPS,
+    OPTION_NO_GROUPS,
     OPTION_READ_ONE,
     OPTION_NO_TRANSACTIONS,
     OPTION_NO_GUESTS,
@@ -160,6 +163,8 @@ static const struct option long_options[] = {
     {"queues", no_argument, NULL, OPTION_QUEUES},
     {"bank", no_argument, NULL, OPTION_BANK},
     {"no-bank", no_argument, NULL, OPTION_NO_BANK},
+    {"groups", no_argument, NULL, OPTION_GROUPS},
+    {"no-groups", no_argument, NULL, OPTION_NO_GROUPS},
     {"guests", no_argument, NULL, OPTION_GUESTS},
     {"no-transactions", no_argument, NULL, OPTION_NO_TRANSACTIONS},
     {"no-guests", no_argument, NULL, OPTION_NO_GUESTS},
@@ -243,6 +248,10 @@ static bool take_workload_option(struct run_options *run, int option) {
     case OPTION_BANK:
     case OPTION_NO_BANK:
         run->bank = option == OPTION_BANK ? BANK_SOME : BANK_NONE;
+        return true;
+    case OPTION_GROUPS:
+    case OPTION_NO_GROUPS:
+        run->groups = option == OPTION_GROUPS ? GROUPS_SOME : GROUPS_NONE;
         return true;
     case OPTION_NO_SCENARIOS:
         run->draws_no_scenarios = true;
@@ -346,12 +355,14 @@ static int list_mutants(void) {
 }
 
 int main(int count, char **arguments) {
-    struct command command = {
-        .campaign = {.from = 1,
-                     .jobs = 0,
-                     .count = UINT64_MAX,
-                     .program = arguments[0],
-                     .run = {.client_count = 8, .operations_per_s = 100, .time_ns = UINT64_C(60000000000)}}};
+    struct command command = {.campaign = {.from = 1,
+                                           .jobs = 0,
+                                           .count = UINT64_MAX,
+                                           .program = arguments[0],
+                                           .run = {.client_count = 8,
+                                                   .groups = GROUPS_DRAWN,
+                                                   .operations_per_s = 100,
+                                                   .time_ns = UINT64_C(60000000000)}}};
     int option;
     opterr = 0;
     while ((option = getopt_long(count, arguments, "", long_options, NULL)) != -1) {

@@ -28,6 +28,7 @@ enum {
     DRAW_LONG_TASKS,
     DRAW_LONG_WRITE_ELEMENTS,
     DRAW_BANK,
+    DRAW_GROUPS = 20000,
 };
 
 static uint64_t draw(uint64_t seed, uint64_t number, uint64_t bound) {
@@ -57,6 +58,7 @@ static void draw_beyond_basic(const struct run_options *options, struct run_plan
     const bool draws_upgrade = !options->is_quiet_network && (options->scenarios & SCENARIO_BIT(PAGED)) == 0;
     plan->has_upgrade = plan->has_upgrade || (draws_upgrade && one_in(options, DRAW_UPGRADE, 5));
     plan->has_bank = plan->has_bank || (options->bank == BANK_DRAWN && one_in(options, DRAW_BANK, 4));
+    plan->has_groups = plan->has_groups || (options->groups == GROUPS_DRAWN && one_in(options, DRAW_GROUPS, 4));
     plan->changes_keyspaces = one_in(options, DRAW_KEYSPACES, 3);
     plan->has_outage = plan->has_outage || one_in(options, DRAW_OUTAGE, 2);
     plan->has_long_tasks = plan->has_long_tasks || one_in(options, DRAW_LONG_TASKS, 4);
@@ -91,6 +93,7 @@ struct run_plan plan_draw(const struct run_options *options) {
         .has_long_tasks = options->has_long_tasks,
         .has_upgrade = options->has_upgrade,
         .has_bank = options->bank == BANK_SOME,
+        .has_groups = options->groups == GROUPS_SOME,
     };
     plan.has_queues = plan.has_transactions && (options->queues == QUEUES_DRAWN ? one_in(options, DRAW_QUEUES, 3)
                                                                                 : options->queues == QUEUES_ALONE);
@@ -101,22 +104,23 @@ struct run_plan plan_draw(const struct run_options *options) {
     plan.scenarios &= plan.has_upgrade ? ~SCENARIO_BIT(PAGED) : ~0U;
     /* An atomic batch is written when all its keys are at hand in one step. A real disk caches what was just read, but
      * the simulated one does not, so with slow reads hardly a batch is written. A quarter of the seeds try that. */
-    plan.may_read_slowly =
-        (!plan.has_transactions && plan.scenarios == 0 && !plan.has_bank) || one_in(options, DRAW_SLOW_READS, 4);
+    plan.may_read_slowly = (!plan.has_transactions && plan.scenarios == 0 && !plan.has_bank && !plan.has_groups) ||
+                           one_in(options, DRAW_SLOW_READS, 4);
     /* Pages are purged only if the lookups of their neighbours are answered at once, as from such a cache. */
     plan.may_read_slowly = plan.may_read_slowly && (plan.scenarios & SCENARIO_BIT(PAGED)) == 0;
     return plan;
 }
 
 void plan_describe(const struct run_plan *plan, char *text, size_t text_bytes) {
-    size_t used = (size_t)snprintf(text, text_bytes, "N=%u%s%s%s%s%s%s%s%s%s", plan->replica_count,
+    size_t used = (size_t)snprintf(text, text_bytes, "N=%u%s%s%s%s%s%s%s%s%s%s", plan->replica_count,
                                    plan->reads_one ? " R=1" : "", plan->hashes != HASHES_NONE ? " hashes" : "",
                                    plan->has_queues         ? " queues"
                                    : plan->has_transactions ? " transactions"
                                                             : "",
                                    plan->has_guests ? " guests" : "", plan->changes_keyspaces ? " keyspaces" : "",
                                    plan->has_outage ? " outage" : "", plan->has_upgrade ? " upgrade" : "",
-                                   plan->has_long_tasks ? " long-tasks" : "", plan->has_bank ? " bank" : "");
+                                   plan->has_long_tasks ? " long-tasks" : "", plan->has_bank ? " bank" : "",
+                                   plan->has_groups ? " groups" : "");
     for (int scenario = 0; scenario < SCENARIO_KINDS && used < text_bytes; scenario++) {
         if ((plan->scenarios >> scenario & 1) != 0) {
             used += (size_t)snprintf(text + used, text_bytes - used, " %s", scenario_name((enum scenario)scenario));

@@ -26,6 +26,7 @@ struct run_plan {
     bool has_long_tasks;
     bool has_upgrade;
     bool has_bank;
+    bool has_groups;
 };
 
 struct run_plan plan_draw(const struct run_options *options);

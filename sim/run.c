@@ -48,6 +48,7 @@ struct run {
     struct guests guests;
     struct upgrades upgrades;
     struct bank bank;
+    struct groups groups;
     struct ambush ambush;
     struct redo_check redo_check;
     struct rng rng;
@@ -542,7 +543,7 @@ static void init_cluster(struct run *run, const struct run_options *options) {
     /* A node that has stored a collection part refuses older peers, so only runs without collections downgrade. */
     run->cluster.mixes_protocols = run->cluster.mixes_protocols && plan->hashes == HASHES_NONE &&
                                    !plan->has_transactions && plan->scenarios == 0 && !plan->has_upgrade &&
-                                   !plan->has_bank;
+                                   !plan->has_bank && !plan->has_groups;
     run->cluster.has_users = plan->has_guests;
     run->cluster.watch = watch;
     run->cluster.watch_record = watch_record;
@@ -582,6 +583,9 @@ static void init_workload(struct run *run, const struct run_options *options) {
     if (plan->has_bank) {
         bank_init(&run->bank, &run->history);
     }
+    if (plan->has_groups) {
+        groups_init(&run->groups, &run->history);
+    }
     history_index_keys(&run->history);
     for (struct key_record *key = run->history.keys; key < run->history.keys + run->history.key_count; key++) {
         key->partition = ring_partition_of_key(run->cluster.ring, view_of_string(key->name)).value;
@@ -594,13 +598,15 @@ static void init_workload(struct run *run, const struct run_options *options) {
     const uint32_t clients[CLIENT_ROLES] = {[CLIENT_USUAL] = options->client_count,
                                             [CLIENT_TRANSACTING] = plan->has_transactions ? TRANSACTING_CLIENTS : 0,
                                             [CLIENT_OF_SCENARIOS] = plan->scenarios != 0 ? SCENARIO_CLIENTS : 0,
-                                            [CLIENT_OF_BANK] = plan->has_bank ? BANK_CLIENTS : 0};
+                                            [CLIENT_OF_BANK] = plan->has_bank ? BANK_CLIENTS : 0,
+                                            [CLIENT_OF_GROUPS] = plan->has_groups ? GROUP_CLIENTS : 0};
     uint64_t think_ns = NS_PER_S * options->client_count / (options->operations_per_s + 1) + 1;
     workload_init(workload, &run->world, &run->cluster, &run->history, clients, think_ns, &run->rng);
     workload->usual_key_count = usual_key_count;
     workload->first_scenario_key = first_scenario_key;
     workload->scenario_keys_end = scenario_keys_end;
     workload->bank = &run->bank;
+    workload->groups = &run->groups;
     workload->has_all_commands = plan->has_all_commands;
     workload->acknowledged = acknowledged;
     workload->flushed = flushed;
@@ -633,6 +639,7 @@ static void run_release(struct run *run) {
     ambush_stop(&run->ambush);
     nemesis_release(&run->nemesis);
     bank_release(&run->bank);
+    groups_release(&run->groups);
     redo_check_release(&run->redo_check);
     convergence_release(&run->convergence);
     if (run->isolation.cluster != NULL) {
@@ -751,7 +758,8 @@ static void read_everything(struct run *run, struct run_result *result) {
                 node = (node + 1) % run->cluster.node_count;
             }
             bool has_type = record->collection != COLLECTION_NONE || record->part == PART_QUEUE;
-            bool is_always_typed = record->part == PART_SCENARIO || record->part == PART_ACCOUNT;
+            bool is_always_typed =
+                record->part == PART_SCENARIO || record->part == PART_ACCOUNT || record->part == PART_GROUP_STREAM;
             read_at_the_end(run, result, node, key, (time == 1 && has_type) || is_always_typed);
         }
     }
@@ -935,6 +943,9 @@ void run_seed(const struct run_options *options, struct run_result *ret_result) 
         heal(run, ret_result);
     }
     converge(run, ret_result);
+    if (!run->world.failed && run->plan.has_groups) {
+        groups_drain(&run->workload);
+    }
     if (!run->world.failed && run->plan.has_outage) {
         outage_run(&run->workload, &run->nemesis, options->seed);
     }

@@ -22,6 +22,8 @@ enum run_guests { GUESTS_DRAWN, GUESTS_NONE, GUESTS_SOME };
 /* Whether there is a bank (sim/bank.h), and faults are aimed at commits (sim/ambush.h). Drawn from the seed: in a
  * quarter of them. */
 enum run_bank { BANK_DRAWN, BANK_NONE, BANK_SOME };
+/* Whether clients use consumer groups (sim/groups.h). The command line draws that from the seed: in a quarter. */
+enum run_groups { GROUPS_NONE, GROUPS_DRAWN, GROUPS_SOME };
 
 struct run_options {
     uint64_t seed;
@@ -51,6 +53,7 @@ struct run_options {
     enum run_queues queues;
     enum run_guests guests;
     enum run_bank bank;
+    enum run_groups groups;
     enum mutant mutant;
 };
 
