@@ -9,7 +9,7 @@ COUNTERS_SECONDS (300) how long `counters` lasts, with its faults drawn from COU
 PAIRS (5) how often `slow_owner` compares, MOVES (100) how many `moves_killed` makes, with everything drawn from SEED (1),
 KEYS how many keys `deletes` (100,000), `million_keys` and `ring_changes` (1,000,000), `wiped` (100,000) and
 `moves_killed` (20,000) have, RATE the operations a second of the two that change the members, JOBS (1,000,000) how long
-the queue of `backlog` is, KILLS (100) how often `all_killed` kills.
+the queue of `backlog` and the stream of `consumer_group` are, KILLS (100) how often `all_killed` kills.
 FAULTS (200) is the number of faults in `bank`, which draws them from SEED. JOBS also replaces the number of jobs in
 `bullmq` (30,000), and in `sidekiq`, `rq` and `celery` (50,000).
 """
@@ -35,6 +35,7 @@ from history import FAILED, IN_DOUBT, OK, Load, availability, outcome_of
 from killing import killing
 from links import LinkedCluster
 from test_always_on import have_one_entry_each
+from test_consumer_groups import work_off
 from test_edited_disk import PERIOD_S, key, load, met_all, one_key_changed_and_one_removed, value
 from test_partitions import check, errors_of, figures, settle
 
@@ -421,6 +422,15 @@ def bank_under_faults():
     bank(number_of("FAULTS", 200), number_of("SEED", 1))
 
 
+def consumer_group():
+    """Four consumers of one group work off a million entries, once undisturbed and once with the coordinator killed."""
+    count = number_of("JOBS", 1_000_000)
+    for kills in (False, True):
+        repeated, seconds = work_off(count, kills)
+        print(f"{count} entries in {seconds:.0f} s, {'one' if kills else 'no'} node killed: {repeated} handled twice")
+        assert kills or repeated == 0
+
+
 def run_job_library(library, default_jobs):
     jobs = number_of("JOBS", default_jobs)
     job_libraries.run_library(library, jobs, emptied_jobs=jobs)
@@ -450,7 +460,8 @@ RUNS = {"availability": availability_under_faults, "deletes": deletes, "stopped_
         "million_keys": million_keys, "wiped": wiped, "slow_owner": slow_owner,
         "ring_changes": ring_changes, "moves_killed": moves_killed,
         "counters": counters_under_faults, "backlog": long_queue, "all_killed": all_killed_at_once,
-        "bank": bank_under_faults, "bullmq": bullmq, "sidekiq": sidekiq, "rq": rq, "celery": celery}
+        "bank": bank_under_faults, "bullmq": bullmq, "sidekiq": sidekiq, "rq": rq, "celery": celery,
+        "consumer_group": consumer_group}
 
 
 def main():

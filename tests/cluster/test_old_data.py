@@ -152,7 +152,12 @@ class DataWithPages:
         stream = [[b"1-1", [b"field", b"first"]], [b"2-1", [b"field", b"second"]]]
         assert PagedCollections.tell(node, asked) == [0, stream, b"42"]
 
-    grow = PagedCollections.grow
+    @staticmethod
+    def grow(node):
+        PagedCollections.grow(node)
+        asked = [("XGROUP", "CREATE", "stream", "group", "$"), ("XADD", "stream", "3-1", "field", "third"),
+                 ("XREADGROUP", "GROUP", "group", "consumer", "STREAMS", "stream", ">")]
+        assert PagedCollections.tell(node, asked)[-1] == [[b"stream", [[b"3-1", [b"field", b"third"]]]]]
 
 
 def data_of(name):
