@@ -109,8 +109,6 @@
     X(REDO_FORGOTTEN_AT_BOOT, "redo-forgotten-at-boot", "a restarted keeper does not look for its redo records")       \
     X(REDO_REUSES_DOTS, "redo-reuses-dots", "a lock that ends without an outcome leaves its dots to the next write")   \
     X(GROUP_SKIPS_LATE_ENTRIES, "group-skips-late-entries", "a consumer group keeps only its greatest delivered id")   \
-    X(GROUP_COVERS_GAPS, "group-covers-gaps", "a group's cursor covers writes that its replica has only heard of")     \
-    X(GROUP_IGNORES_LOST_WRITES, "group-ignores-lost-writes", "a group's cursor outlives its lost pending entries")    \
     X(GROUP_UNITES_MOVED_CURSORS, "group-unites-moved-cursors", "a concurrent read undoes XGROUP SETID")               \
     X(GROUP_FORGETS_PENDING, "group-forgets-pending", "XREADGROUP does not make its entries pending")                  \
     X(REDO_RESTARTS, "redo-restarts", "a transaction with a redo record runs again when it has lost a lock")           \

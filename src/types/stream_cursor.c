@@ -155,7 +155,7 @@ static struct stream_cursor decode(const struct collection *elements, const stru
 
     const struct dot_set applied = applied_dots(elements);
     const struct dot_set missing = dot_set_minus(cursor.passes[0].dots, applied, arena);
-    if (missing.count > 0 && !MUTANT(GROUP_IGNORES_LOST_WRITES)) {
+    if (missing.count > 0) {
         rewind_for(&cursor, missing, oldest_pending);
     }
     normalise(&cursor, arena);
@@ -218,8 +218,7 @@ static struct view encode(const struct stream_cursor *cursor, struct dot_set app
 
 struct view stream_cursor_encode(const struct stream_cursor *cursor, const struct collection *elements,
                                  const struct cursor_move *move) {
-    struct dot_set dots = MUTANT(GROUP_COVERS_GAPS) ? known_dots(elements) : applied_dots(elements);
-    return encode(cursor, dots, move, elements->arena);
+    return encode(cursor, applied_dots(elements), move, elements->arena);
 }
 
 struct view stream_cursor_encode_copy(const struct stream_cursor *cursor, struct stream_id position,
