@@ -38,11 +38,12 @@ gramme_layer(base PACKAGES PkgConfig::zstd m)
 gramme_layer(users DEPENDS base)
 gramme_layer(http DEPENDS base)
 gramme_layer(tree DEPENDS base)
+gramme_layer(rdb DEPENDS base)
 gramme_layer(ring DEPENDS base)
 gramme_layer(version DEPENDS ring)
 gramme_layer(orset DEPENDS version tree)
 gramme_layer(wire DEPENDS version)
-gramme_layer(types DEPENDS wire orset)
+gramme_layer(types DEPENDS wire orset rdb)
 gramme_layer(script DEPENDS wire PACKAGES lua)
 gramme_layer(front DEPENDS types script users)
 # The rooms of the core, and its door.
@@ -61,7 +62,7 @@ gramme_layer(store DEPENDS shared)
 
 # The tests of threads link these, and hardly run them: to optimise them would take longer than all of those tests.
 if(GRAMME_SANITIZE STREQUAL thread)
-    foreach(layer users http types script front links replica members repair queues coordinator queries
+    foreach(layer users http rdb types script front links replica members repair queues coordinator queries
             transactions upgrade core)
         target_compile_options(gramme_${layer} PRIVATE -O0)
     endforeach()

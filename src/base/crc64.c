@@ -51,8 +51,8 @@ static uint64_t crc_long(uint64_t crc, struct view bytes) {
     return crc;
 }
 
-uint64_t crc64(struct view bytes) {
+uint64_t crc64(uint64_t crc, struct view bytes) {
     size_t whole = bytes.size < LONG_BYTES ? 0 : bytes.size - bytes.size % SLICES;
-    uint64_t crc = whole == 0 ? 0 : crc_long(0, view_slice(bytes, 0, whole));
+    crc = whole == 0 ? crc : crc_long(crc, view_slice(bytes, 0, whole));
     return crc_short(crc, view_slice(bytes, whole, bytes.size - whole));
 }

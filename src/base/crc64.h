@@ -4,6 +4,7 @@
 
 #include "base/view.h"
 
-uint64_t crc64(struct view bytes);
+/* `crc` is the checksum of the preceding bytes, or 0 at the start. */
+uint64_t crc64(uint64_t crc, struct view bytes);
 
 #endif

@@ -192,10 +192,11 @@ void call_wait_for_pause(struct call *call) {
 /* NULL, and nothing was begun: key or value don't fit, or the session has to wait. */
 static struct pending *begin_one(struct call *call, const struct pending_kind *kind, const struct operation *operation,
                                  enum key_turn *ret_turn) {
+    bool is_recipe = (operation->flags & OPERATION_BY_RECIPE) != 0; /* may hold a whole collection, for RESTORE */
     /* A backup has keys as they are stored, and objects of several values: what came in, fits. */
     bool fits = operation->kind == OPERATION_RESTORE
                     ? key_is_short(call, operation->key)
-                    : call_key_fits(call, operation->key) && call_value_fits(call, operation->value);
+                    : call_key_fits(call, operation->key) && (is_recipe || call_value_fits(call, operation->value));
     if (!fits) {
         return NULL;
     }

@@ -40,9 +40,9 @@
     NOTE_ATOMIC " After a failure both keys may exist, but never neither. A value written concurrently to the old "    \
                 "key stays there. Siblings move with the key, and a counter becomes a plain number."
 #define RESTORES                                                                                                       \
-    "Accepts payloads from Redis 5, 6 and 7, except module types, streams with consumer groups, and "                  \
-    "collections larger than 16 MiB. `IDLETIME` and `FREQ` are ignored. Without `REPLACE`, the "                       \
-    "command checks for the key as `SETNX` does. To restore a backup, use `gramme restore` instead."
+    "Accepts payloads from Redis 5 to 8 and Valkey, except module types, arrays, hashes with field TTLs, and "         \
+    "very large collections, for which there is `gramme import`. `IDLETIME` and `FREQ` are ignored. Without "          \
+    "`REPLACE`, the command checks for the key as `SETNX` does. To restore a backup, use `gramme restore` instead."
 #define EXPIRES                                                                                                        \
     "The expiry time is stored separately from the value, and the latest change wins, so changing a TTL never brings " \
     "back an older value. A time in the past deletes the key. Each node expires keys by its own clock, so keep "       \
@@ -188,7 +188,8 @@ static const struct command_note table[] = {
     {"renamenx", BYTES, RENAMES},
     {"move", BYTES, RENAMES},
     {"copy", BYTES, NOTE_ATOMIC " Siblings are copied too, and a counter becomes a plain number."},
-    {"dump", BYTES, "The payload is not compressed. Redis 5 and later can restore it."},
+    {"dump", BYTES,
+     "The payload is not compressed. Redis 5 and later can restore it; a stream with consumer groups needs Redis 7."},
     {"restore", BYTES, RESTORES},
     {"restore-asking", BYTES, RESTORES},
     {"type", ONE, NOTE_NONE},

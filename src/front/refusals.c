@@ -22,7 +22,7 @@ static const struct refusal table[] = {
     {"replicaof", NO_PRIMARY},
     {"slaveof", NO_PRIMARY},
     {"failover", NO_PRIMARY},
-    {"sync", NO_PRIMARY},
+    {"sync", NO_PRIMARY "; for an RDB file, run 'gramme export'"},
     {"psync", NO_PRIMARY},
     {"replconf", NO_PRIMARY},
     {"shutdown", ": send SIGTERM to the node's process instead"},

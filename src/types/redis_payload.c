@@ -1,247 +1,346 @@
 #include "types/redis_payload.h"
 
+#include "base/limits.h"
+#include "rdb/format.h"
+#include "rdb/group.h"
+#include "rdb/payload.h"
+#include "rdb/value_reader.h"
+#include "rdb/writer.h"
 #include "types/list_position.h"
-#include "types/packed.h"
-#include "types/redis_stream.h"
-#include "types/type_call.h"
+#include "types/stream_groups.h"
 
-enum layout {
-    LAYOUT_NONE,
-    LAYOUT_PLAIN,    /* how many elements, and each */
-    LAYOUT_PACKED,   /* all in one packed string */
-    LAYOUT_RUNS,     /* how many packed strings, and each */
-    LAYOUT_MIXED,    /* the same, but a long element is a string of its own */
-    LAYOUT_STREAM_5, /* and 6 */
-    LAYOUT_STREAM_7,
+static const enum value_type value_types[] = {
+    [RDB_STRING] = VALUE_STRING,    [RDB_LIST] = VALUE_ITEM,  [RDB_SET] = VALUE_MEMBER,
+    [RDB_SORTED_SET] = VALUE_SCORE, [RDB_HASH] = VALUE_FIELD, [RDB_STREAM] = VALUE_ENTRY,
 };
 
-struct form {
-    enum layout layout;
-    enum value_type kind;
-    enum packed_form packed;
+static struct stream_id from_rdb_id(struct rdb_id id) {
+    return (struct stream_id){id.ms, id.sequence};
+}
+
+static struct rdb_id to_rdb_id(struct stream_id id) {
+    return (struct rdb_id){id.ms, id.number};
+}
+
+/* ---- RESTORE ---- */
+
+/* The payload is parsed in one step, during which the shard serves no other client. */
+enum { ELEMENTS_MAX = 512 * 1024 };
+
+struct builder {
+    const struct payload_context *context;
+    struct rdb_reader reader;
+    struct redis_value value;
+    size_t bytes_left;
+    int64_t next_position;
+    struct rdb_id last_entry;
+    const char *error; /* why the builder has stopped the reader */
 };
 
-enum { TYPE_NONE = 8 /* was never given out */ };
-
-/* By the type that a payload begins with. */
-static const struct form forms[] = {
-    [1] = {LAYOUT_PLAIN, VALUE_ITEM, 0},
-    [2] = {LAYOUT_PLAIN, VALUE_MEMBER, 0},
-    [4] = {LAYOUT_PLAIN, VALUE_FIELD, 0},
-    [5] = {LAYOUT_PLAIN, VALUE_SCORE, 0},
-    [10] = {LAYOUT_PACKED, VALUE_ITEM, PACKED_ZIPLIST},
-    [11] = {LAYOUT_PACKED, VALUE_MEMBER, PACKED_INTEGERS},
-    [12] = {LAYOUT_PACKED, VALUE_SCORE, PACKED_ZIPLIST},
-    [13] = {LAYOUT_PACKED, VALUE_FIELD, PACKED_ZIPLIST},
-    [14] = {LAYOUT_RUNS, VALUE_ITEM, PACKED_ZIPLIST},
-    [15] = {LAYOUT_STREAM_5, VALUE_ENTRY, 0},
-    [16] = {LAYOUT_PACKED, VALUE_FIELD, PACKED_LISTPACK},
-    [17] = {LAYOUT_PACKED, VALUE_SCORE, PACKED_LISTPACK},
-    [18] = {LAYOUT_MIXED, VALUE_ITEM, PACKED_LISTPACK},
-    [19] = {LAYOUT_STREAM_7, VALUE_ENTRY, 0},
-    [20] = {LAYOUT_PACKED, VALUE_MEMBER, PACKED_LISTPACK},
-    [21] = {LAYOUT_STREAM_7, VALUE_ENTRY, 0},
-};
-
-enum { FORM_COUNT = sizeof(forms) / sizeof(forms[0]) };
-
-/* ---- what every form is read with ---- */
-
-bool redis_reading_fail(struct redis_reading *reading, enum dump_status status) {
-    reading->status = reading->status == DUMP_GOOD ? status : reading->status;
-    return false;
+static size_t collection_bytes_max(size_t command_bytes) {
+    enum { COPIES = 8 };
+    size_t bytes = command_bytes / COPIES;
+    return bytes < LIMIT_VALUE_BYTES ? LIMIT_VALUE_BYTES : bytes > LIMIT_COMMAND_BYTES ? LIMIT_COMMAND_BYTES : bytes;
 }
 
-/* A few bytes may stand for many that are packed, and be there many times: so strings have a limit together. */
-bool redis_reading_string(struct redis_reading *reading, struct view *ret) {
-    enum dump_status status = dump_read_string(&reading->reader, reading->arena, ret);
-    if (status != DUMP_GOOD) {
-        return redis_reading_fail(reading, status == DUMP_TOO_LONG ? DUMP_TOO_LARGE : status);
+static struct collection *collection_for(struct builder *builder, enum rdb_kind kind) {
+    if (builder->value.collection == NULL) {
+        builder->value.collection = collection_new(value_types[kind], builder->context->now, builder->context->arena);
     }
-    reading->string_bytes += ret->size;
-    return reading->string_bytes <= REDIS_PAYLOAD_BYTES_MOST || redis_reading_fail(reading, DUMP_TOO_LARGE);
+    return builder->value.collection;
 }
 
-bool redis_reading_add(struct redis_reading *reading, struct view name, struct view bytes) {
-    reading->bytes += name.size + bytes.size + ITEM_BYTES_MORE;
-    if (reading->bytes > REDIS_PAYLOAD_BYTES_MOST) {
-        return redis_reading_fail(reading, DUMP_TOO_LARGE);
-    }
-    return collection_set(reading->collection, name, bytes) || redis_reading_fail(reading, DUMP_BROKEN);
-}
-
-/* ---- hashes, sets, sorted sets and lists ---- */
-
-static bool has_pairs(const struct redis_reading *reading) {
-    return reading->collection->kind == VALUE_FIELD || reading->collection->kind == VALUE_SCORE;
-}
-
-static bool add_score(struct redis_reading *reading, struct view member, double score) {
-    return __builtin_isnan(score) ? redis_reading_fail(reading, DUMP_BROKEN)
-                                  : redis_reading_add(reading, member, score_bytes(score, reading->arena));
-}
-
-static bool add_single(struct redis_reading *reading, struct view string) {
-    if (reading->collection->kind == VALUE_MEMBER) {
-        return redis_reading_add(reading, string, (struct view){0});
-    }
-    struct view position = position_pushed(reading->position++, reading->rng, reading->arena);
-    return redis_reading_add(reading, position, string);
-}
-
-static bool read_plain_element(struct redis_reading *reading) {
-    struct view first;
-    struct view second;
-    if (!redis_reading_string(reading, &first)) {
+/* Accounts for one more element of the collection, which must exist. */
+static bool reserve(struct builder *builder, size_t bytes) {
+    if (bytes + ITEM_BYTES_MORE > builder->bytes_left || builder->value.collection->count >= ELEMENTS_MAX) {
+        rdb_fail(&builder->reader, RDB_OVER_BUDGET);
         return false;
     }
-    if (reading->collection->kind == VALUE_SCORE) {
-        double score;
-        read_into(&reading->reader, &score, sizeof(score));
-        return reading->reader.failed ? redis_reading_fail(reading, DUMP_BROKEN) : add_score(reading, first, score);
-    }
-    return has_pairs(reading) ? redis_reading_string(reading, &second) && redis_reading_add(reading, first, second)
-                              : add_single(reading, first);
+    builder->bytes_left -= bytes + ITEM_BYTES_MORE;
+    return true;
 }
 
-static bool add_pair(struct redis_reading *reading, struct view first, struct view second) {
-    double score;
-    if (reading->collection->kind != VALUE_SCORE) {
-        return redis_reading_add(reading, first, second);
-    }
-    return score_parse(second, &score) ? add_score(reading, first, score) : redis_reading_fail(reading, DUMP_BROKEN);
+static bool add_item(struct builder *builder, enum rdb_kind kind, struct view name, struct view bytes) {
+    struct collection *collection = collection_for(builder, kind);
+    return reserve(builder, name.size + bytes.size) &&
+           rdb_expect(&builder->reader, collection_set(collection, name, bytes));
 }
 
-static bool read_packed(struct redis_reading *reading, enum packed_form form) {
-    struct view string;
-    if (!redis_reading_string(reading, &string)) {
+static struct view encode_entry(const struct rdb_element *entry, struct arena *arena) {
+    size_t capacity = 0;
+    for (size_t i = 0; i < entry->count; i++) {
+        capacity += entry->strings[i].size + VARINT_BYTES_MOST;
+    }
+    struct buffer bytes = {.data = arena_take(arena, capacity), .capacity = capacity};
+    for (size_t i = 0; i < entry->count; i++) {
+        write_sized(&bytes, entry->strings[i]);
+    }
+    arena_shrink_last(arena, capacity, buffer_size(&bytes));
+    return buffer_view(&bytes);
+}
+
+static bool add_element(void *self, const struct rdb_element *element) {
+    struct builder *builder = self;
+    struct arena *arena = builder->context->arena;
+    enum rdb_kind kind = element->kind;
+    if (kind == RDB_STREAM) {
+        struct view name = stream_id_name(from_rdb_id(element->id), arena);
+        builder->last_entry = element->id;
+        return add_item(builder, kind, name, encode_entry(element, arena));
+    }
+    struct view first = arena_copy(arena, element->strings[0]);
+    switch (kind) {
+    case RDB_LIST:
+        return add_item(builder, kind, position_pushed(builder->next_position++, builder->context->rng, arena), first);
+    case RDB_SET:
+        return add_item(builder, kind, first, (struct view){0});
+    case RDB_SORTED_SET:
+        return add_item(builder, kind, first, score_bytes(element->score, arena));
+    case RDB_HASH:
+        return add_item(builder, kind, first, arena_copy(arena, element->strings[1]));
+    default:
+        builder->value.string = first;
+        return true;
+    }
+}
+
+static bool reserve_records(struct builder *builder, size_t count, struct view group, struct view consumer) {
+    enum { RECORD_BYTES = 64 };
+    if (builder->context->writes_old_format) {
+        builder->error =
+            "ERR consumer groups are not available while a member runs an older release; upgrade all nodes first";
+    } else if (group.size > GROUP_NAME_BYTES_MAX || consumer.size > GROUP_NAME_BYTES_MAX) {
+        builder->error = "ERR the name of a consumer group or a consumer is longer than 512 bytes";
+    }
+    return builder->error == NULL && reserve(builder, count * (RECORD_BYTES + group.size + consumer.size));
+}
+
+static bool add_group(struct builder *builder, const struct rdb_group *from) {
+    const struct stream_group group = {builder->value.collection, from->name};
+    if (!reserve_records(builder, 1, group.name, VIEW("")) || !rdb_expect(&builder->reader, !group_exists(&group))) {
         return false;
     }
-    struct packed packed = packed_open(form, string);
-    struct packed_element first;
-    while (packed_next(&packed, &first)) {
-        struct view text = packed_text(&first, reading->arena);
-        struct packed_element second;
-        if (has_pairs(reading) && !packed_next(&packed, &second)) {
-            return redis_reading_fail(reading, DUMP_BROKEN);
+    group_restore(&group, from_rdb_id(from->last_delivered), from->entries_read);
+    for (size_t i = 0; i < from->consumer_count; i++) {
+        if (!reserve_records(builder, 1, group.name, from->consumers[i].name)) {
+            return false;
         }
-        if (has_pairs(reading) ? !add_pair(reading, text, packed_text(&second, reading->arena))
-                               : !add_single(reading, text)) {
+        group_set_consumer(&group, (struct group_consumer){from->consumers[i].name, from->consumers[i].seen_at_ms});
+    }
+    for (size_t i = 0; i < from->pending_count; i++) {
+        const struct rdb_pending *pending = &from->pending[i];
+        const struct pending_entry entry = {
+            .id = from_rdb_id(pending->id),
+            .consumer = from->consumers[pending->consumer].name,
+            .delivered_ms = pending->delivered_at_ms,
+            .deliveries = pending->deliveries,
+        };
+        if (!reserve_records(builder, 2, group.name, entry.consumer)) {
+            return false;
+        }
+        group_set_pending(&group, &entry);
+    }
+    return true;
+}
+
+static bool add_stream(void *self, const struct rdb_stream *stream) {
+    struct builder *builder = self;
+    struct collection *elements = collection_for(builder, RDB_STREAM);
+    const struct stream_statistics statistics = {
+        .removed = stream->entries_added > elements->count ? stream->entries_added - elements->count : 0,
+        .max_deleted = from_rdb_id(stream->max_deleted_id),
+    };
+    if (elements->count == 0 || rdb_id_compare(&builder->last_entry, &stream->last_id) < 0) {
+        stream_mark_last(elements, from_rdb_id(stream->last_id));
+    }
+    bool has_statistics = statistics.removed > 0 || stream_id_compare(statistics.max_deleted, STREAM_ID_MIN) > 0;
+    if (has_statistics && !builder->context->writes_old_format) {
+        stream_set_statistics(elements, statistics);
+    }
+    builder->value.has_groups = stream->group_count > 0;
+    for (size_t i = 0; i < stream->group_count; i++) {
+        if (!add_group(builder, &stream->groups[i])) {
             return false;
         }
     }
-    return !packed.reader.failed || redis_reading_fail(reading, DUMP_BROKEN);
+    return true;
 }
 
-static bool read_run(struct redis_reading *reading, const struct form *form) {
-    enum { RUN_IS_PLAIN = 1, RUN_IS_PACKED = 2 };
-    uint64_t container = form->layout == LAYOUT_MIXED ? dump_read_size(&reading->reader) : RUN_IS_PACKED;
-    struct view string;
-    if (container == RUN_IS_PLAIN) {
-        return redis_reading_string(reading, &string) && add_single(reading, string);
+static const char *error_of(const struct rdb_reader *reader) {
+    if (reader->status == RDB_OVER_BUDGET) {
+        return "ERR the collection is too large for RESTORE, which takes 524288 elements and 16 to 64 MiB, depending "
+               "on "
+               "memory-limit; copy it with 'gramme import'";
     }
-    return container == RUN_IS_PACKED ? read_packed(reading, form->packed) : redis_reading_fail(reading, DUMP_BROKEN);
-}
-
-static void read_collection(struct redis_reading *reading, const struct form *form) {
-    bool is_counted = form->layout != LAYOUT_PACKED;
-    uint64_t count = is_counted ? dump_read_size(&reading->reader) : 1;
-    bool is_good = !reading->reader.failed || redis_reading_fail(reading, DUMP_BROKEN);
-    for (uint64_t i = 0; is_good && i < count; i++) {
-        is_good = form->layout == LAYOUT_PLAIN ? read_plain_element(reading) : read_run(reading, form);
+    if (reader->status == RDB_TOO_NEW) {
+        return "ERR cannot restore the payload: its encoding is newer than Redis 8.8 and Valkey 9.1";
     }
-    if (is_good && reading->collection->count == 0) {
-        (void)redis_reading_fail(reading, DUMP_BROKEN); /* an empty collection is no key */
+    if (!rdb_ok(reader)) {
+        return "ERR Bad data format";
     }
-}
-
-enum dump_status redis_payload_read(struct view payload, struct wall_time now, struct rng *rng, struct arena *arena,
-                                    struct redis_value *ret_value) {
-    struct redis_reading reading = {.arena = arena, .rng = rng, .position = position_number_at(now)};
-    enum dump_status status = dump_open(payload, &reading.reader);
-    if (status != DUMP_GOOD) {
-        return status;
-    }
-    uint8_t type = read_u8(&reading.reader);
-    *ret_value = (struct redis_value){0};
-    if (reading.reader.failed || type == TYPE_NONE || type >= FORM_COUNT) {
-        return DUMP_BROKEN;
-    }
-    if (type == DUMP_TYPE_STRING) {
-        return dump_read_string(&reading.reader, arena, &ret_value->string);
-    }
-    const struct form *form = &forms[type];
-    if (form->layout == LAYOUT_NONE) {
-        return DUMP_UNKNOWN_TYPE;
-    }
-    reading.collection = collection_new(form->kind, now, arena);
-    if (form->kind == VALUE_ENTRY) {
-        (void)redis_stream_read(&reading, form->layout == LAYOUT_STREAM_5 ? REDIS_STREAM_5 : REDIS_STREAM_7);
-    } else {
-        read_collection(&reading, form);
-    }
-    ret_value->collection = reading.collection;
-    return reading.status;
-}
-
-const char *redis_payload_problem(enum dump_status status) {
-    switch (status) {
-    case DUMP_GOOD:
-        return NULL;
-    case DUMP_UNSEALED:
-        return "ERR DUMP payload version or checksum are wrong";
-    case DUMP_BROKEN:
-        break;
-    case DUMP_TOO_LONG:
+    switch (reader->unsupported) {
+    case RDB_LONG_STRING:
         return "ERR the value is longer than 16777216 bytes";
-    case DUMP_TOO_LARGE:
-        return "ERR the collection is larger than 16 MiB, the limit for RESTORE; add its elements with ordinary "
-               "commands instead";
-    case DUMP_UNKNOWN_TYPE:
-        return "ERR cannot restore the payload: it holds a module type, or comes from a Redis version before 5";
-    case DUMP_HAS_GROUPS:
-        return "ERR the stream has consumer groups, which are not supported; remove them with XGROUP DESTROY before "
-               "DUMP";
+    case RDB_FIELD_TTLS:
+        return "ERR cannot restore the payload: hashes with field TTLs are not supported; remove the TTLs with "
+               "HPERSIST";
+    case RDB_MODULE_TYPE:
+        return "ERR cannot restore the payload: it holds a module type";
+    case RDB_ARRAY_TYPE:
+        return "ERR cannot restore the payload: arrays are not supported";
+    case RDB_SUPPORTED:
+        break;
     }
-    return "ERR Bad data format";
+    return NULL;
 }
 
-/* ---- writing ---- */
-
-static void write_element(struct buffer *buffer, const struct collection *collection, const struct item *item) {
-    if (collection->kind != VALUE_ITEM) {
-        dump_write_string(buffer, item->name);
+const char *redis_payload_read(struct view payload, const struct payload_context *context,
+                               struct redis_value *ret_value) {
+    struct rdb_input input;
+    struct arena scratch;
+    if (!rdb_payload_open(payload, &input)) {
+        return "ERR DUMP payload version or checksum are wrong";
     }
-    if (collection->kind == VALUE_SCORE) {
-        write_bytes(buffer, item->bytes); /* a double here as there */
-    } else if (collection->kind != VALUE_MEMBER) {
-        dump_write_string(buffer, item->bytes);
-    }
+    arena_init(&scratch);
+    struct builder builder = {
+        .context = context,
+        .reader = rdb_reader_of(input, &scratch),
+        .bytes_left = collection_bytes_max(context->command_bytes),
+        .next_position = position_number_at(context->now),
+    };
+    struct rdb_reader *reader = &builder.reader;
+    /* Packed nodes also hold deleted entries and framing, which `bytes_left` does not count. */
+    reader->budget_bytes = builder.bytes_left + 2 * (size_t)LIMIT_VALUE_BYTES;
+    uint8_t type = (uint8_t)rdb_read_fixed(reader, 1);
+    rdb_read_value(reader, type, (struct rdb_visitor){&builder, add_element, add_stream});
+    bool is_empty = type != RDB_TYPE_STRING && builder.value.collection == NULL;
+    rdb_expect(reader, !is_empty || reader->unsupported != RDB_SUPPORTED);
+    arena_release(&scratch);
+    *ret_value = builder.value;
+    return builder.error != NULL ? builder.error : error_of(reader);
 }
 
-static uint8_t type_of(const struct collection *collection) {
-    for (uint8_t type = 0; type < FORM_COUNT; type++) {
-        bool is_written = forms[type].layout == LAYOUT_PLAIN || forms[type].layout == LAYOUT_STREAM_5;
-        if (is_written && forms[type].kind == collection->kind) {
-            return type;
+/* ---- DUMP ---- */
+
+static void write_entry(struct rdb_writer *writer, const struct item *item, struct buffer *views) {
+    struct rdb_element entry = {.kind = RDB_STREAM, .id = to_rdb_id(stream_id_of_name(item->name))};
+    buffer_clear(views);
+    for (struct reader reader = reader_of(item->bytes); reader_left(&reader) > 0; entry.count++) {
+        struct view string = read_sized(&reader);
+        buffer_append(views, &string, sizeof(string));
+    }
+    entry.strings = (const void *)views->data;
+    rdb_write_element(writer, &entry);
+}
+
+static struct rdb_group describe_group(const struct stream *stream, const struct stream_group *group, uint64_t seed) {
+    struct arena *arena = stream->elements->arena;
+    const struct group_progress progress = group_progress(group, stream);
+    const struct span consumers = group_consumers(group);
+    struct name_index names = name_index_new(0, seed, arena);
+    struct rdb_group result = {.name = group->name,
+                               .last_delivered = to_rdb_id(progress.last_delivered),
+                               .entries_read = progress.entries_read};
+    for (uint32_t rank = consumers.from; rank < consumers.to; rank++) {
+        const struct group_consumer consumer = group_consumer_at(group, rank);
+        size_t index = rdb_group_consumer(&result, &names, consumer.name);
+        result.consumers[index].seen_at_ms = consumer.seen_ms;
+    }
+    struct collection_cursor records =
+        collection_cursor(stream->elements, ORDER_BY_NAME, group_pending(group, NULL, ALL_STREAM_IDS), FORWARDS);
+    struct pending_entry entry;
+    for (const struct item *record; (record = collection_next(&records)) != NULL;) {
+        if (group_read_pending(group, record, &entry)) {
+            size_t consumer = rdb_group_consumer(&result, &names, entry.consumer);
+            rdb_group_add_pending(
+                &result, (struct rdb_pending){to_rdb_id(entry.id), entry.delivered_ms, entry.deliveries, consumer},
+                arena);
         }
     }
-    return TYPE_NONE;
+    return result;
 }
 
-void redis_payload_write(struct buffer *buffer, const struct redis_value *value) {
-    const struct collection *collection = value->collection;
-    write_u8(buffer, collection == NULL ? DUMP_TYPE_STRING : type_of(collection));
-    if (collection == NULL) {
-        dump_write_string(buffer, value->string);
-    } else if (collection->kind == VALUE_ENTRY) {
-        redis_stream_write(buffer, collection);
+static void describe_groups(struct collection *elements, struct rdb_stream *result) {
+    const struct stream stream = stream_of(elements);
+    const struct stream_statistics statistics = stream_statistics_of(elements);
+    const struct span groups = stream_groups(&stream);
+    result->max_deleted_id = to_rdb_id(statistics.max_deleted);
+    result->entries_added = statistics.removed + span_count(stream.entries);
+    result->groups = ARENA_ARRAY(elements->arena, struct rdb_group, span_count(groups));
+    for (uint32_t rank = groups.from; rank < groups.to; rank++) {
+        const struct stream_group group = group_at(&stream, rank);
+        result->groups[result->group_count++] = describe_group(&stream, &group, elements->index.seed);
+    }
+}
+
+static void write_stream(struct rdb_writer *writer, struct collection *elements) {
+    struct item_list list = collection_list(elements);
+    struct stream_id last = STREAM_ID_MIN;
+    struct buffer views = {0};
+    bool has_groups = false;
+    for (uint32_t i = 0; i < list.count; i++) {
+        const struct item *item = list.items[i];
+        if (stream_name_is_entry(item->name)) {
+            write_entry(writer, item, &views);
+        }
+        if (!stream_name_is_record(item->name)) {
+            last = stream_id_max(last, stream_id_of_name(item->name.size == 0 ? item->bytes : item->name));
+        }
+        has_groups |= stream_name_has_tag(item->name, STREAM_RECORD_CURSOR);
+    }
+    struct rdb_stream stream = {.last_id = to_rdb_id(last)};
+    /* After a source has missed data, the result is discarded anyway. */
+    if (has_groups && list.count == elements->count) {
+        writer->version = RDB_VERSION_REDIS_7; /* a group's lag needs the counters */
+        describe_groups(elements, &stream);
+    }
+    buffer_release(&views);
+    rdb_write_stream(writer, &stream);
+}
+
+static void write_items(struct rdb_writer *writer, enum rdb_kind kind, const struct collection *collection) {
+    struct item_list list = collection_list(collection);
+    for (uint32_t i = 0; i < list.count; i++) {
+        const struct item *item = list.items[i];
+        const struct view strings[] = {kind == RDB_LIST ? item->bytes : item->name, item->bytes};
+        rdb_write_element(writer, &(struct rdb_element){.kind = kind,
+                                                        .strings = strings,
+                                                        .count = kind == RDB_HASH ? 2 : 1,
+                                                        .score = kind == RDB_SORTED_SET ? score_read(item->bytes) : 0});
+    }
+}
+
+/* Inserts the type and the count in place, because a second buffer would double the memory for a large payload. */
+static void prepend_head(struct rdb_writer *writer, enum rdb_kind kind) {
+    uint8_t bytes[16];
+    struct buffer head = {.data = bytes, .capacity = sizeof(bytes)};
+    size_t body_bytes = buffer_size(writer->output);
+    write_u8(&head, rdb_written_type(kind, writer->version));
+    rdb_write_length(&head, writer->count);
+    uint8_t *start = buffer_reserve(writer->output, head.end) - body_bytes;
+    memmove(start + head.end, start, body_bytes);
+    memcpy(start, bytes, head.end);
+    buffer_commit(writer->output, head.end);
+}
+
+void redis_payload_write(struct buffer *payload, const struct redis_value *value) {
+    /* Redis refuses a payload of a later version than its own. */
+    struct rdb_writer writer = {.output = payload, .version = RDB_VERSION_REDIS_5};
+    if (value->collection == NULL) {
+        write_u8(payload, RDB_TYPE_STRING);
+        rdb_write_string(payload, value->string);
     } else {
-        struct item_list list = collection_list(collection);
-        dump_write_size(buffer, list.count);
-        for (uint32_t i = 0; i < list.count; i++) {
-            write_element(buffer, collection, list.items[i]);
+        enum rdb_kind kind = RDB_LIST;
+        while (kind < RDB_STREAM && value_types[kind] != value->collection->kind) {
+            kind++;
         }
+        if (kind == RDB_STREAM) {
+            write_stream(&writer, value->collection);
+        } else {
+            write_items(&writer, kind, value->collection);
+        }
+        prepend_head(&writer, kind);
     }
-    dump_seal(buffer);
+    rdb_payload_finish(payload, writer.version);
+    rdb_writer_release(&writer);
 }

@@ -1,26 +1,29 @@
-/* Values as Redis dumps them (wire/dump_payload.h), of any type. Read is what Redis 5, 6 and 7 write; written is what
- * all of them read, and none would write smaller: each element by itself. */
+/* Converts between a key's value and the payload of DUMP and RESTORE (rdb/payload.h). */
 #ifndef GRAMME_TYPES_REDIS_PAYLOAD_H
 #define GRAMME_TYPES_REDIS_PAYLOAD_H
 
+#include "base/buffer.h"
 #include "base/rng.h"
 #include "types/collection.h"
-#include "wire/dump_payload.h"
-
-enum { REDIS_PAYLOAD_BYTES_MOST = 16 * 1024 * 1024 }; /* of a collection's elements, as they are kept */
 
 struct redis_value {
-    struct view string;            /* where it is no collection */
-    struct collection *collection; /* or NULL */
+    struct view string;
+    struct collection *collection; /* NULL for a string */
+    bool has_groups;               /* set by redis_payload_read() */
 };
 
-/* `now` and `rng` are for the positions of a list's items. */
-enum dump_status redis_payload_read(struct view payload, struct wall_time now, struct rng *rng, struct arena *arena,
-                                    struct redis_value *ret_value);
-/* What is wrong, as clients are told; NULL of DUMP_GOOD. */
-const char *redis_payload_problem(enum dump_status status);
+struct payload_context {
+    struct wall_time now; /* with `rng`, for the positions of a list's items */
+    struct rng *rng;
+    struct arena *arena;
+    size_t command_bytes;   /* the memory that one command may use; a collection of 16 MiB is accepted in any case */
+    bool writes_old_format; /* a member's release has no consumer groups */
+};
 
-/* To an empty buffer. */
-void redis_payload_write(struct buffer *buffer, const struct redis_value *value);
+/* Returns NULL, or the error for the client. */
+const char *redis_payload_read(struct view payload, const struct payload_context *context,
+                               struct redis_value *ret_value);
+/* The buffer must be empty. A stream with groups must have no pending changes. */
+void redis_payload_write(struct buffer *payload, const struct redis_value *value);
 
 #endif

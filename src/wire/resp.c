@@ -84,6 +84,16 @@ static void push(struct resp_parser *parser, size_t offset, size_t size) {
     buffer_commit(&parser->places, sizeof(*argument));
 }
 
+/* The payload of RESTORE holds a whole collection, so it may be longer than a value. */
+static bool is_restore_payload(const struct resp_parser *parser, struct view bytes) {
+    if (buffer_size(&parser->places) != 3 * sizeof(union argument)) {
+        return false;
+    }
+    const union argument *first = (const void *)buffer_view(&parser->places).data;
+    struct view name = view_slice(bytes, first->place.offset, first->place.size);
+    return view_equal_ignoring_case(name, VIEW("restore")) || view_equal_ignoring_case(name, VIEW("restore-asking"));
+}
+
 _Static_assert(LIMIT_VALUE_BYTES == 16777216 && LIMIT_COMMAND_BYTES == 67108864 && LIMIT_ARGUMENTS == 1048576,
                "these numbers are said in words");
 
@@ -208,7 +218,7 @@ static enum step read_bulk_header(struct resp_parser *parser, struct view bytes)
     if (parser->is_stranger && size > RESP_STRANGER_BULK_BYTES) {
         return fail(parser, "Protocol error: unauthenticated bulk length");
     }
-    if (parser->refusal == NULL && size > RESP_BULK_BYTES_KEPT) {
+    if (parser->refusal == NULL && size > RESP_BULK_BYTES_KEPT && !is_restore_payload(parser, bytes)) {
         refuse(parser, "an argument is longer than 16777216 bytes, the maximum size of a value");
     } else if (parser->refusal == NULL && (size_t)size + 2 + parser->position > LIMIT_COMMAND_BYTES) {
         refuse(parser, "the command is longer than 67108864 bytes");

@@ -157,18 +157,21 @@ def test_a_large_collection_comes_and_grows():
         redis.close()
 
 
-def test_what_does_not_fit_is_said():
+def test_restore_takes_groups_and_up_to_64_mib():
     redis = RedisCluster(1)
     try:
-        with harness.Cluster(1) as gramme, gramme.nodes[0].connect() as ours, redis.nodes[0].connect() as theirs:
-            theirs.command("RPUSH", "large", *[b"x" * 1000] * 17000)
-            assert "larger than 16 MiB" in error_of(ours, "RESTORE", "large", 0, theirs.command("DUMP", "large"))
-            for number in range(1, 171):
-                theirs.command("XADD", "long", f"{number}-1", "field", b"x" * 100000)
-            assert "larger than 16 MiB" in error_of(ours, "RESTORE", "long", 0, theirs.command("DUMP", "long"))
+        with harness.Cluster(1, settings={"memory-limit": "1gb", "deadline-ms": 20000}) as gramme, \
+                gramme.nodes[0].connect() as ours, redis.nodes[0].connect() as theirs:
+            jobs = [random.Random(number).randbytes(100_000) for number in range(180)]
+            theirs.command("RPUSH", "queue", *jobs)
             theirs.command("XGROUP", "CREATE", "stream", "group", "$", "MKSTREAM")
-            assert "consumer groups" in error_of(ours, "RESTORE", "stream", 0, theirs.command("DUMP", "stream"))
-            assert ours.command("DBSIZE") == 0
+            for key in ("queue", "stream"):
+                assert theirs.command("MIGRATE", "127.0.0.1", gramme.nodes[0].port, key, 0, 100_000) == "OK"
+            assert ours.command("LRANGE", "queue", 0, -1) == jobs
+            assert ours.command("XINFO", "GROUPS", "stream")[0][1] == b"group"
+            theirs.command("EVAL", "local item = string.rep('x', 1e6) for _ = 1, 70 do redis.call('rpush', 'large', item) end", 0)
+            assert "gramme import" in error_of(ours, "RESTORE", "large", 0, theirs.command("DUMP", "large"))
+            assert ours.command("DBSIZE") == 2
     finally:
         redis.close()
 

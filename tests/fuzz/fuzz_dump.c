@@ -2,6 +2,8 @@
  * there; and what was read is written so that it is read again. */
 #include "base/ensure.h"
 #include "base/limits.h"
+#include "rdb/format.h"
+#include "rdb/payload.h"
 #include "types/redis_payload.h"
 
 #include <stddef.h>
@@ -9,10 +11,11 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static enum dump_status read_payload(struct view payload, struct arena *arena, struct redis_value *ret_value) {
+static const char *read_payload(struct view payload, struct arena *arena, struct redis_value *ret_value) {
     struct rng rng;
     rng_init(&rng, 1);
-    return redis_payload_read(payload, (struct wall_time){1000}, &rng, arena, ret_value);
+    return redis_payload_read(payload, &(struct payload_context){.now = {1000}, .rng = &rng, .arena = arena},
+                              ret_value);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
@@ -22,14 +25,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     arena_init(&arena);
     buffer_init(&sealed);
     (void)read_payload(view_of(data, size), &arena, &value);
-    write_bytes(&sealed, view_of(data, size));
-    dump_seal(&sealed);
-    if (read_payload(arena_copy(&arena, buffer_view(&sealed)), &arena, &value) == DUMP_GOOD) {
+    buffer_append_view(&sealed, view_of(data, size));
+    rdb_payload_finish(&sealed, RDB_VERSION_REDIS_8_8);
+    if (read_payload(arena_copy(&arena, buffer_view(&sealed)), &arena, &value) == NULL && !value.has_groups) {
         ENSURE(value.string.size <= LIMIT_VALUE_BYTES);
         buffer_clear(&sealed);
         redis_payload_write(&sealed, &value);
         struct view written = arena_copy(&arena, buffer_view(&sealed));
-        ENSURE(read_payload(written, &arena, &value) == DUMP_GOOD);
+        ENSURE(read_payload(written, &arena, &value) == NULL);
         buffer_clear(&sealed);
         redis_payload_write(&sealed, &value);
         ENSURE(view_equal(written, buffer_view(&sealed)));

@@ -33,12 +33,13 @@ DEPENDS = {
     "users": ["base"],
     "http": ["base"],
     "tree": ["base"],
+    "rdb": ["base"],
     "ring": ["base"],
     "version": ["ring"],
     "orset": ["version", "tree"],
     "wire": ["version"],
     "script": ["wire"],
-    "types": ["wire", "orset"],
+    "types": ["wire", "orset", "rdb"],
     "front": ["types", "script", "users"],
     "shared": ["front"],
     "links": ["shared"],
@@ -64,7 +65,7 @@ ROOMS = ["shared", "links", "replica", "members", "repair", "queues", "coordinat
 COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "router", "router_choice", "apply", "bundle",
                                                            "delegation", "node_reads", "old_formats", "read_batch")}
 CIRCLE_MOST = 6  # modules of one room that know each other, directly or by way of others
-PURE = ["base", "users", "http", "tree", "ring", "version", "orset", "wire", "script", "types", "front", *ROOMS,
+PURE = ["base", "users", "http", "tree", "rdb", "ring", "version", "orset", "wire", "script", "types", "front", *ROOMS,
         "core", "store"]
 
 PURE_HEADERS = {"endian.h", "inttypes.h", "limits.h", "stdalign.h", "stdbool.h", "stddef.h", "stdint.h", "string.h"}

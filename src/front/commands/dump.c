@@ -138,8 +138,8 @@ struct restored {
 
 /* A large collection is written by a transaction, which can take several steps. */
 static bool uses_recipe(const struct call *call, const struct collection *collection) {
-    enum { ONE_WRITE_ELEMENTS_MAX = 4096 };
-    return collection->count > ONE_WRITE_ELEMENTS_MAX &&
+    enum { ONE_WRITE_ELEMENTS_MAX = 4096, ONE_WRITE_BYTES_MAX = LIMIT_VALUE_BYTES - 1024 };
+    return (collection->count > ONE_WRITE_ELEMENTS_MAX || collection_bytes(collection) > ONE_WRITE_BYTES_MAX) &&
            call->front->port.all_speak(call->front->port.self, PROTOCOL_WITH_TREES);
 }
 
@@ -156,8 +156,14 @@ static const char *read_restored(const struct call *call, bool is_absolute, stru
     bool is_relative = time > 0 && !is_absolute;
     rng_init(&rng, call->turn->wall.ms ^ call->session->id);
     ret->expires_at_ms = (uint64_t)time + (is_relative ? call->turn->wall.ms : 0);
-    const char *problem = redis_payload_problem(
-        redis_payload_read(call->arguments[3], call->turn->wall, &rng, call->turn->arena, &ret->value));
+    const struct payload_context context = {
+        .now = call->turn->wall,
+        .rng = &rng,
+        .arena = call->turn->arena,
+        .command_bytes = call->front->options.command_bytes,
+        .writes_old_format = !call->front->port.all_speak(call->front->port.self, PROTOCOL_WITH_TREES),
+    };
+    const char *problem = redis_payload_read(call->arguments[3], &context, &ret->value);
     bool is_too_large = problem == NULL && ret->value.collection != NULL && !uses_recipe(call, ret->value.collection) &&
                         !type_fill_fits(ret->value.collection, call->front->options.command_bytes);
     return is_too_large ? LIMIT_ERROR_ELEMENTS : problem;

@@ -10,8 +10,10 @@
 
 #include <cmocka.h>
 
-#include "base/crc64.h"
-#include "types/stream_id.h"
+#include "base/limits.h"
+#include "rdb/payload.h"
+#include "rdb/writer.h"
+#include "types/stream_groups.h"
 #include "types/type_call.h"
 
 /* What redis-server 7.0 gives; forms of Redis 5 and 6 were made by hand, and taken by redis-server 7.0. */
@@ -67,8 +69,13 @@ struct world {
     struct rng rng;
     struct wall_time now;
     struct buffer buffer;
+    uint32_t version;
+    size_t command_bytes;
+    bool writes_old_format;
     char text[4096];
 };
+
+#define assert_reply(reply, part) assert_non_null(strstr(reply, part))
 
 static int setup(void **state) {
     static struct world world;
@@ -77,6 +84,7 @@ static int setup(void **state) {
     buffer_init(&world.buffer);
     rng_init(&world.rng, 1);
     world.now.ms = 1000;
+    world.version = 9;
     *state = &world;
     return 0;
 }
@@ -98,13 +106,19 @@ static struct view bytes_of_hex(struct world *world, const char *hex) {
     return view_of(bytes, size);
 }
 
-static enum dump_status read_payload(struct world *world, struct view payload, struct redis_value *ret) {
-    return redis_payload_read(payload, world->now, &world->rng, &world->arena, ret);
+static const char *read_payload(struct world *world, struct view payload, struct redis_value *ret) {
+    const struct payload_context context = {world->now, &world->rng, &world->arena, world->command_bytes,
+                                            world->writes_old_format};
+    const char *error = redis_payload_read(payload, &context, ret);
+    return error == NULL ? "OK" : error;
 }
 
 /* ---- what was read, as text ---- */
 
 static size_t show_entry(const struct item *entry, char *to, size_t room) {
+    if (stream_name_is_record(entry->name)) {
+        return 0;
+    }
     uint8_t id[STREAM_ID_TEXT_BYTES_MOST];
     bool is_note = entry->name.size == 0;
     struct view text = stream_id_text(stream_id_of_name(is_note ? entry->bytes : entry->name), id);
@@ -146,7 +160,7 @@ static void test_dumps_of_redis_are_read(void **state) {
     struct world *world = *state;
     struct redis_value value;
     for (size_t i = 0; i < sizeof(goldens) / sizeof(goldens[0]); i++) {
-        assert_int_equal(read_payload(world, bytes_of_hex(world, goldens[i].payload), &value), DUMP_GOOD);
+        assert_reply(read_payload(world, bytes_of_hex(world, goldens[i].payload), &value), "OK");
         assert_non_null(value.collection);
         assert_string_equal(show(world, value.collection), goldens[i].shown);
     }
@@ -156,26 +170,26 @@ static void test_what_is_written_is_read(void **state) {
     struct world *world = *state;
     struct redis_value value;
     for (size_t i = 0; i < sizeof(goldens) / sizeof(goldens[0]); i++) {
-        assert_int_equal(read_payload(world, bytes_of_hex(world, goldens[i].payload), &value), DUMP_GOOD);
+        assert_reply(read_payload(world, bytes_of_hex(world, goldens[i].payload), &value), "OK");
         buffer_clear(&world->buffer);
         redis_payload_write(&world->buffer, &value);
-        assert_int_equal(read_payload(world, buffer_view(&world->buffer), &value), DUMP_GOOD);
+        assert_reply(read_payload(world, buffer_view(&world->buffer), &value), "OK");
         assert_string_equal(show(world, value.collection), goldens[i].shown);
     }
     value = (struct redis_value){.string = VIEW("12")};
     buffer_clear(&world->buffer);
     redis_payload_write(&world->buffer, &value);
-    assert_int_equal(read_payload(world, buffer_view(&world->buffer), &value), DUMP_GOOD);
+    assert_reply(read_payload(world, buffer_view(&world->buffer), &value), "OK");
     assert_null(value.collection);
     assert_true(view_equal(value.string, VIEW("12")));
 }
 
 /* With a checksum that is right: what a stranger can make as well as Redis. */
-static enum dump_status read_sealed(struct world *world, struct view body) {
+static const char *read_sealed(struct world *world, struct view body) {
     struct redis_value value;
     buffer_clear(&world->buffer);
     write_bytes(&world->buffer, body);
-    dump_seal(&world->buffer);
+    rdb_payload_finish(&world->buffer, world->version);
     return read_payload(world, arena_copy(&world->arena, buffer_view(&world->buffer)), &value);
 }
 
@@ -183,28 +197,50 @@ static enum dump_status read_sealed(struct world *world, struct view body) {
 
 static void test_payloads_of_strangers(void **state) {
     struct world *world = *state;
-    assert_int_equal(SEALED(""), DUMP_BROKEN);
-    assert_int_equal(SEALED("\x08"), DUMP_BROKEN);
-    assert_int_equal(SEALED("\x16"), DUMP_BROKEN);
-    assert_int_equal(SEALED("\x07"), DUMP_UNKNOWN_TYPE);
-    assert_int_equal(SEALED("\x03\x01\x01x\xfe"), DUMP_UNKNOWN_TYPE);
-    assert_int_equal(SEALED("\x04\x00"), DUMP_BROKEN);           /* nothing in it */
-    assert_int_equal(SEALED("\x04\x02\x01x\x01y"), DUMP_BROKEN); /* less than it says */
-    assert_int_equal(SEALED("\x02\x02\x01x\x01x"), DUMP_BROKEN); /* the same twice */
-    assert_int_equal(SEALED("\x02\x81\xff\xff\xff\xff\xff\xff\xff\xff\x01x"), DUMP_BROKEN);
-    assert_int_equal(SEALED("\x05\x01\x01x\x00\x00\x00\x00\x00\x00\xf8\x7f"), DUMP_BROKEN); /* no number */
-    assert_int_equal(SEALED("\x10\x0a\x0a\x00\x00\x00\x01\x00\x81x\x02\xff"), DUMP_BROKEN); /* no value */
-    assert_int_equal(SEALED("\x14\x0a\x0a\x00\x00\x00\x01\x00\x81x\x02\xff"), DUMP_GOOD);
-    assert_int_equal(SEALED("\x14\x0a\x0b\x00\x00\x00\x01\x00\x81x\x02\xff"), DUMP_BROKEN);    /* another size */
-    assert_int_equal(SEALED("\x14\x0a\x0a\x00\x00\x00\x01\x00\x85x\x02\xff"), DUMP_BROKEN);    /* beyond its end */
-    assert_int_equal(SEALED("\x14\x0a\x0a\x00\x00\x00\x01\x00\x81x\x02\x01"), DUMP_BROKEN);    /* without an end */
-    assert_int_equal(SEALED("\x14\x0a\x0a\x00\x00\x00\x01\x00\xff\x01\x01\xff"), DUMP_BROKEN); /* and with two */
-    assert_int_equal(SEALED("\x0b\x0a\x03\x00\x00\x00\x01\x00\x00\x00\x01\x02"), DUMP_BROKEN); /* of three bytes */
-    assert_int_equal(SEALED("\x12\x01\x03\x01x"), DUMP_BROKEN);
-    assert_int_equal(SEALED("\x0f\x00\x00\x00"), DUMP_BROKEN);
+    assert_reply(SEALED(""), "Bad data");
+    assert_reply(SEALED("\x08"), "Bad data");
+    assert_reply(SEALED("\x16"), "Bad data");
+    assert_reply(SEALED("\x07\x01\x00"), "module type");
+    assert_reply(SEALED("\x03\x01\x01x\xfd"), "Bad data");
+    assert_reply(SEALED("\x04\x00"), "Bad data");           /* nothing in it */
+    assert_reply(SEALED("\x04\x02\x01x\x01y"), "Bad data"); /* less than it says */
+    assert_reply(SEALED("\x02\x02\x01x\x01x"), "Bad data"); /* the same twice */
+    assert_reply(SEALED("\x02\x81\xff\xff\xff\xff\xff\xff\xff\xff\x01x"), "Bad data");
+    assert_reply(SEALED("\x05\x01\x01x\x00\x00\x00\x00\x00\x00\xf8\x7f"), "Bad data"); /* no number */
+    assert_reply(SEALED("\x10\x0a\x0a\x00\x00\x00\x01\x00\x81x\x02\xff"), "Bad data"); /* no value */
+    assert_reply(SEALED("\x14\x0a\x0a\x00\x00\x00\x01\x00\x81x\x02\xff"), "OK");
+    assert_reply(SEALED("\x14\x0a\x0b\x00\x00\x00\x01\x00\x81x\x02\xff"), "Bad data");    /* another size */
+    assert_reply(SEALED("\x14\x0a\x0a\x00\x00\x00\x01\x00\x85x\x02\xff"), "Bad data");    /* beyond its end */
+    assert_reply(SEALED("\x14\x0a\x0a\x00\x00\x00\x01\x00\x81x\x02\x01"), "Bad data");    /* without an end */
+    assert_reply(SEALED("\x14\x0a\x0a\x00\x00\x00\x01\x00\xff\x01\x01\xff"), "Bad data"); /* and with two */
+    assert_reply(SEALED("\x0b\x0a\x03\x00\x00\x00\x01\x00\x00\x00\x01\x02"), "Bad data"); /* of three bytes */
+    assert_reply(SEALED("\x12\x01\x03\x01x"), "Bad data");
+    assert_reply(SEALED("\x0f\x00\x00\x00"), "Bad data");
 }
 
-static void test_groups_are_refused(void **state) {
+static void assert_restored(struct world *world, struct view body, const char *shown) {
+    struct redis_value value;
+    assert_reply(read_sealed(world, body), "OK");
+    assert_reply(read_payload(world, buffer_view(&world->buffer), &value), "OK");
+    assert_string_equal(show(world, value.collection), shown);
+}
+
+static void test_the_oldest_and_newest_encodings(void **state) {
+    struct world *world = *state;
+    assert_restored(world, VIEW("\x03\x03\x01x\xfe\x01y\xff\x01z\x04-1.5"), "zset x=inf y=-inf z=-1.5");
+    assert_restored(world, VIEW("\x09\x0e\x02\x01k\x01\x02v..\x01l\x01\x00w\xff"), "hash k=v l=w");
+    world->version = 12;
+    assert_restored(world, VIEW("\x16\x01\x00\x01k\x01v"), "hash k=v");
+    assert_restored(world, VIEW("\x19........\x0f\x0f\x00\x00\x00\x03\x00\x81k\x02\x81v\x02\x00\x01\xff"), "hash k=v");
+    assert_reply(SEALED("\x18........\x01\x01\x01k\x01v"), "field TTLs");
+    world->version = 80;
+    assert_restored(world, VIEW("\x16\x01\x01k\x01v\xff\xff\xff\xff\xff\xff\xff\xff"), "hash k=v");
+    assert_reply(SEALED("\x16\x01\x01k\x01v........"), "field TTLs");
+    world->version = 81;
+    assert_reply(SEALED("\x17"), "newer");
+}
+
+static void test_groups_need_an_upgraded_cluster(void **state) {
     struct world *world = *state;
     struct redis_value value;
     struct view payload = bytes_of_hex(
@@ -212,30 +248,36 @@ static void test_groups_are_refused(void **state) {
         "13011000000000000000010000000000000001404e4e0000001f000201020102018161028162020001020100010001010102010501"
         "03010001040103010401050100010201dfff020101856f74686572068178020601030102010001050106010501ff02030101010301"
         "04010167000081ffffffffffffffff00000a006c47239e33fb5512");
-    assert_int_equal(read_payload(world, payload, &value), DUMP_HAS_GROUPS);
+    assert_reply(read_payload(world, payload, &value), "OK");
+    assert_true(group_exists(&(struct stream_group){value.collection, VIEW("g")}));
+    assert_int_equal(stream_statistics_of(value.collection).removed, 2);
+    world->writes_old_format = true;
+    assert_reply(read_payload(world, payload, &value), "upgrade all nodes");
 }
 
 /* A member of so many bytes, alone or with another. */
-static enum dump_status read_large(struct world *world, size_t size, uint8_t count) {
+static const char *read_large(struct world *world, size_t size, uint8_t count) {
     struct buffer body;
     buffer_init(&body);
     write_u8(&body, 2);
     write_u8(&body, count);
     for (uint8_t i = 0; i < count; i++) {
-        dump_write_size(&body, size);
+        rdb_write_length(&body, size);
         memset(buffer_reserve(&body, size), 'a' + i, size);
         buffer_commit(&body, size);
     }
-    enum dump_status status = read_sealed(world, buffer_view(&body));
+    const char *status = read_sealed(world, buffer_view(&body));
     buffer_release(&body);
     return status;
 }
 
 static void test_large_collections_are_refused(void **state) {
     struct world *world = *state;
-    enum { COUNT = 16, EACH = REDIS_PAYLOAD_BYTES_MOST / COUNT - ITEM_BYTES_MORE };
-    assert_int_equal(read_large(world, EACH, COUNT), DUMP_GOOD);
-    assert_int_equal(read_large(world, EACH + 1, COUNT), DUMP_TOO_LARGE);
+    enum { COUNT = 16, EACH = LIMIT_VALUE_BYTES / COUNT - ITEM_BYTES_MORE };
+    assert_reply(read_large(world, EACH, COUNT), "OK");
+    assert_reply(read_large(world, EACH + 1, COUNT), "too large");
+    world->command_bytes = (size_t)256 * 1024 * 1024;
+    assert_reply(read_large(world, EACH + 1, COUNT), "OK");
 }
 
 /* Entries of a few bytes that each name their run's long field. */
@@ -259,9 +301,9 @@ static void test_few_bytes_stand_for_few(void **state) {
     uint32_t size = (uint32_t)buffer_size(&run);
     memcpy(run.data, &size, sizeof(size));
     write_bytes(&body, VIEW("\x0f\x01\x10................"));
-    dump_write_size(&body, size);
+    rdb_write_length(&body, size);
     write_bytes(&body, buffer_view(&run));
-    assert_int_equal(read_sealed(world, buffer_view(&body)), DUMP_TOO_LARGE);
+    assert_reply(read_sealed(world, buffer_view(&body)), "too large");
     buffer_release(&run);
     buffer_release(&body);
 }
@@ -271,7 +313,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_dumps_of_redis_are_read, setup, teardown),
         cmocka_unit_test_setup_teardown(test_what_is_written_is_read, setup, teardown),
         cmocka_unit_test_setup_teardown(test_payloads_of_strangers, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_groups_are_refused, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_the_oldest_and_newest_encodings, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_groups_need_an_upgraded_cluster, setup, teardown),
         cmocka_unit_test_setup_teardown(test_large_collections_are_refused, setup, teardown),
         cmocka_unit_test_setup_teardown(test_few_bytes_stand_for_few, setup, teardown),
     };
