@@ -27,6 +27,8 @@ extern const struct command command_check_config;
 extern const struct command command_cluster;
 extern const struct command command_backup;
 extern const struct command command_restore;
+extern const struct command command_import;
+extern const struct command command_export;
 extern const struct command command_key;
 extern const struct command command_cert;
 extern const struct command command_commands;

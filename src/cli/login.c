@@ -9,17 +9,20 @@
 #include <unistd.h>
 
 enum { HOST, PORT, SOCKET, CONFIG, USER, PASSWORD_FILE, CA, CERT, KEY };
-enum { PASSWORD_SIZE = 1024 };
 
 static struct {
     bool uses_tls;
-    char password[PASSWORD_SIZE];
+    char password[LOGIN_PASSWORD_SIZE];
     struct config_tls node; /* of --config: with a member's certificate nobody needs a password */
     struct client_login login;
 } held;
 
 void login_take_flag(int *argc, char **argv) {
     held.uses_tls = options_take_flag(argc, argv, "--tls");
+}
+
+const struct client_login *login_of_options(void) {
+    return &held.login;
 }
 
 bool login_connect(struct client *client, const struct address *address, int timeout_ms) {
@@ -86,9 +89,9 @@ static int read_place(const struct command *command, const char *word, const str
 
 /* --- As whom ----------------------------------------------------------------------------------------------------- */
 
-static int read_password_file(const struct command *command, const char *path) {
+int login_read_password(const struct command *command, const char *path, char ret_password[LOGIN_PASSWORD_SIZE]) {
     FILE *file = fopen(path, "re");
-    size_t size = file == NULL ? 0 : fread(held.password, 1, sizeof(held.password), file);
+    size_t size = file == NULL ? 0 : fread(ret_password, 1, LOGIN_PASSWORD_SIZE, file);
     int error = errno;
     if (file != NULL) {
         (void)fclose(file);
@@ -98,15 +101,14 @@ static int read_password_file(const struct command *command, const char *path) {
         return EXIT_CODE_FAILURE;
     }
     size_t line = 0;
-    while (line < size && held.password[line] != '\n' && held.password[line] != '\r' && held.password[line] != '\0') {
+    while (line < size && ret_password[line] != '\n' && ret_password[line] != '\r' && ret_password[line] != '\0') {
         line++;
     }
-    if (line == 0 || line == sizeof(held.password)) {
+    if (line == 0 || line == LOGIN_PASSWORD_SIZE) {
         command_complain(command, "the first line of %s must be the password, but it is empty or too long", path);
         return EXIT_CODE_FAILURE;
     }
-    held.password[line] = '\0';
-    held.login.password = held.password;
+    ret_password[line] = '\0';
     return EXIT_CODE_OK;
 }
 
@@ -115,7 +117,8 @@ static int read_user(const struct command *command, const struct option *options
     held.login.user = options[USER].value != NULL ? options[USER].value : "default";
     held.login.password = password != NULL && password[0] != '\0' ? password : NULL;
     if (options[PASSWORD_FILE].value != NULL) {
-        return read_password_file(command, options[PASSWORD_FILE].value);
+        held.login.password = held.password;
+        return login_read_password(command, options[PASSWORD_FILE].value, held.password);
     }
     if (options[USER].value != NULL && held.login.password == NULL) {
         return command_usage_error(command, "--user needs a password: use --password-file FILE or set GRAMME_PASSWORD");

@@ -40,6 +40,12 @@ bool login_tells_place(const struct option *options);
 int login_read(const struct command *command, const char *word, const struct option *options,
                struct address *ret_address);
 
+enum { LOGIN_PASSWORD_SIZE = 1024 };
+/* Reads the file's first line. Returns an exit code, and reports a failure. */
+int login_read_password(const struct command *command, const char *path, char ret_password[LOGIN_PASSWORD_SIZE]);
+/* What login_read() has found. */
+const struct client_login *login_of_options(void);
+
 /* client_connect() in that way. */
 bool login_connect(struct client *client, const struct address *address, int timeout_ms);
 

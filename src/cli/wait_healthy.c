@@ -117,6 +117,12 @@ static struct waiting ask_all(const struct address *address) {
     return waiting;
 }
 
+bool cluster_is_healthy(const struct address *address, char ret_problem[HEALTH_PROBLEM_SIZE]) {
+    struct waiting waiting = ask_all(address);
+    snprintf(ret_problem, HEALTH_PROBLEM_SIZE, "%s %s", waiting.node, waiting.why);
+    return waiting.is_healthy;
+}
+
 static void print_json(const struct waiting *waiting, long long waited_ms) {
     printf("{\"healthy\":%s,\"members\":%u,\"waited_ms\":%lld", waiting->is_healthy ? "true" : "false",
            waiting->members, waited_ms);

@@ -270,6 +270,10 @@ bool client_receive(struct client *client, int timeout_ms, const struct resp_rep
         if (!receive_some(client, deadline_ms)) {
             return false;
         }
+        if (client->on_progress != NULL) {
+            client->on_progress(client->observer);
+            deadline_ms = clock_now_ms() + timeout_ms;
+        }
     }
 }
 
@@ -283,25 +287,52 @@ bool client_ask(struct client *client, const struct view *arguments, size_t coun
     return is_sent && client_receive(client, timeout_ms, ret_reply);
 }
 
+bool client_poll(struct client *client) {
+    uint8_t bytes[65536];
+    buffer_consume(&client->input, client->consumed);
+    client->consumed = 0;
+    ssize_t got = recv(client->descriptor, bytes, sizeof(bytes), MSG_DONTWAIT);
+    if (got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR)) {
+        return fail(client, "the connection was closed");
+    }
+    struct view received = view_of(bytes, got < 0 ? 0 : (size_t)got);
+    if (client->tls == NULL) {
+        buffer_append_view(&client->input, received);
+        return true;
+    }
+    if (received.size > 0) {
+        client_tls_give_input(client->tls, received);
+    }
+    enum client_tls_status status;
+    do {
+        status = client_tls_read(client->tls, &client->input);
+    } while (status == CLIENT_TLS_DONE);
+    return status == CLIENT_TLS_MORE || fail(client, "the connection was closed");
+}
+
 /* ---- connecting ---- */
 
 static bool log_in(struct client *client, int timeout_ms) {
-    const struct view request[] = {VIEW("AUTH"), view_of_string(client->login->user),
-                                   view_of_string(client->login->password)};
+    bool has_user = client->login->user != NULL;
+    const char *user = has_user ? client->login->user : "default";
+    struct view password = view_of_string(client->login->password);
+    const struct view request[] = {VIEW("AUTH"), has_user ? view_of_string(user) : password, password};
     const struct resp_reply *reply;
-    if (!client_ask(client, request, 3, timeout_ms, &reply)) {
+    if (!client_ask(client, request, has_user ? 3 : 2, timeout_ms, &reply)) {
         return false;
     }
     if (reply->kind != RESP_REPLY_ERROR) {
         return true;
     }
     bool is_wrong = view_starts_with(reply->text, VIEW("WRONGPASS"));
-    struct view said = reply->text;
+    /* This error repeats the command's arguments. */
+    struct view said =
+        view_starts_with(reply->text, VIEW("ERR unknown command")) ? VIEW("it has no AUTH") : reply->text;
     return is_wrong
                ? fail(client,
                       "%s rejected the user '%s': the password is wrong, or the user is disabled or does not exist",
-                      client->name, client->login->user)
-               : fail(client, "%s rejected the user '%s': %.*s", client->name, client->login->user,
+                      client->name, user)
+               : fail(client, "%s rejected the user '%s': %.*s", client->name, user,
                       said.size < 200 ? (int)said.size : 200, (const char *)said.data);
 }
 

@@ -13,7 +13,7 @@ enum { CLIENT_ERROR_SIZE = 512, CLIENT_NAME_SIZE = 96 };
 
 /* How it gets in. */
 struct client_login {
-    const char *user;
+    const char *user;           /* NULL: AUTH with the password alone, which Redis 5 needs */
     const char *password;       /* NULL: it does not log in */
     struct client_trust *trust; /* NULL: no TLS */
 };
@@ -26,6 +26,9 @@ struct client {
     struct resp_reader reader;
     size_t consumed; /* of the input, by the last reply */
     struct arena arena;
+    /* May be NULL. Otherwise it is called for each part of a reply, and the timeout applies to each part. */
+    void (*on_progress)(void *observer);
+    void *observer;
     char name[CLIENT_NAME_SIZE];   /* of the server, in that sentence: */
     char error[CLIENT_ERROR_SIZE]; /* after a failure */
 };
@@ -42,5 +45,7 @@ bool client_send(struct client *client, struct view requests, int timeout_ms);
 bool client_receive(struct client *client, int timeout_ms, const struct resp_reply **ret_reply);
 bool client_ask(struct client *client, const struct view *arguments, size_t count, int timeout_ms,
                 const struct resp_reply **ret_reply);
+/* Appends what has arrived to `input` without waiting, for a caller that parses and consumes `input` itself. */
+bool client_poll(struct client *client);
 
 #endif

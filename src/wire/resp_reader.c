@@ -53,7 +53,7 @@ static enum resp_reply_status read_blob(struct view bytes, char marker, int64_t 
         item->kind = RESP_REPLY_NULL;
         return RESP_REPLY_READY;
     }
-    if (size < 0 || size > RESP_REPLY_BULK_BYTES_MOST || (marker == '=' && size < 4)) {
+    if (size < 0 || (marker == '=' && size < 4)) {
         return RESP_REPLY_CORRUPT;
     }
     size_t end = item->bytes + (size_t)size + 2;
@@ -88,7 +88,7 @@ static enum resp_reply_status read_group(char marker, int64_t count, struct item
 }
 
 /* One item at the start of `bytes`; *scanned bytes of them hold no end of line. */
-static enum resp_reply_status read_item(struct view bytes, size_t *scanned, struct item *ret_item) {
+static enum resp_reply_status read_item(struct view bytes, bool is_unlimited, size_t *scanned, struct item *ret_item) {
     size_t window = bytes.size < LIMIT_INLINE_BYTES ? bytes.size : LIMIT_INLINE_BYTES;
     size_t end = *scanned + view_find(view_slice(bytes, *scanned, window - *scanned), '\n');
     *scanned = end;
@@ -110,7 +110,8 @@ static enum resp_reply_status read_item(struct view bytes, size_t *scanned, stru
         return read_scalar(line, ret_item);
     }
     int64_t number = 0;
-    if (!view_to_int64(view_slice(line, 1, line.size - 1), &number)) {
+    if (!view_to_int64(view_slice(line, 1, line.size - 1), &number) ||
+        (is_blob && !is_unlimited && number > RESP_REPLY_BULK_BYTES_MOST)) {
         return RESP_REPLY_CORRUPT;
     }
     return is_blob ? read_blob(bytes, marker, number, ret_item) : read_group(marker, number, ret_item);
@@ -121,7 +122,7 @@ static enum resp_reply_status find_end(struct resp_reader *reader, struct view i
     for (;;) {
         struct view bytes = view_slice(input, reader->position, input.size - reader->position);
         struct item item;
-        enum resp_reply_status status = read_item(bytes, &reader->scanned, &item);
+        enum resp_reply_status status = read_item(bytes, reader->is_unlimited, &reader->scanned, &item);
         if (status != RESP_REPLY_READY) {
             return status;
         }
@@ -162,7 +163,8 @@ static const struct resp_reply *build(struct view input, struct arena *arena) {
         }
         struct item item;
         size_t scanned = 0;
-        enum resp_reply_status status = read_item(view_slice(input, position, input.size - position), &scanned, &item);
+        enum resp_reply_status status =
+            read_item(view_slice(input, position, input.size - position), true, &scanned, &item);
         ENSURE(status == RESP_REPLY_READY);
         position += item.bytes;
         struct resp_reply *reply = level->next++;
@@ -187,7 +189,7 @@ enum resp_reply_status resp_read(struct resp_reader *reader, struct view input, 
     if (status == RESP_REPLY_READY) {
         *ret_consumed = reader->position;
         *ret_reply = build(view_slice(input, 0, reader->position), arena);
-        resp_reader_init(reader);
+        *reader = (struct resp_reader){.is_unlimited = reader->is_unlimited};
     }
     reader->is_corrupt = status == RESP_REPLY_CORRUPT;
     return status;

@@ -44,6 +44,7 @@ struct resp_reader {
     size_t depth;
     size_t left[RESP_REPLY_DEPTH_MOST]; /* items still to come, per level */
     bool is_corrupt;
+    bool is_unlimited; /* set by the caller: accept strings above RESP_REPLY_BULK_BYTES_MOST, as Redis sends them */
 };
 
 enum resp_reply_status {

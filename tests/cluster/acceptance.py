@@ -34,6 +34,7 @@ from harness import ROOT, Cluster, ReplyError, encode, eventually, pipelined, re
 from history import FAILED, IN_DOUBT, OK, Load, availability, outcome_of
 from killing import killing
 from links import LinkedCluster
+from moving_from_redis import live_import, redis_versions, there_and_back
 from test_always_on import have_one_entry_each
 from test_consumer_groups import work_off
 from test_edited_disk import PERIOD_S, key, load, met_all, one_key_changed_and_one_removed, value
@@ -458,6 +459,7 @@ def celery():
 
 RUNS = {"availability": availability_under_faults, "deletes": deletes, "stopped_coordinator": stopped_coordinator,
         "million_keys": million_keys, "wiped": wiped, "slow_owner": slow_owner,
+        "there_and_back": there_and_back, "live_import": live_import, "redis_versions": redis_versions,
         "ring_changes": ring_changes, "moves_killed": moves_killed,
         "counters": counters_under_faults, "backlog": long_queue, "all_killed": all_killed_at_once,
         "bank": bank_under_faults, "bullmq": bullmq, "sidekiq": sidekiq, "rq": rq, "celery": celery,

@@ -1,0 +1,245 @@
+#include "cli/copy/copier.h"
+
+#include "base/heap.h"
+#include "cli/copy/fetch.h"
+#include "cli/copy/pages.h"
+#include "cli/copy/rebuild.h"
+#include "rdb/payload.h"
+#include "ring/database.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+/* The two sides are read at different moments, and their clocks differ a little. */
+enum { EXPIRY_MARGIN_MS = 1000 };
+
+struct batch {
+    struct copier *copier;
+    struct pass *pass;
+    uint64_t database;
+    struct key_copy **copies; /* those that still need work */
+    size_t count;
+    struct pipeline pipeline;
+};
+
+void copier_skip(struct copier *copier, struct pass *pass, const char *format, ...) {
+    char text[1024];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof(text), format, arguments);
+    va_end(arguments);
+    uint64_t hash = hash64(view_of_string(text), 0);
+    if (copier->named[hash % COPIER_NAMED_SLOTS] != hash) {
+        copier->named[hash % COPIER_NAMED_SLOTS] = hash;
+        job_print(copier->job, "cannot import %s", text);
+    }
+    pass->skipped++;
+}
+
+static void skip_key(struct batch *batch, struct key_copy *copy, const char *reason) {
+    copier_skip(batch->copier, batch->pass, "%s in database %" PRIu64 ": %s", quote(copy->key).text, batch->database,
+                reason);
+    copy->state = COPY_UNSUPPORTED;
+}
+
+static const char *name_problem(uint64_t database, struct view key) {
+    if (database >= DATABASE_COUNT) {
+        return "Gramme has only the databases 0 to 15";
+    }
+    if (key.size + (database == 0 ? 0 : DATABASE_MARK_BYTES) > LIMIT_KEY_BYTES) {
+        return "its name is too long; the limit is 64 KiB";
+    }
+    return database == 0 && database_of_key(key) != 0 ? "its name starts with bytes that Gramme reserves" : NULL;
+}
+
+static void admit(struct batch *batch, struct key_copy *copy, uint64_t now_ms) {
+    const char *problem = name_problem(batch->database, copy->key);
+    if (copy->state != COPY_ABSENT && copy->expires_at_ms != 0 && copy->expires_at_ms <= now_ms) {
+        copy->state = COPY_ABSENT;
+        batch->pass->expired++;
+    }
+    if (copy->state == COPY_ENCODED && problem == NULL) {
+        batch->pass->keys++;
+    } else if (copy->state != COPY_ABSENT) {
+        skip_key(batch, copy, problem != NULL ? problem : copy->problem);
+    }
+    if (problem == NULL) {
+        batch->copies[batch->count++] = copy;
+    }
+}
+
+/* ---- comparing ---- */
+
+static const char *difference(const struct copier *copier, const struct key_copy *source,
+                              const struct key_copy *target) {
+    uint64_t soon_ms = unix_time_ms() + EXPIRY_MARGIN_MS;
+    bool in_source = key_copy_exists_at(source, 0);
+    if (in_source != (target->state != COPY_ABSENT)) {
+        uint64_t expires_at_ms = in_source ? source->expires_at_ms : target->expires_at_ms;
+        bool is_expiring = expires_at_ms != 0 && expires_at_ms <= soon_ms;
+        return is_expiring ? NULL : in_source ? "is missing in Gramme" : "exists only in Gramme";
+    }
+    if (!in_source) {
+        return NULL;
+    }
+    if (source->summary.kind != target->summary.kind) {
+        return "has another type in Gramme";
+    }
+    if (!digest_equal(source->summary.digest, target->summary.digest)) {
+        return "has another value in Gramme";
+    }
+    bool is_close = source->expires_at_ms <= target->expires_at_ms + copier->expiry_tolerance_ms &&
+                    target->expires_at_ms <= source->expires_at_ms + copier->expiry_tolerance_ms;
+    return is_close ? NULL : "has another TTL in Gramme";
+}
+
+static void keep_different(struct batch *batch) {
+    struct copier *copier = batch->copier;
+    struct key_copy *targets = heap_take(batch->count * sizeof(*targets));
+    size_t kept = 0;
+    for (size_t i = 0; i < batch->count; i++) {
+        const struct key_copy *source = batch->copies[i];
+        bool needs_dump = source->state == COPY_ENCODED && !key_copy_is_large(source);
+        targets[i] = (struct key_copy){.key = source->key, .state = needs_dump ? COPY_ABSENT : COPY_PAGED};
+    }
+    fetch_values(copier->target, &batch->pipeline, targets, batch->count, FETCH_NO_POSITIONS);
+    for (size_t i = 0; i < batch->count && job_ok(copier->job); i++) {
+        struct key_copy *target = &targets[i];
+        if (target->state == COPY_PAGED && batch->copies[i]->state == COPY_ENCODED &&
+            pages_visit(copier->target, batch->pipeline.database, target->key,
+                        value_summary_visitor(&target->summary)) != PAGES_READ) {
+            target->state = COPY_ABSENT;
+        }
+        const char *found = job_ok(copier->job) ? difference(copier, batch->copies[i], target) : NULL;
+        if (found != NULL && batch->pass->mode == MODE_COMPARE) {
+            job_print(copier->job, "%s in database %" PRIu64 " %s", quote(target->key).text, batch->database, found);
+        }
+        if (found != NULL) {
+            batch->copies[kept++] = batch->copies[i];
+        }
+    }
+    batch->count = kept;
+    batch->pass->different += kept;
+    heap_give(targets);
+}
+
+/* ---- writing ---- */
+
+/* ERR concerns one key. Other errors, such as NOPERM or OOM, would hit the remaining keys too. */
+static void take_reply(struct batch *batch, struct key_copy *copy, const struct resp_reply *reply) {
+    struct remote *target = batch->copier->target;
+    char reason[sizeof(struct quoted) + 32];
+    if (copy->state == COPY_ENCODED && reply_has_code(reply, "ERR WRONGTYPE BUSYGROUP NOGROUP")) {
+        snprintf(reason, sizeof(reason), "Gramme answered %s", quote(reply->text).text);
+        skip_key(batch, copy, reason);
+        batch->pass->keys--;
+        batch->pass->different -= batch->pass->mode == MODE_REPAIR ? 1 : 0;
+        reply = remote_ask(target, NULL, batch->pipeline.database, WORDS(VIEW("DEL"), copy->key));
+    }
+    remote_expect(target, reply, "a write");
+}
+
+static void request_write(struct pipeline *pipeline, const struct key_copy *copy, struct buffer *payload) {
+    pipeline_request(pipeline, REQUEST_WRITE, copy->key);
+    if (copy->state != COPY_ENCODED) {
+        pipeline_command(pipeline, WORDS(VIEW("DEL"), copy->key));
+        return;
+    }
+    struct rdb_reader reader = rdb_reader_of(copy->input, NULL);
+    buffer_clear(payload);
+    buffer_append_byte(payload, copy->type);
+    buffer_append_view(payload, rdb_read_bytes(&reader, copy->input.end - copy->input.offset));
+    rdb_payload_finish(payload, copy->input.version);
+    pipeline_command(pipeline, WORDS(VIEW("RESTORE"), copy->key, pipeline_number(pipeline, copy->expires_at_ms),
+                                     buffer_view(payload), VIEW("REPLACE"), VIEW("ABSTTL")));
+}
+
+static bool needs_rebuild(const struct key_copy *copy) {
+    return copy->state == COPY_ENCODED && key_copy_is_large(copy);
+}
+
+/* Writes as many small values as a node can take well within its deadline, and returns their number. */
+static size_t write_small(struct batch *batch, struct key_copy **copies, size_t count) {
+    enum { ELEMENTS_AT_ONCE = 8192 };
+    struct pipeline *pipeline = &batch->pipeline;
+    struct buffer payload = {0};
+    uint64_t elements = 0;
+    pipeline_clear(pipeline);
+    for (size_t i = 0; i < count && elements < ELEMENTS_AT_ONCE && !needs_rebuild(copies[i]); i++) {
+        request_write(pipeline, copies[i], &payload);
+        elements += copies[i]->summary.count;
+    }
+    buffer_release(&payload);
+    remote_run(batch->copier->target, pipeline);
+    for (size_t i = 0; i < pipeline->count; i++) {
+        take_reply(batch, copies[i], pipeline->requests[i].reply);
+    }
+    return pipeline->count;
+}
+
+static void write_all(struct batch *batch) {
+    for (size_t done = 0; done < batch->count && job_ok(batch->copier->job);) {
+        struct key_copy *next = batch->copies[done];
+        if (needs_rebuild(next)) {
+            take_reply(batch, next, rebuild_key(batch->copier->target, &batch->pipeline, next));
+            done++;
+        } else {
+            done += write_small(batch, batch->copies + done, batch->count - done);
+        }
+    }
+}
+
+bool copier_run(struct copier *copier, struct pass *pass, uint64_t database, struct key_copy *copies, size_t count) {
+    struct batch batch = {
+        .copier = copier, .pass = pass, .database = database, .pipeline = {.database = (uint32_t)database}};
+    uint64_t now_ms = unix_time_ms();
+    batch.copies = heap_take((count + 1) * sizeof(struct key_copy *));
+    for (size_t i = 0; i < count && job_ok(copier->job); i++) {
+        admit(&batch, &copies[i], now_ms);
+    }
+    if (batch.count > 0 && (pass->mode == MODE_COMPARE || pass->mode == MODE_REPAIR)) {
+        keep_different(&batch);
+    }
+    if (pass->mode == MODE_REPAIR || pass->mode == MODE_WRITE) {
+        write_all(&batch);
+    }
+    heap_give(batch.copies);
+    pipeline_release(&batch.pipeline);
+    return job_ok(copier->job);
+}
+
+/* ---- reporting ---- */
+
+const char *pass_activity(const struct pass *pass) {
+    static const char *const activities[] = {[MODE_CHECK] = "checking",
+                                             [MODE_COMPARE] = "comparing",
+                                             [MODE_REPAIR] = "comparing and copying",
+                                             [MODE_WRITE] = "copying"};
+    return activities[pass->mode];
+}
+
+void pass_show_progress(const struct pass *pass, struct job *job) {
+    job_progress(job, "%s: %" PRIu64 " key%s", pass_activity(pass), pass->keys, plural(pass->keys));
+}
+
+void copier_report(struct copier *copier, const struct pass *pass) {
+    struct job *job = copier->job;
+    if (!job_ok(job)) {
+        return;
+    }
+    if (pass->mode == MODE_COMPARE && pass->different > 0) {
+        job_fail(job, "found %" PRIu64 " difference%s", pass->different, plural(pass->different));
+        return;
+    }
+    const char *result = pass->mode == MODE_CHECK     ? "can be imported"
+                         : pass->mode == MODE_COMPARE ? "compared, no differences"
+                                                      : "imported";
+    job_print(job, "%" PRIu64 " key%s %s", pass->keys, plural(pass->keys), result);
+    if (pass->expired > 0) {
+        job_print(job, "%" PRIu64 " more had already expired", pass->expired);
+    }
+    if (pass->skipped > 0) {
+        job_fail(job, "%" PRIu64 " item%s, named above, cannot be imported", pass->skipped, plural(pass->skipped));
+    }
+}

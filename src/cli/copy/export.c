@@ -1,0 +1,222 @@
+#include "cli/copy/export.h"
+
+#include "base/heap.h"
+#include "base/name_index.h"
+#include "cli/copy/fetch.h"
+#include "cli/copy/file_window.h"
+#include "cli/copy/pages.h"
+#include "cli/remote/key_scan.h"
+#include "rdb/format.h"
+#include "rdb/writer.h"
+#include "server/folder.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { FLUSH_BYTES = 1024 * 1024, DUMPED_BYTES_MAX = 256 * 1024 };
+
+struct exporter {
+    struct remote *gramme;
+    const struct export_options *options;
+    struct file_window file;
+    struct buffer output;
+    uint64_t offset; /* of `output` in the file */
+    uint64_t keys;
+};
+
+/* A value that is read in pages. */
+struct paged_value {
+    struct exporter *exporter;
+    const struct key_copy *copy;
+    struct rdb_writer writer;
+    uint64_t count_offset;  /* in the file; 0 until the first element has shown the type */
+    struct name_index seen; /* digests of the names so far, because Redis refuses a file with a duplicate */
+};
+
+static bool check_write(struct exporter *exporter, bool is_written) {
+    return is_written || job_fail(exporter->file.job, "cannot write %s: %s", exporter->file.path, strerror(errno));
+}
+
+static bool flush(struct exporter *exporter) {
+    while (buffer_size(&exporter->output) > 0 && job_ok(exporter->file.job)) {
+        struct view bytes = buffer_view(&exporter->output);
+        ssize_t written = pwrite(exporter->file.descriptor, bytes.data, bytes.size, (off_t)exporter->offset);
+        if (check_write(exporter, written > 0)) {
+            buffer_consume(&exporter->output, (size_t)written);
+            exporter->offset += (uint64_t)written;
+        }
+    }
+    return job_ok(exporter->file.job);
+}
+
+static uint64_t position(const struct exporter *exporter) {
+    return exporter->offset + buffer_size(&exporter->output);
+}
+
+static void seek(struct exporter *exporter, uint64_t offset) {
+    flush(exporter);
+    exporter->offset = offset;
+}
+
+static void begin_value(struct paged_value *value, enum rdb_kind kind) {
+    struct exporter *exporter = value->exporter;
+    if (value->count_offset != 0) {
+        return;
+    }
+    rdb_write_key(&exporter->output, value->copy->key, rdb_written_type(kind, exporter->options->version),
+                  value->copy->expires_at_ms);
+    if (kind != RDB_STRING) {
+        value->count_offset = position(exporter);
+        rdb_write_wide_length(&exporter->output, 0);
+    }
+}
+
+static bool is_repeated(struct name_index *seen, struct view name) {
+    struct digest digest = hash128(name);
+    uint32_t known = seen->count;
+    return name_index_add(seen, arena_copy(seen->arena, view_of(&digest, sizeof(digest)))) < known;
+}
+
+static bool write_element(void *self, const struct rdb_element *element) {
+    struct paged_value *value = self;
+    begin_value(value, element->kind);
+    if (element->kind == RDB_LIST || element->kind == RDB_STREAM || !is_repeated(&value->seen, element->strings[0])) {
+        rdb_write_element(&value->writer, element);
+    }
+    return buffer_size(&value->exporter->output) < FLUSH_BYTES || flush(value->exporter);
+}
+
+static bool write_stream(void *self, const struct rdb_stream *stream) {
+    struct paged_value *value = self;
+    begin_value(value, RDB_STREAM);
+    rdb_write_stream(&value->writer, stream);
+    if (value->writer.node.has_ambiguous_item) {
+        job_print(value->exporter->file.job,
+                  "warning: servers disagree on how to store an entry of %s. Use --new-listpacks for Redis 8.8 and "
+                  "Valkey 9, and not for older ones; test the file with the server's redis-check-rdb",
+                  quote(value->copy->key).text);
+    }
+    return true;
+}
+
+static enum pages_status write_paged(struct exporter *exporter, uint32_t database, const struct key_copy *copy) {
+    struct arena arena = {0};
+    struct paged_value value = {
+        .exporter = exporter,
+        .copy = copy,
+        .writer = {.output = &exporter->output,
+                   .version = exporter->options->version,
+                   .node = {.omits_padding = exporter->options->omits_padding}},
+        .seen = name_index_new(0, unix_time_ms(), &arena),
+    };
+    uint64_t start = position(exporter);
+    enum pages_status status =
+        pages_visit(exporter->gramme, database, copy->key, (struct rdb_visitor){&value, write_element, write_stream});
+    uint64_t end = position(exporter);
+    if (value.count_offset != 0) {
+        seek(exporter, value.count_offset);
+        rdb_write_wide_length(&exporter->output, value.writer.count);
+    }
+    seek(exporter, status == PAGES_READ ? end : start);
+    exporter->keys += status == PAGES_READ ? 1 : 0;
+    rdb_writer_release(&value.writer);
+    arena_release(&arena);
+    return status;
+}
+
+static void write_key(struct exporter *exporter, uint32_t database, const struct key_copy *copy) {
+    struct retry retry = {0};
+    if (copy->state == COPY_ABSENT) {
+        return;
+    }
+    /* The payload of a stream depends on the version of RDB, and may lack the stream's counters. */
+    if (copy->state == COPY_ENCODED && copy->summary.kind != RDB_STREAM) {
+        rdb_write_key(&exporter->output, copy->key, copy->type, copy->expires_at_ms);
+        buffer_append_view(&exporter->output, copy->input.window);
+        exporter->keys++;
+        return;
+    }
+    while (write_paged(exporter, database, copy) == PAGES_INTERRUPTED &&
+           job_retry(exporter->file.job, &retry, "a client keeps replacing a key while it is read")) {
+    }
+}
+
+static bool write_page(void *self, uint32_t database, const struct view *keys, size_t count) {
+    struct exporter *exporter = self;
+    struct pipeline pipeline = {.database = database};
+    struct key_copy *copies = fetch_sizes(exporter->gramme, database, keys, count);
+    for (size_t i = 0; i < count; i++) {
+        copies[i].state = copies[i].estimated_bytes > DUMPED_BYTES_MAX ? COPY_PAGED : COPY_ABSENT;
+    }
+    rdb_write_database(&exporter->output, database);
+    for (size_t done = 0; done < count && flush(exporter);) {
+        size_t end = done + fetch_batch_count(copies + done, count - done);
+        fetch_values(exporter->gramme, &pipeline, copies + done, end - done, FETCH_NO_POSITIONS);
+        for (; done < end && job_ok(exporter->file.job); done++) {
+            write_key(exporter, database, &copies[done]);
+        }
+    }
+    heap_give(copies);
+    pipeline_release(&pipeline);
+    return job_ok(exporter->file.job);
+}
+
+static void show_progress(void *self) {
+    struct exporter *exporter = self;
+    job_progress(exporter->file.job, "exporting: %" PRIu64 " keys, %.1f MB", exporter->keys,
+                 (double)position(exporter) / 1e6);
+}
+
+/* Counts are filled in after their elements, so the checksum needs a pass of its own. */
+static bool write_file(struct exporter *exporter, const char *path) {
+    int descriptor = exporter->file.descriptor;
+    rdb_write_header(&exporter->output, exporter->options->version);
+    key_scan(exporter->gramme, write_page, exporter);
+    write_u8(&exporter->output, RDB_OPCODE_END);
+    flush(exporter);
+    write_u64(&exporter->output, file_window_checksum(&exporter->file, exporter->offset));
+    return flush(exporter) &&
+           check_write(exporter, ftruncate(descriptor, (off_t)exporter->offset) == 0 && fsync(descriptor) == 0 &&
+                                     rename(exporter->file.path, path) == 0 && folder_sync_parent(path));
+}
+
+/* Takes over the file that an interrupted export has left, but not one that is in use. */
+static bool open_partial(struct exporter *exporter) {
+    struct file_window *file = &exporter->file;
+    file->descriptor = open(file->path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, S_IRUSR | S_IWUSR);
+    return check_write(exporter, file->descriptor >= 0) &&
+           (flock(file->descriptor, LOCK_EX | LOCK_NB) == 0 ||
+            job_fail(file->job, "another export is using %s", file->path));
+}
+
+void export_to_file(struct remote *gramme, const struct export_options *options) {
+    struct job *job = gramme->job;
+    char partial[PATH_MAX + sizeof(".partial")];
+    struct exporter exporter = {.gramme = gramme, .options = options, .file = {.job = job, .path = partial}};
+    struct stat status;
+    if (lstat(options->path, &status) == 0 && (!options->replaces || !S_ISREG(status.st_mode))) {
+        job_fail(job, "%s %s", options->path,
+                 S_ISREG(status.st_mode) ? "exists; choose another name, or use --replace" : "is not a regular file");
+        return;
+    }
+    snprintf(partial, sizeof(partial), "%s.partial", options->path);
+    job->on_tick = show_progress;
+    job->self = &exporter;
+    if (open_partial(&exporter) && !write_file(&exporter, options->path)) {
+        (void)unlink(partial);
+    }
+    if (job_ok(job)) {
+        job_print(job, "%" PRIu64 " key%s exported to %s (%" PRIu64 " bytes)", exporter.keys, plural(exporter.keys),
+                  options->path, exporter.offset);
+    }
+    job->on_tick = NULL;
+    job->self = NULL;
+    file_window_close(&exporter.file);
+    buffer_release(&exporter.output);
+}

@@ -1,0 +1,136 @@
+#include "cli/copy/fetch.h"
+
+#include "base/heap.h"
+#include "rdb/payload.h"
+#include "wire/limit_errors.h"
+
+struct key_copy *fetch_sizes(struct remote *remote, uint32_t database, const struct view *keys, size_t count) {
+    enum { GUESSED_BYTES = 64 * 1024 }; /* where a host forbids MEMORY */
+    struct key_copy *copies = heap_take((count + 1) * sizeof(*copies));
+    struct pipeline pipeline = {.database = database};
+    for (size_t i = 0; i < count; i++) {
+        pipeline_request(&pipeline, REQUEST_READ, keys[i]);
+        pipeline_command(&pipeline, WORDS(VIEW("MEMORY"), VIEW("USAGE"), keys[i]));
+    }
+    remote_run(remote, &pipeline);
+    for (size_t i = 0; i < count; i++) {
+        const struct resp_reply *reply = pipeline.requests[i].reply;
+        copies[i] = (struct key_copy){
+            .key = keys[i], .estimated_bytes = reply_is_error(reply) ? GUESSED_BYTES : (uint64_t)reply->integer};
+    }
+    pipeline_release(&pipeline);
+    return copies;
+}
+
+size_t fetch_batch_count(const struct key_copy *copies, size_t count) {
+    enum { BATCH_BYTES = 4 * 1024 * 1024 };
+    size_t taken = 0;
+    for (uint64_t bytes = 0; taken < count && bytes < BATCH_BYTES; taken++) {
+        bytes += copies[taken].estimated_bytes;
+    }
+    return taken;
+}
+
+struct stream_position fetch_position_of(const struct resp_reply *info) {
+    struct view id = reply_info(info, "master_replid");
+    return (struct stream_position){id.size == 0 ? 0 : hash64(id, 0),
+                                    text_number(reply_info(info, "master_repl_offset"))};
+}
+
+/* Redis runs a block atomically, so the value, the TTL and the position belong together. */
+enum { BLOCK_PAYLOAD, BLOCK_EXPIRY, BLOCK_TIME, BLOCK_INFO };
+
+static void request_block(const struct remote *remote, struct pipeline *pipeline, struct view key, bool with_position) {
+    pipeline_request(pipeline, REQUEST_READ, key);
+    pipeline_command(pipeline, WORDS(VIEW("MULTI")));
+    pipeline_command(pipeline, WORDS(VIEW("DUMP"), key));
+    pipeline_command(pipeline, WORDS(remote->has_expiry_times ? VIEW("PEXPIRETIME") : VIEW("PTTL"), key));
+    if (!remote->has_expiry_times || with_position) {
+        pipeline_command(pipeline, WORDS(VIEW("TIME")));
+    }
+    if (with_position) {
+        pipeline_command(pipeline, WORDS(VIEW("INFO"), VIEW("replication")));
+    }
+    pipeline_command(pipeline, WORDS(VIEW("EXEC")));
+}
+
+/* In Gramme a block would lock the key, which costs much more than two reads. */
+static void request_separately(struct pipeline *pipeline, const struct key_copy *copy) {
+    pipeline_request(pipeline, REQUEST_READ, copy->key);
+    pipeline_command(pipeline, WORDS(copy->state == COPY_PAGED ? VIEW("EXISTS") : VIEW("DUMP"), copy->key));
+    pipeline_request(pipeline, REQUEST_READ, copy->key);
+    pipeline_command(pipeline, WORDS(VIEW("PEXPIRETIME"), copy->key));
+}
+
+static void take_value(struct key_copy *copy, const struct resp_reply *payload, int64_t expiry, struct arena *scratch) {
+    enum { NO_SUCH_KEY = -2 };
+    struct rdb_input input;
+    copy->expires_at_ms = expiry > 0 ? (uint64_t)expiry : 0;
+    if (payload->kind == RESP_REPLY_NULL || expiry == NO_SUCH_KEY) {
+        copy->state = COPY_ABSENT;
+        return;
+    }
+    if (copy->state == COPY_PAGED) {
+        return;
+    }
+    if (!rdb_payload_open(payload->text, &input)) {
+        key_copy_refuse(copy, "the checksum of its DUMP is wrong");
+        return;
+    }
+    struct rdb_reader reader = rdb_reader_of(input, scratch);
+    copy->type = (uint8_t)rdb_read_fixed(&reader, 1);
+    key_copy_parse(copy, &reader);
+    if (!rdb_ok(&reader)) {
+        key_copy_refuse(copy, "its DUMP has an encoding that Gramme does not know");
+    }
+}
+
+static void take_block(struct remote *remote, struct key_copy *copy, const struct resp_reply *block,
+                       struct arena *scratch) {
+    const struct resp_reply *time = reply_item(block, BLOCK_TIME);
+    int64_t expiry = reply_item(block, BLOCK_EXPIRY)->integer;
+    if (!remote->has_expiry_times && expiry >= 0) {
+        uint64_t now_ms = text_number(reply_item(time, 0)->text) * 1000 + text_number(reply_item(time, 1)->text) / 1000;
+        expiry = (int64_t)((uint64_t)expiry + now_ms);
+    }
+    if (remote_expect(remote, block, "DUMP in MULTI")) {
+        copy->position = fetch_position_of(reply_item(block, BLOCK_INFO));
+        take_value(copy, reply_item(block, BLOCK_PAYLOAD), expiry, scratch);
+    }
+}
+
+static void take_separate(struct remote *remote, struct key_copy *copy, const struct request *requests,
+                          struct arena *scratch) {
+    const struct resp_reply *payload = requests[0].reply;
+    if (reply_is_error(payload) && limit_error_in(payload->text)) {
+        copy->state = COPY_PAGED;
+    } else {
+        remote_expect(remote, payload, "DUMP");
+    }
+    if (remote_expect(remote, requests[1].reply, "PEXPIRETIME")) {
+        take_value(copy, payload, requests[1].reply->integer, scratch);
+    }
+}
+
+bool fetch_values(struct remote *remote, struct pipeline *pipeline, struct key_copy *copies, size_t count,
+                  uint64_t position_from_bytes) {
+    struct arena scratch = {0};
+    pipeline_clear(pipeline);
+    for (size_t i = 0; i < count; i++) {
+        if (remote->kind == REMOTE_GRAMME) {
+            request_separately(pipeline, &copies[i]);
+        } else {
+            request_block(remote, pipeline, copies[i].key, copies[i].estimated_bytes >= position_from_bytes);
+        }
+    }
+    remote_run(remote, pipeline);
+    for (size_t i = 0; i < count && job_ok(remote->job); i++) {
+        if (remote->kind == REMOTE_GRAMME) {
+            take_separate(remote, &copies[i], &pipeline->requests[2 * i], &scratch);
+        } else {
+            take_block(remote, &copies[i], pipeline->requests[i].reply, &scratch);
+        }
+    }
+    arena_release(&scratch);
+    return job_ok(remote->job);
+}

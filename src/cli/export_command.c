@@ -1,0 +1,61 @@
+#include "cli/copy/export.h"
+#include "cli/import/source_url.h"
+#include "cli/remote/topology.h"
+#include "rdb/format.h"
+
+static int run_export(const struct command *command, int argc, char **argv) {
+    enum { VERSION, TIMEOUT, LOGIN };
+    struct option options[] = {{"--rdb-version", NULL}, {"--timeout", NULL}, LOGIN_OPTIONS, {NULL, NULL}};
+    struct job job = {.command = command, .timeout_s = JOB_TIMEOUT_S_DEFAULT};
+    struct export_options export = {.version = RDB_VERSION_REDIS_7,
+                                    .replaces = options_take_flag(&argc, argv, "--replace")};
+    struct address address = address_default();
+    const char *words[2] = {NULL};
+    size_t count;
+    for (int i = 1; i < argc; i++) {
+        source_url_mask(argv[i]);
+    }
+    export.omits_padding = options_take_flag(&argc, argv, "--new-listpacks");
+    login_take_flag(&argc, argv);
+    enum options_status status = options_parse(command, options, argc, argv, words, 2, &count);
+    if (status != OPTIONS_OK) {
+        return status == OPTIONS_HELP ? EXIT_CODE_OK : EXIT_CODE_USAGE;
+    }
+    struct address mistaken;
+    if (count == 0 || strcmp(words[0], "-") == 0 || (address_parse(words[0], &mistaken) && mistaken.port != 0)) {
+        return command_usage_error(command, "the first argument must be the FILE to write");
+    }
+    if (!option_number(command, &options[VERSION], RDB_VERSION_REDIS_5, RDB_VERSION_REDIS_7, &export.version) ||
+        !option_number(command, &options[TIMEOUT], 1, JOB_TIMEOUT_S_MAX, &job.timeout_s)) {
+        return EXIT_CODE_USAGE;
+    }
+    struct remote gramme = {0};
+    export.path = words[0];
+    job.exit_code = login_read(command, words[1], &options[LOGIN], &address);
+    if (job_ok(&job) && remote_open_gramme(&gramme, &job, &address)) {
+        export_to_file(&gramme, &export);
+    }
+    remote_close(&gramme);
+    return job.exit_code;
+}
+
+const struct command command_export = {
+    .name = "export",
+    .arguments = "FILE [--replace] [--rdb-version N] [--new-listpacks]\n"
+                 "                     [HOST:PORT]",
+    .summary = "write all keys to an RDB file that Redis and Valkey load",
+    .help = "Writes all databases to FILE, with TTLs and consumer groups. FILE appears only\n"
+            "when it is complete. It is a snapshot only if no client writes meanwhile. Of a\n"
+            "key's siblings, it has the value that GET returns.\n"
+            "\n"
+            "  HOST:PORT        any node of the cluster (default: the node that the package\n"
+            "                   runs on this machine, or else 127.0.0.1:7001)\n"
+            "  --replace        overwrite FILE if it exists\n"
+            "  --rdb-version N  10 for Redis 7 and later and for Valkey (the default), or 9,\n"
+            "                   which Redis 5 and 6 load too\n"
+            "  --new-listpacks  store stream values of two rare lengths as Redis 8.8 and\n"
+            "                   Valkey 9 expect them; a warning says if the file has any\n"
+            "  --timeout S      give up when reads have failed for S seconds (default: 300)\n" LOGIN_HELP "\n"
+            "Exit codes: 0 success, 1 failure, 2 usage error, 4 the node is unreachable.\n",
+    .run = run_export,
+};

@@ -1,0 +1,84 @@
+#include "cli/follow/effects.h"
+
+#include "cli/remote/reply.h"
+
+#define CHANGE_NO_KEY "ping multi exec publish spublish replconf script function"
+#define CHANGE_FIRST_KEY                                                                                               \
+    "set incr incrby decr decrby setex psetex setnx getset append setrange setbit bitfield pfadd expire pexpire "      \
+    "expireat restore restore-asking"
+/* These have the same effect in Gramme whenever they run. Redis replicates SPOP, XADD * and the like as one of them. */
+#define REPLAYABLE                                                                                                     \
+    "lpush rpush lpop rpop hset hmset hsetnx hdel hincrby sadd srem zadd zincrby zrem xadd xack xclaim xdel xtrim "    \
+    "xsetid lpushx rpushx lset ltrim lrem linsert zpopmin zpopmax zremrangebyscore zremrangebyrank zremrangebylex"
+/* Redis replicates a script's effects, unless it is older than 7 and has lua-replicate-commands turned off. */
+#define CHANGE_UNNAMED_KEYS "flushall flushdb swapdb sflush trimslots cluster eval evalsha"
+
+static void mark_arguments(struct changes *changes, uint64_t database, const struct logged_command *command,
+                           size_t step) {
+    for (size_t i = 1; i < command->count; i += step) {
+        changes_mark(changes, database, command->words[i]);
+    }
+}
+
+/* The command does not name the item, so only the pop can be replayed. */
+static void note_list_move(struct changes *changes, uint64_t database, const struct logged_command *move) {
+    bool is_left = move->count > 3 && text_is_among(move->words[3], "left");
+    const struct view pop[] = {is_left ? VIEW("LPOP") : VIEW("RPOP"), move->words[1]};
+    changes_log(changes, database, move->words[1], &(struct logged_command){move->position, pop, 2, 0});
+    changes_mark(changes, database, move->words[2]);
+}
+
+static void note_copy(struct changes *changes, uint64_t database, const struct logged_command *copy) {
+    for (size_t i = 3; i + 1 < copy->count; i++) {
+        database = text_is_among(copy->words[i], "db") ? text_number(copy->words[i + 1]) : database;
+    }
+    changes_mark(changes, database, copy->words[2]);
+}
+
+static void note_write(struct changes *changes, uint64_t database, struct logged_command command) {
+    const struct view *words = command.words;
+    bool has_two = command.count > 2;
+    if (text_is_among(words[0], CHANGE_FIRST_KEY)) {
+        changes_mark(changes, database, words[1]);
+    } else if (text_is_among(words[0], REPLAYABLE)) {
+        changes_log(changes, database, words[1], &command);
+    } else if (text_is_among(words[0], "pexpireat persist")) {
+        uint64_t time_ms = has_two ? text_number(words[2]) : UINT64_MAX;
+        command.expires_at_ms = time_ms == 0 ? 1 : time_ms;
+        changes_log(changes, database, words[1], &command);
+    } else if (has_two && text_is_among(words[0], "xgroup")) {
+        changes_log(changes, database, words[2], &command);
+    } else if (has_two && text_is_among(words[0], "rpoplpush lmove")) {
+        note_list_move(changes, database, &command);
+    } else if (has_two && text_is_among(words[0], "copy")) {
+        note_copy(changes, database, &command);
+    } else if (has_two && text_is_among(words[0], "move")) {
+        changes_mark(changes, database, words[1]);
+        changes_mark(changes, text_number(words[2]), words[1]);
+    } else {
+        mark_arguments(changes, database, &command, text_is_among(words[0], "mset msetnx") ? 2 : 1);
+    }
+}
+
+void effects_of_command(struct changes *changes, uint64_t *database, struct stream_position position,
+                        const struct view *words, size_t count) {
+    if (count == 0 || text_is_among(words[0], CHANGE_NO_KEY)) {
+        return;
+    }
+    if (count == 1 || text_is_among(words[0], CHANGE_UNNAMED_KEYS)) {
+        changes->gap = "the source ran a command that does not name its keys, such as FLUSHDB";
+    } else if (text_is_among(words[0], "select")) {
+        *database = text_number(words[1]);
+    } else {
+        changes->writes += text_is_among(words[0], "del unlink") ? 0 : 1;
+        note_write(changes, *database, (struct logged_command){position, words, count, 0});
+    }
+}
+
+void effects_of_notification(struct changes *changes, struct view channel, struct view key) {
+    struct view event = text_after(channel, "__:", ' ');
+    if (!view_equal(event, VIEW("keymiss"))) {
+        changes->writes += text_is_among(event, "expired evicted") ? 0 : 1;
+        changes_mark(changes, text_number(text_after(channel, "@", '_')), key);
+    }
+}

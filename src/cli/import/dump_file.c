@@ -1,0 +1,133 @@
+#include "cli/import/dump_file.h"
+
+#include "rdb/file_reader.h"
+#include "rdb/format.h"
+#include "rdb/value_reader.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <sys/stat.h>
+
+#define AOF_ADVICE "load it into redis-server, run SAVE, and import the dump.rdb"
+
+static const char *describe_other_file(struct view start) {
+    static const struct {
+        size_t offset;
+        const char *magic;
+        const char *description;
+    } formats[] = {
+        {0, "\x1f\x8b", "is compressed with gzip; unpack it with gunzip first"},
+        {0, "\x28\xb5\x2f\xfd", "is compressed with zstd; unpack it with unzstd first"},
+        {0, "\3757zXZ", "is compressed with xz; unpack it with unxz first"},
+        {0, "BZh", "is compressed with bzip2; unpack it with bunzip2 first"},
+        {0, "\x04\x22\x4d\x18", "is compressed with LZ4; unpack it with unlz4 first"},
+        {0, "PK\x03\x04", "is a zip archive; unpack it first"},
+        {257, "ustar", "is a tar archive; unpack it first"},
+        {0, "*", "is an append-only file (AOF), not an RDB file; " AOF_ADVICE},
+        {0, "#TS:", "is an append-only file (AOF), not an RDB file; " AOF_ADVICE},
+        {0, "file ", "is the manifest of an append-only file (AOF); " AOF_ADVICE},
+        {0, "REDIS", "is truncated or damaged: its header has no version"},
+        {0, "VALKEY", "is truncated or damaged: its header has no version"},
+    };
+    for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++) {
+        size_t offset = formats[i].offset;
+        if (offset < start.size &&
+            view_starts_with(view_slice(start, offset, start.size - offset), view_of_string(formats[i].magic))) {
+            return formats[i].description;
+        }
+    }
+    return start.size == 0 ? "is empty" : "is not an RDB file: it does not start with REDIS or VALKEY";
+}
+
+static void report_failure(const struct dump_file *file, const struct rdb_reader *reader, const struct buffer *key,
+                           uint8_t type) {
+    struct job *job = file->window.job;
+    const char *path = file->window.path;
+    struct quoted name = buffer_size(key) > 0 ? quote(buffer_view(key)) : (struct quoted){""};
+    const char *near = buffer_size(key) > 0 ? ", in or after the key " : "";
+    if (reader->status == RDB_TRUNCATED) {
+        job_fail(job, "%s is truncated: it ends after %" PRIu64 " bytes%s%s. Copy or save it again", path, file->bytes,
+                 near, name.text);
+    } else if (reader->status == RDB_TOO_NEW) {
+        job_fail(job,
+                 "%s has RDB version %u and a record of type %u, which Gramme does not know. Import from the running "
+                 "server instead, which skips only the keys of unknown types",
+                 path, reader->input.version, type);
+    } else {
+        job_fail(job, "%s is damaged before byte %" PRIu64 "%s%s. Copy or save it again", path, reader->input.offset,
+                 near, name.text);
+    }
+}
+
+static void check_end(struct dump_file *file, uint64_t summed_bytes, uint64_t checksum, uint64_t end) {
+    struct file_window *window = &file->window;
+    file->checksum = file_window_checksum(window, summed_bytes);
+    struct view rest = file_window_load(window, end, 1);
+    if (checksum != 0 && checksum != file->checksum) {
+        job_fail(window->job, "%s is damaged: its checksum is wrong. Copy or save it again", window->path);
+    } else if (view_starts_with(rest, VIEW("*")) || view_starts_with(rest, VIEW("#TS:"))) {
+        job_fail(window->job, "%s is an append-only file (AOF), with commands after its snapshot; " AOF_ADVICE,
+                 window->path);
+    } else if (rest.size > 0 && (checksum == 0 || file->bytes - end != RDB_END_MARK_BYTES)) {
+        /* `redis-cli --rdb -` leaves the mark that ends a replica's download. */
+        job_fail(window->job, "%s is damaged: %" PRIu64 " bytes follow the end of its data", window->path,
+                 file->bytes - end);
+    }
+}
+
+static void check_records(struct dump_file *file, struct rdb_reader *reader) {
+    struct rdb_record record = {0};
+    struct buffer key = {0};
+    while (rdb_read_record(reader, &record)) {
+        if (record.kind == RDB_RECORD_PROPERTY && view_equal(record.name, VIEW("aof-base")) &&
+            view_equal(record.property_value, VIEW("1"))) {
+            job_print(file->window.job,
+                      "warning: %s is the base of an append-only file, and lacks the writes in its .incr.aof files",
+                      file->window.path);
+        }
+        if (record.kind == RDB_RECORD_KEY) {
+            buffer_clear(&key);
+            buffer_append_view(&key, record.name);
+        }
+        if (record.kind == RDB_RECORD_KEY || record.kind == RDB_RECORD_MODULE_DATA) {
+            rdb_read_value(reader, record.type, (struct rdb_visitor){0});
+        }
+    }
+    uint64_t summed_bytes = reader->input.offset;
+    uint64_t checksum = rdb_read_checksum(reader);
+    if (rdb_ok(reader)) {
+        check_end(file, summed_bytes, checksum, reader->input.offset);
+    } else {
+        report_failure(file, reader, &key, record.type);
+    }
+    buffer_release(&key);
+}
+
+bool dump_file_open(struct dump_file *file, struct job *job, const char *path) {
+    struct stat status;
+    struct arena scratch = {0};
+    *file = (struct dump_file){
+        .window = {.job = job, .path = path, .descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)}};
+    if (file->window.descriptor < 0 || fstat(file->window.descriptor, &status) != 0) {
+        return job_fail(job, "cannot open %s: %s%s", path, strerror(errno),
+                        strchr(path, ':') != NULL ? "; for a running server, write redis://HOST:PORT" : "");
+    }
+    if (!S_ISREG(status.st_mode)) {
+        return job_fail(job, "%s %s", path,
+                        S_ISDIR(status.st_mode)
+                            ? "is a folder; name an RDB file, or use 'gramme restore' for a backup of Gramme"
+                            : "is not a regular file; the import reads it twice, so save it to a file first");
+    }
+    file->bytes = (uint64_t)status.st_size;
+    struct rdb_reader reader = rdb_reader_of(
+        (struct rdb_input){.end = file->bytes, .load = file_window_load, .self = &file->window}, &scratch);
+    if (!rdb_read_header(&reader)) {
+        return job_fail(job, "%s %s", path, describe_other_file(file_window_load(&file->window, 0, 1)));
+    }
+    file->records = reader.input;
+    file->records.window = (struct view){0};
+    check_records(file, &reader);
+    arena_release(&scratch);
+    return job_ok(job);
+}

@@ -1,0 +1,113 @@
+#include "cli/import/from_file.h"
+
+#include "base/heap.h"
+#include "cli/import/dump_file.h"
+#include "rdb/file_reader.h"
+#include "rdb/value_reader.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum { BATCH_KEYS = 1000, BATCH_BYTES = 4 * 1024 * 1024 };
+
+struct file_import {
+    struct import *import;
+    struct dump_file file;
+    struct rdb_reader reader;
+    uint64_t database; /* of the batch */
+    struct key_copy copies[BATCH_KEYS];
+    size_t count;
+    uint64_t bytes;
+    struct arena names;
+};
+
+static void show_progress(void *self) {
+    struct file_import *state = self;
+    struct import *import = state->import;
+    job_progress(&import->job, "%s: %.0f%% of %.1f MB, %" PRIu64 " key%s", pass_activity(&import->pass),
+                 100.0 * (double)state->file.window.offset / (double)(state->file.bytes + 1),
+                 (double)state->file.bytes / 1e6, import->pass.keys, plural(import->pass.keys));
+}
+
+static void flush(struct file_import *state) {
+    copier_run(&state->import->copier, &state->import->pass, state->database, state->copies, state->count);
+    state->count = 0;
+    state->bytes = 0;
+    arena_reset(&state->names);
+    state->reader.input.window = (struct view){0}; /* the copier has moved the file's window */
+}
+
+static void add_key(struct file_import *state, const struct rdb_record *record) {
+    if (state->count == BATCH_KEYS || state->bytes >= BATCH_BYTES || state->database != record->database) {
+        flush(state);
+    }
+    struct key_copy *copy = &state->copies[state->count++];
+    *copy = (struct key_copy){
+        .key = arena_copy(&state->names, record->name), .expires_at_ms = record->expires_at_ms, .type = record->type};
+    key_copy_parse(copy, &state->reader);
+    state->database = record->database;
+    state->bytes += copy->key.size + copy->summary.bytes + copy->summary.count;
+}
+
+static void take_record(struct file_import *state, const struct rdb_record *record) {
+    struct copier *copier = &state->import->copier;
+    struct pass *pass = &state->import->pass;
+    switch (record->kind) {
+    case RDB_RECORD_KEY:
+        if (record->has_module_metadata) {
+            copier_skip(copier, pass, "what a module has attached to %s: Gramme has no modules",
+                        quote(record->name).text);
+        }
+        add_key(state, record);
+        break;
+    case RDB_RECORD_FUNCTIONS:
+        copier_skip(copier, pass, "the library %s: Gramme has no functions",
+                    quote(text_after(record->name, "name=", ' ')).text);
+        break;
+    case RDB_RECORD_MODULE_DATA:
+        /* Redis 8 and Redis Stack save such data even if the module was never used, so this is no failure. */
+        rdb_read_value(&state->reader, record->type, (struct rdb_visitor){0});
+        job_print(copier->job, "note: leaving out the module data %s, which belongs to no key", state->reader.module);
+        break;
+    case RDB_RECORD_SLOT_IMPORT:
+        job_print(copier->job,
+                  "warning: this node was importing slots, so import its file before those of the other nodes");
+        break;
+    case RDB_RECORD_PROPERTY:
+        break;
+    }
+}
+
+static bool run_pass(void *self) {
+    struct file_import *state = self;
+    struct job *job = &state->import->job;
+    struct rdb_record record = {0};
+    struct arena scratch = {0};
+    state->reader = rdb_reader_of(state->file.records, &scratch);
+    while (job_ok(job) && rdb_read_record(&state->reader, &record)) {
+        take_record(state, &record);
+    }
+    if (!rdb_ok(&state->reader)) {
+        job_fail(job, "%s changed during the import", state->file.window.path);
+    }
+    flush(state);
+    arena_release(&scratch);
+    return job_ok(job);
+}
+
+void import_from_file(struct import *import, const char *path) {
+    struct file_import *state = heap_take_zeroed(sizeof(*state));
+    char name[64];
+    state->import = import;
+    import->job.on_tick = show_progress;
+    import->job.self = state;
+    bool is_sound = dump_file_open(&state->file, &import->job, path);
+    snprintf(name, sizeof(name), "the file with the checksum %016" PRIx64, state->file.checksum);
+    if (is_sound && import_begin(import, name)) {
+        import_run_passes(import, run_pass, state);
+    }
+    import->job.on_tick = NULL;
+    file_window_close(&state->file.window);
+    arena_release(&state->names);
+    heap_give(state);
+}

@@ -1,0 +1,129 @@
+#include "cli/import/from_server.h"
+
+#include "base/heap.h"
+#include "cli/copy/fetch.h"
+#include "cli/remote/key_scan.h"
+#include "cli/remote/topology.h"
+
+/* From this size on, replaying a key's commands is cheaper than copying it after each change. */
+enum { REPLAYED_BYTES_MIN = 8 * 1024 };
+
+bool server_import_open(struct server_import *server, const struct address *address, const struct client_login *login) {
+    struct import *import = server->import;
+    if (!remote_open_redis(&server->source, &import->job, address, login)) {
+        return false;
+    }
+    import->copier.expiry_tolerance_ms = server->source.has_expiry_times ? 0 : 1000;
+    return import_begin(import, address->text);
+}
+
+static void copy_batch(struct server_import *server, struct pass *pass, uint32_t database, struct key_copy *copies,
+                       size_t count) {
+    struct changes *changes = server->changes;
+    struct pipeline pipeline = {.database = database};
+    bool replays = changes != NULL && !server->import->uses_notifications;
+    uint64_t replayed_bytes = replays ? REPLAYED_BYTES_MIN : FETCH_NO_POSITIONS;
+    for (size_t i = 0; changes != NULL && i < count; i++) {
+        changes_begin_copy(changes, database, copies[i].key, copies[i].estimated_bytes >= replayed_bytes);
+    }
+    fetch_values(&server->source, &pipeline, copies, count, replayed_bytes);
+    copier_run(&server->import->copier, pass, database, copies, count);
+    for (size_t i = 0; replays && i < count; i++) {
+        if (copies[i].state == COPY_ENCODED) {
+            changes_end_copy(changes, database, copies[i].key, copies[i].position, copies[i].expires_at_ms);
+        }
+    }
+    pipeline_release(&pipeline);
+}
+
+bool server_import_keys(struct server_import *server, struct pass *pass, uint32_t database, const struct view *keys,
+                        size_t count) {
+    struct key_copy *copies = fetch_sizes(&server->source, database, keys, count);
+    for (size_t done = 0; done < count && job_ok(&server->import->job);) {
+        size_t batch = fetch_batch_count(copies + done, count - done);
+        copy_batch(server, pass, database, copies + done, batch);
+        done += batch;
+    }
+    heap_give(copies);
+    return job_ok(&server->import->job);
+}
+
+static bool take_source_page(void *self, uint32_t database, const struct view *keys, size_t count) {
+    struct server_import *server = self;
+    return server_import_keys(server, &server->import->pass, database, keys, count) &&
+           (server->after_page == NULL || server->after_page(server->self));
+}
+
+/* A Redis Cluster has only database 0, and other servers may have fewer than Gramme. */
+static bool source_has_database(struct remote *source, uint32_t database) {
+    struct pipeline pipeline = {0};
+    pipeline_request(&pipeline, REQUEST_READ, VIEW(""));
+    pipeline_command(&pipeline, WORDS(VIEW("SELECT"), pipeline_number(&pipeline, database)));
+    pipeline_command(&pipeline, WORDS(VIEW("SELECT"), VIEW("0")));
+    bool exists = !remote_run(source, &pipeline) || !reply_has_code(pipeline.requests[0].reply, "ERR");
+    pipeline_release(&pipeline);
+    return exists;
+}
+
+static bool take_absent_keys(struct import *import, uint32_t database, const struct view *keys, size_t count) {
+    struct key_copy *copies = heap_take(count * sizeof(*copies));
+    for (size_t i = 0; i < count; i++) {
+        copies[i] = (struct key_copy){.key = keys[i], .state = COPY_ABSENT};
+    }
+    copier_run(&import->copier, &import->pass, database, copies, count);
+    heap_give(copies);
+    return job_ok(&import->job);
+}
+
+static bool take_target_page(void *self, uint32_t database, const struct view *keys, size_t count) {
+    struct server_import *server = self;
+    if (database != 0 && !source_has_database(&server->source, database)) {
+        return take_absent_keys(server->import, database, keys, count);
+    }
+    struct pipeline pipeline = {.database = database};
+    struct view *extra = ARENA_ARRAY(&pipeline.arena, struct view, count);
+    size_t extra_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        pipeline_request(&pipeline, REQUEST_READ, keys[i]);
+        pipeline_command(&pipeline, WORDS(VIEW("EXISTS"), keys[i]));
+    }
+    remote_run(&server->source, &pipeline);
+    for (size_t i = 0; i < count && remote_expect(&server->source, pipeline.requests[i].reply, "EXISTS"); i++) {
+        if (pipeline.requests[i].reply->integer == 0) {
+            extra[extra_count++] = keys[i];
+        }
+    }
+    bool goes_on = take_source_page(server, database, extra, extra_count);
+    pipeline_release(&pipeline);
+    return goes_on;
+}
+
+/* Servers before Redis 7 answer with an error, which has no items. */
+static void name_functions(struct server_import *server) {
+    const struct resp_reply *libraries = remote_ask(&server->source, NULL, 0, WORDS(VIEW("FUNCTION"), VIEW("LIST")));
+    for (size_t i = 0; i < libraries->count; i++) {
+        copier_skip(&server->import->copier, &server->import->pass, "the library %s: Gramme has no functions",
+                    quote(reply_field(&libraries->items[i], "library_name")->text).text);
+    }
+}
+
+bool server_import_pass(void *self) {
+    struct server_import *server = self;
+    struct import *import = server->import;
+    bool compares = import->pass.mode == MODE_COMPARE || import->pass.mode == MODE_REPAIR;
+    name_functions(server);
+    return key_scan(&server->source, take_source_page, server) &&
+           (!compares || key_scan(&import->target, take_target_page, server));
+}
+
+static void show_progress(void *self) {
+    struct import *import = self;
+    pass_show_progress(&import->pass, &import->job);
+}
+
+void server_import_once(struct server_import *server) {
+    struct import *import = server->import;
+    import->job.on_tick = show_progress;
+    import->job.self = import;
+    import_run_passes(import, server_import_pass, server);
+}

@@ -1,0 +1,27 @@
+/* Copies keys from a running server, with SCAN and DUMP. */
+#ifndef GRAMME_CLI_IMPORT_FROM_SERVER_H
+#define GRAMME_CLI_IMPORT_FROM_SERVER_H
+
+#include "cli/follow/changes.h"
+#include "cli/import/import.h"
+
+struct server_import {
+    struct import *import;
+    struct remote source;
+    struct changes *changes; /* NULL unless the source is followed */
+    /* May be NULL. Called after each page of a pass, which ends early if it returns false. */
+    bool (*after_page)(void *self);
+    void *self;
+};
+
+/* Connects to both sides. Close `source` whether it succeeds or not. */
+bool server_import_open(struct server_import *server, const struct address *address, const struct client_login *login);
+bool server_import_keys(struct server_import *server, struct pass *pass, uint32_t database, const struct view *keys,
+                        size_t count);
+/* Runs the import's `pass` over all keys of the source, and over the target's other keys if that pass compares.
+ * Returns false if it ended early. */
+bool server_import_pass(void *server);
+/* Reaches any goal other than GOAL_FOLLOW. */
+void server_import_once(struct server_import *server);
+
+#endif

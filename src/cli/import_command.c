@@ -1,0 +1,185 @@
+#include "base/heap.h"
+#include "cli/follow/follow.h"
+#include "cli/import/from_file.h"
+#include "cli/import/source_url.h"
+#include "cli/remote/topology.h"
+
+#include <stdlib.h>
+
+enum { SOURCE_USER, SOURCE_PASSWORD_FILE, SOURCE_CA, SOURCE_CERT, SOURCE_KEY, TIMEOUT, LOGIN };
+
+struct source {
+    const char *word; /* the argument that is its URL, or NULL */
+    const char *problem;
+    struct source_url url;
+    struct client_login login;
+};
+
+/* Runs before any argument can appear in a message. */
+static void take_urls(int argc, char **argv, struct source *source) {
+    for (int i = 1; i < argc; i++) {
+        if (source->word == NULL && strstr(argv[i], "://") != NULL) {
+            source->word = argv[i];
+            source->problem = source_url_parse(argv[i], &source->url);
+        }
+        source_url_mask(argv[i]);
+    }
+}
+
+/* Returns NULL, or why the flags do not go together. */
+static const char *take_flags(int *argc, char **argv, struct import *import) {
+    bool checks = options_take_flag(argc, argv, "--check");
+    bool verifies = options_take_flag(argc, argv, "--verify");
+    bool follows = options_take_flag(argc, argv, "--follow");
+    import->replaces = options_take_flag(argc, argv, "--replace");
+    import->uses_notifications = options_take_flag(argc, argv, "--scan");
+    import->is_quick = options_take_flag(argc, argv, "--quick");
+    import->goal = follows ? GOAL_FOLLOW : checks ? GOAL_CHECK : verifies ? GOAL_VERIFY : GOAL_COPY;
+    login_take_flag(argc, argv);
+    if (checks && (verifies || follows)) {
+        return "--check cannot be used with --verify or --follow";
+    }
+    if (import->replaces && !follows && (checks || verifies)) {
+        return "--check and --verify write nothing, so they cannot be used with --replace";
+    }
+    if (import->is_quick && (!follows || verifies || import->uses_notifications)) {
+        return "--quick needs --follow, and cannot be used with --verify or --scan";
+    }
+    return NULL;
+}
+
+static int read_source_login(const struct command *command, const struct option *options, struct source *source) {
+    const struct client_tls_files files = {options[SOURCE_CA].value, options[SOURCE_CERT].value,
+                                           options[SOURCE_KEY].value};
+    struct source_url *url = &source->url;
+    char problem[CLIENT_TLS_PROBLEM_SIZE];
+    if (options[SOURCE_PASSWORD_FILE].value != NULL &&
+        login_read_password(command, options[SOURCE_PASSWORD_FILE].value, url->password) != EXIT_CODE_OK) {
+        return EXIT_CODE_FAILURE;
+    }
+    const char *user = options[SOURCE_USER].value != NULL ? options[SOURCE_USER].value : url->user;
+    const char *password = url->password[0] != '\0' ? url->password : getenv("REDISCLI_AUTH");
+    source->login.user = user[0] != '\0' && strcmp(user, "default") != 0 ? user : NULL;
+    source->login.password = password != NULL && password[0] != '\0' ? password : NULL;
+    if (source->login.user != NULL && source->login.password == NULL) {
+        return command_usage_error(command, "the source's user needs a password: use --source-password-file FILE");
+    }
+    if ((files.certificate == NULL) != (files.key == NULL)) {
+        return command_usage_error(command, "--source-cert and --source-key must be used together");
+    }
+    if ((url->uses_tls || files.authority != NULL || files.certificate != NULL) &&
+        (source->login.trust = client_trust_new(&files, problem)) == NULL) {
+        command_complain(command, "%s", problem);
+        return EXIT_CODE_FAILURE;
+    }
+    return EXIT_CODE_OK;
+}
+
+static int run_from_server(struct import *import, const struct option *options, struct source *source) {
+    const struct command *command = import->job.command;
+    struct server_import server = {.import = import};
+    int code = source->problem != NULL ? command_usage_error(command, "%s", source->problem)
+                                       : read_source_login(command, options, source);
+    if (code != EXIT_CODE_OK) {
+        return code;
+    }
+    if (server_import_open(&server, &source->url.address, &source->login)) {
+        (import->goal == GOAL_FOLLOW ? follow_until_cut_over : server_import_once)(&server);
+    }
+    remote_close(&server.source);
+    if (source->login.trust != NULL) {
+        client_trust_free(source->login.trust);
+    }
+    return import->job.exit_code;
+}
+
+static int run_from_file(struct import *import, const struct option *options, const char *path) {
+    const char *misplaced = import->goal == GOAL_FOLLOW ? "--follow" : import->uses_notifications ? "--scan" : NULL;
+    for (int i = SOURCE_USER; i <= SOURCE_KEY; i++) {
+        misplaced = options[i].value != NULL ? options[i].name : misplaced;
+    }
+    if (misplaced != NULL) {
+        return command_usage_error(import->job.command, "%s needs a running server as the source: redis://HOST:PORT",
+                                   misplaced);
+    }
+    import_from_file(import, path);
+    return import->job.exit_code;
+}
+
+static int parse_and_run(struct import *import, int argc, char **argv) {
+    const struct command *command = import->job.command;
+    struct option options[] = {{"--source-user", NULL}, {"--source-password-file", NULL},
+                               {"--source-ca", NULL},   {"--source-cert", NULL},
+                               {"--source-key", NULL},  {"--timeout", NULL},
+                               LOGIN_OPTIONS,           {NULL, NULL}};
+    struct source source = {0};
+    const char *words[2] = {NULL};
+    size_t count;
+    take_urls(argc, argv, &source);
+    const char *conflict = take_flags(&argc, argv, import);
+    enum options_status status = options_parse(command, options, argc, argv, words, 2, &count);
+    if (status != OPTIONS_OK) {
+        return status == OPTIONS_HELP ? EXIT_CODE_OK : EXIT_CODE_USAGE;
+    }
+    if (count == 0 || conflict != NULL) {
+        return command_usage_error(command, "%s",
+                                   count == 0 ? "the source is missing: FILE or redis://HOST:PORT" : conflict);
+    }
+    if (!option_number(command, &options[TIMEOUT], 1, JOB_TIMEOUT_S_MAX, &import->job.timeout_s)) {
+        return EXIT_CODE_USAGE;
+    }
+    int code = login_read(command, words[1], &options[LOGIN], &import->target_address);
+    if (code != EXIT_CODE_OK) {
+        return code;
+    }
+    return words[0] == source.word ? run_from_server(import, options, &source)
+                                   : run_from_file(import, options, words[0]);
+}
+
+static int run_import(const struct command *command, int argc, char **argv) {
+    struct import *import = heap_take_zeroed(sizeof(*import));
+    import->job = (struct job){.command = command, .timeout_s = JOB_TIMEOUT_S_DEFAULT};
+    import->target_address = address_default();
+    int code = parse_and_run(import, argc, argv);
+    remote_close(&import->target);
+    heap_give(import);
+    return code;
+}
+
+const struct command command_import = {
+    .name = "import",
+    .arguments = "SOURCE [--check | --verify | --replace] [HOST:PORT]\n"
+                 "       gramme import URL --follow [--scan | --quick] [--replace] [HOST:PORT]",
+    .summary = "copy data from an RDB file, or from a running Redis or Valkey",
+    .help = "Copies all databases into Gramme, with TTLs and consumer groups, and names\n"
+            "everything that Gramme cannot store. If an import is interrupted, run the same\n"
+            "command again. Keep other clients from writing to Gramme until it has finished.\n"
+            "\n"
+            "  SOURCE       an RDB file such as dump.rdb, or a URL\n"
+            "  URL          redis://[[USER]:PASSWORD@]HOST[:PORT], or rediss:// for TLS; of a\n"
+            "               Redis Cluster, any node\n"
+            "  HOST:PORT    any node of Gramme (default: the node that the package runs on\n"
+            "               this machine, or else 127.0.0.1:7001)\n"
+            "  --check      only read the source, and name what cannot be imported\n"
+            "  --verify     only compare, and name the keys that differ\n"
+            "  --replace    import although Gramme has keys. Keys of the same name are\n"
+            "               overwritten. With a URL, all other keys are deleted.\n"
+            "  --follow     keep applying the source's changes, and show the lag. To cut\n"
+            "               over, stop the writers and press Enter, or send SIGUSR1. The\n"
+            "               import then compares all keys, and ends once they are equal.\n"
+            "  --scan       follow keyspace notifications, for hosts that forbid PSYNC\n"
+            "  --quick      cut over without comparing, unless the import saw a fault\n"
+            "  --timeout S  give up when a server has failed for S seconds (default: 300)\n"
+            "\n"
+            "Options for a URL:\n"
+            "\n"
+            "  --source-user NAME           log in to the source as this user\n"
+            "  --source-password-file FILE  read its password from FILE instead of the URL or\n"
+            "                               the environment variable REDISCLI_AUTH\n"
+            "  --source-ca FILE             the certificate authority to trust\n"
+            "  --source-cert FILE           a client certificate, if the source requires one\n"
+            "  --source-key FILE            the private key of that certificate\n" LOGIN_HELP "\n"
+            "Exit codes: 0 success, 1 failure, or something differs or cannot be imported, 2\n"
+            "usage error, 4 a server is unreachable at the start.\n",
+    .run = run_import,
+};

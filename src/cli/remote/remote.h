@@ -1,0 +1,51 @@
+/* A Redis server, a Redis Cluster or a Gramme cluster, as one place to send requests to. It follows redirections,
+ * reconnects, moves on to another member of Gramme, and retries after temporary errors. topology.h opens one. */
+#ifndef GRAMME_CLI_REMOTE_REMOTE_H
+#define GRAMME_CLI_REMOTE_REMOTE_H
+
+#include "cli/address.h"
+#include "cli/remote/job.h"
+#include "cli/remote/pipeline.h"
+#include "cli/remote/reply.h"
+#include "server/client.h"
+
+enum { REMOTE_CONNECT_MS = 5000, REMOTE_REPLY_MS = 30000 };
+
+enum remote_kind { REMOTE_REDIS, REMOTE_REDIS_CLUSTER, REMOTE_GRAMME };
+
+struct remote_node {
+    struct remote_node *next;
+    struct address address;
+    struct client client;
+    uint32_t database; /* that the connection has selected */
+    uint64_t run_id;   /* a hash; changes when a Redis server restarts */
+    bool is_shard;     /* it has a part of the keys, so a scan must ask it; false if any node lists all keys */
+};
+
+struct remote {
+    struct job *job;
+    const struct client_login *login;
+    enum remote_kind kind;
+    struct remote_node *nodes;   /* the first is the one that the user named */
+    struct remote_node *current; /* gets the requests that any node can serve */
+    struct remote_node **slots;  /* of a Redis Cluster */
+    char member_id[40];          /* of a Gramme node; a node that does not know it belongs to another cluster */
+    uint64_t deadline_ms;        /* Gramme's settings */
+    uint64_t exchange_period_ms;
+    bool has_expiry_times; /* PEXPIRETIME exists */
+    uint64_t generation;   /* counts restarts and changes of primaries in Redis, which invalidate scans */
+    uint64_t writes_in_doubt;
+    char problem[1024];   /* why the last attempt failed */
+    struct pipeline last; /* of remote_ask() */
+};
+
+/* Returns when every request is answered or abandoned. Returns false if the job has failed. */
+bool remote_run(struct remote *remote, struct pipeline *pipeline);
+/* Runs one command that may be repeated. `node` may be NULL. The reply lasts until the next call; it is a null if there
+ * is none. */
+const struct resp_reply *remote_ask(struct remote *remote, struct remote_node *node, uint32_t database,
+                                    const struct view *words, size_t count);
+/* Fails the job if the reply to that command is an error. Returns job_ok(). */
+bool remote_expect(struct remote *remote, const struct resp_reply *reply, const char *command);
+
+#endif

@@ -1,0 +1,166 @@
+#!/usr/bin/python3
+"""`gramme import` of files and of idle servers, and `gramme export`."""
+
+import glob
+import gzip
+import os
+import sys
+
+from moving import (FAR_FUTURE_MS, PATIENCE_S, SMALL_ENCODINGS, Importer, Interceptor, Redis, address, ask, assert_same,
+                    contents, fill_large, fill_samples, gramme, pairs, read_file, start_gramme)
+from servers import MOVED_OFFSET, harness
+
+FILES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "rdb_files")
+
+
+def stream_counters(redis, key):
+    info = pairs(redis("XINFO", "STREAM", key))
+    return (info[b"entries-added"], info[b"max-deleted-entry-id"],
+            [pairs(group)[b"entries-read"] for group in redis("XINFO", "GROUPS", key)])
+
+
+def test_everything_goes_there_and_back():
+    with Redis(*SMALL_ENCODINGS) as redis, start_gramme(3) as cluster:
+        fill_samples(redis)
+        fill_large(redis)
+        redis("SET", "large:string", os.urandom(600_000))
+        wanted, exported = contents(redis), os.path.join(cluster.folder, "out.rdb")
+        assert f"{len(wanted)} keys imported" in gramme("import", redis.save(), address(cluster.nodes[0]))
+        assert_same(contents(cluster.nodes[1]), wanted)
+        assert ask(cluster.nodes[1], "EXISTS", "gramme:import-in-progress") == 0
+        assert "no differences" in gramme("import", redis.file, address(cluster.nodes[1]), "--verify")
+        cluster.nodes[0].kill()
+        for version in (9, 10):
+            gramme("export", exported, address(cluster.nodes[2]), "--rdb-version", version, "--replace")
+            assert read_file(exported).startswith(b"REDIS%04d" % version)
+            with Redis(file=exported) as back:
+                assert back("DEBUG", "DIGEST") == redis("DEBUG", "DIGEST")
+                assert_same(contents(back), wanted)
+                for key in ("stream", "large:stream") if version == 10 else ():
+                    assert stream_counters(back, key) == stream_counters(redis, key), key
+        before = read_file(exported)
+        assert "use --replace" in gramme("export", exported, address(cluster.nodes[2]), code=1)
+        cluster.nodes[1].kill()
+        assert "gave up" in gramme("export", exported, address(cluster.nodes[2]), "--replace", "--timeout", 1, code=1)
+        assert read_file(exported) == before and not os.path.exists(exported + ".partial")
+
+
+def test_files_of_other_versions():
+    """tests/cluster/moving_from_redis.py has written these with real servers."""
+    refused = {"redis-5.0": [], "redis-6.2": [], "redis-7.2": [], "redis-7.4": ["ttls:packed", "ttls:table"],
+               "redis-8.8": ["array", "ttls:packed", "ttls:table", "vectors"],
+               "valkey-9.1": ["ttls:packed", "ttls:table"]}
+    assert len(glob.glob(f"{FILES}/*.rdb")) == len(refused)
+    with Redis() as redis:
+        fill_samples(redis)
+        wanted = contents(redis)
+    for name, keys in refused.items():
+        with start_gramme() as cluster:
+            output = gramme("import", f"{FILES}/{name}.rdb", address(cluster.nodes[0]), code=1 if keys else 0)
+            assert sorted(line.split('"')[1] for line in output.splitlines() if line.startswith("cannot")) == keys
+            assert output.count("hash with field TTLs") == min(len(keys), 2)
+            assert_same(contents(cluster.nodes[0]), wanted)
+            if name == "redis-8.8":
+                groups = contents(cluster.nodes[0], [1])[1, b"released"][1][0]
+                assert [row[1] for row in groups[b"group"][2]] == [b"gramme-unclaimed", b"ada"]
+
+
+def test_wrong_files_are_explained_and_write_nothing():
+    good = read_file(f"{FILES}/redis-7.2.rdb")
+    cases = [(b"", "is empty"), (good[:7], "truncated"), (good[:len(good) // 2], "is truncated"),
+             (good[:-3], "is truncated"), (good.replace(b"no name", b"no game"), "checksum is wrong"),
+             (good[:9] + b"\x63" + good[10:], "is damaged before byte 10"), (good + good, "follow the end"),
+             (b"REDIS0042\x63", "RDB version 42 and a record of type 99"), (gzip.compress(good), "gunzip"),
+             (harness.encode("SELECT", 0), "append-only"), (good + harness.encode("DEL", "k"), "append-only"),
+             (b"file appendonly.aof.1.base.rdb seq 1 type b\n", "manifest"), (b'{"key": "value"}', "not an RDB file")]
+    with start_gramme() as cluster:
+        target, path = address(cluster.nodes[0]), os.path.join(cluster.folder, "wrong.rdb")
+        for data, message in cases:
+            with open(path, "wb") as file:
+                file.write(data)
+            assert message in gramme("import", path, target, code=1), message
+        assert "is a folder" in gramme("import", cluster.folder, target, code=1)
+        assert "No such file" in gramme("import", path + ".missing", target, code=1)
+        assert "is a Gramme node" in gramme("import", f"redis://{target}", target, code=1)
+        assert "needs a running server" in gramme("import", path, target, "--follow", code=2)
+        assert ask(cluster.nodes[0], "DBSIZE") == 0
+
+
+def test_what_cannot_be_imported_is_named():
+    with Redis("--databases", 20) as redis, start_gramme() as cluster:
+        target = address(cluster.nodes[0])
+        redis("MSET", "good", 1, "far", 2, "k" * 70000, 3)
+        redis("MOVE", "far", 17)
+        redis("SETRANGE", b'long\x1b"\n', 16 << 20, "x")
+        redis("FUNCTION", "LOAD", "#!lua name=tools\nredis.register_function('f', function() return 1 end)")
+        for words in ((redis.save(), "--check"), (redis.url, "--check"), (redis.file,), (redis.url, "--replace")):
+            output = gramme("import", *words, target, code=1)
+            for part in ('"far" in database 17', r'"long\x1b\"\x0a" in database 0: it has a string that is longer',
+                         'library "tools"', "name is too long", "1 key ", "4 items"):
+                assert part in output, output
+            assert ask(cluster.nodes[0], "KEYS", "*") == ([] if "--check" in words else [b"good"])
+        assert "not a Gramme node" in gramme("import", redis.file, address(redis), code=1)
+
+
+def test_verify_names_each_difference_and_replace_repairs_it():
+    changes = [("DEL", "string:2"), ("SET", "extra", 1), ("SET", "set:few", 1), ("APPEND", "string:3", 0),
+               ("PEXPIREAT", "hash:all", FAR_FUTURE_MS + 1), ("RPOPLPUSH", "list:all", "list:all"),
+               ("ZADD", "zset:few", 2, "b"), ("HSET", "hash:few", "b", 2), ("XACK", "stream", "billing", "6-7")]
+    with Redis() as redis, start_gramme() as cluster:
+        node = cluster.nodes[0]
+        fill_samples(redis)
+        gramme("import", redis.url, address(node))
+        for change in changes:
+            ask(node, *change)
+        changed = contents(node)
+        output = gramme("import", redis.url, address(node), "--verify", code=1)
+        assert {line.split('"')[1] for line in output.splitlines() if '"' in line} == {words[1] for words in changes}
+        assert "already has keys" in gramme("import", redis.url, address(node), code=1)
+        assert_same(contents(node), changed)
+        gramme("import", redis.save(), address(node), "--replace")
+        assert ask(node, "EXISTS", "extra") == 1
+        gramme("import", redis.url, address(node), "--replace")
+        assert_same(contents(node), contents(redis))
+
+
+def test_an_import_survives_a_lost_reply_and_can_be_run_again():
+    with Redis() as redis, start_gramme() as cluster:
+        node = cluster.nodes[0]
+        redis("RPUSH", "list", *range(5000))
+        for is_killed in (False, True):
+            ask(node, "DEL", "list")
+            proxy = Interceptor(node, b"3000")
+            with Importer(redis.save(), address(proxy)) as importer:
+                importer.wait_until(lambda: proxy.held, "the list is half written")
+                ask(node, *proxy.held)
+                if not is_killed:
+                    proxy.hang_up()
+                    assert importer.process.wait(PATIENCE_S) == 0 and "will be compared" in importer.output()
+            if is_killed:
+                assert "already has keys" in gramme("import", f"{FILES}/redis-7.2.rdb", address(node), code=1)
+                assert "continuing" in gramme("import", redis.file, address(node))
+            assert_same(contents(node), contents(redis))
+
+
+def test_an_export_is_complete_where_nodes_list_only_their_share():
+    with start_gramme(3, **{"answers-for": "node", "write-quorum": 3, "deadline-ms": 20000}) as cluster:
+        node, path = cluster.nodes[0], os.path.join(cluster.folder, "out.rdb")
+        assert set(harness.replies(node, [harness.encode("SET", key, key) for key in range(100)])) == {"OK"}
+        assert "port for cluster clients" in gramme("export", path, f"127.0.0.1:{node.port + MOVED_OFFSET}", code=1)
+        gramme("export", path, address(node))
+        with Redis(file=path) as redis:
+            assert redis("DBSIZE") == 100
+
+
+def test_a_stream_value_whose_encoding_depends_on_the_server():
+    with start_gramme() as cluster:
+        node, path = cluster.nodes[0], os.path.join(cluster.folder, "out.rdb")
+        ask(node, "XADD", "stream", "1-1", "field", "z" * 16378)
+        assert "--new-listpacks" in gramme("export", path, address(node))
+        assert b"z\x00\xff\xff" in read_file(path)
+        gramme("export", path, address(node), "--replace", "--new-listpacks")
+        assert b"z\x7f\xff" in read_file(path)
+
+
+if __name__ == "__main__":
+    sys.exit(harness.run_tests(globals()))
