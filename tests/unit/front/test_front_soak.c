@@ -59,6 +59,12 @@ static void append_command(struct rng *rng, struct buffer *request) {
     resp_write_command(request, arguments, count);
 }
 
+static bool is_script(const struct world_held *held) {
+    struct reader reader = reader_of(buffer_view(&held->bytes));
+    struct operation operation;
+    return operation_decode(&reader, &operation) && (operation.flags & OPERATION_SCRIPT) != 0;
+}
+
 static void release_some(struct world *world, struct rng *rng) {
     static const enum outcome outcomes[] = {OUTCOME_DONE,      OUTCOME_DONE,    OUTCOME_DONE,
                                             OUTCOME_UNCHANGED, OUTCOME_BUSY,    OUTCOME_NOQUORUM,
@@ -66,7 +72,12 @@ static void release_some(struct world *world, struct rng *rng) {
     for (uint64_t i = rng_below(rng, 8); i > 0 && world->held_count > 0; i--) {
         world->outcome = outcomes[rng_below(rng, sizeof(outcomes) / sizeof(outcomes[0]))];
         world->detail = "ERR refused";
-        world_release(world, (size_t)rng_below(rng, world->held_count));
+        size_t place = (size_t)rng_below(rng, world->held_count);
+        /* A script in doubt ends its session instead of replying. */
+        if (world->outcome == OUTCOME_INDOUBT && is_script(&world->held[place])) {
+            world->outcome = OUTCOME_BUSY;
+        }
+        world_release(world, place);
     }
     world->outcome = OUTCOME_DONE;
     if (world->wait_count > 0 && rng_chance(rng, 500000)) {
@@ -124,6 +135,7 @@ static void run_round(struct world *world, struct rng *rng) {
     }
     bool dies = rng_chance(rng, 100000);
     while (!dies && (world->held_count > 0 || !session_is_idle(world->session))) {
+        assert_false(session_wants_close(world->session));
         release_some(world, rng);
         collect(world, &replies);
     }
