@@ -4,8 +4,10 @@ import socket
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, BinaryIO
 
-import processes  # type: ignore
-from long_scripts import TIMEOUT_S, encode  # type: ignore
+import processes as untyped_processes
+from long_scripts import TIMEOUT_S, encode
+
+processes: Any = untyped_processes
 
 CONSUMERS = 4
 FILL_BATCH = 1000
