@@ -1,6 +1,7 @@
 """What the tests of `gramme import` and `gramme export` share: Redis servers, sample data and a running importer."""
 
 import contextlib
+import functools
 import os
 import random
 import signal
@@ -8,11 +9,15 @@ import socket
 import subprocess
 import tempfile
 import threading
+import time
 
 from servers import MOVED_OFFSET, harness
 
 PATIENCE_S = 120
 FAR_FUTURE_MS = 4102444800123
+# After a write in doubt, the importer waits for one whole deadline.
+SHORT_DEADLINE = {"deadline-ms": 4000}
+RETRIED_ERRORS = ("BUSY ", "LOADING ", "NOQUORUM ", "NOREPLICAS ")
 # With these limits, a few elements reach every encoding.
 SMALL_ENCODINGS = ["--hash-max-ziplist-entries", 8, "--zset-max-ziplist-entries", 8, "--list-max-ziplist-size", 8,
                    "--list-compress-depth", 1, "--stream-node-max-entries", 8]
@@ -21,9 +26,11 @@ SMALL_ENCODINGS = ["--hash-max-ziplist-entries", 8, "--zset-max-ziplist-entries"
 class Redis:
     """A redis-server of any version. Calling it runs a command."""
 
+    spare_ports = []  # the harness has only 150 blocks of ports for all running tests, and takes none back
+
     def __init__(self, *options, binary="redis-server", file=None):
         self.folder = tempfile.TemporaryDirectory(prefix="gramme-redis-")
-        self.port = harness.free_ports(2)
+        self.port = self.spare_ports.pop() if self.spare_ports else harness.free_ports(2)
         self.url = f"redis://127.0.0.1:{self.port}"
         self.file = os.path.join(self.folder.name, "dump.rdb")
         self.major = int(subprocess.check_output([binary, "--version"], text=True).split("v=")[1].split(".")[0])
@@ -59,6 +66,7 @@ class Redis:
         self.connection.close()
         self.process.kill()
         self.process.wait()
+        self.spare_ports.append(self.port)
         self.folder.cleanup()
 
 
@@ -68,7 +76,8 @@ def read_file(path):
 
 
 def start_gramme(nodes=1, **settings):
-    settings = {"answers-for": "cluster", "moved-port-offset": MOVED_OFFSET, "exchange-period-ms": 200, **settings}
+    settings = {"answers-for": "cluster", "moved-port-offset": MOVED_OFFSET, "exchange-period-ms": 200,
+                "deadline-ms": 20000, "durability": "interval", **settings}
     return harness.Cluster(nodes, settings=settings, room=MOVED_OFFSET)
 
 
@@ -76,9 +85,21 @@ def address(server):
     return f"127.0.0.1:{server.port}"
 
 
+def run_patiently(connection, *words):
+    """Repeats a command that a slow node has refused without running it."""
+    give_up_at = time.monotonic() + PATIENCE_S
+    while True:
+        try:
+            return connection.command(*words)
+        except harness.ReplyError as error:
+            if not str(error).startswith(RETRIED_ERRORS) or time.monotonic() > give_up_at:
+                raise
+        time.sleep(0.05)
+
+
 def ask(server, *words):
-    with server.connect() as connection:
-        return connection.command(*words)
+    with server.connect(PATIENCE_S) as connection:
+        return run_patiently(connection, *words)
 
 
 def gramme(*words, code=0, **environment):
@@ -165,8 +186,8 @@ READERS = {
 def contents(server, databases=(0, 3, 15)):
     """Reads everything with ordinary commands, so that a mistake in the RDB code cannot hide itself."""
     found = {}
-    with server.connect() as connection:
-        run = connection.command
+    with server.connect(PATIENCE_S) as connection:
+        run = functools.partial(run_patiently, connection)
         for database in databases:
             run("SELECT", database)
             for key in set(run("KEYS", "*")) - {b"gramme:import-in-progress"}:

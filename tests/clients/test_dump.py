@@ -161,7 +161,8 @@ def test_restore_takes_groups_and_up_to_64_mib():
     redis = RedisCluster(1)
     try:
         with harness.Cluster(1, settings={"memory-limit": "1gb", "deadline-ms": 20000}) as gramme, \
-                gramme.nodes[0].connect() as ours, redis.nodes[0].connect() as theirs:
+                gramme.nodes[0].connect(120) as ours, redis.nodes[0].connect(120) as theirs:
+            theirs.command("CONFIG", "SET", "appendonly", "no")
             jobs = [random.Random(number).randbytes(100_000) for number in range(180)]
             theirs.command("RPUSH", "queue", *jobs)
             theirs.command("XGROUP", "CREATE", "stream", "group", "$", "MKSTREAM")

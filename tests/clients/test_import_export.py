@@ -6,8 +6,8 @@ import gzip
 import os
 import sys
 
-from moving import (FAR_FUTURE_MS, PATIENCE_S, SMALL_ENCODINGS, Importer, Interceptor, Redis, address, ask, assert_same,
-                    contents, fill_large, fill_samples, gramme, pairs, read_file, start_gramme)
+from moving import (FAR_FUTURE_MS, PATIENCE_S, SHORT_DEADLINE, SMALL_ENCODINGS, Importer, Interceptor, Redis, address,
+                    ask, assert_same, contents, fill_large, fill_samples, gramme, pairs, read_file, start_gramme)
 from servers import MOVED_OFFSET, harness
 
 FILES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "rdb_files")
@@ -114,7 +114,8 @@ def test_verify_names_each_difference_and_replace_repairs_it():
             ask(node, *change)
         changed = contents(node)
         output = gramme("import", redis.url, address(node), "--verify", code=1)
-        assert {line.split('"')[1] for line in output.splitlines() if '"' in line} == {words[1] for words in changes}
+        named = {line.split('"')[1] for line in output.splitlines() if line.startswith('"')}
+        assert named == {words[1] for words in changes}
         assert "already has keys" in gramme("import", redis.url, address(node), code=1)
         assert_same(contents(node), changed)
         gramme("import", redis.save(), address(node), "--replace")
@@ -124,7 +125,7 @@ def test_verify_names_each_difference_and_replace_repairs_it():
 
 
 def test_an_import_survives_a_lost_reply_and_can_be_run_again():
-    with Redis() as redis, start_gramme() as cluster:
+    with Redis() as redis, start_gramme(**SHORT_DEADLINE) as cluster:
         node = cluster.nodes[0]
         redis("RPUSH", "list", *range(5000))
         for is_killed in (False, True):
@@ -143,9 +144,10 @@ def test_an_import_survives_a_lost_reply_and_can_be_run_again():
 
 
 def test_an_export_is_complete_where_nodes_list_only_their_share():
-    with start_gramme(3, **{"answers-for": "node", "write-quorum": 3, "deadline-ms": 20000}) as cluster:
+    with start_gramme(3, **{"answers-for": "node", "write-quorum": 3}) as cluster:
         node, path = cluster.nodes[0], os.path.join(cluster.folder, "out.rdb")
-        assert set(harness.replies(node, [harness.encode("SET", key, key) for key in range(100)])) == {"OK"}
+        for key in range(100):
+            ask(node, "SET", key, key)
         assert "port for cluster clients" in gramme("export", path, f"127.0.0.1:{node.port + MOVED_OFFSET}", code=1)
         gramme("export", path, address(node))
         with Redis(file=path) as redis:

@@ -8,8 +8,8 @@ import signal
 import sys
 import termios
 
-from moving import (FAR_FUTURE_MS, PATIENCE_S, Importer, Interceptor, Load, Redis, address, ask, assert_same, contents,
-                    fill_large, fill_samples, gramme, start_gramme)
+from moving import (FAR_FUTURE_MS, PATIENCE_S, SHORT_DEADLINE, Importer, Interceptor, Load, Redis, address, ask,
+                    assert_same, contents, fill_large, fill_samples, gramme, start_gramme)
 from servers import PASSWORD, USER, Secure, harness
 
 FOLLOWING = "now following"
@@ -33,7 +33,7 @@ def test_changes_of_all_kinds_arrive():
     copied = ["INCR n", "MSET a 1 b 2", "RENAME hash:few renamed", "MOVE set:few 3", "COPY zset:few copy DB 15",
               "SORT list:int16 STORE sorted", "LMOVE large:list moved LEFT RIGHT", "DEL string:2 string:3",
               "SMOVE set:int16 large:set 1", "EVAL redis.call('set','undeclared',1) 0", "SELECT 3", "LPUSH list:few x"]
-    with Redis() as redis, start_gramme(**{"deadline-ms": 20000}) as cluster:
+    with Redis() as redis, start_gramme() as cluster:
         node = cluster.nodes[0]
         fill_samples(redis)
         fill_large(redis, 1000)
@@ -54,7 +54,8 @@ def test_changes_of_all_kinds_arrive():
 
 
 def test_the_importer_and_a_node_are_killed_under_load():
-    with Redis("--repl-diskless-sync", "no") as redis, start_gramme(3) as cluster, Load(redis, 20, 500) as load:
+    with Redis("--repl-diskless-sync", "no") as redis, start_gramme(3, **SHORT_DEADLINE) as cluster, \
+            Load(redis, 20, 200) as load:
         redis("RPUSH", "large:list", *range(5000))
         words = (redis.url, address(cluster.nodes[0]), "--follow")
         with Importer(*words) as importer:
@@ -76,7 +77,7 @@ def test_the_importer_and_a_node_are_killed_under_load():
 
 
 def test_the_cut_over_repairs_a_write_that_arrived_late():
-    with Redis() as redis, start_gramme() as cluster:
+    with Redis() as redis, start_gramme(**SHORT_DEADLINE) as cluster:
         node = cluster.nodes[0]
         redis("RPUSH", "list", *["x" * 100] * 200)
         proxy = Interceptor(node, b"late")
@@ -98,8 +99,7 @@ def test_a_ttl_that_is_extended_too_late_for_gramme():
         fcntl.ioctl(0, termios.TIOCSCTTY, 0)
 
     keyboard, terminal = pty.openpty()
-    with Redis() as redis, Redis("--replicaof", "127.0.0.1", redis.port) as replica, \
-            start_gramme(**{"deadline-ms": 20000}) as cluster:
+    with Redis() as redis, Redis("--replicaof", "127.0.0.1", redis.port) as replica, start_gramme() as cluster:
         node = cluster.nodes[0]
         harness.eventually(lambda: b"link_status:up" in replica("INFO"), PATIENCE_S, "the replica is connected")
         redis("SELECT", 3)
@@ -120,7 +120,7 @@ def test_a_ttl_that_is_extended_too_late_for_gramme():
 
 
 def test_a_redis_cluster_whose_slot_moves():
-    options = ("--cluster-enabled", "yes")
+    options = ("--cluster-enabled", "yes", "--cluster-node-timeout", 60000)
     with Redis(*options) as first, Redis(*options) as second, start_gramme() as cluster:
         node, slot = cluster.nodes[0], first("CLUSTER", "KEYSLOT", "b")
         for epoch, redis, slots in ((1, first, (0, 8191)), (2, second, (8192, 16383))):

@@ -16,7 +16,7 @@ from moving import (FAR_FUTURE_MS, SMALL_ENCODINGS, Importer, Load, Redis, addre
                     fill_samples, fill_stream, gramme, read_file, start_gramme)
 
 HOUR_S = 3600
-DEFAULT_PERIOD = {"exchange-period-ms": 5000}
+DEFAULTS = {"exchange-period-ms": 5000, "deadline-ms": 1000, "durability": "sync"}
 FILL = """for i = ARGV[1] + 0, ARGV[2] - 1 do
     local key, text, kind = 'key:' .. i, redis.sha1hex(i), i % 10
     if kind == 0 then redis.call('rpush', key, text, i, 'c')
@@ -62,7 +62,7 @@ def there_and_back():
     """A million keys of all types, with a list and a stream of 110 MB, go from redis-server to three nodes and back."""
     keys, peaks_mb = int(os.environ.get("KEYS", 1_000_000)), []
     for share in (10, 1):
-        with Redis() as redis, start_gramme(3, **DEFAULT_PERIOD) as cluster:
+        with Redis() as redis, start_gramme(3, **DEFAULTS) as cluster:
             fill(redis, keys // share, 110 // share)
             print(f"{redis('DBSIZE')} keys in a file of {os.path.getsize(redis.save()) / 1e6:.0f} MB", flush=True)
             peaks_mb.append(measure("import", redis.file, address(cluster.nodes[0])))
@@ -73,7 +73,7 @@ def there_and_back():
 
 def live_import():
     """An import follows INCR, LPUSH and EXPIRE on 100,000 keys, while it and a node are each killed once."""
-    with Redis() as redis, start_gramme(3, **DEFAULT_PERIOD) as cluster, contextlib.ExitStack() as stack:
+    with Redis() as redis, start_gramme(3, **DEFAULTS) as cluster, contextlib.ExitStack() as stack:
         fill(redis, int(os.environ.get("KEYS", 100_000)), 10)
         words, began = (redis.url, address(cluster.nodes[0]), "--follow"), time.monotonic()
         with Load(redis, 10000, 5000) as load:
