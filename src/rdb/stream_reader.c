@@ -20,6 +20,7 @@ struct node {
 struct entries {
     uint64_t count;
     struct rdb_id last;
+    struct arena strings; /* of the current entry; those of a whole node can take 16 times its size */
 };
 
 static struct rdb_id decode_id(struct rdb_reader *reader, struct view bytes) {
@@ -61,15 +62,17 @@ static void read_entry(struct rdb_reader *reader, struct node *node, struct entr
         }
         return;
     }
-    struct view *strings = is_shared ? node->shared : ARENA_ARRAY(reader->scratch, struct view, entry.count);
+    arena_reset(&entries->strings);
+    struct view *strings = is_shared ? node->shared : ARENA_ARRAY(&entries->strings, struct view, entry.count);
     for (size_t i = step - 1; i < entry.count; i += step) {
-        strings[i] = packed_text(packed, reader->scratch);
+        strings[i] = packed_text(packed, &entries->strings);
     }
     packed_skip(packed);
     entry.strings = strings;
     rdb_expect(reader,
                !packed->reader.failed && (entries->count == 0 || rdb_id_compare(&entries->last, &entry.id) < 0));
-    *entries = (struct entries){entries->count + 1, entry.id};
+    entries->count++;
+    entries->last = entry.id;
     rdb_emit(reader, &entry);
 }
 
@@ -82,6 +85,9 @@ static void read_node(struct rdb_reader *reader, struct entries *entries) {
     packed_skip(&node.packed);
     packed_skip(&node.packed);
     node.shared_count = read_field_count(reader, &node.packed);
+    if (!rdb_spend(reader, 2 * node.shared_count * STRING_COST_BYTES)) {
+        return;
+    }
     node.shared = ARENA_ARRAY(reader->scratch, struct view, 2 * node.shared_count);
     for (size_t i = 0; i < node.shared_count; i++) {
         node.shared[2 * i] = packed_text(&node.packed, reader->scratch);
@@ -179,6 +185,7 @@ void rdb_read_stream(struct rdb_reader *reader, uint8_t type) {
         arena_reset(reader->scratch);
         read_node(reader, &entries);
     }
+    arena_release(&entries.strings);
     (void)rdb_read_length(reader); /* the number of entries */
     struct rdb_stream stream = {.last_id = read_id(reader), .entries_added = entries.count};
     if (rdb_id_compare(&stream.last_id, &entries.last) < 0) {

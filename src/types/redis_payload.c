@@ -169,8 +169,7 @@ static bool add_stream(void *self, const struct rdb_stream *stream) {
 static const char *error_of(const struct rdb_reader *reader) {
     if (reader->status == RDB_OVER_BUDGET) {
         return "ERR the collection is too large for RESTORE, which takes 524288 elements and 16 to 64 MiB, depending "
-               "on "
-               "memory-limit; copy it with 'gramme import'";
+               "on memory-limit; copy it with 'gramme import'";
     }
     if (reader->status == RDB_TOO_NEW) {
         return "ERR cannot restore the payload: its encoding is newer than Redis 8.8 and Valkey 9.1";
