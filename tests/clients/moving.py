@@ -201,12 +201,12 @@ def assert_same(found, wanted):
 
 
 class Importer:
-    """`gramme import` in the background."""
+    """`gramme import`, or another command, in the background."""
 
-    def __init__(self, *words, **popen):
+    def __init__(self, *words, command="import", **popen):
         self.log = tempfile.NamedTemporaryFile()
         popen = {"stdin": subprocess.DEVNULL, "preexec_fn": harness.die_with_parent, **popen}
-        self.process = subprocess.Popen([harness.BINARY, "import", *map(str, words)], stdout=self.log, stderr=self.log,
+        self.process = subprocess.Popen([harness.BINARY, command, *map(str, words)], stdout=self.log, stderr=self.log,
                                         **popen)
 
     def output(self):

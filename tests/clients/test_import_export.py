@@ -149,7 +149,13 @@ def test_an_export_is_complete_where_nodes_list_only_their_share():
         for key in range(100):
             ask(node, "SET", key, key)
         assert "port for cluster clients" in gramme("export", path, f"127.0.0.1:{node.port + MOVED_OFFSET}", code=1)
-        gramme("export", path, address(node))
+        cluster.nodes[2].kill()
+        harness.eventually(lambda: sum(ask(other, "DBSIZE") for other in cluster.nodes[:2]) >= 100, PATIENCE_S,
+                           "the other nodes list its share too")
+        with Importer(path, address(node), command="export") as exporter:
+            exporter.wait_for("exporting", times=2)
+            cluster.nodes[2].start()
+            assert exporter.process.wait(PATIENCE_S) == 0
         with Redis(file=path) as redis:
             assert redis("DBSIZE") == 100
 

@@ -28,6 +28,7 @@ struct exporter {
     struct buffer output;
     uint64_t offset; /* of `output` in the file */
     uint64_t keys;
+    struct name_index seen; /* digests of the keys so far, unless one scan lists them all */
 };
 
 /* A value that is read in pages. */
@@ -77,8 +78,7 @@ static void begin_value(struct paged_value *value, enum rdb_kind kind) {
     }
 }
 
-static bool is_repeated(struct name_index *seen, struct view name) {
-    struct digest digest = hash128(name);
+static bool is_repeated(struct name_index *seen, struct digest digest) {
     uint32_t known = seen->count;
     return name_index_add(seen, arena_copy(seen->arena, view_of(&digest, sizeof(digest)))) < known;
 }
@@ -86,7 +86,8 @@ static bool is_repeated(struct name_index *seen, struct view name) {
 static bool write_element(void *self, const struct rdb_element *element) {
     struct paged_value *value = self;
     begin_value(value, element->kind);
-    if (element->kind == RDB_LIST || element->kind == RDB_STREAM || !is_repeated(&value->seen, element->strings[0])) {
+    if (element->kind == RDB_LIST || element->kind == RDB_STREAM ||
+        !is_repeated(&value->seen, hash128(element->strings[0]))) {
         rdb_write_element(&value->writer, element);
     }
     return buffer_size(&value->exporter->output) < FLUSH_BYTES || flush(value->exporter);
@@ -130,9 +131,16 @@ static enum pages_status write_paged(struct exporter *exporter, uint32_t databas
     return status;
 }
 
+/* A node that lists only its share can return a key twice, and also lists the keys of members that it cannot reach. */
+static bool is_repeated_key(struct exporter *exporter, uint32_t database, struct view key) {
+    struct digest digest = hash128(key);
+    digest.low += database;
+    return !exporter->gramme->lists_all_keys && is_repeated(&exporter->seen, digest);
+}
+
 static void write_key(struct exporter *exporter, uint32_t database, const struct key_copy *copy) {
     struct retry retry = {0};
-    if (copy->state == COPY_ABSENT) {
+    if (copy->state == COPY_ABSENT || is_repeated_key(exporter, database, copy->key)) {
         return;
     }
     /* The payload of a stream depends on the version of RDB, and may lack the stream's counters. */
@@ -176,8 +184,12 @@ static void show_progress(void *self) {
 /* Counts are filled in after their elements, so the checksum needs a pass of its own. */
 static bool write_file(struct exporter *exporter, const char *path) {
     int descriptor = exporter->file.descriptor;
+    struct arena arena = {0};
+    exporter->seen = name_index_new(0, unix_time_ms(), &arena);
     rdb_write_header(&exporter->output, exporter->options->version);
     key_scan(exporter->gramme, write_page, exporter);
+    exporter->seen = (struct name_index){0};
+    arena_release(&arena);
     write_u8(&exporter->output, RDB_OPCODE_END);
     flush(exporter);
     write_u64(&exporter->output, file_window_checksum(&exporter->file, exporter->offset));

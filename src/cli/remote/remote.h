@@ -32,6 +32,7 @@ struct remote {
     char member_id[40];          /* of a Gramme node; a node that does not know it belongs to another cluster */
     uint64_t deadline_ms;        /* Gramme's settings */
     uint64_t exchange_period_ms;
+    bool lists_all_keys;   /* Gramme with `answers-for cluster` */
     bool has_expiry_times; /* PEXPIRETIME exists */
     uint64_t generation;   /* counts restarts and changes of primaries in Redis, which invalidate scans */
     uint64_t writes_in_doubt;

@@ -231,7 +231,7 @@ static bool expect_ordinary_port(struct remote *remote, uint64_t port, uint64_t 
     return remote_expect(remote, client, "CLIENT INFO");
 }
 
-static bool read_members(struct remote *remote, bool are_shards) {
+static bool read_members(struct remote *remote) {
     const struct resp_reply *info = remote_ask(remote, NULL, 0, WORDS(VIEW("INFO"), VIEW("members")));
     struct view id = text_after(info->text, ":id=", ',');
     if (!remote_expect(remote, info, "INFO") || id.size == 0) {
@@ -241,7 +241,7 @@ static bool read_members(struct remote *remote, bool are_shards) {
     for (struct view text = info->text; text.size > 0;) {
         struct remote_node *node = node_at(remote, VIEW(""), text_after(text_split(&text, '\n'), "address=", ','));
         if (node != NULL) {
-            node->is_shard = are_shards;
+            node->is_shard = !remote->lists_all_keys;
         }
     }
     return true;
@@ -258,12 +258,12 @@ bool remote_open_gramme(struct remote *remote, struct job *job, const struct add
         remote_ask(remote, NULL, 0,
                    WORDS(VIEW("CONFIG"), VIEW("GET"), VIEW("answers-for"), VIEW("moved-port-offset"),
                          VIEW("deadline-ms"), VIEW("exchange-period-ms")));
-    bool lists_all_keys = view_equal(reply_field(settings, "answers-for")->text, VIEW("cluster"));
+    remote->lists_all_keys = view_equal(reply_field(settings, "answers-for")->text, VIEW("cluster"));
     remote->deadline_ms = text_number(reply_field(settings, "deadline-ms")->text);
     remote->exchange_period_ms = text_number(reply_field(settings, "exchange-period-ms")->text);
     return remote_expect(remote, settings, "CONFIG GET") &&
            expect_ordinary_port(remote, port, text_number(reply_field(settings, "moved-port-offset")->text)) &&
-           read_members(remote, !lists_all_keys);
+           read_members(remote);
 }
 
 void remote_close(struct remote *remote) {
