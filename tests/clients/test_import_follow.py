@@ -92,6 +92,18 @@ def test_the_cut_over_repairs_a_write_that_arrived_late():
         assert_same(contents(node), contents(redis))
 
 
+def test_a_quick_cut_over_names_what_it_has_left_out():
+    library = "#!lua name=late\nredis.register_function('f', function() return 1 end)"
+    with start_gramme() as cluster:
+        for command in (("SET", "late", 1), ("FUNCTION", "LOAD", library)):
+            with Redis("--databases", 20) as redis, \
+                    Importer(redis.url, address(cluster.nodes[0]), "--follow", "--quick") as importer:
+                importer.wait_for(FOLLOWING)
+                redis("SELECT", 17)
+                redis(*command)
+                assert '"late"' in importer.cut_over(code=1)
+
+
 def test_a_ttl_that_is_extended_too_late_for_gramme():
     """The source is a replica, whose stream starts in the middle of a database; the cut-over comes from a terminal."""
     def take_terminal():

@@ -109,6 +109,7 @@ void changes_mark(struct changes *changes, uint64_t database, struct view name) 
         return;
     }
     struct tracked_key *key = find_or_add(changes, database, name);
+    changes->has_unsupported |= key == NULL;
     if (key != NULL) {
         enter(changes, key, KEY_DIRTY);
         enqueue(changes, key);

@@ -25,8 +25,9 @@ struct changes {
     struct change_queue queues[DATABASE_COUNT];
     size_t bytes;
     size_t bytes_max;
-    const char *gap; /* why some changes are unknown, so that all keys must be compared; NULL if none are */
-    uint64_t writes; /* counts the source's changes other than deletions, which expiry also causes */
+    const char *gap;      /* why some changes are unknown, so that all keys must be compared; NULL if none are */
+    uint64_t writes;      /* counts the source's changes other than deletions, which expiry also causes */
+    bool has_unsupported; /* the source may have written something that Gramme cannot have; only a pass names it */
 };
 
 void changes_init(struct changes *changes, size_t bytes_max);
@@ -35,7 +36,7 @@ void changes_release(struct changes *changes);
 void changes_clear(struct changes *changes);
 size_t changes_waiting(const struct changes *changes);
 
-/* All functions ignore databases and names that Gramme cannot have. */
+/* For a database or a name that Gramme cannot have, these functions at most set `has_unsupported`. */
 void changes_mark(struct changes *changes, uint64_t database, struct view key);
 
 struct logged_command {

@@ -2,7 +2,7 @@
 
 #include "cli/remote/reply.h"
 
-#define CHANGE_NO_KEY "ping multi exec publish spublish replconf script function"
+#define CHANGE_NO_KEY "ping multi exec publish spublish replconf script"
 #define CHANGE_FIRST_KEY                                                                                               \
     "set incr incrby decr decrby setex psetex setnx getset append setrange setbit bitfield pfadd expire pexpire "      \
     "expireat restore restore-asking"
@@ -67,6 +67,8 @@ void effects_of_command(struct changes *changes, uint64_t *database, struct stre
     }
     if (count == 1 || text_is_among(words[0], CHANGE_UNNAMED_KEYS)) {
         changes->gap = "the source ran a command that does not name its keys, such as FLUSHDB";
+    } else if (text_is_among(words[0], "function")) {
+        changes->has_unsupported = true;
     } else if (text_is_among(words[0], "select")) {
         *database = text_number(words[1]);
     } else {

@@ -215,7 +215,7 @@ static enum follow_state drain(struct follower *follower) {
         return DRAINING;
     }
     bool saw_fault = import->target.writes_in_doubt > 0 || follower->copy_count > 1 ||
-                     import->pass.skipped + follower->updates.skipped > 0;
+                     import->pass.skipped + follower->updates.skipped > 0 || follower->changes.has_unsupported;
     return import->is_quick && !saw_fault ? DONE : COMPARING;
 }
 
