@@ -53,6 +53,10 @@ static int read_source_login(const struct command *command, const struct option 
                                            options[SOURCE_KEY].value};
     struct source_url *url = &source->url;
     char problem[CLIENT_TLS_PROBLEM_SIZE];
+    if (options[SOURCE_PASSWORD_FILE].value != NULL && url->password[0] != '\0') {
+        return command_usage_error(command, "both the URL and --source-password-file give a password. A single word "
+                                            "before the @ is a password; name a user with --source-user");
+    }
     if (options[SOURCE_PASSWORD_FILE].value != NULL &&
         login_read_password(command, options[SOURCE_PASSWORD_FILE].value, url->password) != EXIT_CODE_OK) {
         return EXIT_CODE_FAILURE;

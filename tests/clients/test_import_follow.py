@@ -190,6 +190,8 @@ def test_a_host_with_tls_and_passwords_that_forbids_psync():
         assert_same(contents(node), contents(redis))
         redis("CONFIG", "SET", "requirepass", "plain")
         assert "--source-password-file" in gramme("import", redis.url, "--check", code=1, REDISCLI_AUTH="")
+        words = (f"redis://mover@{address(redis)}", "--check", "--source-password-file", password_file)
+        assert "--source-user" in gramme("import", *words, code=2)
         assert "1 key can be" in gramme("import", redis.url, "--check", REDISCLI_AUTH="plain")
 
 
