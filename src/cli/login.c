@@ -100,6 +100,11 @@ int login_read_password(const struct command *command, const char *path, char re
         command_complain(command, "cannot open %s: %s", path, strerror(error));
         return EXIT_CODE_FAILURE;
     }
+    const struct view byte_order_mark = VIEW("\xef\xbb\xbf");
+    if (size < LOGIN_PASSWORD_SIZE && view_starts_with(view_of(ret_password, size), byte_order_mark)) {
+        size -= byte_order_mark.size;
+        memmove(ret_password, ret_password + byte_order_mark.size, size);
+    }
     size_t line = 0;
     while (line < size && ret_password[line] != '\n' && ret_password[line] != '\r' && ret_password[line] != '\0') {
         line++;

@@ -167,8 +167,8 @@ def test_a_host_with_tls_and_passwords_that_forbids_psync():
     with Redis("--tls-port", port, "--tls-cert-file", certificate, "--tls-key-file", key, "--tls-ca-cert-file",
                authority) as redis, start_gramme(**secure.settings()) as cluster:
         node, password_file = cluster.nodes[0], os.path.join(cluster.folder, "password")
-        with open(password_file, "w", encoding="ascii") as file:
-            file.write(PASSWORD)
+        with open(password_file, "w", encoding="utf-8-sig") as file:
+            file.write(PASSWORD + "\r\n")
         redis("ACL", "SETUSER", "mover", "on", ">top/secret", "~*", "&*", "+@all", "-psync")
         redis("SET", "before", 1)
         url = f"rediss://mover:top%2Fsecret@127.0.0.1:{port}"
