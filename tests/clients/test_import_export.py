@@ -81,6 +81,8 @@ def test_wrong_files_are_explained_and_write_nothing():
             assert message in gramme("import", path, target, code=1), message
         assert "is a folder" in gramme("import", cluster.folder, target, code=1)
         assert "No such file" in gramme("import", path + ".missing", target, code=1)
+        assert "secret" not in gramme("import", f"redis:/:secret@{target}", target, code=1)
+        assert "secret" not in gramme("import", path, f"redis://{target}?password=secret", code=2)
         assert "is a Gramme node" in gramme("import", f"redis://{target}", target, code=1)
         assert "needs a running server" in gramme("import", path, target, "--follow", code=2)
         assert ask(cluster.nodes[0], "DBSIZE") == 0

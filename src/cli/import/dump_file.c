@@ -110,8 +110,11 @@ bool dump_file_open(struct dump_file *file, struct job *job, const char *path) {
     *file = (struct dump_file){
         .window = {.job = job, .path = path, .descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)}};
     if (file->window.descriptor < 0 || fstat(file->window.descriptor, &status) != 0) {
-        return job_fail(job, "cannot open %s: %s%s", path, strerror(errno),
-                        strchr(path, ':') != NULL ? "; for a running server, write redis://HOST:PORT" : "");
+        bool may_be_url = strchr(path, ':') != NULL;
+        const char *after_password = may_be_url ? strrchr(path, '@') : NULL;
+        return job_fail(job, "cannot open %s%s: %s%s", after_password != NULL ? "***" : "",
+                        after_password != NULL ? after_password : path, strerror(errno),
+                        may_be_url ? "; for a running server, write redis://HOST:PORT" : "");
     }
     if (!S_ISREG(status.st_mode)) {
         return job_fail(job, "%s %s", path,

@@ -55,6 +55,10 @@ const char *source_url_parse(const char *text, struct source_url *ret_url) {
 void source_url_mask(char *text) {
     char *start = strstr(text, "://");
     char *at = start == NULL ? NULL : strrchr(start, '@');
+    char *query = start == NULL ? NULL : strchr(start, '?');
+    if (query != NULL) {
+        memset(query + 1, '*', strlen(query + 1));
+    }
     if (at != NULL) {
         start += strlen("://");
         memset(start, '*', (size_t)(at - start));
