@@ -22,7 +22,8 @@ static int run_export(const struct command *command, int argc, char **argv) {
         return status == OPTIONS_HELP ? EXIT_CODE_OK : EXIT_CODE_USAGE;
     }
     struct address mistaken;
-    if (count == 0 || strcmp(words[0], "-") == 0 || (address_parse(words[0], &mistaken) && mistaken.port != 0)) {
+    if (count == 0 || words[0][0] == '\0' || strcmp(words[0], "-") == 0 ||
+        (address_parse(words[0], &mistaken) && mistaken.port != 0)) {
         return command_usage_error(command, "the first argument must be the FILE to write");
     }
     if (!option_number(command, &options[VERSION], RDB_VERSION_REDIS_5, RDB_VERSION_REDIS_7, &export.version) ||

@@ -202,9 +202,12 @@ static bool write_file(struct exporter *exporter, const char *path) {
 static bool open_partial(struct exporter *exporter) {
     struct file_window *file = &exporter->file;
     file->descriptor = open(file->path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, S_IRUSR | S_IWUSR);
-    return check_write(exporter, file->descriptor >= 0) &&
-           (flock(file->descriptor, LOCK_EX | LOCK_NB) == 0 ||
-            job_fail(file->job, "another export is using %s", file->path));
+    if (!check_write(exporter, file->descriptor >= 0)) {
+        return false;
+    }
+    (void)fchmod(file->descriptor, S_IRUSR | S_IWUSR); /* fails on file systems without modes */
+    return flock(file->descriptor, LOCK_EX | LOCK_NB) == 0 ||
+           job_fail(file->job, "another export is using %s", file->path);
 }
 
 void export_to_file(struct remote *gramme, const struct export_options *options) {
