@@ -123,6 +123,8 @@ def test_verify_names_each_difference_and_replace_repairs_it():
         gramme("import", redis.save(), address(node), "--replace")
         assert ask(node, "EXISTS", "extra") == 1
         gramme("import", redis.url, address(node), "--replace")
+        with Redis("--replicaof", "127.0.0.1", redis.port + 1) as empty:
+            assert "not in sync" in gramme("import", empty.url, address(node), "--replace", code=1)
         assert_same(contents(node), contents(redis))
 
 

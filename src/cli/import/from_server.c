@@ -8,10 +8,22 @@
 /* From this size on, replaying a key's commands is cheaper than copying it after each change. */
 enum { REPLAYED_BYTES_MIN = 8 * 1024 };
 
+/* Such a replica answers reads, although it is out of date or still empty. */
+static bool is_disconnected_replica(struct remote *source) {
+    const struct resp_reply *info = remote_ask(source, NULL, 0, WORDS(VIEW("INFO"), VIEW("replication")));
+    return source->kind == REMOTE_REDIS && view_equal(reply_info(info, "master_link_status"), VIEW("down"));
+}
+
 bool server_import_open(struct server_import *server, const struct address *address, const struct client_login *login) {
     struct import *import = server->import;
     if (!remote_open_redis(&server->source, &import->job, address, login)) {
         return false;
+    }
+    if (is_disconnected_replica(&server->source)) {
+        return job_fail(&import->job,
+                        "the source %s is a replica that is not in sync with its primary. Wait until it is, or run "
+                        "SAVE there and import the file",
+                        address->text);
     }
     import->copier.expiry_tolerance_ms = server->source.has_expiry_times ? 0 : 1000;
     return import_begin(import, address->text);
