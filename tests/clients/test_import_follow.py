@@ -179,6 +179,7 @@ def test_a_host_with_tls_and_passwords_that_forbids_psync():
                                     ((url, *words), 1, "use --scan"), ((url, *words, "--scan"), 1, "notify-keyspace")):
             output = gramme("import", *more, "--follow", code=code)
             assert message in output and "secret" not in output, output
+        assert ask(node, "EXISTS", "gramme:import-in-progress") == 0
         redis("CONFIG", "SET", "notify-keyspace-events", "EA")
         with Importer(url, *words, "--follow", "--scan") as importer:
             importer.wait_for(FOLLOWING)

@@ -178,6 +178,7 @@ static enum follow_state attach(struct follower *follower) {
 
 static enum follow_state copy_all(struct follower *follower) {
     struct import *import = follower->import;
+    import_mark(import);
     bool is_target_empty = follower->copy_count++ == 0 && !import->target_had_keys;
     import->pass = (struct pass){.mode = is_target_empty ? MODE_WRITE : MODE_REPAIR};
     if (!server_import_pass(follower->server)) {

@@ -13,10 +13,10 @@ static bool writes(const struct import *import) {
     return import->goal == GOAL_COPY || import->goal == GOAL_FOLLOW;
 }
 
-static bool mark_target(struct import *import, struct view source_name) {
+static bool check_target(struct import *import) {
     struct remote *target = &import->target;
     const struct resp_reply *marker = remote_ask(target, NULL, 0, WORDS(VIEW("GET"), VIEW(IMPORT_MARKER_KEY)));
-    bool resumes = view_equal(marker->text, source_name);
+    bool resumes = view_equal(marker->text, import->source_name);
     if (!remote_expect(target, marker, "GET")) {
         return false;
     }
@@ -32,15 +32,23 @@ static bool mark_target(struct import *import, struct view source_name) {
             "same name, and an import from a server also deletes all other keys",
             import->target_address.text);
     }
-    return remote_expect(target, remote_ask(target, NULL, 0, WORDS(VIEW("SET"), VIEW(IMPORT_MARKER_KEY), source_name)),
-                         "SET");
+    return job_ok(&import->job);
+}
+
+void import_mark(struct import *import) {
+    if (writes(import)) {
+        const struct resp_reply *reply =
+            remote_ask(&import->target, NULL, 0, WORDS(VIEW("SET"), VIEW(IMPORT_MARKER_KEY), import->source_name));
+        remote_expect(&import->target, reply, "SET");
+    }
 }
 
 bool import_begin(struct import *import, const char *source_name) {
+    import->source_name = view_of_string(source_name);
     import->copier.job = &import->job;
     import->copier.target = &import->target;
     return import->goal == GOAL_CHECK || (remote_open_gramme(&import->target, &import->job, &import->target_address) &&
-                                          (!writes(import) || mark_target(import, view_of_string(source_name))));
+                                          (!writes(import) || check_target(import)));
 }
 
 bool import_has_doubts(const struct import *import) {
@@ -74,6 +82,7 @@ void import_run_passes(struct import *import, bool (*run_pass)(void *self), void
     if (!writes(import)) {
         mode = import->goal == GOAL_CHECK ? MODE_CHECK : MODE_COMPARE;
     }
+    import_mark(import);
     for (int passes = 0; !import_has_doubts(import) || import_settle(import); passes++) {
         import->pass = (struct pass){.mode = passes == 0 ? mode : MODE_REPAIR};
         if (!run_pass(self) || !import_has_doubts(import)) {

@@ -18,6 +18,7 @@ struct import {
     bool replaces;
     bool uses_notifications;
     bool is_quick;
+    struct view source_name;
     struct address target_address;
     struct remote target;
     struct copier copier;
@@ -26,8 +27,10 @@ struct import {
     uint64_t settled_doubts; /* how many of the target's writes in doubt can no longer take effect */
 };
 
-/* Connects to the target unless the goal needs none, and marks it if the goal writes. */
+/* Connects to the target unless the goal needs none, and checks it if the goal writes. Borrows the name. */
 bool import_begin(struct import *import, const char *source_name);
+/* Sets the marker if the goal writes. Call it just before the first write. */
+void import_mark(struct import *import);
 /* Whether a write whose outcome is unknown may still take effect. */
 bool import_has_doubts(const struct import *import);
 /* Waits until all members are healthy, and every write in doubt is either visible or lost. */
