@@ -78,7 +78,10 @@ def read_file(path):
 def start_gramme(nodes=1, **settings):
     settings = {"answers-for": "cluster", "moved-port-offset": MOVED_OFFSET, "exchange-period-ms": 200,
                 "deadline-ms": 20000, "durability": "interval", **settings}
-    return harness.Cluster(nodes, settings=settings, room=MOVED_OFFSET)
+    cluster = harness.Cluster(nodes, settings=settings, room=MOVED_OFFSET)
+    if nodes > 1:
+        gramme("cluster", "wait-healthy", address(cluster.nodes[0]), "--timeout", PATIENCE_S)
+    return cluster
 
 
 def address(server):
