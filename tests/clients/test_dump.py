@@ -21,7 +21,7 @@ class Maker:
         if draw < 0.4:
             bits = self.random.choice([3, 7, 8, 12, 13, 15, 16, 23, 24, 31, 32, 62])
             return b"%d" % self.random.randint(-1 << bits, 1 << bits)
-        size = self.random.choice([0, 1, 20, 63, 64, 65, 100]) if draw < 0.99 else self.random.choice([4095, 4096, 17000])
+        size = self.random.choice([0, 1, 20, 63, 64, 65, 100] if draw < 0.99 else [4095, 4096, 17000])
         return self.random.choice([self.random.randbytes(size), b"abc" * (size // 3)])
 
     def values(self, count):
@@ -96,7 +96,8 @@ def test_forms_of_redis_6_are_read():
             for size in (1, 3, 100, 400):
                 names = [b"%d" % at if at % 3 == 0 else b"name %d" % at for at in range(size)]
                 pairs = [word for name in names for word in (name, maker.value())]
-                scores = [word for at, name in enumerate(names) for word in (name, b"%d" % at if at % 2 else b"%d.5" % at)]
+                scores = [word for at, name in enumerate(names)
+                          for word in (name, b"%d" % at if at % 2 else b"%d.5" % at)]
                 for kind, payload in (("hash", redis_payload.packed(redis_payload.HASH_ZIPLIST, pairs)),
                                       ("zset", redis_payload.packed(redis_payload.SORTED_ZIPLIST, scores)),
                                       ("list", redis_payload.list_of_ziplists(pairs))):
@@ -149,7 +150,8 @@ def test_a_large_collection_comes_and_grows():
             assert ours.command("RESTORE", "board", 0, theirs.command("DUMP", "board")) == "OK"
             assert ours.command("ZADD", "board", 7, "more", 0, pairs[9][1]) == 1
             assert ours.command("ZCARD", "board") == len(pairs) + 1
-            assert ours.command("ZRANGE", "board", 0, 8) == [pairs[0][1], pairs[9][1], *[member for _, member in pairs[1:8]]]
+            assert ours.command("ZRANGE", "board", 0, 8) == [pairs[0][1], pairs[9][1],
+                                                             *[member for _, member in pairs[1:8]]]
             assert ours.command("ZRANK", "board", pairs[-1][1]) == len(pairs)
             assert ours.command("ZREM", "board", *[member for _, member in pairs]) == len(pairs)
             assert ours.command("ZRANGE", "board", 0, -1) == [b"more"]
@@ -170,7 +172,8 @@ def test_restore_takes_groups_and_up_to_64_mib():
                 assert theirs.command("MIGRATE", "127.0.0.1", gramme.nodes[0].port, key, 0, 100_000) == "OK"
             assert ours.command("LRANGE", "queue", 0, -1) == jobs
             assert ours.command("XINFO", "GROUPS", "stream")[0][1] == b"group"
-            theirs.command("EVAL", "local item = string.rep('x', 1e6) for _ = 1, 70 do redis.call('rpush', 'large', item) end", 0)
+            theirs.command("EVAL", "local item = string.rep('x', 1e6) "
+                                   "for _ = 1, 70 do redis.call('rpush', 'large', item) end", 0)
             assert "gramme import" in error_of(ours, "RESTORE", "large", 0, theirs.command("DUMP", "large"))
             assert ours.command("DBSIZE") == 2
     finally:
