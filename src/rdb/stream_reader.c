@@ -19,6 +19,7 @@ struct node {
 
 struct entries {
     uint64_t count;
+    struct rdb_id first;
     struct rdb_id last;
     struct arena strings; /* of the current entry; those of a whole node can take 16 times its size */
 };
@@ -71,7 +72,7 @@ static void read_entry(struct rdb_reader *reader, struct node *node, struct entr
     entry.strings = strings;
     rdb_expect(reader,
                !packed->reader.failed && (entries->count == 0 || rdb_id_compare(&entries->last, &entry.id) < 0));
-    entries->count++;
+    entries->first = entries->count++ == 0 ? entry.id : entries->first;
     entries->last = entry.id;
     rdb_emit(reader, &entry);
 }
@@ -179,6 +180,16 @@ static void skip_producers(struct rdb_reader *reader) {
     rdb_skip_lengths(reader, 2); /* its statistics */
 }
 
+/* Before Redis 7, a group did not count what it had read. The count is known if the group is at an end of the stream.
+ */
+static int64_t count_up_to(const struct entries *entries, const struct rdb_id *last_id, const struct rdb_id *id) {
+    if (entries->count == 0 || rdb_id_compare(id, last_id) == 0) {
+        return (int64_t)entries->count;
+    }
+    int against_first = rdb_id_compare(id, &entries->first);
+    return against_first < 0 ? 0 : against_first == 0 ? 1 : -1;
+}
+
 void rdb_read_stream(struct rdb_reader *reader, uint8_t type) {
     struct entries entries = {0};
     for (uint64_t left = rdb_read_length(reader); left > 0 && rdb_ok(reader); left--) {
@@ -198,7 +209,11 @@ void rdb_read_stream(struct rdb_reader *reader, uint8_t type) {
     }
     for (uint64_t left = rdb_read_length(reader); left > 0 && rdb_spend(reader, RECORD_COST_BYTES); left--) {
         stream.groups = arena_grow(reader->scratch, stream.groups, stream.group_count, sizeof(*stream.groups));
-        stream.groups[stream.group_count++] = read_group(reader, type);
+        struct rdb_group *group = &stream.groups[stream.group_count++];
+        *group = read_group(reader, type);
+        if (type < RDB_TYPE_STREAM_COUNTERS) {
+            group->entries_read = count_up_to(&entries, &stream.last_id, &group->last_delivered);
+        }
     }
     const struct rdb_visitor *visitor = &reader->visitor;
     if (rdb_ok(reader) && reader->unsupported == RDB_SUPPORTED && visitor->stream != NULL &&
