@@ -438,6 +438,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .is_rolled_back = birth->is_rolled_back,
         .witnessed = buffer_view(&birth->witnessed),
         .was_clean = birth->was_clean || birth->is_new,
+        .horizon = birth->horizon,
         .fence_floor = birth->fence_floor,
         .flush_floor = birth->flush_floor,
         .may_have_redo_records = !birth->is_new,

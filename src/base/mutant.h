@@ -113,6 +113,11 @@
     X(GROUP_FORGETS_PENDING, "group-forgets-pending", "XREADGROUP does not make its entries pending")                  \
     X(REDO_RESTARTS, "redo-restarts", "a transaction with a redo record runs again when it has lost a lock")           \
     X(REDO_IGNORES_CONDITION, "redo-ignores-condition", "a replay deletes the source of a RENAME that never happened") \
+    X(EVICT_WITHOUT_HORIZON, "evict-without-horizon", "a replica evicts a key and remembers nothing")                  \
+    X(READ_IGNORES_HORIZON, "read-ignores-horizon", "a read trusts a copy that another replica has evicted")           \
+    X(RESTART_FORGETS_HORIZON, "restart-forgets-horizon", "a restarted replica accepts what it had evicted")           \
+    X(VOLATILE_EVICTS_ALL, "volatile-evicts-all", "a volatile policy evicts keys without a TTL")                       \
+    X(BUDGET_MISSES_NODES, "budget-misses-nodes", "the tree nodes of collections do not count against maxmemory")      \
     X(FENCE_IGNORES_REDO, "fence-ignores-redo", "an epoch passes while a redo record from before it is kept")          \
     X(REPAIR_OVERWRITES, "repair-overwrites", "read repair replaces the replica's object instead of merging")
 

@@ -1,5 +1,6 @@
 #include "core/counters.h"
 
+#include "coordinator/eviction.h"
 #include "links/lane.h"
 #include "replica/due.h"
 #include "replica/trees.h"
@@ -32,6 +33,8 @@ void shard_count_keys(void *self, struct key_counts *ret_counts) {
     uint32_t partitions = ring_partition_count(shard->ring);
     memset(ret_counts, 0, sizeof(*ret_counts));
     ret_counts->expired = shard->due->expired;
+    ret_counts->evicted = shard->eviction->evicted;
+    ret_counts->budgeted_bytes = shard->cache_index->budgets[0].used_bytes;
     for (uint32_t index = 0; index < partitions; index++) {
         struct partition partition = {(uint16_t)index};
         const struct hash_tree *tree = trees_known(shard, partition);

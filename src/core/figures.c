@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "coordinator/coordinator.h"
+#include "coordinator/eviction.h"
 #include "coordinator/router.h"
 #include "core/shard.h"
 #include "front/text.h"
@@ -39,7 +40,7 @@ void shard_figures(void *self, const struct figure_list *list) {
         informed_figures,    exchange_figures,  moves_figures,      filling_figures,      farewell_figures,
         due_figures,         reaper_figures,    label_figures,      fence_figures,        load_figures,
         floor_figures,       publish_figures,   records_figures,    transactions_figures, users_figures,
-        conversions_figures, redos_figures,
+        conversions_figures, redos_figures,     eviction_figures,
     };
     const struct shard *shard = self;
     for (size_t index = 0; index < sizeof(modules) / sizeof(modules[0]); index++) {

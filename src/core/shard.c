@@ -3,6 +3,7 @@
 #include "coordinator/bundle.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/delegation.h"
+#include "coordinator/eviction.h"
 #include "coordinator/old_formats.h"
 #include "coordinator/router.h"
 #include "coordinator/router_choice.h"
@@ -50,6 +51,7 @@
 #include "repair/recovery.h"
 #include "replica/due.h"
 #include "replica/hint_count.h"
+#include "replica/horizons.h"
 #include "replica/informed.h"
 #include "replica/label.h"
 #include "replica/long_tasks.h"
@@ -91,6 +93,10 @@ static bool port_is_crowded(void *self) {
 
 static void port_keyspaces(void *self, int protocol, struct buffer *reply) {
     keyspaces_describe(self, protocol, reply);
+}
+
+static const struct keyspace *port_default_keyspace(void *self) {
+    return &shard_keyspaces(self)->keyspaces[0];
 }
 
 static void port_backup(void *self, struct view path, uint64_t token) {
@@ -222,6 +228,7 @@ static void shard_open_front(struct shard *shard) {
         .all_speak = port_all_speak,
         .least_write_quorum = port_least_write_quorum,
         .keyspaces = port_keyspaces,
+        .default_keyspace = port_default_keyspace,
         .backup = port_backup,
         .ask_password = port_ask_password,
         .draw = port_draw,
@@ -297,6 +304,9 @@ struct whole {
     struct hint_count hint_count;
     struct redo_log redo_log;
     struct due due;
+    struct horizons horizons;
+    struct cache_index cache_index;
+    struct eviction eviction;
     struct informed informed;
     struct trees trees;
     struct hints hints;
@@ -354,6 +364,9 @@ static struct shard *take_whole(struct arena *permanent) {
     shard->hint_count = &whole->hint_count;
     shard->redo_log = &whole->redo_log;
     shard->due = &whole->due;
+    shard->horizons = &whole->horizons;
+    shard->cache_index = &whole->cache_index;
+    shard->eviction = &whole->eviction;
     shard->informed = &whole->informed;
     shard->trees = &whole->trees;
     shard->hints = &whole->hints;
@@ -423,6 +436,9 @@ static void answer(struct shard *shard, const struct origin *origin, const struc
     case ORIGIN_DELEGATION:
         delegation_answered(shard, origin->token, result);
         break;
+    case ORIGIN_EVICTION:
+        eviction_answered(shard, origin->token, result);
+        break;
     case ORIGIN_CONVERSION:
         conversions_answered(shard, origin->token, result);
         break;
@@ -450,6 +466,7 @@ static struct shard_calls calls_up(void) {
                                 .intercept_paged = old_formats_intercept,
                                 .write_upkeep = coordinator_write_upkeep,
                                 .convert = conversions_request,
+                                .keyspaces_changed = eviction_follow_table,
                                 .adopt = adopt};
 }
 
@@ -477,6 +494,8 @@ static void stored_data_init(struct shard *shard) {
     hint_count_init(shard);
     hints_init(shard);
     trees_init(shard);
+    horizons_init(shard);
+    cache_index_init(shard);
 }
 
 static void catch_up_init(struct shard *shard) {
@@ -565,6 +584,7 @@ void shard_free(struct shard *shard) {
     conversions_release(shard);
     replica_release(shard);
     heads_release(shard);
+    cache_index_release(shard);
     tree_nodes_release(shard);
     catch_ups_release(shard);
     long_tasks_release(shard);

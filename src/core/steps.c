@@ -2,6 +2,7 @@
 #include "base/mutant.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/delegation.h"
+#include "coordinator/eviction.h"
 #include "coordinator/node_reads.h"
 #include "coordinator/read_batch.h"
 #include "coordinator/router.h"
@@ -37,6 +38,8 @@
 #include "repair/readiness.h"
 #include "repair/reaper.h"
 #include "repair/recovery.h"
+#include "replica/cache_scan.h"
+#include "replica/cache_usage.h"
 #include "replica/catch_ups.h"
 #include "replica/collection_steps.h"
 #include "replica/label.h"
@@ -54,6 +57,7 @@
 #include "transactions/transactions.h"
 #include "upgrade/conversion.h"
 #include "wire/catch_up_message.h"
+#include "wire/eviction_message.h"
 #include "wire/fence_message.h"
 #include "wire/missed_message.h"
 #include "wire/publish_message.h"
@@ -95,6 +99,8 @@ static void shard_beat(struct shard *shard) {
     redos_tick(shard);
     fence_beat(shard, oldest_label(shard));
     reaper_beat(shard);
+    cache_scan_continue(shard);
+    eviction_tick(shard);
     conversions_beat(shard);
     delegation_tick(shard);
     coordinator_tick(shard);
@@ -118,74 +124,80 @@ static void shard_beat(struct shard *shard) {
     timers_schedule(&shard->timers, &shard->heartbeat.timer, instant_after_ms(shard_now(shard), HEARTBEAT_MS));
 }
 
+static void on_alarm(struct shard *shard, struct alarm *alarm) {
+    switch (alarm->kind) {
+    case ALARM_HEARTBEAT:
+        shard_beat(shard);
+        break;
+    case ALARM_REDIAL:
+        lane_dial(shard, CONTAINER_OF(alarm, struct lane, redial));
+        break;
+    case ALARM_RELAY:
+        router_on_alarm(shard, alarm);
+        break;
+    case ALARM_REQUEST_DEADLINE:
+    case ALARM_REQUEST_HEDGE:
+    case ALARM_DEFERRED_REQUESTS:
+    case ALARM_READ_BATCH:
+        coordinator_on_alarm(shard, alarm);
+        break;
+    case ALARM_EVERYONE:
+        everyone_on_deadline(shard);
+        break;
+    case ALARM_FILLING:
+        filling_on_rest(shard, alarm);
+        break;
+    case ALARM_FILLING_SERVED:
+        filling_serve(shard);
+        break;
+    case ALARM_FAREWELL:
+        farewell_on_rest(shard);
+        break;
+    case ALARM_REAPER:
+        reaper_on_rest(shard);
+        break;
+    case ALARM_EVICTION:
+        eviction_on_alarm(shard);
+        break;
+    case ALARM_LISTING:
+        listing_on_late(shard, alarm);
+        break;
+    case ALARM_WAIT:
+        waits_on_alarm(shard, alarm);
+        break;
+    case ALARM_HELD_REPLIES:
+        held_replies_on_alarm(shard, alarm);
+        break;
+    case ALARM_TRANSACTION:
+    case ALARM_LOCK_LEASES:
+        transactions_on_alarm(shard, alarm);
+        break;
+    case ALARM_REDO:
+        redos_tick(shard);
+        break;
+    case ALARM_CONVERSION:
+        conversions_on_alarm(shard);
+        break;
+    case ALARM_CATCH_UP:
+        catch_ups_on_alarm(shard, alarm);
+        break;
+    case ALARM_COLLECTION_STEP:
+        collection_steps_on_alarm(shard);
+        break;
+    case ALARM_LONG_TASK:
+        long_tasks_on_alarm(shard);
+        break;
+    case ALARM_LATER:
+        lanes_on_later(shard);
+        break;
+    }
+}
+
 void shard_tick(struct shard *shard, struct moment moment) {
     struct timer *timer;
     shard_step_begin(shard, moment);
     while ((timer = timers_expire(&shard->timers, moment.now)) != NULL) {
-        struct alarm *alarm = CONTAINER_OF(timer, struct alarm, timer);
-        switch (alarm->kind) {
-        case ALARM_HEARTBEAT:
-            shard_beat(shard);
-            break;
-        case ALARM_REDIAL:
-            lane_dial(shard, CONTAINER_OF(alarm, struct lane, redial));
-            break;
-        case ALARM_RELAY:
-            router_on_alarm(shard, alarm);
-            break;
-        case ALARM_REQUEST_DEADLINE:
-        case ALARM_REQUEST_HEDGE:
-        case ALARM_DEFERRED_REQUESTS:
-        case ALARM_READ_BATCH:
-            coordinator_on_alarm(shard, alarm);
-            break;
-        case ALARM_EVERYONE:
-            everyone_on_deadline(shard);
-            break;
-        case ALARM_FILLING:
-            filling_on_rest(shard, alarm);
-            break;
-        case ALARM_FILLING_SERVED:
-            filling_serve(shard);
-            break;
-        case ALARM_FAREWELL:
-            farewell_on_rest(shard);
-            break;
-        case ALARM_REAPER:
-            reaper_on_rest(shard);
-            break;
-        case ALARM_LISTING:
-            listing_on_late(shard, alarm);
-            break;
-        case ALARM_WAIT:
-            waits_on_alarm(shard, alarm);
-            break;
-        case ALARM_HELD_REPLIES:
-            held_replies_on_alarm(shard, alarm);
-            break;
-        case ALARM_TRANSACTION:
-        case ALARM_LOCK_LEASES:
-            transactions_on_alarm(shard, alarm);
-            break;
-        case ALARM_REDO:
-            redos_tick(shard);
-            break;
-        case ALARM_CONVERSION:
-            conversions_on_alarm(shard);
-            break;
-        case ALARM_CATCH_UP:
-            catch_ups_on_alarm(shard, alarm);
-            break;
-        case ALARM_COLLECTION_STEP:
-            collection_steps_on_alarm(shard);
-            break;
-        case ALARM_LONG_TASK:
-            long_tasks_on_alarm(shard);
-            break;
-        case ALARM_LATER:
-            lanes_on_later(shard);
-            break;
-        }
+        on_alarm(shard, CONTAINER_OF(timer, struct alarm, timer));
     }
 }
 
@@ -327,6 +339,22 @@ static void receive_of_members(struct shard *shard, const struct source *source,
     }
 }
 
+static void receive_of_keys(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
+    switch (kind) {
+    case MESSAGE_EVICTED:
+        eviction_on_notice(shard, body);
+        break;
+    case MESSAGE_USED:
+        cache_usage_on_message(shard, body);
+        break;
+    case MESSAGE_MISSED: /* only the sorted indexes of release 0.2.0 need it */
+        break;
+    default:
+        receive_of_members(shard, source, kind, body);
+        break;
+    }
+}
+
 /* A request's, or that of a hint, or of a former owner's record, which was brought home. */
 static void take_put_answer(struct shard *shard, const struct source *source, struct view body) {
     struct message_put_answer answer;
@@ -403,10 +431,8 @@ void shard_receive(struct shard *shard, const struct source *source, uint8_t kin
     case MESSAGE_REPLY:
         everyone_receive(shard, source, kind, body);
         break;
-    case MESSAGE_MISSED: /* only the sorted indexes of release 0.2.0 need it */
-        break;
     default:
-        receive_of_members(shard, source, kind, body);
+        receive_of_keys(shard, source, kind, body);
         break;
     }
 }
@@ -473,6 +499,12 @@ static void run_parked(struct shard *shard, const struct parked *parked) {
     case PARKED_NODE_READ:
         node_reads_resume(shard, body);
         break;
+    case PARKED_VICTIM:
+        eviction_on_loaded(shard, blob_view(&parked->key));
+        break;
+    case PARKED_EVICTION_NOTICE:
+        eviction_on_notice(shard, body);
+        break;
     case PARKED_PROOF:
         reaper_receive(shard, &parked->source, parked->message, body);
         break;
@@ -531,6 +563,9 @@ void shard_storage_scanned(struct shard *shard, uint64_t token, enum storage_sta
         break;
     case SCAN_NODE_SWEEP:
         node_sweep_on_scanned(shard, status, records, count, is_end, next_hash);
+        break;
+    case SCAN_CACHE_INDEX:
+        cache_scan_on_scanned(shard, status, records, count, is_end, next_hash);
         break;
     case SCAN_REDO:
         redo_log_on_scanned(shard, status, records, count, is_end, next_hash);

@@ -35,6 +35,7 @@ void figures_tell(const struct front *front, struct buffer *text) {
         front->port.count_keys(front->port.self, &keys);
     }
     keys.expired -= front->expired_before;
+    keys.evicted -= front->evicted_before;
     /* From one thread of a process to another: as it lies in memory. */
     buffer_append(text, &front->statistics, sizeof(front->statistics));
     buffer_append(text, numbers, sizeof(numbers));
@@ -53,6 +54,7 @@ void figures_forget(struct front *front) {
         front->port.count_keys(front->port.self, &keys);
     }
     front->expired_before = keys.expired;
+    front->evicted_before = keys.evicted;
     front->statistics = (struct front_statistics){.connections_now = front->statistics.connections_now};
 }
 
@@ -196,7 +198,7 @@ void figures_list_stats(const struct figures *figures, const struct figure_list 
     figure_count(list, VIEW("acl_access_denied_channel"), statistics->denied_channels);
     figure_count(list, VIEW("gramme_transactions_unisolated"), statistics->unisolated_reads);
     figure_count(list, VIEW("expired_keys"), figures->keys.expired);
-    figure_count(list, VIEW("evicted_keys"), 0);
+    figure_count(list, VIEW("evicted_keys"), figures->keys.evicted);
     figure_level(list, VIEW("pubsub_channels"), figures->channels[CHANNEL_PLAIN]);
     figure_level(list, VIEW("pubsub_patterns"), figures->channels[CHANNEL_PATTERN]);
     figure_level(list, VIEW("pubsubshard_channels"), figures->channels[CHANNEL_SHARDED]);

@@ -28,6 +28,8 @@ struct key_counts {
     uint64_t expiring[DATABASE_COUNT]; /* of those, the ones with a time to live */
     uint64_t left_ms[DATABASE_COUNT];  /* of these times, together */
     uint64_t expired;                  /* since the node began */
+    uint64_t evicted;                  /* since the node began */
+    uint64_t budgeted_bytes;           /* that count against the default keyspace's maxmemory */
 };
 
 /* Things that the front asks of the shard around it. */
@@ -71,6 +73,8 @@ struct front_port {
     uint8_t (*least_write_quorum)(void *self);
     /* GRAMME.KEYSPACES: appends the whole reply. */
     void (*keyspaces)(void *self, int protocol, struct buffer *reply);
+    /* CONFIG GET and SET of maxmemory and its policy. NULL in a front without a shard. */
+    const struct keyspace *(*default_keyspace)(void *self);
     /* GRAMME.BACKUP: as submit(), but that it may take as long as it takes; what was written is the result's detail. */
     void (*backup)(void *self, struct view path, uint64_t token);
     /* A question about a password (users/password.h), which takes its time; the answer is the result's object. BUSY:

@@ -597,7 +597,9 @@ static struct view outcome_text(enum outcome outcome, struct view detail) {
     case OUTCOME_NOQUORUM:
         return VIEW("NOQUORUM too few of the key's replicas answered in time");
     case OUTCOME_BUSY:
-        return VIEW("BUSY the node is overloaded or at its memory-limit; nothing was done. Retry shortly");
+        return view_starts_with(detail, VIEW("BUSY "))
+                   ? detail
+                   : VIEW("BUSY the node is overloaded or at its memory-limit; nothing was done. Retry shortly");
     case OUTCOME_REFUSED:
         return detail.size > 0 ? detail : VIEW("ERR the request was refused without a reason");
     case OUTCOME_DONE:

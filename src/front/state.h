@@ -241,6 +241,7 @@ struct front {
     struct front_port port;
     struct front_statistics statistics;
     uint64_t expired_before; /* CONFIG RESETSTAT: keys; those since are told */
+    uint64_t evicted_before;
     struct command_index commands;
     struct list sessions; /* in the order in which they were opened */
     struct pool session_pool;

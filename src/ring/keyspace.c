@@ -7,6 +7,9 @@
 
 const char *const conflict_names[] = {"siblings", "lww", NULL};
 const char *const durability_names[] = {"sync", "interval", "none", NULL};
+const char *const policy_names[] = {"noeviction",      "allkeys-lru",  "allkeys-lfu",
+                                    "allkeys-random",  "volatile-lru", "volatile-lfu",
+                                    "volatile-random", "volatile-ttl", NULL};
 
 struct view keyspace_prefix(const struct keyspace *keyspace) {
     return view_of(keyspace->prefix, keyspace->prefix_bytes);
@@ -89,8 +92,29 @@ static bool read_keyspace(struct reader *reader, struct keyspace *ret_keyspace) 
     return true;
 }
 
+/* These follow everything else, and only if they are used, so that older releases can read all other tables. */
+static void write_budget(struct buffer *buffer, const struct keyspace *keyspace) {
+    write_u8(buffer, (uint8_t)keyspace->policy);
+    write_varint(buffer, keyspace->max_bytes);
+}
+
+static void read_budget(struct reader *reader, struct keyspace *keyspace) {
+    keyspace->policy = (enum eviction_policy)read_u8(reader);
+    keyspace->max_bytes = read_varint(reader);
+}
+
+bool keyspace_table_limits_memory(const struct keyspace_table *table) {
+    for (size_t i = 0; i < table->count; i++) {
+        if (keyspace_limits_memory(&table->keyspaces[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_legal(const struct keyspace *keyspace) {
-    return keyspace->read_quorum >= 1 && keyspace->read_quorum <= LIMIT_REPLICAS && keyspace->write_quorum >= 1 &&
+    return keyspace->policy <= EVICT_VOLATILE_TTL && keyspace->read_quorum >= 1 &&
+           keyspace->read_quorum <= LIMIT_REPLICAS && keyspace->write_quorum >= 1 &&
            keyspace->write_quorum <= LIMIT_REPLICAS && keyspace->primary_read_quorum <= keyspace->read_quorum &&
            keyspace->primary_write_quorum <= keyspace->write_quorum &&
            (keyspace->conflict == CONFLICT_SIBLINGS || keyspace->conflict == CONFLICT_LWW) &&
@@ -103,6 +127,9 @@ void keyspace_table_encode(struct buffer *buffer, const struct keyspace_table *t
     write_varint(buffer, table->count);
     for (size_t i = 0; i < table->count; i++) {
         write_keyspace(buffer, &table->keyspaces[i]);
+    }
+    for (size_t i = 0; i < table->count && keyspace_table_limits_memory(table); i++) {
+        write_budget(buffer, &table->keyspaces[i]);
     }
 }
 
@@ -118,7 +145,12 @@ bool keyspace_table_decode(struct view bytes, struct keyspace_table *ret_table) 
             return false;
         }
     }
-    if (!reader_finished(&reader) || count == 0) {
+    bool has_budgets = reader_left(&reader) > 0;
+    for (size_t i = 0; has_budgets && i < table.count; i++) {
+        read_budget(&reader, &table.keyspaces[i]);
+        reader.failed = reader.failed || !is_legal(&table.keyspaces[i]);
+    }
+    if (!reader_finished(&reader) || count == 0 || has_budgets != keyspace_table_limits_memory(&table)) {
         return false;
     }
     *ret_table = table;
@@ -127,15 +159,36 @@ bool keyspace_table_decode(struct view bytes, struct keyspace_table *ret_table) 
 
 /* ---- changes ---- */
 
+struct keyspace_change keyspace_change_none(void) {
+    return (struct keyspace_change){.keyspace = {.read_quorum = KEYSPACE_UNCHANGED,
+                                                 .write_quorum = KEYSPACE_UNCHANGED,
+                                                 .primary_read_quorum = KEYSPACE_UNCHANGED,
+                                                 .primary_write_quorum = KEYSPACE_UNCHANGED,
+                                                 .conflict = (enum conflict_rule)KEYSPACE_UNCHANGED,
+                                                 .durability = (enum durability)KEYSPACE_UNCHANGED,
+                                                 .policy = (enum eviction_policy)KEYSPACE_UNCHANGED,
+                                                 .max_bytes = KEYSPACE_BYTES_UNCHANGED}};
+}
+
 void keyspace_change_encode(struct buffer *buffer, const struct keyspace_change *change) {
     write_u8(buffer, change->removes ? 1 : 0);
     write_keyspace(buffer, &change->keyspace);
+    if (!change->removes && ((uint8_t)change->keyspace.policy != KEYSPACE_UNCHANGED ||
+                             change->keyspace.max_bytes != KEYSPACE_BYTES_UNCHANGED)) {
+        write_budget(buffer, &change->keyspace);
+    }
 }
 
 bool keyspace_change_decode(struct view bytes, struct keyspace_change *ret_change) {
     struct reader reader = reader_of(bytes);
     struct keyspace_change change = {.removes = read_u8(&reader) == 1};
-    if (!read_keyspace(&reader, &change.keyspace) || !reader_finished(&reader)) {
+    bool is_read = read_keyspace(&reader, &change.keyspace);
+    change.keyspace.policy = (enum eviction_policy)KEYSPACE_UNCHANGED;
+    change.keyspace.max_bytes = KEYSPACE_BYTES_UNCHANGED;
+    if (reader_left(&reader) > 0) {
+        read_budget(&reader, &change.keyspace);
+    }
+    if (!is_read || !reader_finished(&reader)) {
         return false;
     }
     *ret_change = change;
@@ -166,6 +219,8 @@ static const char *set(struct keyspace_table *table, const struct keyspace *said
         *keyspace = table->keyspaces[0];
         memcpy(keyspace->prefix, said->prefix, sizeof(keyspace->prefix));
         keyspace->prefix_bytes = said->prefix_bytes;
+        keyspace->policy = EVICT_NOTHING;
+        keyspace->max_bytes = 0;
     }
     take_number(&keyspace->read_quorum, said->read_quorum);
     take_number(&keyspace->write_quorum, said->write_quorum);
@@ -173,6 +228,8 @@ static const char *set(struct keyspace_table *table, const struct keyspace *said
     take_number(&keyspace->primary_write_quorum, said->primary_write_quorum);
     keyspace->conflict = (uint8_t)said->conflict == KEYSPACE_UNCHANGED ? keyspace->conflict : said->conflict;
     keyspace->durability = (uint8_t)said->durability == KEYSPACE_UNCHANGED ? keyspace->durability : said->durability;
+    keyspace->policy = (uint8_t)said->policy == KEYSPACE_UNCHANGED ? keyspace->policy : said->policy;
+    keyspace->max_bytes = said->max_bytes == KEYSPACE_BYTES_UNCHANGED ? keyspace->max_bytes : said->max_bytes;
     if (keyspace->read_quorum > replicas || keyspace->write_quorum > replicas) {
         return "ERR read-quorum and write-quorum cannot exceed the number of replicas";
     }
@@ -214,6 +271,9 @@ struct digest keyspace_table_digest(const struct keyspace_table *table) {
     write_varint(&text, table->count);
     for (size_t i = 0; i < table->count; i++) {
         write_keyspace(&text, sorted[i]);
+    }
+    for (size_t i = 0; i < table->count && keyspace_table_limits_memory(table); i++) {
+        write_budget(&text, sorted[i]);
     }
     struct digest digest = hash128(buffer_view(&text));
     buffer_release(&text);

@@ -16,9 +16,27 @@ enum durability {
 
 enum conflict_rule { CONFLICT_SIBLINGS, CONFLICT_LWW };
 
-/* The words that settings, commands and replies use, by enum value. Both lists end with NULL. */
+/* The values are stored and sent. */
+enum eviction_policy {
+    EVICT_NOTHING,
+    EVICT_ALLKEYS_LRU,
+    EVICT_ALLKEYS_LFU,
+    EVICT_ALLKEYS_RANDOM,
+    EVICT_VOLATILE_LRU,
+    EVICT_VOLATILE_LFU,
+    EVICT_VOLATILE_RANDOM,
+    EVICT_VOLATILE_TTL,
+};
+
+/* Whether the policy evicts only keys that have a TTL. */
+static inline bool policy_is_volatile(enum eviction_policy policy) {
+    return policy >= EVICT_VOLATILE_LRU;
+}
+
+/* The words that settings, commands and replies use, by enum value. All lists end with NULL. */
 extern const char *const conflict_names[];
 extern const char *const durability_names[];
+extern const char *const policy_names[];
 
 enum { KEYSPACE_PREFIX_SIZE = 128 };
 
@@ -31,7 +49,18 @@ struct keyspace {
     uint8_t primary_write_quorum; /* PW, likewise of the W; R and W themselves make strict quorums */
     enum conflict_rule conflict;
     enum durability durability;
+    enum eviction_policy policy;
+    uint64_t max_bytes; /* `maxmemory`: the budget of its keys on each node; 0: none */
 };
+
+static inline bool keyspace_is_cache(const struct keyspace *keyspace) {
+    return keyspace->policy != EVICT_NOTHING;
+}
+
+/* Whether it has a setting that releases before 0.3.0 do not know. */
+static inline bool keyspace_limits_memory(const struct keyspace *keyspace) {
+    return keyspace_is_cache(keyspace) || keyspace->max_bytes != 0;
+}
 
 struct keyspace_table {
     uint64_t version; /* 0: as configured; each change by command makes the next (members/keyspaces.h) */
@@ -43,6 +72,7 @@ struct keyspace_table {
 void keyspace_table_init(struct keyspace_table *table);
 /* False when the table is full, the prefix is too long or there already. */
 bool keyspace_table_add(struct keyspace_table *table, const struct keyspace *keyspace);
+bool keyspace_table_limits_memory(const struct keyspace_table *table);
 struct view keyspace_prefix(const struct keyspace *keyspace);
 /* `key` is a stored key, which may name a database or a page; `name` is a key as a client writes it. */
 const struct keyspace *keyspace_of_key(const struct keyspace_table *table, struct view key);
@@ -56,13 +86,17 @@ void keyspace_table_encode(struct buffer *buffer, const struct keyspace_table *t
 bool keyspace_table_decode(struct view bytes, struct keyspace_table *ret_table);
 
 enum { KEYSPACE_UNCHANGED = 0xff };
+#define KEYSPACE_BYTES_UNCHANGED UINT64_MAX
 
-/* What a command asks of one keyspace: what it doesn't say stays, or is as in the default one where it is new. */
+/* What a command asks of one keyspace: what it doesn't say stays, or is as in the default one where it is new. A
+ * new keyspace does not inherit `maxmemory` or its policy. */
 struct keyspace_change {
     bool removes;
     struct keyspace keyspace; /* numbers and choices: KEYSPACE_UNCHANGED where they aren't said */
 };
 
+/* A change of the default keyspace that changes nothing yet. */
+struct keyspace_change keyspace_change_none(void);
 void keyspace_change_encode(struct buffer *buffer, const struct keyspace_change *change);
 bool keyspace_change_decode(struct view bytes, struct keyspace_change *ret_change);
 /* NULL, or the whole error: then the table may be half changed. `replicas`: N, above which no quorum may be. */

@@ -51,22 +51,23 @@ static void describe_server(const struct node *node, struct buffer *text) {
     append_line(text, "uptime_in_days:%llu", (unsigned long long)(uptime_s / 86400));
 }
 
-static void list_memory(const struct node *node, const struct figure_list *list) {
+static void list_memory(const struct node *node, uint64_t maxmemory, const struct figure_list *list) {
     uint64_t resident = memory_resident_bytes();
     figure_level(list, VIEW("used_memory"), memory_allocated_bytes(resident));
     figure_level(list, VIEW("used_memory_rss"), resident);
     figure_level(list, VIEW("total_system_memory"), memory_of_machine());
-    figure_level(list, VIEW("maxmemory"), node->config->memory_limit_bytes);
+    figure_level(list, VIEW("maxmemory"), maxmemory);
     figure_level(list, VIEW("gramme_memory_is_short"), atomic_load(&node->memory_is_short) ? 1 : 0);
 }
 
-static void describe_memory(const struct node *node, struct buffer *text) {
+static void describe_memory(const struct node *node, const struct keyspace *keyspace, struct buffer *text) {
     struct figure_list lines = text_figures(text);
     uint64_t resident = memory_resident_bytes();
     uint64_t allocated = memory_allocated_bytes(resident);
-    list_memory(node, &lines);
+    list_memory(node, keyspace->max_bytes != 0 ? keyspace->max_bytes : node->config->memory_limit_bytes, &lines);
+    figure_level(&lines, VIEW("gramme_memory_limit"), node->config->memory_limit_bytes);
     append_line(text, "mem_fragmentation_ratio:%.2f", allocated > 0 ? (double)resident / (double)allocated : 0);
-    append_line(text, "maxmemory_policy:noeviction");
+    append_line(text, "maxmemory_policy:%s", policy_names[keyspace->policy]);
     append_line(text, "mem_allocator:%s", memory_is_jemalloc() ? "jemalloc" : "libc");
 }
 
@@ -178,7 +179,7 @@ static void list_clients(const struct node *node, const struct figure_list *list
 
 void information_list(const struct node *node, const struct figure_list *list) {
     list_clients(node, list);
-    list_memory(node, list);
+    list_memory(node, node->config->memory_limit_bytes, list);
     list_storage(node, list);
     list_health(node, list);
     if (node->certificates != NULL) {
@@ -186,14 +187,15 @@ void information_list(const struct node *node, const struct figure_list *list) {
     }
 }
 
-void information_describe(const struct node *node, struct view section, struct buffer *text) {
+void information_describe(const struct node *node, const struct keyspace *default_keyspace, struct view section,
+                          struct buffer *text) {
     struct figure_list lines = text_figures(text);
     if (view_equal_ignoring_case(section, VIEW("server"))) {
         describe_server(node, text);
     } else if (view_equal_ignoring_case(section, VIEW("clients"))) {
         list_clients(node, &lines);
     } else if (view_equal_ignoring_case(section, VIEW("memory"))) {
-        describe_memory(node, text);
+        describe_memory(node, default_keyspace, text);
     } else if (view_equal_ignoring_case(section, VIEW("persistence"))) {
         describe_storage(node, text);
     } else if (view_equal_ignoring_case(section, VIEW("cpu"))) {

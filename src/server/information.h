@@ -6,7 +6,8 @@
 #include "server/loop.h"
 
 /* Appends "name:value\r\n" lines of the section. On any loop's thread. */
-void information_describe(const struct node *node, struct view section, struct buffer *text);
+void information_describe(const struct node *node, const struct keyspace *default_keyspace, struct view section,
+                          struct buffer *text);
 
 /* The numbers among them. From any thread, while there are loops. */
 void information_list(const struct node *node, const struct figure_list *list);

@@ -121,7 +121,7 @@ static const char *driver_renew(void *self) {
 
 static void driver_information(void *self, struct view section, struct buffer *text) {
     const struct loop *loop = self;
-    information_describe(loop->node, section, text);
+    information_describe(loop->node, &shard_keyspaces(loop->shard)->keyspaces[0], section, text);
 }
 
 static const char *driver_backup(void *self, struct view path, uint64_t token) {

@@ -382,6 +382,7 @@ static bool make_loops(struct stage *stage) {
         .lineage = stage->birth.lineage,
         .is_rolled_back = stage->birth.is_rolled_back,
         .witnessed = buffer_view(&stage->birth.witnessed),
+        .horizon = stage->birth.horizon,
         .fence_floor = stage->birth.fence_floor,
         .flush_floor = stage->birth.flush_floor,
         .was_clean = stage->birth.was_clean || stage->birth.is_new,

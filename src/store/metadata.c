@@ -59,6 +59,10 @@ void metadata_witness_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_i
     shard_key_write(to, "peers", shard_index);
 }
 
+void metadata_horizon_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index) {
+    shard_key_write(to, "evict", shard_index);
+}
+
 void metadata_cause_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index) {
     shard_key_write(to, "cause", shard_index);
 }
@@ -143,6 +147,7 @@ static void survey_number(struct survey *survey, struct view key, struct view re
     struct store_birth *birth = &survey->birth;
     uint64_t *kept = view_starts_with(key, VIEW("fence"))   ? &birth->fence_floor
                      : view_starts_with(key, VIEW("clock")) ? &birth->clock_floor.value
+                     : view_starts_with(key, VIEW("evict")) ? &birth->horizon.value
                                                             : NULL;
     if (kept == NULL) {
         return;

@@ -184,7 +184,7 @@ static struct object_entry *entry_to_change(struct store *store, const struct re
 }
 
 /* A hint has a format byte, a count and that many node ids in front of its record (replica/hint_record.h). */
-static bool has_collection_part(enum storage_family family, struct view bytes) {
+static bool needs_format_2(enum storage_family family, struct view bytes) {
     struct reader reader = reader_of(bytes);
     struct record record;
     if (family == STORAGE_HINTS) {
@@ -192,13 +192,13 @@ static bool has_collection_part(enum storage_family family, struct view bytes) {
         (void)read_bytes(&reader, read_u8(&reader) * sizeof(struct node_id));
     }
     return record_decode(read_bytes(&reader, reader_left(&reader)), &record) &&
-           object_bytes_have_collection(record.object_bytes);
+           (object_bytes_have_collection(record.object_bytes) || object_bytes_have_lifetime(record.object_bytes));
 }
 
 static enum storage_status write_record(void *self, enum storage_family of, struct partition partition, struct view key,
                                         struct view record, enum durability durability, uint64_t token) {
     struct store *store = self;
-    if (store->needs_mark && storage_holds_keys(partition) && has_collection_part(of, record)) {
+    if (store->needs_mark && storage_holds_keys(partition) && needs_format_2(of, record)) {
         if (!store->port->operations->mark_trees(store->port)) {
             return STORAGE_ERROR;
         }
@@ -368,6 +368,16 @@ static enum storage_status remember_witness(void *self, struct view list) {
     metadata_witness_key(key, store->options.shard_index);
     put_record(store, key, list);
     return group_commit_ask(&store->group, DURABILITY_INTERVAL, 0);
+}
+
+static void remember_horizon(void *self, struct hybrid_time horizon) {
+    struct store *store = self;
+    const uint64_t number = htole64(horizon.value);
+    uint8_t key[METADATA_SHARD_KEY_BYTES];
+    if (!store->group.failed) {
+        metadata_horizon_key(key, store->options.shard_index);
+        put_record(store, key, view_of(&number, sizeof(number)));
+    }
 }
 
 /* One batch, so both or none. */
@@ -571,6 +581,7 @@ struct storage store_storage(struct store *store) {
         .condemn = condemn,
         .remember_witness = remember_witness,
         .remember_clock = remember_clock,
+        .remember_horizon = store->port->synchronous ? NULL : remember_horizon,
     };
     if (store->port->synchronous) {
         storage.read = read_direct;

@@ -25,6 +25,10 @@ static inline struct wall_time hybrid_time_wall(struct hybrid_time time) {
     return (struct wall_time){time.value >> 16};
 }
 
+static inline struct hybrid_time hybrid_time_max(struct hybrid_time a, struct hybrid_time b) {
+    return a.value > b.value ? a : b;
+}
+
 /* Begins at or above `floor`, the bound that the run before persisted (0 at birth). */
 void clock_init(struct hybrid_clock *clock, struct hybrid_time floor);
 /* A peer's time; merged unless it is more than CLOCK_SKEW_LIMIT_MS ahead of the civil time (then it is ignored here: a

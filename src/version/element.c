@@ -476,6 +476,7 @@ struct object elements_write(const struct object *object, const struct stamp *st
     write->is_apart = !changes_others && is_apart(&rewriting);
     if (write->is_apart) {
         *ret_alone = write_alone(&rewriting);
+        ret_alone->lifetime = object->lifetime;
     }
     return (struct object){
         .context = context_join(&context, &events, arena),
@@ -485,5 +486,6 @@ struct object elements_write(const struct object *object, const struct stamp *st
         .is_split = object->is_split,
         .floor = object->floor,
         .collection = object->collection,
+        .lifetime = object->lifetime,
     };
 }

@@ -60,7 +60,11 @@ bool object_has_element_counters(const struct object *object) {
 }
 
 bool object_is_absent(const struct object *object) {
-    return context_is_empty(&object->context) && object->collection == NULL;
+    return context_is_empty(&object->context) && object->collection == NULL && !lifetime_is_set(object->lifetime);
+}
+
+bool object_is_placeholder(const struct object *object) {
+    return lifetime_is_set(object->lifetime) && context_is_empty(&object->context) && object->collection == NULL;
 }
 
 bool object_collection_value(const struct object *object, struct value *ret_value) {
@@ -92,6 +96,7 @@ bool object_equal(const struct object *a, const struct object *b) {
         return false;
     }
     if (a->mark != b->mark || a->is_split != b->is_split || a->floor.value != b->floor.value ||
+        a->lifetime.born.value != b->lifetime.born.value || a->lifetime.after.value != b->lifetime.after.value ||
         a->value_count != b->value_count || a->context.greatest.value != b->context.greatest.value ||
         !context_equal(&a->context, &b->context)) {
         return false;
@@ -219,6 +224,33 @@ static struct object without(const struct object *object, bool (*goes)(const str
     return left;
 }
 
+static bool is_evicted_for(const struct object *copy, const struct object *pinned, const struct value *value) {
+    return !lifetime_is_pinned(copy->lifetime) && copy->context.greatest.value <= pinned->lifetime.after.value &&
+           !context_contains(&pinned->context, value->dot);
+}
+
+/* A pinned object cannot be evicted when it meets an evicted copy, so it drops that copy's values instead. If they have
+ * become its siblings before it learned of the eviction, they are recognised by their TTL and their age. */
+static void drop_evicted_values(const struct object *a, const struct object *b, struct object *merged,
+                                struct arena *arena) {
+    const uint64_t after = merged->lifetime.after.value;
+    const struct value *latest = object_latest(merged);
+    struct value *kept = ARENA_ARRAY(arena, struct value, merged->value_count);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < merged->value_count; i++) {
+        const struct value *value = &merged->values[i];
+        bool is_old_sibling = value->type == VALUE_STRING && value->expiry.at.ms != 0 && value->time.value <= after &&
+                              latest->time.value > after;
+        if (is_old_sibling || is_evicted_for(a, b, value) || is_evicted_for(b, a, value)) {
+            merged->context = counter_reset(&merged->context, value, 1, arena);
+        } else {
+            kept[count++] = *value;
+        }
+    }
+    merged->values = kept;
+    merged->value_count = count;
+}
+
 struct object object_merge(const struct object *a, const struct object *b, enum conflict_rule rule,
                            struct arena *arena) {
     if (object_is_absent(a)) {
@@ -235,8 +267,13 @@ struct object object_merge(const struct object *a, const struct object *b, enum 
         .is_split = a->is_split || b->is_split,
         .floor = a->floor.value > b->floor.value ? a->floor : b->floor,
         .collection = a->collection,
+        .lifetime = {a->lifetime.born.value < b->lifetime.born.value ? a->lifetime.born : b->lifetime.born,
+                     hybrid_time_max(a->lifetime.after, b->lifetime.after)},
     };
     merge_values(a, b, &merged, arena);
+    if (merged.lifetime.after.value != 0 && lifetime_is_pinned(merged.lifetime)) {
+        drop_evicted_values(a, b, &merged, arena);
+    }
     if (merged.floor.value != 0 && object_has_elements_until(&merged, merged.floor)) {
         merged = without(&merged, is_element_until, merged.floor, arena);
     }
@@ -290,6 +327,7 @@ struct object object_put(const struct object *object, const struct context *past
         .is_split = object->is_split,
         .floor = object->floor,
         .collection = object->collection,
+        .lifetime = object->lifetime,
     };
     return object_ruled(written, rule, arena);
 }

@@ -72,6 +72,25 @@ struct collection_part {
     const struct part_changes *changes; /* in memory only: what is not stored yet, or NULL */
 };
 
+/* Lets a key of a cache be evicted without a tombstone (docs/internals/eviction.md). Other keys have zeros. A merge
+ * takes the earlier `born` and the later `after`. */
+struct lifetime {
+    struct hybrid_time born;  /* when the key was created; 0: it is *pinned*, and only a tombstone can remove it */
+    struct hybrid_time after; /* copies of the key that were born up to this time have been evicted */
+};
+
+static inline bool lifetime_is_set(struct lifetime lifetime) {
+    return (lifetime.born.value | lifetime.after.value) != 0;
+}
+
+static inline bool lifetime_is_pinned(struct lifetime lifetime) {
+    return lifetime.born.value == 0;
+}
+
+static inline bool lifetime_is_over(struct lifetime lifetime) {
+    return !lifetime_is_pinned(lifetime) && lifetime.born.value <= lifetime.after.value;
+}
+
 struct object {
     struct context context;     /* greatest: at least every value's time */
     const struct value *values; /* sorted by dot */
@@ -80,6 +99,7 @@ struct object {
     bool is_split;            /* release 0.2.0 has written this collection's elements to pages below it (ring/page.h) */
     struct hybrid_time floor; /* release 0.2.0 has deleted all elements up to this time, seen or not; 0: none */
     const struct collection_part *collection; /* or NULL */
+    struct lifetime lifetime;
 };
 
 static inline struct object object_empty(void) {
@@ -130,6 +150,8 @@ bool object_has_element_counters(const struct object *object);
 /* Never written: no event at all. A deleted key has a context, and mostly a tombstone: no value at all is what removals
  * of the last two elements come to, each made where the other was not known. */
 bool object_is_absent(const struct object *object);
+/* It has a lifetime and nothing else, and stands for a missing key of a cache. */
+bool object_is_placeholder(const struct object *object);
 /* It has a value that is not a tombstone, be it expired: what DBSIZE counts. */
 bool object_is_key(const struct object *object);
 /* The same, and when the last of its values expires; 0: never. */

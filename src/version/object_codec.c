@@ -4,7 +4,8 @@
 #include "base/limits.h"
 #include "version/element.h"
 
-/* object  = u8 format, varint mark, context, varint values, [u64 floor], value*
+/* object  = u8 format, varint mark, context, [lifetime], varint values, [u64 floor], value*
+ * lifetime = varint (greatest - born), varint (greatest - after)    if the format has HAS_LIFETIME; both wrap around
  * context = u64 greatest, varint vector, varint detached, dot*, dot*, [varint resets, reset*]
  * dot     = u64 actor, varint n
  * reset   = varint place, varint behind, u64 sum
@@ -24,6 +25,7 @@
 enum {
     OBJECT_FORMAT = 1,
     OBJECT_WITH_COLLECTION_FORMAT = 2,
+    HAS_LIFETIME = 0x80, /* beside either format */
     RECORD_FORMAT = 1,
     RESETS_FOLLOW = 1 << 20, /* beside the count of the vector */
     RESET_BYTES_LEAST = 9,
@@ -246,11 +248,23 @@ static const struct collection_part *read_part(struct reader *reader, struct hyb
 }
 
 static bool is_object_format(uint8_t format) {
+    format &= (uint8_t)~HAS_LIFETIME;
     return format == OBJECT_FORMAT || format == OBJECT_WITH_COLLECTION_FORMAT;
 }
 
 bool object_bytes_have_collection(struct view bytes) {
-    return bytes.size > 0 && bytes.data[0] == OBJECT_WITH_COLLECTION_FORMAT;
+    return bytes.size > 0 && (bytes.data[0] & ~HAS_LIFETIME) == OBJECT_WITH_COLLECTION_FORMAT;
+}
+
+bool object_bytes_have_lifetime(struct view bytes) {
+    return bytes.size > 0 && (bytes.data[0] & HAS_LIFETIME) != 0;
+}
+
+static struct lifetime read_lifetime(struct reader *reader, struct hybrid_time greatest) {
+    struct lifetime lifetime = {.born = {greatest.value - read_varint(reader)}};
+    lifetime.after.value = greatest.value - read_varint(reader);
+    reader->failed |= !lifetime_is_set(lifetime) || lifetime.born.value > greatest.value;
+    return lifetime;
 }
 
 struct view object_bytes_shared(struct view bytes) {
@@ -263,14 +277,20 @@ struct view object_bytes_shared(struct view bytes) {
 }
 
 void object_encode(struct buffer *buffer, const struct object *object) {
-    size_t most = 1 + 2 * VARINT_BYTES_MOST + sizeof(object->floor) + context_encoded_most(&object->context);
+    size_t most = 1 + 4 * VARINT_BYTES_MOST + sizeof(object->floor) + context_encoded_most(&object->context);
     for (uint32_t i = 0; i < object->value_count; i++) {
         most += VALUE_BYTES_MOST + object->values[i].bytes.size;
     }
     (void)buffer_reserve(buffer, most);
-    write_u8(buffer, object->collection != NULL ? OBJECT_WITH_COLLECTION_FORMAT : OBJECT_FORMAT);
+    bool has_lifetime = lifetime_is_set(object->lifetime);
+    uint8_t format = object->collection != NULL ? OBJECT_WITH_COLLECTION_FORMAT : OBJECT_FORMAT;
+    write_u8(buffer, has_lifetime ? format | HAS_LIFETIME : format);
     write_varint(buffer, object->mark);
     context_encode(buffer, &object->context);
+    if (has_lifetime) {
+        write_varint(buffer, object->context.greatest.value - object->lifetime.born.value);
+        write_varint(buffer, object->context.greatest.value - object->lifetime.after.value);
+    }
     write_varint(buffer, object->value_count | (object->is_split ? OBJECT_IS_SPLIT : 0) |
                              (object->floor.value != 0 ? OBJECT_HAS_FLOOR : 0));
     if (object->floor.value != 0) {
@@ -319,8 +339,11 @@ struct view object_bytes_outline(struct view bytes, struct arena *arena) {
     struct context context;
     uint8_t format = read_u8(&head);
     (void)read_varint(&head);
-    if (format != OBJECT_FORMAT || !context_decode(&head, arena, &context)) {
+    if ((format & ~HAS_LIFETIME) != OBJECT_FORMAT || !context_decode(&head, arena, &context)) {
         return (struct view){0};
+    }
+    if ((format & HAS_LIFETIME) != 0) {
+        (void)read_lifetime(&head, context.greatest);
     }
     uint64_t count = read_count(&head, &(struct object){0});
     struct reader reader = head;
@@ -349,6 +372,9 @@ bool object_decode(struct view bytes, struct arena *arena, struct object *ret_ob
     if (!is_object_format(format) || !context_decode(&reader, arena, &object.context)) {
         return false;
     }
+    if ((format & HAS_LIFETIME) != 0) {
+        object.lifetime = read_lifetime(&reader, object.context.greatest);
+    }
     uint64_t count = read_count(&reader, &object);
     if (count > reader_left(&reader) / VALUE_BYTES_LEAST || object.floor.value > object.context.greatest.value) {
         return false;
@@ -363,7 +389,7 @@ bool object_decode(struct view bytes, struct arena *arena, struct object *ret_ob
         object.values = values;
         object.value_count = (uint32_t)count;
     }
-    if (format == OBJECT_WITH_COLLECTION_FORMAT) {
+    if (object_bytes_have_collection(bytes)) {
         object.collection = read_part(&reader, object.context.greatest, arena);
     }
     if (!reader_finished(&reader) || !object_counters_are_valid(&object)) {

@@ -3,6 +3,24 @@
 #include "base/limits.h"
 #include "wire/frame.h"
 
+enum { ROOT_BYTES = 19 };
+
+static void write_horizon(struct buffer *buffer, uint64_t horizon) {
+    if (horizon != 0) {
+        write_u64(buffer, horizon);
+    }
+}
+
+/* Only whole roots can follow a horizon, so the length shows whether there is one. */
+static uint64_t read_horizon(struct reader *reader) {
+    if (reader_left(reader) % ROOT_BYTES != sizeof(uint64_t)) {
+        return 0;
+    }
+    uint64_t horizon = read_u64(reader);
+    reader->failed = reader->failed || horizon == 0;
+    return horizon;
+}
+
 void message_encode_summary(struct buffer *buffer, enum exchange_message_kind kind,
                             const struct message_summary *message) {
     size_t begun = frame_begin(buffer, (uint8_t)kind);
@@ -12,6 +30,7 @@ void message_encode_summary(struct buffer *buffer, enum exchange_message_kind ki
     write_u32(buffer, message->turns);
     write_u32(buffer, message->your_losses);
     write_u32(buffer, message->your_turns);
+    write_horizon(buffer, message->horizon);
     frame_end(buffer, begun);
 }
 
@@ -23,6 +42,7 @@ bool message_decode_summary(struct view body, struct message_summary *ret_messag
     message.turns = read_u32(&reader);
     message.your_losses = read_u32(&reader);
     message.your_turns = read_u32(&reader);
+    message.horizon = read_horizon(&reader);
     if (!reader_finished(&reader)) {
         return false;
     }
@@ -35,6 +55,7 @@ size_t message_begin_roots(struct buffer *buffer, const struct message_roots *he
     write_digest(buffer, head->ring);
     write_u32(buffer, head->losses);
     write_u32(buffer, head->your_losses);
+    write_horizon(buffer, head->horizon);
     return begun;
 }
 
@@ -63,6 +84,7 @@ bool message_decode_roots(struct view body, struct message_roots *ret_message) {
     struct message_roots message = {.ring = read_digest(&reader)};
     message.losses = read_u32(&reader);
     message.your_losses = read_u32(&reader);
+    message.horizon = read_horizon(&reader);
     message.roots = reader;
     if (reader.failed) {
         return false;

@@ -60,6 +60,7 @@ enum {
     PROTOCOL_WITH_LONG_SCRIPTS = 10,   /* locks can be renewed (wire/transfer_message.h); SCRIPT KILL */
     PROTOCOL_WITH_TREES = 10,          /* objects with a collection part, and wire/catch_up_message.h */
     PROTOCOL_WITH_READ_BATCHES = 10,   /* wire/compare_message.h */
+    PROTOCOL_WITH_EVICTION = 10,       /* budgets of keyspaces, lifetimes of objects, wire/eviction_message.h */
     PROTOCOL_WITH_MOVE_WAITS = 10,     /* OPERATION_FOR_MOVE; a blocked client waits on past a key of another type */
 };
 
@@ -156,7 +157,7 @@ enum answer_status {
     ANSWER_STORED = 0,  /* PUT: as durable as the keyspace asks */
     ANSWER_OBJECT = 1,  /* READ: `object` */
     ANSWER_SAME = 2,    /* READ: the digest asked about is the digest here */
-    ANSWER_ABSENT = 3,  /* READ */
+    ANSWER_ABSENT = 3,  /* READ: `object` is empty, or the key's eviction horizon in eight bytes */
     ANSWER_REFUSED = 4, /* not an owner, a placement mark that is not ours, or from before a fence */
     ANSWER_FAILED = 5,  /* local failure: unreadable, the store stopped, or no room for another hint */
     ANSWER_OUTLINE = 6, /* READ: `object` without its values' bytes, which are many; ask again for the whole */

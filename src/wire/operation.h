@@ -140,6 +140,14 @@ struct result {
     struct view detail; /* of a slow one that was DONE or UNCHANGED: where its time went (coordinator/participants.h) */
 };
 
+/* Evicts a pinned key (coordinator/eviction.h). With EXPIRY_SOME, the key must have a TTL. No client's command has all
+ * of these flags. From PROTOCOL_WITH_EVICTION on. */
+enum { OPERATION_EVICTS = OPERATION_TOMBSTONE | OPERATION_IF_PRESENT | OPERATION_GIVES_WAY };
+
+static inline bool operation_evicts(const struct operation *operation) {
+    return (operation->flags & OPERATION_EVICTS) == OPERATION_EVICTS;
+}
+
 /* Whether it goes to the node that `target` names, and to no other. */
 static inline bool operation_has_target(const struct operation *operation) {
     return operation->kind == OPERATION_INSPECT || operation->kind == OPERATION_SETTLE ||

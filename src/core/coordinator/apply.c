@@ -207,6 +207,20 @@ static struct result evaluate_write(const struct object *object, const struct op
     return object_result(OUTCOME_DONE, object, env);
 }
 
+/* Unlike a DEL, this also removes a key that has expired. */
+static struct result evaluate_eviction(const struct object *object, const struct operation *operation,
+                                       const struct apply_env *env, struct effect *effect) {
+    struct key_life life = object_life(object);
+    if (!life.is_key || (has(operation, OPERATION_EXPIRY_SOME) && life.expires_at_ms == 0)) {
+        return (struct result){.outcome = OUTCOME_UNCHANGED};
+    }
+    effect->kind = EFFECT_VALUE;
+    effect->value = new_value(operation, NULL, (struct view){0});
+    effect->past = object_past(object, env->arena);
+    effect->replaces_all = true;
+    return (struct result){.outcome = OUTCOME_DONE};
+}
+
 /* ---- collections ---- */
 
 static struct result too_long(struct effect *effect) {
@@ -340,13 +354,16 @@ static struct result evaluate_restore(const struct object *object, const struct 
             return refused(PREDATES_FLUSH);
         }
     }
+    if (object_is_placeholder(restored) || lifetime_is_over(restored->lifetime)) {
+        return (struct result){.outcome = OUTCOME_DONE}; /* the key had been evicted */
+    }
     effect->kind = EFFECT_RESTORE;
     effect->past.greatest = restored->context.greatest;
     return (struct result){.outcome = OUTCOME_DONE};
 }
 
-struct result apply_evaluate(const struct object *object, const struct operation *operation,
-                             const struct apply_env *env, struct effect *ret_effect) {
+static struct result evaluate(const struct object *object, const struct operation *operation,
+                              const struct apply_env *env, struct effect *ret_effect) {
     *ret_effect = (struct effect){.kind = EFFECT_NONE};
     buffer_clear(env->reply);
     if (operation->kind == OPERATION_RESTORE) {
@@ -370,7 +387,22 @@ struct result apply_evaluate(const struct object *object, const struct operation
     if (operation->kind == OPERATION_READ) {
         return object_result(OUTCOME_DONE, object, env);
     }
+    if (operation_evicts(operation)) {
+        return evaluate_eviction(object, operation, env, ret_effect);
+    }
     return evaluate_write(object, operation, env, ret_effect);
+}
+
+/* A DEL or HDEL that finds its key evicted has nothing to remove, but a replica outside its read quorum may still have
+ * the key. So it writes the placeholder, which completes the eviction at W replicas. */
+struct result apply_evaluate(const struct object *object, const struct operation *operation,
+                             const struct apply_env *env, struct effect *ret_effect) {
+    struct result result = evaluate(object, operation, env, ret_effect);
+    if (object->lifetime.after.value != 0 && ret_effect->kind == EFFECT_NONE && !ret_effect->is_long &&
+        operation->kind != OPERATION_READ && result.outcome != OUTCOME_REFUSED && object_is_placeholder(object)) {
+        ret_effect->kind = effect_of_placeholder().kind;
+    }
+    return result;
 }
 
 /* ---- effects ---- */
@@ -415,6 +447,7 @@ static struct object with_restored(const struct draft *draft, const struct effec
         restored = object_without_tree_values(&restored, arena);
     }
     restored.mark = draft->stamp.mark;
+    restored.lifetime = draft->object.lifetime;
     return object_merge(&draft->object, &restored, draft->rule, arena);
 }
 

@@ -107,6 +107,11 @@ bool apply_effect(struct draft *draft, struct effect *effect, const struct apply
 /* Both steps, for a READ, PUT or EXPIRE in a script. The result and the draft borrow nothing from the operation. */
 struct result apply(struct draft *draft, const struct operation *operation, const struct apply_env *env);
 
+/* Writes a placeholder (version/object.h) as it is: there is no value whose expiry time could change. */
+static inline struct effect effect_of_placeholder(void) {
+    return (struct effect){.kind = EFFECT_EXPIRY};
+}
+
 static inline bool effect_has_elements(const struct effect *effect) {
     return effect->kind == EFFECT_ELEMENTS || effect->kind == EFFECT_COLLECTION;
 }

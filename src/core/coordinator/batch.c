@@ -4,16 +4,19 @@
 #include "coordinator/commit.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
+#include "coordinator/lifetimes.h"
 #include "coordinator/long_writes.h"
 #include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
 #include "coordinator/second_round.h"
 #include "coordinator/versioning.h"
+#include "coordinator/write_obstacle.h"
 #include "members/flush.h"
 #include "queues/item_leases.h"
 #include "wire/limit_errors.h"
 #include "types/stream_layout.h"
+#include "replica/cache_index.h"
 #include "replica/collections.h"
 
 enum {
@@ -215,6 +218,11 @@ static uint32_t count_arrivals(const struct copy *copy, const struct effect *eff
     return count;
 }
 
+static bool stores_value(const struct effect *effect) {
+    return effect->kind == EFFECT_VALUE ? effect->value.type != VALUE_TOMBSTONE
+                                        : effect->kind == EFFECT_INCREMENT || effect->kind == EFFECT_RESTORE;
+}
+
 /* Checks the limits on a single operation's effect, and assigns its version. */
 static enum step_outcome prepare_single(struct shard *shard, struct batch *batch, struct result *ret_result) {
     struct request *request = batch->leader;
@@ -222,8 +230,12 @@ static enum step_outcome prepare_single(struct shard *shard, struct batch *batch
     if (request->state == REQUEST_READING && !admit(shard, request)) {
         return STEP_LEFT;
     }
-    if (effect->grows && commit_growth_error(shard) != NULL) {
-        return refuse(commit_growth_error(shard), ret_result);
+    if (effect->grows && commit_growth_error(shard, request) != NULL) {
+        return refuse(commit_growth_error(shard, request), ret_result);
+    }
+    if (request->keyspace->max_bytes != 0 && request->write.round == 0 && stores_value(effect) &&
+        cache_index_is_full(shard, request->operation.key)) {
+        return refuse(BUDGET_FULL_DETAIL, ret_result);
     }
     if (!request_has(request, OPERATION_GIVES_WAY) && !effect_siblings_fit(effect, &batch->draft.object)) {
         return refuse("ERR too many siblings (the limit is 64, or 48 MiB); write with the context from GRAMME.GET",
@@ -390,12 +402,13 @@ static void run_series(struct shard *shard, struct batch *batch) {
     if (outcome == STEP_LEFT || awaits_nodes(shard, leader, batch->access)) {
         return;
     }
-    const char *error = outcome == STEP_APPLIED ? commit_size_error(shard, batch->copy, &batch->draft.object) : NULL;
+    const char *error =
+        outcome == STEP_APPLIED ? commit_size_error(shard, leader, batch->copy, &batch->draft.object) : NULL;
     if (outcome == STEP_REFUSED || error != NULL) {
         request_refuse(shard, leader, error != NULL ? view_of_string(error) : result.detail);
         return;
     }
-    if (commit_growth_error(shard) == NULL) {
+    if (commit_growth_error(shard, leader) == NULL) {
         apply_followers(shard, batch);
     }
     if (batch->draft.is_changed) {
@@ -413,6 +426,10 @@ static bool may_touch_part(const struct request *leader, const struct copy *copy
 }
 
 static void run(struct shard *shard, struct request *leader, struct copy *copy) {
+    if (!lifetimes_prepare_write(shard, leader, copy)) {
+        request_fail(shard, leader);
+        return;
+    }
     struct batch batch = {
         .leader = leader,
         .copy = copy,
@@ -437,7 +454,7 @@ static void run(struct shard *shard, struct request *leader, struct copy *copy) 
 }
 
 void batch_after_read(struct shard *shard, struct request *request, struct copy *copy) {
-    if (request->write.round == 0 && may_share(request) && commit_growth_error(shard) == NULL &&
+    if (request->write.round == 0 && may_share(request) && commit_growth_error(shard, request) == NULL &&
         next_follower(shard, request, NULL) != NULL) {
         request->write.mode = WRITE_SHARED;
     }
@@ -470,6 +487,8 @@ static void run_on_loaded(struct shard *shard, struct request *request, struct c
         read_begin(shard, request);
     } else if (is_second_round && request_lost_data(shard, request)) {
         request_fail(shard, request); /* a write that replaced the first round's value may be lost too */
+    } else if (is_second_round && !lifetimes_begin_second_round(shard, request, copy)) {
+        request_fail(shard, request);
     } else if (is_second_round && second_round_is_obsolete(shard, request, copy)) {
         blob_give(&shard->blobs, &request->write.siblings); /* they are the later write's concern now */
         commit_advance(shard, request);
@@ -516,7 +535,7 @@ void batch_begin(struct shard *shard, struct request *request) {
 /* ---- long writes ---- */
 
 static void commit_long(struct shard *shard, struct request *request, struct copy *copy, struct long_write *write) {
-    const char *error = write->effect.grows ? commit_growth_error(shard) : NULL;
+    const char *error = write->effect.grows ? commit_growth_error(shard, request) : NULL;
     if (write->result.outcome == OUTCOME_REFUSED || error != NULL) {
         request_refuse(shard, request, error != NULL ? view_of_string(error) : write->result.detail);
     } else if (!write->draft.is_changed) {
@@ -549,6 +568,7 @@ void batch_continue_long(struct shard *shard, struct request *request) {
         access->env.failed = write->failed;
         (void)awaits_nodes(shard, request, access);
     } else {
+        lifetimes_resume_long_write(shard, request, &copy, &write->draft);
         commit_long(shard, request, &copy, write);
     }
 }

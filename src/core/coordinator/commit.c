@@ -3,6 +3,7 @@
 #include "coordinator/batch.h"
 #include "coordinator/bundle.h"
 #include "coordinator/lifecycle.h"
+#include "coordinator/lifetimes.h"
 #include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
@@ -10,6 +11,7 @@
 #include "coordinator/versioning.h"
 #include "coordinator/write_obstacle.h"
 #include "links/progress.h"
+#include "replica/cache_index.h"
 #include "replica/hint_count.h"
 #include "replica/trees.h"
 #include "replica/unsynced_batches.h"
@@ -20,9 +22,12 @@ static struct view encode(struct shard *shard, const struct object *object) {
     return buffer_view(&shard->encoded);
 }
 
-const char *commit_growth_error(const struct shard *shard) {
+const char *commit_growth_error(const struct shard *shard, const struct request *request) {
     if (shard->load.disk_is_full) {
         return DISK_FULL_DETAIL;
+    }
+    if (cache_index_is_full(shard, request->operation.key)) {
+        return BUDGET_FULL_DETAIL;
     }
     return shard->load.memory_is_short ? MEMORY_SHORT_DETAIL : NULL;
 }
@@ -44,8 +49,9 @@ bool commit_grows(struct shard *shard, const struct object *before, const struct
     return encode(shard, after).size > bytes_before;
 }
 
-const char *commit_size_error(struct shard *shard, const struct copy *copy, const struct object *object) {
-    const char *error = commit_growth_error(shard);
+const char *commit_size_error(struct shard *shard, const struct request *request, const struct copy *copy,
+                              const struct object *object) {
+    const char *error = commit_growth_error(shard, request);
     return error != NULL && commit_grows(shard, &copy->object, object) ? error : NULL;
 }
 
@@ -95,6 +101,7 @@ static void trace_write(struct shard *shard, const struct request *request, cons
                                         .dot = write->dot,
                                         .object = &object,
                                         .elements = write->elements,
+                                        .is_eviction = operation_evicts(&request->operation),
                                         .is_hint = request_writes_hint(shard, request)});
 }
 
@@ -209,8 +216,24 @@ static bool needs_fallback(const struct participant *participant) {
     return participant_is_missing(participant) && !participant->is_replaced;
 }
 
+/* Hints cannot be evicted, so a cache makes them only if the write would fail without them. */
+static bool skips_hints(const struct request *request) {
+    const struct quorum *quorum = &request->quorum;
+    uint32_t present = 0;
+    if (!request->lifetime.is_unpinned || quorum->placements[PLACEMENT_OTHER].replica_count > 0) {
+        return false;
+    }
+    for (uint32_t i = 0; i < quorum->replica_count; i++) {
+        present += participant_is_missing(&quorum->participants[i]) ? 0 : 1;
+    }
+    return present >= quorum->placements[PLACEMENT_READ].write_quorum;
+}
+
 /* A fallback that fails at once is reached by this loop too, and is replaced in turn. */
 static void send_hints(struct shard *shard, struct request *request, struct view object) {
+    if (skips_hints(request)) {
+        return;
+    }
     for (uint32_t i = 0; i < request->quorum.count; i++) {
         struct participant *fallback =
             needs_fallback(&request->quorum.participants[i]) ? participants_add_fallback(shard, request, i) : NULL;
@@ -246,7 +269,7 @@ static void send_hints_from_store(struct shard *shard, struct request *request) 
         request_await_disk(shard, request, WAIT_DISK_FOR_HINTS);
     } else if (status == STORAGE_FOUND && copy_has_write(request, &copy)) {
         send_hints(shard, request, copy.record.object_bytes);
-    } else if (status == STORAGE_FOUND) {
+    } else if (status == STORAGE_FOUND && !request->lifetime.is_unpinned) {
         replica_lost(shard, request->partition);
         trees_doubt(shard, request->partition);
     }
@@ -286,6 +309,7 @@ static struct object *lone_sibling(struct shard *shard, const struct request *re
     const struct object nothing = object_empty();
     struct object *sibling = ARENA_ARRAY(&shard->scratch, struct object, 1);
     *sibling = object_put(&nothing, &effect->past, stamp, value, draft->rule, &shard->scratch);
+    sibling->lifetime = draft->object.lifetime;
     return sibling;
 }
 
@@ -409,6 +433,7 @@ void commit_draft(struct shard *shard, struct request *request, struct copy *cop
                   const struct effect *effect, const struct write_log *log) {
     ENSURE(draft->is_changed && request->wait == WAIT_NONE);
     versioning_commit(shard, request, copy, draft, effect);
+    lifetimes_finish_draft(shard, request, copy, draft, effect);
     const struct element_write *elements = copy_elements(shard, effect);
     if (request->write.mode == WRITE_OPTIMISTIC) {
         optimistic_propose(shard, request, copy, draft, elements);

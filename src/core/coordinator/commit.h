@@ -30,11 +30,12 @@ void write_log_add(struct shard *shard, struct write_log *log, struct dot dot, c
                    const struct effect *effect);
 
 /* Returns the error if this node has no room for keys to grow, or NULL. */
-const char *commit_growth_error(const struct shard *shard);
+const char *commit_growth_error(const struct shard *shard, const struct request *request);
 /* Whether a write needs more room. */
 bool commit_grows(struct shard *shard, const struct object *before, const struct object *after);
 /* Returns that error only if the object is larger than the copy. A write that frees space is never refused. */
-const char *commit_size_error(struct shard *shard, const struct copy *copy, const struct object *object);
+const char *commit_size_error(struct shard *shard, const struct request *request, const struct copy *copy,
+                              const struct object *object);
 
 /* Commits a draft that was made from the copy in this step, with the request's version. `effect` is the one that the
  * version was assigned to, or NULL for a series. The request must have passed participants_suffice_to_write(). */

@@ -8,7 +8,7 @@
 #include "base/pool.h"
 #include "shared/alarm.h"
 
-enum { UNLOCKED_WRITE_BUCKETS = 1024 };
+enum { CACHE_WRITE_BUCKETS = 4096, UNLOCKED_WRITE_BUCKETS = 1024 };
 
 /* See read_batch.h. */
 struct read_batches {
@@ -51,6 +51,7 @@ struct coordinator {
 
     /* Counts the requests that write without their key's lock, by partition. Most searches for one end here. */
     uint32_t unlocked_writes[UNLOCKED_WRITE_BUCKETS];
+    uint32_t cache_writes[CACHE_WRITE_BUCKETS]; /* those of them that write to a cache, by hash of key */
 };
 
 #endif

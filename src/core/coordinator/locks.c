@@ -8,6 +8,7 @@
 #include "coordinator/router_choice.h"
 #include "coordinator/versioning.h"
 #include "coordinator/write_obstacle.h"
+#include "replica/cache_index.h"
 #include "links/progress.h"
 #include "queues/item_leases.h"
 #include "ring/page.h"
@@ -90,6 +91,9 @@ static void lock(struct shard *shard, struct request *request, const struct copy
 static enum write_obstacle obstacle_of(const struct shard *shard, const struct request *request) {
     if (!participants_suffice_to_write(shard, request)) {
         return OBSTACLE_QUORUM;
+    }
+    if (cache_index_is_full(shard, request->operation.key)) {
+        return OBSTACLE_BUDGET;
     }
     return shard->load.disk_is_full ? OBSTACLE_DISK : shard->load.memory_is_short ? OBSTACLE_MEMORY : OBSTACLE_NONE;
 }

@@ -4,6 +4,7 @@
 #include "coordinator/batch.h"
 #include "coordinator/field_read.h"
 #include "coordinator/lifecycle.h"
+#include "coordinator/lifetimes.h"
 #include "coordinator/locks.h"
 #include "coordinator/participants.h"
 #include "links/progress.h"
@@ -218,6 +219,7 @@ static void use_merged_copy(struct shard *shard, struct request *request, struct
     } else if (request_has(request, OPERATION_MAY_SKIP_READ) && !participants_suffice_to_write(shard, request)) {
         request_finish_with(shard, request, OUTCOME_NOREPLICAS, ""); /* at once, as for a plain SET */
     } else if (request_has(request, OPERATION_HOLD)) {
+        lifetimes_prepare_lock(shard, request, copy);
         locks_grant(shard, request, copy);
     } else {
         batch_after_read(shard, request, copy);
@@ -236,8 +238,8 @@ static bool may_write_unread(const struct request *request) {
                (command->use == TYPE_ADDS || command->use == TYPE_SETS);
     }
     const uint32_t del = OPERATION_TOMBSTONE | OPERATION_IF_PRESENT;
-    const uint32_t needs_key = OPERATION_RETURN_OLD | OPERATION_EXPIRY_NONE | OPERATION_EXPIRY_SOME |
-                               OPERATION_EXPIRY_LATER | OPERATION_EXPIRY_EARLIER;
+    const uint32_t needs_key = OPERATION_GIVES_WAY | OPERATION_RETURN_OLD | OPERATION_EXPIRY_NONE |
+                               OPERATION_EXPIRY_SOME | OPERATION_EXPIRY_LATER | OPERATION_EXPIRY_EARLIER;
     return request->write.round == 0 && (request->operation.flags & (del | needs_key)) == del;
 }
 
@@ -303,6 +305,11 @@ static void refuse_unreadable(struct shard *shard, struct request *request) {
 static void end_phase(struct shard *shard, struct request *request) {
     struct copy copy;
     enum storage_status status = load_merged(shard, request, &copy);
+    if (status == STORAGE_FOUND && lifetimes_must_check(shard, request, copy.record.object_bytes)) {
+        request->read.has_merged = true;
+        status = lifetimes_check_copy(shard, request);
+        status = status == STORAGE_FOUND ? load_merged(shard, request, &copy) : status;
+    }
     if (status == STORAGE_PENDING) {
         request_await_disk(shard, request, WAIT_DISK);
         return;
@@ -504,7 +511,7 @@ static enum take_outcome merge_answer(struct shard *shard, struct request *reque
     }
     object.mark = is_hint ? answer->fence : LABEL_FIRST;
     bool is_empty = object.value_count == 0 && object.collection == NULL;
-    if (is_empty && object_is_absent(&own->object)) {
+    if (is_empty && object_is_absent(&own->object) && !lifetime_is_set(object.lifetime)) {
         return TAKEN_EMPTY;
     }
     request->read.has_merged = true;
@@ -569,6 +576,7 @@ static enum take_outcome take_answer(struct shard *shard, struct request *reques
     case ANSWER_OUTLINE:
         return take_object(shard, request, participant, answer);
     case ANSWER_ABSENT:
+        lifetimes_take_absence(request, answer->object);
         participant_mark_answered(shard, participant);
         participant->digest = hash128((struct view){0});
         if (answer->informed && quorum_is_replica(&request->quorum, participant)) {

@@ -8,6 +8,7 @@
 #include "coordinator/router_choice.h"
 #include "front/front.h"
 #include "links/progress.h"
+#include "replica/cache_usage.h"
 #include "replica/replica_answers.h"
 #include "ring/page.h"
 #include "wire/compare_message.h"
@@ -267,6 +268,7 @@ static bool load_own_copy(struct shard *shard, struct batched_read *read) {
         object_bytes_have_collection(object)) {
         return false;
     }
+    cache_usage_note(shard, blob_view(&read->key));
     read->object = blob_copy(&shard->blobs, object);
     read->digest = replica_digest(shard, object);
     read->losses = shard->replica->losses[read->partition.value];

@@ -1,6 +1,7 @@
 #include "coordinator/request.h"
 
 #include "links/progress.h"
+#include "replica/cache_usage.h"
 #include "replica/label.h"
 #include "replica/long_tasks.h"
 
@@ -59,6 +60,22 @@ bool request_may_meet_unlocked_write(const struct shard *shard, const struct req
     return *unlocked_writes_near(shard, request) > 0;
 }
 
+static uint32_t *cache_writes_near(const struct shard *shard, struct view key) {
+    return &shard->coordinator->cache_writes[hash64(key, 0) % CACHE_WRITE_BUCKETS];
+}
+
+bool request_is_setting(const struct shard *shard, struct view key) {
+    const struct list *active = &shard->coordinator->active;
+    const struct list_node *node = *cache_writes_near(shard, key) > 0 ? list_first(active) : NULL;
+    for (; node != NULL; node = list_next(active, node)) {
+        const struct request *request = CONTAINER_OF(node, struct request, active);
+        if (request->write.round > 0 && writes_unlocked(request) && view_equal(request->operation.key, key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct request *request_new(struct shard *shard, const struct operation *operation, const struct origin *origin,
                             struct partition partition) {
     struct coordinator *coordinator = shard->coordinator;
@@ -77,6 +94,12 @@ struct request *request_new(struct shard *shard, const struct operation *operati
     use_ring(request, shard->ring);
     if (writes_unlocked(request)) {
         ++*unlocked_writes_near(shard, request);
+    }
+    if (keyspace_is_cache(request->keyspace)) {
+        *cache_writes_near(shard, operation->key) += writes_unlocked(request) ? 1 : 0;
+        if (origin->kind != ORIGIN_NOBODY && !operation_evicts(operation)) {
+            cache_usage_note(shard, operation->key);
+        }
     }
     load_began(shard, request->bytes.size);
     map_insert(&coordinator->requests, &request->node, request->id);
@@ -99,6 +122,9 @@ void request_free(struct shard *shard, struct request *request) {
     timers_cancel(&shard->timers, &request->hedge.timer);
     if (writes_unlocked(request)) {
         --*unlocked_writes_near(shard, request);
+        if (keyspace_is_cache(request->keyspace)) {
+            --*cache_writes_near(shard, request->operation.key);
+        }
     }
     load_ended(shard, request->bytes.size);
     coordinator->large_bytes -= request->large_bytes;

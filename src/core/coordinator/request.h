@@ -129,6 +129,14 @@ struct request_lock {
     bool was_first_replica;    /* this node was the key's usual coordinator when it granted the lock */
 };
 
+/* What a request knows about the evictions of its key (lifetimes.h). */
+struct request_lifetime {
+    struct hybrid_time horizon; /* the greatest that another replica has reported */
+    bool must_pin;              /* a replica has reported that its copy is pinned */
+    bool is_unpinned;           /* the object of the latest round */
+    bool was_evicted;           /* this node has evicted the value of the first round */
+};
+
 /* What the request will answer if its write succeeds. */
 struct request_reply {
     enum outcome outcome; /* DONE or UNCHANGED */
@@ -164,6 +172,7 @@ struct request {
     struct request_read read;
     struct request_write write;
     struct request_lock lock;
+    struct request_lifetime lifetime;
     struct request_reply reply;
     struct quorum quorum; /* last, because it ends in an array that is not initialised */
 };
@@ -177,6 +186,8 @@ void request_free(struct shard *shard, struct request *request);
 struct request *request_find(const struct shard *shard, uint64_t id);
 /* False if no request is writing its key without the key's lock, as a plain SET does. */
 bool request_may_meet_unlocked_write(const struct shard *shard, const struct request *request);
+/* Whether such a write of a cache's key is in progress. */
+bool request_is_setting(const struct shard *shard, struct view key);
 /* Restarts the request's time, with these limits. `version_ms` 0: until the deadline. */
 void request_set_deadline(struct shard *shard, struct request *request, uint32_t deadline_ms, uint32_t version_ms);
 /* Makes the deadline's alarm ring soon, to see whether the request is still making progress. */

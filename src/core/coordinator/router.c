@@ -5,6 +5,7 @@
 #include "coordinator/old_formats.h"
 #include "coordinator/read_batch.h"
 #include "coordinator/router_choice.h"
+#include "coordinator/write_obstacle.h"
 #include "front/front.h"
 #include "links/lane.h"
 #include "links/progress.h"
@@ -741,7 +742,7 @@ static void route(struct shard *shard, const struct operation *operation, const 
         return;
     }
     if (!load_admits(shard, operation)) {
-        origin_answer_outcome(shard, origin, OUTCOME_BUSY, "");
+        origin_answer_outcome(shard, origin, OUTCOME_BUSY, shard->load.memory_is_short ? MEMORY_SHORT_DETAIL : "");
         return;
     }
     if (runs_here || (operation->flags & OPERATION_MAY_FALL_BACK) != 0) {

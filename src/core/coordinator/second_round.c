@@ -1,6 +1,7 @@
 #include "coordinator/second_round.h"
 
 #include "base/mutant.h"
+#include "coordinator/lifetimes.h"
 
 static struct context reported_siblings(struct shard *shard, const struct request *request) {
     struct context siblings;
@@ -34,6 +35,11 @@ void second_round_take_report(struct shard *shard, struct request *request, stru
             dot_set_union(reported_dots(shard, request), dot_set_read(&reader, &shard->scratch), &shard->scratch);
         request_keep(shard, &request->write.reported, dot_set_bytes(dots, &shard->scratch));
     }
+    if (reader_left(&reader) > 0) {
+        struct lifetime lifetime = {.born = {read_u64(&reader)}};
+        lifetime.after.value = read_u64(&reader);
+        lifetimes_take_report(request, lifetime, siblings.greatest);
+    }
 }
 
 struct context second_round_seen(struct shard *shard, const struct request *request, const struct object *object) {
@@ -55,7 +61,8 @@ struct context second_round_seen(struct shard *shard, const struct request *requ
  * the same actor proves that it was overwritten. */
 bool second_round_is_obsolete(const struct shard *shard, const struct request *request, const struct copy *copy) {
     const struct request_write *write = &request->write;
-    if (request->operation.kind != OPERATION_PUT || object_find(&copy->object, write->dot) != NULL) {
+    if (request->operation.kind != OPERATION_PUT || object_find(&copy->object, write->dot) != NULL ||
+        request->lifetime.was_evicted) {
         return false;
     }
     const struct local_actor *local = &copy->record.local;
@@ -78,6 +85,10 @@ static struct context context_without(const struct context *context, struct dot 
 void second_round_adjust(struct shard *shard, const struct request *request, const struct object *object,
                          struct effect *effect) {
     ENSURE(effect->kind == EFFECT_VALUE);
+    if (request->lifetime.was_evicted) {
+        *effect = effect_of_placeholder();
+        return;
+    }
     struct context siblings = reported_siblings(shard, request);
     struct context seen = second_round_seen(shard, request, object);
     struct context joined = context_join(&seen, &siblings, &shard->scratch);

@@ -14,13 +14,15 @@
 /* Whether the present round asks for siblings, and whether any were reported. */
 static inline enum sibling_check second_round_check(const struct request *request) {
     bool replaces_all = request->operation.kind == OPERATION_EXPIRE || request_has(request, OPERATION_PLAIN);
-    if (request->write.round != 1 || request->write.mode == WRITE_SHARED || !replaces_all) {
+    if (request->write.round != 1 || request->write.mode == WRITE_SHARED || !replaces_all ||
+        request->reply.outcome == OUTCOME_UNCHANGED) {
         return SIBLINGS_IGNORED;
     }
     return request->write.siblings.size > 0 ? SIBLINGS_REPORTED : SIBLINGS_NONE_REPORTED;
 }
 
-/* Takes the `kept` bytes of a replica's answer: a context, and then the dots of a collection part if it has one. */
+/* Takes the `kept` bytes of a replica's answer: a context, then the dots of a collection part if it has one, and then
+ * the key's lifetime if the coordinator does not know it. */
 void second_round_take_report(struct shard *shard, struct request *request, struct view kept);
 /* Adds to what the second round will replace. */
 void second_round_add_siblings(struct shard *shard, struct request *request, const struct context *siblings);

@@ -1,6 +1,7 @@
 #include "coordinator/versioning.h"
 
 #include "base/mutant.h"
+#include "coordinator/eviction.h"
 #include "coordinator/key_lock.h"
 #include "members/clock_bound.h"
 #include "members/flush.h"
@@ -134,6 +135,7 @@ static bool next_timestamp(struct shard *shard, const struct request *request, c
         return true;
     }
     uint64_t latest = later(object_greatest_time(&copy->object).value, past.value);
+    latest = later(latest, copy->object.lifetime.after.value);
     latest = later(latest, MUTANT(FLUSH_UNHELD) ? 0 : flushed);
     const struct hybrid_time above = {latest + 1};
     if (clock_stamp(&shard->clock, shard_wall(shard), above, ret_time)) {
@@ -151,7 +153,7 @@ bool versioning_assign(struct shard *shard, struct request *request, const struc
     bool increments = effect == NULL || effect_increments(effect);
     /* A transaction waits for a flush when it commits, not when it locks. */
     bool awaits_flush = increments && !request_has(request, OPERATION_HOLD) && flush_is_asked(shard);
-    if (awaits_flush || !label_is_learnt(shard) ||
+    if (awaits_flush || eviction_delays(shard, request) || !label_is_learnt(shard) ||
         !next_timestamp(shard, request, copy, past->greatest, &version->stamp.time)) {
         request_await_timestamp(shard, request);
         return false;

@@ -3,13 +3,19 @@
 #ifndef GRAMME_CORE_COORDINATOR_WRITE_OBSTACLE_H
 #define GRAMME_CORE_COORDINATOR_WRITE_OBSTACLE_H
 
-#define MEMORY_SHORT_DETAIL "BUSY the node is short of memory; nothing was done"
+#define MEMORY_SHORT_DETAIL                                                                                            \
+    "BUSY the node is full: it has reached its memory-limit; nothing was done. Delete keys, raise memory-limit, or "   \
+    "set maxmemory and maxmemory-policy"
+#define BUDGET_FULL_DETAIL                                                                                             \
+    "BUSY the node is full: this keyspace has reached maxmemory, and its maxmemory-policy allows no key to be "        \
+    "evicted; nothing was done. Delete keys, or change either setting"
 
 enum write_obstacle {
     OBSTACLE_NONE,
     OBSTACLE_MEMORY, /* this and the next stop only writes that make the key larger */
     OBSTACLE_DISK,
     OBSTACLE_QUORUM,
+    OBSTACLE_BUDGET, /* `maxmemory`; it stops only writes that make the key larger */
 };
 
 #endif

@@ -1,5 +1,6 @@
 #include "members/keyspaces.h"
 
+#include "links/lane.h"
 #include "shared/shard_state.h"
 #include "shared/token.h"
 #include "wire/resp_writer.h"
@@ -70,6 +71,7 @@ static void adopt(struct shard *shard, const struct keyspace_table *table) {
     shard->has_unsaved_keyspaces = true;
     shard_trace_peer(shard, TRACE_KEYSPACES, shard->self, NULL);
     keep(shard);
+    shard->up.keyspaces_changed(shard);
 }
 
 /* ---- words ---- */
@@ -111,6 +113,9 @@ void keyspaces_begin(struct shard *shard, const struct operation *operation, con
     const char *problem = keyspace_change_decode(operation->value, &change)
                               ? keyspace_table_change(&table, &change, ring_replica_count(shard->ring))
                               : "ERR the keyspace change is malformed, or this version does not support it";
+    if (problem == NULL && keyspace_table_limits_memory(&table) && !lanes_all_speak(shard, PROTOCOL_WITH_EVICTION)) {
+        problem = "ERR a member of the cluster runs a version without maxmemory: upgrade all nodes first";
+    }
     if (problem != NULL) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, problem);
         return;
@@ -134,7 +139,7 @@ static void describe_number(struct buffer *reply, struct view name, uint64_t num
 }
 
 static void describe(const struct keyspace *keyspace, int protocol, struct buffer *reply) {
-    resp_write_map(reply, 7, protocol);
+    resp_write_map(reply, keyspace_limits_memory(keyspace) ? 9 : 7, protocol);
     resp_write_bulk(reply, VIEW("prefix"));
     resp_write_bulk(reply, view_of(keyspace->prefix, keyspace->prefix_bytes));
     describe_number(reply, VIEW("read-quorum"), keyspace->read_quorum);
@@ -145,6 +150,11 @@ static void describe(const struct keyspace *keyspace, int protocol, struct buffe
     resp_write_bulk(reply, view_of_string(conflict_names[keyspace->conflict]));
     resp_write_bulk(reply, VIEW("durability"));
     resp_write_bulk(reply, view_of_string(durability_names[keyspace->durability]));
+    if (keyspace_limits_memory(keyspace)) {
+        describe_number(reply, VIEW("maxmemory"), keyspace->max_bytes);
+        resp_write_bulk(reply, VIEW("maxmemory-policy"));
+        resp_write_bulk(reply, view_of_string(policy_names[keyspace->policy]));
+    }
 }
 
 void keyspaces_describe(const struct shard *shard, int protocol, struct buffer *reply) {

@@ -4,6 +4,7 @@
 #include "repair/filling.h"
 #include "repair/moves.h"
 #include "repair/recovery.h"
+#include "replica/horizons.h"
 #include "replica/informed.h"
 #include "replica/replica.h"
 #include "replica/trees.h"
@@ -18,7 +19,12 @@ void exchange_spend(struct shard *shard, uint64_t bytes) {
 
 /* ---- meetings ---- */
 
-static void met(struct shard *shard, struct partition partition, struct member_index peer) {
+/* A replica that is being filled takes over the peer's eviction horizon, as it has taken over its tombstones. The two
+ * must be equal at that moment, or the replica may have accepted an evicted key in between. */
+static void met(struct shard *shard, struct partition partition, struct member_index peer, uint64_t horizon) {
+    if (informed_lacks(shard, partition, peer) || moves_must_meet(shard, partition)) {
+        horizons_adopt(shard, partition, (struct hybrid_time){horizon});
+    }
     recovery_found_equal(shard, partition, peer);
     informed_meet(shard, partition, peer);
     moves_met(shard, partition, peer);
@@ -84,10 +90,10 @@ static struct digest shared_roots(struct shard *shard, struct member_index peer,
     return hash128(buffer_view(&shard->encoded));
 }
 
-static void met_shared(struct shard *shard, struct member_index peer, uint32_t peer_shard) {
+static void met_shared(struct shard *shard, struct member_index peer, uint32_t peer_shard, uint64_t horizon) {
     struct partition partition;
     for (uint32_t from = 0; next_shared(shard, peer, peer_shard, from, &partition); from = partition.value + 1u) {
-        met(shard, partition, peer);
+        met(shard, partition, peer, horizon);
     }
 }
 
@@ -100,8 +106,8 @@ static bool begins_with(const struct shard *shard, struct member_index peer) {
     return (node_id_compare(own, other) < 0) == is_even;
 }
 
-static void send_summary(struct shard *shard, struct buffer *output, enum exchange_message_kind kind,
-                         struct digest roots, const struct message_summary *answered) {
+static void send_summary(struct shard *shard, struct member_index peer, struct buffer *output,
+                         enum exchange_message_kind kind, struct digest roots, const struct message_summary *answered) {
     struct message_summary message = {
         .ring = ring_digest(shard->ring),
         .roots = roots,
@@ -109,6 +115,7 @@ static void send_summary(struct shard *shard, struct buffer *output, enum exchan
         .turns = shard->trees->turns,
         .your_losses = answered->losses,
         .your_turns = answered->turns,
+        .horizon = horizons_share(shard, peer).value,
     };
     size_t before = buffer_size(output);
     message_encode_summary(output, kind, &message);
@@ -168,10 +175,17 @@ void exchange_begin_round(struct shard *shard) {
             struct buffer *output = is_any ? lane_output(shard, peer, first, 0) : NULL;
             if (output != NULL) {
                 struct digest roots = shared_roots(shard, peer, peer_shard);
-                send_summary(shard, output, MESSAGE_SUMMARY, roots, &(struct message_summary){0});
+                send_summary(shard, peer, output, MESSAGE_SUMMARY, roots, &(struct message_summary){0});
             }
         }
     }
+}
+
+static size_t begin_roots(struct shard *shard, struct member_index peer, struct buffer *output, uint32_t their_losses) {
+    return message_begin_roots(output, &(struct message_roots){.horizon = horizons_share(shard, peer).value,
+                                                               .ring = ring_digest(shard->ring),
+                                                               .losses = shard->exchange->losses,
+                                                               .your_losses = their_losses});
 }
 
 static void add_root(struct shard *shard, struct member_index peer, struct buffer *output, struct partition partition) {
@@ -185,17 +199,14 @@ static void add_root(struct shard *shard, struct member_index peer, struct buffe
 
 /* The roots of what both own and that shard of the peer holds, in one message. */
 static void send_roots(struct shard *shard, const struct source *source, uint32_t their_losses) {
-    struct exchange *exchange = shard->exchange;
     struct member_index peer = source->lane->peer->member;
     struct buffer *output = source_output(shard, source, 0);
     struct partition partition;
     if (output == NULL) {
         return;
     }
-    struct message_roots head = {
-        .ring = ring_digest(shard->ring), .losses = exchange->losses, .your_losses = their_losses};
     size_t before = buffer_size(output);
-    size_t begun = message_begin_roots(output, &head);
+    size_t begun = begin_roots(shard, peer, output, their_losses);
     for (uint32_t from = 0; next_shared(shard, peer, source->lane->peer_shard, from, &partition);
          from = partition.value + 1u) {
         if (exchange_is_comparable(shard, peer, partition)) {
@@ -218,10 +229,12 @@ void exchange_on_summary(struct shard *shard, const struct source *source, enum 
     if (!message_decode_summary(body, &message) || !digest_equal(message.ring, ring_digest(shard->ring))) {
         return;
     }
+    horizons_hear(shard, (struct hybrid_time){message.horizon});
     bool is_up_to_date = message.your_losses == shard->exchange->losses && message.your_turns == shard->trees->turns;
     if (kind == MESSAGE_ALL_SAME) {
-        if (is_up_to_date) {
-            met_shared(shard, peer, source->lane->peer_shard);
+        if (is_up_to_date && (message.horizon == 0 ||
+                              digest_equal(message.roots, shared_roots(shard, peer, source->lane->peer_shard)))) {
+            met_shared(shard, peer, source->lane->peer_shard, message.horizon);
         }
         return;
     }
@@ -232,12 +245,12 @@ void exchange_on_summary(struct shard *shard, const struct source *source, enum 
         return;
     }
     if (kind == MESSAGE_SUMMARY_ANSWER && is_up_to_date) {
-        met_shared(shard, peer, source->lane->peer_shard);
+        met_shared(shard, peer, source->lane->peer_shard, message.horizon);
     }
     struct buffer *output = source_output(shard, source, 0);
     if (output != NULL) {
         bool is_answer = kind == MESSAGE_SUMMARY;
-        send_summary(shard, output, is_answer ? MESSAGE_SUMMARY_ANSWER : MESSAGE_ALL_SAME, roots, &message);
+        send_summary(shard, peer, output, is_answer ? MESSAGE_SUMMARY_ANSWER : MESSAGE_ALL_SAME, roots, &message);
     }
 }
 
@@ -279,9 +292,7 @@ static uint32_t leave_empty(struct shard *shard, struct member_index peer, uint3
             if (output == NULL) {
                 return 0;
             }
-            begun = message_begin_roots(output, &(struct message_roots){.ring = ring_digest(shard->ring),
-                                                                        .losses = shard->exchange->losses,
-                                                                        .your_losses = their_losses});
+            begun = begin_roots(shard, peer, output, their_losses);
         }
         add_root(shard, peer, output, partition);
     }
@@ -313,7 +324,10 @@ void exchange_on_roots(struct shard *shard, struct member_index peer, struct vie
     struct digest nothing = trees_empty_root(peer_of(shard, peer)->version);
     differing = ARENA_ARRAY(&shard->scratch, struct exchange_root, reader_left(&message.roots) / 19 + 1);
     buffer_clear(&shard->encoded);
-    size_t begun = message_begin_same(&shard->encoded, message.losses);
+    /* A peer that needs this shard's horizon must compare the roots itself. */
+    bool has_horizon = horizons_share(shard, peer).value != 0;
+    size_t begun = has_horizon ? begin_roots(shard, peer, &shard->encoded, message.losses)
+                               : message_begin_same(&shard->encoded, message.losses);
     bool is_same_to_tell = false;
     struct partition last = {0};
     while (reader_left(&message.roots) > 0 && message_next_root(&message.roots, &root)) {
@@ -327,10 +341,14 @@ void exchange_on_roots(struct shard *shard, struct member_index peer, struct vie
             continue;
         }
         if (message.your_losses == shard->exchange->losses) {
-            met(shard, root.partition, peer);
+            met(shard, root.partition, peer, message.horizon);
         }
         if (root.wants_answer) {
-            message_add_same(&shard->encoded, root.partition);
+            if (has_horizon) {
+                message_add_root(&shard->encoded, &(struct exchange_root){root.partition, false, root.root});
+            } else {
+                message_add_same(&shard->encoded, root.partition);
+            }
             is_same_to_tell = true;
             last = root.partition;
         }
@@ -356,7 +374,7 @@ void exchange_on_same(struct shard *shard, struct member_index peer, struct view
     }
     while (reader_left(&same) > 0 && message_next_same(&same, &partition)) {
         if (exchange_is_comparable(shard, peer, partition)) {
-            met(shard, partition, peer);
+            met(shard, partition, peer, 0);
         }
     }
 }

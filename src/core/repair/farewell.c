@@ -5,6 +5,7 @@
 #include "members/advance.h"
 #include "members/roster.h"
 #include "repair/hints.h"
+#include "replica/cache_index.h"
 #include "replica/replica.h"
 #include "replica/replica_answers.h"
 #include "replica/trees.h"
@@ -135,6 +136,7 @@ static void delete_scanned(struct shard *shard, const struct storage_scanned *re
         struct view key = arena_copy(&shard->scratch, records[index].key);
         trace_let_go(shard, &records[index]);
         replica_forget_parsed(shard, key);
+        cache_index_remove(shard, key);
         enum storage_status status =
             storage->remove(storage->self, STORAGE_OBJECTS, shard->farewell->partition, key, DURABILITY_INTERVAL, 0);
         shard->farewell->has_failed = shard->farewell->has_failed || status == STORAGE_ERROR;

@@ -69,6 +69,10 @@ static void check_filled(struct shard *shard, struct partition partition) {
     }
 }
 
+bool moves_must_meet(const struct shard *shard, struct partition partition) {
+    return shard->moves->is_filling && !shard->moves->is_filled[partition.value] && is_to_fill(shard, partition);
+}
+
 void moves_met(struct shard *shard, struct partition partition, struct member_index peer) {
     const struct member_index *list = ring_preference(shard->ring, partition);
     if (!shard->moves->is_filling || !is_to_fill(shard, partition)) {

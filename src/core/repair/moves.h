@@ -53,6 +53,8 @@ void moves_on_durable(struct shard *shard, uint64_t token, bool is_durable);
 
 /* Exchange found the partition equal to that peer's. */
 void moves_met(struct shard *shard, struct partition partition, struct member_index peer);
+/* Whether the move still waits for this shard to equal the partition's old replicas. */
+bool moves_must_meet(const struct shard *shard, struct partition partition);
 /* This replica lost some of it: it is to be filled anew. */
 void moves_lost(struct shard *shard, struct partition partition);
 /* A new owner compares itself with the owners of the old placement alone. */

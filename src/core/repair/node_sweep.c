@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "base/sort.h"
+#include "replica/cache_index.h"
 #include "replica/collection_work.h"
 #include "replica/replica.h"
 #include "replica/staging.h"
@@ -158,6 +159,7 @@ static void delete_orphans(struct shard *shard, const struct storage_scanned *re
         bool is_useless =
             records[i].status == STORAGE_DAMAGED || !is_live(&sweep->live, tree_nodes_generation_of(records[i].key));
         if (is_useless && !MUTANT(NODES_UNSWEPT)) {
+            cache_index_node_scanned(shard, records[i].key, 0);
             (void)storage->remove(storage->self, STORAGE_OBJECTS, storage_nodes_of(sweep->partition),
                                   arena_copy(&shard->scratch, records[i].key), DURABILITY_INTERVAL, 0);
         }

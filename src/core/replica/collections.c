@@ -5,6 +5,7 @@
 #include "orset/part_values.h"
 #include "orset/upkeep.h"
 #include "replica/collection_work.h"
+#include "replica/horizons.h"
 #include "replica/long_tasks.h"
 #include "replica/staging.h"
 #include "replica/tree_nodes.h"
@@ -256,9 +257,14 @@ static enum storage_status finish_merge(struct collection_access *access, const 
     theirs.is_split = merge->theirs.is_split;
     theirs = object_without_tree_values(&theirs, arena);
     own.mark = object_is_absent(&copy->object) ? incoming->mark : own.mark;
+    own.lifetime = object_is_absent(&copy->object) ? incoming->lifetime : own.lifetime;
     ret_merge->object =
         object_merge(&own, &theirs, keyspace_of_key(shard->options.keyspaces, access->key)->conflict, arena);
     ret_merge->is_changed = copy->is_flushed || !object_equal(&ret_merge->object, &copy->object);
+    if (!lifetime_is_pinned(ret_merge->object.lifetime) && access->family == STORAGE_OBJECTS &&
+        lifetime_is_over(horizons_judge(shard, access->partition, access->key, copy, &ret_merge->object))) {
+        ret_merge->progress = MERGE_COMPLETE; /* storing it will evict the key, so there is nothing to fetch */
+    }
     return STORAGE_FOUND;
 }
 

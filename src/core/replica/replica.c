@@ -2,10 +2,12 @@
 
 #include "base/mutant.h"
 #include "links/progress.h"
+#include "replica/cache_index.h"
 #include "replica/collection_parts.h"
 #include "replica/collection_work.h"
 #include "replica/due.h"
 #include "replica/hint_count.h"
+#include "replica/horizons.h"
 #include "replica/informed.h"
 #include "replica/label.h"
 #include "replica/tree_nodes.h"
@@ -53,6 +55,7 @@ static void adopt_partition(struct shard *shard, struct partition partition, boo
     if (is_holder && !was_holder) {
         set_role(shard, partition, ROLE_HOLDER);
         trees_hold(shard, partition);
+        horizons_clear(shard, partition);
         hint_count_role_changed(shard, partition);
     } else if (!is_holder && was_holder) {
         set_role(shard, partition, ROLE_FORMER);
@@ -293,6 +296,7 @@ bool replica_discard(struct shard *shard, enum storage_family family, struct par
     if (family == STORAGE_OBJECTS) {
         replica_lost(shard, partition); /* before the record goes: it is what tells of the loss so far */
         trees_doubt(shard, partition);
+        cache_index_remove(shard, key);
     } else {
         shard->replica->losses[partition.value]++;
     }
@@ -352,9 +356,9 @@ static void note_refusal(struct shard *shard, enum storage_status status) {
     }
 }
 
-enum storage_status replica_store(struct shard *shard, struct partition partition, struct view key,
-                                  const struct copy *copy, const struct object *object, enum durability durability,
-                                  struct waiting_write *waiting) {
+static enum storage_status write_record(struct shard *shard, struct partition partition, struct view key,
+                                        const struct copy *copy, const struct object *object,
+                                        enum durability durability, struct waiting_write *waiting) {
     struct storage *storage = &shard->options.storage;
     enum storage_family family = replica_family(shard, partition);
     bool is_new = copy->stored.size == 0;
@@ -406,9 +410,30 @@ enum storage_status replica_store(struct shard *shard, struct partition partitio
         change.after = trees_entry(shard, key, written);
         trees_changed(shard, partition, key, &change);
         heads_stored(shard, key, &copy->record.local, object, written.size, change.after);
+        cache_index_stored(shard, key, object, buffer_size(&shard->record));
     } else {
         heads_drop(shard, key);
     }
+    return status;
+}
+
+enum storage_status replica_store(struct shard *shard, struct partition partition, struct view key,
+                                  const struct copy *copy, const struct object *object, enum durability durability,
+                                  struct waiting_write *waiting) {
+    if (!horizons_concern(shard->horizons, object) || replica_family(shard, partition) == STORAGE_HINTS) {
+        return write_record(shard, partition, key, copy, object, durability, waiting);
+    }
+    struct object judged = *object;
+    judged.lifetime = horizons_judge(shard, partition, key, copy, object);
+    if (!lifetime_is_over(judged.lifetime)) {
+        return write_record(shard, partition, key, copy, &judged, durability, waiting);
+    }
+    buffer_clear(&shard->record);
+    record_encode(&shard->record, &copy->record.local, &judged); /* for replica_written() */
+    struct hybrid_time horizon = horizon_covering(&judged);
+    horizons_notify(shard, partition, key, horizon);
+    enum storage_status status = horizons_evict(shard, partition, key, copy, horizon, durability, waiting);
+    note_refusal(shard, status);
     return status;
 }
 
@@ -512,6 +537,7 @@ bool replica_reap(struct shard *shard, struct partition partition, struct view k
     if (status != STORAGE_ERROR) {
         due_replaced(shard, partition, change.was, change.is);
         trees_changed(shard, partition, key, &change);
+        cache_index_remove(shard, key);
     }
     return status != STORAGE_ERROR;
 }
@@ -540,6 +566,7 @@ bool replica_drop_flushed(struct shard *shard, enum storage_family family, struc
         hint_count_dropped(shard, partition);
     } else {
         trees_changed(shard, partition, key, &change);
+        cache_index_remove(shard, key);
     }
     return true;
 }

@@ -188,6 +188,8 @@ enum parked_kind {
     PARKED_ANSWER,
     PARKED_DELIVERY,
     PARKED_PROOF,
+    PARKED_VICTIM, /* coordinator/eviction.h */
+    PARKED_EVICTION_NOTICE,
     PARKED_WORK,             /* `request` is a work_kind (collection_work.h) */
     PARKED_CATCH_UP,         /* `request` is its id (catch_ups.h) */
     PARKED_CATCH_UP_REQUEST, /* another replica's */
@@ -236,7 +238,8 @@ void waiting_write_free(struct shard *shard, struct waiting_write *waiting);
 struct waiting_write *waiting_write_new(struct shard *shard, uint64_t request);
 /* A record of that family as it lies in storage; false when it is none. */
 bool replica_copy_open(enum storage_family family, struct view bytes, struct copy *copy);
-/* Writes the object over the copy; `waiting` (or NULL) is the token. */
+/* Writes the object over the copy; `waiting` (or NULL) is the token. If the object's lifetime is over, this evicts the
+ * key instead (horizons.h). */
 enum storage_status replica_store(struct shard *shard, struct partition partition, struct view key,
                                   const struct copy *copy, const struct object *object, enum durability durability,
                                   struct waiting_write *waiting);

@@ -6,6 +6,7 @@
 #include "replica/catch_ups.h"
 #include "replica/hint_count.h"
 #include "replica/hint_record.h"
+#include "replica/horizons.h"
 #include "replica/informed.h"
 #include "replica/label.h"
 #include "replica/old_pages.h"
@@ -85,20 +86,35 @@ static bool is_superseded(const struct object *held, const struct object *incomi
 }
 
 /* A replica that keeps a value which the put does not cover tells all that it has seen of the key. Not when that value
- * followed the put: named, it would be replaced by the put's second stamp. */
-static struct view kept_context(struct shard *shard, struct view key, const struct object *held,
+ * followed the put: named, it would be replaced by the put's second stamp. It also reports a lifetime that the
+ * coordinator does not know of. */
+static struct view kept_context(struct shard *shard, const struct message_put *put, const struct copy *copy,
                                 const struct collection_merge *merge, const struct object *incoming) {
-    enum conflict_rule rule = keyspace_of_key(shard->options.keyspaces, key)->conflict;
+    enum conflict_rule rule = keyspace_of_key(shard->options.keyspaces, put->key)->conflict;
     const struct object *merged = &merge->object;
-    if ((object_uncovered_count(merged, &incoming->context) == 0 && merge->kept.size == 0) ||
-        (incoming->value_count > 0 && is_superseded(held, incoming, rule))) {
+    struct lifetime lifetime = incoming->lifetime;
+    if (horizons_concern(shard->horizons, merged) || lifetime_is_set(lifetime)) {
+        lifetime = horizons_judge(shard, put->partition, put->key, copy, merged);
+    }
+    bool reports_lifetime = lifetime.after.value > incoming->lifetime.after.value || lifetime_is_over(lifetime) ||
+                            lifetime_is_pinned(lifetime) != lifetime_is_pinned(incoming->lifetime);
+    if ((object_uncovered_count(merged, &incoming->context) == 0 && merge->kept.size == 0 && !reports_lifetime) ||
+        (incoming->value_count > 0 && is_superseded(&copy->object, incoming, rule))) {
         return (struct view){0};
     }
     struct context whole = object_past(merged, &shard->scratch);
     whole.greatest = object_greatest_time(merged);
     buffer_clear(&shard->encoded);
     context_encode(&shard->encoded, &whole);
-    buffer_append_view(&shard->encoded, merge->kept);
+    if (reports_lifetime && (merge->kept.size == 0 || lifetime_is_over(lifetime))) {
+        dot_set_write(&shard->encoded, (struct dot_set){0});
+    } else {
+        buffer_append_view(&shard->encoded, merge->kept);
+    }
+    if (reports_lifetime) {
+        write_u64(&shard->encoded, lifetime.born.value);
+        write_u64(&shard->encoded, lifetime.after.value);
+    }
     return arena_copy(&shard->scratch, buffer_view(&shard->encoded));
 }
 
@@ -212,7 +228,7 @@ static void put_store(struct shard *shard, const struct source *source, const st
     bool wants_answer = (put->flags & PUT_REPAIR) == 0 && merge->progress != MERGE_BEHIND;
     struct view kept = {0};
     if (wants_answer && (put->flags & PUT_NAME_KEPT) != 0) {
-        kept = kept_context(shard, put->key, &copy->object, merge, incoming);
+        kept = kept_context(shard, put, copy, merge, incoming);
     }
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, put->key);
     bool informed = (put->flags & PUT_HINT) == 0 && replica_is_informed(shard, keyspace, put->partition);
@@ -487,7 +503,7 @@ struct waiting_write *replica_on_storage_written(struct shard *shard, uint64_t t
 static void answer_read(struct shard *shard, const struct source *source, struct view key,
                         const struct message_read_answer *answer) {
     const struct message_read_answer failure = {.request = answer->request, .status = ANSWER_FAILED};
-    bool has_object = answer->object.size > 0;
+    bool has_object = answer->object.size > 0 && answer->status != ANSWER_ABSENT;
     struct buffer *output = has_object ? key_source_output(shard, key, source, answer->object.size) : NULL;
     if (output == NULL) {
         output = source_output(shard, source, 0);
@@ -540,6 +556,9 @@ static bool answer_by_record(struct shard *shard, const struct source *source, c
     bool is_absent = status == STORAGE_ABSENT || (is_unreadable && MUTANT(ERROR_IS_ABSENCE));
     if (is_absent) {
         answer->status = ANSWER_ABSENT;
+        const uint64_t horizon = htole64(horizon_of_key(shard, read->partition, read->key).value);
+        answer->object =
+            horizon != 0 ? arena_copy(&shard->scratch, view_of(&horizon, sizeof(horizon))) : answer->object;
     } else if (object.size > 0) {
         answer->fence = label_of(shard, read->partition, object_bytes_mark(object));
         answer_with_object(shard, read, object, answer);

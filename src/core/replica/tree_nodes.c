@@ -1,6 +1,7 @@
 #include "replica/tree_nodes.h"
 
 #include "shared/cleanup.h"
+#include "replica/cache_index.h"
 #include "shared/shard_state.h"
 
 /* A pin is dropped when no command has used it for so many rounds of loading, or for so long. */
@@ -300,6 +301,7 @@ void tree_nodes_store(struct shard *shard, struct node_owner owner, const struct
             (void)storage->remove(storage->self, STORAGE_OBJECTS, partition, key, durability, 0);
         }
     }
+    cache_index_nodes_stored(shard, owner.key, owner.generation, changes, count);
     nodes->has_any = nodes->has_any || count > 0;
     nodes->writes += count;
 }

@@ -28,6 +28,7 @@ enum origin_kind {
     ORIGIN_ATOMIC_BATCH, /* transactions/atomic_batch.h */
     ORIGIN_REDO,         /* transactions/redo.h */
     ORIGIN_ITEM_REMOVAL, /* queues/item_leases.h */
+    ORIGIN_EVICTION,     /* coordinator/eviction.h */
     ORIGIN_CONVERSION,   /* upgrade/conversion.h */
     ORIGIN_DELEGATION,   /* coordinator/delegation.h */
 };

@@ -69,6 +69,8 @@ struct shard_calls {
     void (*write_upkeep)(struct shard *shard, struct partition partition, struct view key);
     /* Asks for a collection in a format of release 0.2.0 to be converted (upgrade/conversion.h). */
     void (*convert)(struct shard *shard, struct partition partition, struct view key);
+    /* `options.keyspaces` has been replaced. */
+    void (*keyspaces_changed)(struct shard *shard);
     /* Takes over the ring, a successor of the present one, with all that follows from it. */
     void (*adopt)(struct shard *shard, struct ring *ring);
 };
@@ -140,6 +142,9 @@ struct shard {
     struct hint_count *hint_count;
     struct redo_log *redo_log;
     struct due *due;
+    struct horizons *horizons;
+    struct cache_index *cache_index;
+    struct eviction *eviction;
     struct informed *informed;
     struct trees *trees;
     struct hints *hints;

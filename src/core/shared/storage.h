@@ -147,6 +147,10 @@ struct storage {
     /* Writes down what others told of their stores (members/witness.h), soon. No event follows. */
     enum storage_status (*remember_witness)(void *self, struct view list);
 
+    /* Stores the shard's greatest eviction horizon. It is durable whenever a later write is. No event follows. NULL if
+     * nothing outlives the process. */
+    void (*remember_horizon)(void *self, struct hybrid_time horizon);
+
     /* Makes the hybrid clock's bound durable (fsynced, whatever the keyspaces say). */
     enum storage_status (*remember_clock)(void *self, struct hybrid_time bound, uint64_t token);
 };

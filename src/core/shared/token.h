@@ -15,6 +15,7 @@ enum scan_owner {
     SCAN_LISTING = 8,
     SCAN_NODE_SWEEP = 9,
     SCAN_REDO = 10,
+    SCAN_CACHE_INDEX = 11,
 };
 
 enum write_owner {

@@ -62,6 +62,7 @@ struct trace_record {
     const char *text;
     bool is_hint;     /* of records of keys: it lies among the hints */
     bool is_repair;   /* STORED: by a read or by exchange, key by key */
+    bool is_eviction; /* STAMPED: the write evicts a pinned key */
     bool is_proposed; /* STAMPED: it is not written here yet, and may never be */
 };
 

@@ -325,8 +325,9 @@ static bool make_draft(struct shard *shard, struct atomic_batch *batch, struct w
     if (change->staged_tree != 0 && !install_staged_tree(shard, batch, change)) {
         return false;
     }
-    const char *error = context_fits(&draft->object.context) ? commit_size_error(shard, &change->copy, &draft->object)
-                                                             : LIMIT_ERROR_HISTORY;
+    const char *error = context_fits(&draft->object.context)
+                            ? commit_size_error(shard, request, &change->copy, &draft->object)
+                            : LIMIT_ERROR_HISTORY;
     if (error != NULL) {
         fail(shard, batch, OUTCOME_REFUSED, error);
     }

@@ -131,7 +131,7 @@ bool script_apply(struct shard *shard, struct request *request, const struct cop
         return false;
     }
     /* The batch checks this too, but only after the messages would have been published. */
-    const char *error = commit_size_error(shard, copy, &key->copy.object);
+    const char *error = commit_size_error(shard, request, copy, &key->copy.object);
     if (error != NULL) {
         ret_result->detail = view_of_string(error);
         return true;

@@ -169,7 +169,7 @@ void transaction_commit_note_lock(struct transaction_key *key, const struct held
                                   const struct result *result) {
     uint8_t obstacle = result->context.size == 1 ? result->context.data[0] : OBSTACLE_NONE;
     key->commit = (struct key_commit){
-        .obstacle = obstacle <= OBSTACLE_QUORUM ? (enum write_obstacle)obstacle : OBSTACLE_NONE,
+        .obstacle = obstacle <= OBSTACLE_BUDGET ? (enum write_obstacle)obstacle : OBSTACLE_NONE,
         .locked_at = held->stamp.time,
     };
 }
@@ -348,6 +348,8 @@ static void check_before_deciding(struct shard *shard, struct transaction *trans
     } else if (commit->obstacle == OBSTACLE_DISK || commit->obstacle == OBSTACLE_MEMORY) {
         refuse(shard, transaction, OUTCOME_REFUSED,
                commit->obstacle == OBSTACLE_DISK ? DISK_FULL_DETAIL : MEMORY_SHORT_DETAIL);
+    } else if (commit->obstacle == OBSTACLE_BUDGET) {
+        refuse(shard, transaction, OUTCOME_REFUSED, BUDGET_FULL_DETAIL);
     } else if (obstacle == REDO_BACKLOG) {
         refuse(shard, transaction, OUTCOME_REFUSED,
                "BUSY too many earlier transactions are waiting for their replicas; nothing was written. Retry shortly");

@@ -146,6 +146,7 @@ static void describe(const struct front *front, enum section section, const stru
         break;
     case SECTION_MEMORY:
         figure_level(&lines, VIEW("number_of_cached_scripts"), figures->scripts.count);
+        figure_level(&lines, VIEW("gramme_maxmemory_used"), figures->keys.budgeted_bytes);
         break;
     case SECTION_PERSISTENCE:
         buffer_append_view(text, VIEW("loading:0\r\nasync_loading:0\r\n"));

@@ -1,6 +1,7 @@
 /* What a node tells of its settings, its clock and its cluster: CONFIG, TIME, CLUSTER. INFO is in info.c. */
 #include "base/pattern.h"
 #include "front/commands/commands.h"
+#include "front/commands/keyspaces.h"
 #include "front/latency.h"
 #include "front/text.h"
 #include "front/threads.h"
@@ -28,6 +29,21 @@ static void emit_setting(void *context, struct view name, struct view value) {
     }
 }
 
+/* The driver knows only the configuration file. Without a budget, its maxmemory is the node's memory-limit. */
+static void emit_current(void *context, struct view name, struct view value) {
+    const struct front_port *port = &((struct settings *)context)->call->front->port;
+    uint8_t digits[DECIMAL_BYTES_MOST];
+    if (port->default_keyspace != NULL && is_budget_setting(name)) {
+        const struct keyspace *keyspace = port->default_keyspace(port->self);
+        if (!view_equal(name, VIEW("maxmemory"))) {
+            value = view_of_string(policy_names[keyspace->policy]);
+        } else if (keyspace->max_bytes != 0) {
+            value = view_of(digits, (size_t)(decimal_store(digits, keyspace->max_bytes) - digits));
+        }
+    }
+    emit_setting(context, name, value);
+}
+
 /* Nobody is told of what happens to keys, which is how Redis begins. */
 static const struct view events_setting = {(const uint8_t *)"notify-keyspace-events", 22};
 
@@ -38,7 +54,7 @@ void run_config_get(struct call *call) {
     struct front *front = call->front;
     struct settings settings = {call, &front->encoding, 0, pattern_budget_for_short_names()};
     buffer_clear(settings.reply);
-    front->port.configuration(front->port.self, emit_setting, &settings);
+    front->port.configuration(front->port.self, emit_current, &settings);
     for (unsigned i = 0; i < LATENCY_SETTINGS; i++) {
         uint8_t text[1 + DECIMAL_BYTES_MOST];
         const uint8_t *end = decimal_store_signed(text, latency_get(front, i));
@@ -147,6 +163,42 @@ static void set_password(struct call *call) {
     acl_set_user(call, VIEW("default"), rules, 2);
 }
 
+/* These two settings belong to the whole cluster, so they cannot change atomically with those of one node. Returns
+ * false if the command changes neither of them and has no error. */
+static bool set_budget(struct call *call) {
+    const struct front_port *port = &call->front->port;
+    const struct keyspace current =
+        port->default_keyspace != NULL ? *port->default_keyspace(port->self) : (struct keyspace){0};
+    struct keyspace wanted = current;
+    bool changes_others = false;
+    for (size_t i = 2; i < call->count; i += 2) {
+        const char *problem = NULL;
+        if (!is_budget_setting(call->arguments[i])) {
+            changes_others = changes_others || !is_so_already(call, i);
+        } else if (keyspace_limits_memory(&current) || !is_so_already(call, i)) {
+            problem = read_budget_setting(call->arguments[i], call->arguments[i + 1], &wanted);
+        }
+        if (problem != NULL) {
+            CALL_ERROR_OF(call, VIEW("ERR CONFIG SET failed (possibly related to argument '"), call->arguments[i],
+                          VIEW("') - "), view_of_string(problem));
+            return true;
+        }
+    }
+    if (wanted.policy == current.policy && wanted.max_bytes == current.max_bytes) {
+        return false;
+    }
+    struct keyspace_change change = keyspace_change_none();
+    change.keyspace.policy = wanted.policy != current.policy ? wanted.policy : change.keyspace.policy;
+    change.keyspace.max_bytes = wanted.max_bytes != current.max_bytes ? wanted.max_bytes : change.keyspace.max_bytes;
+    if (changes_others) {
+        call_error(call, VIEW("ERR CONFIG SET failed - maxmemory and maxmemory-policy apply to the whole cluster; "
+                              "change other settings in a separate command"));
+    } else {
+        submit_keyspace_change(call, &change);
+    }
+    return true;
+}
+
 /* CONFIG SET name value [name value ...]: all of them, or none. */
 void run_config_set(struct call *call) {
     struct buffer *question = &call->front->encoding;
@@ -160,12 +212,15 @@ void run_config_set(struct call *call) {
         set_password(call);
         return;
     }
+    if (set_budget(call)) {
+        return;
+    }
     buffer_clear(question);
     write_u8(question, THREAD_SETTING);
     for (size_t i = 2; i < call->count; i += 2) {
         unsigned setting = find_live(call->arguments[i]);
         int64_t number;
-        if (setting == LATENCY_SETTINGS && is_so_already(call, i)) {
+        if (setting == LATENCY_SETTINGS && (is_budget_setting(call->arguments[i]) || is_so_already(call, i))) {
             renews |= is_renewed(call->arguments[i]);
             continue;
         }

@@ -1,6 +1,7 @@
 /* GRAMME.KEYSPACES and GRAMME.KEYSPACE: the table of keyspaces, told and changed on the whole cluster. */
+#include "front/commands/keyspaces.h"
+
 #include "front/commands/commands.h"
-#include "ring/keyspace.h"
 
 void run_gramme_keyspaces(struct call *call) {
     call->front->port.keyspaces(call->front->port.self, call_protocol(call), call->reply);
@@ -40,10 +41,57 @@ static bool read_choice(struct call *call, size_t argument, const struct view *c
     return false;
 }
 
+/* With Redis' units, in which only those that end in b are powers of 1024. */
+static bool read_bytes_setting(struct view text, uint64_t *ret_bytes) {
+    static const struct {
+        char name[3];
+        uint32_t bytes;
+    } units[] = {{"", 1},        {"b", 1},        {"k", 1000},       {"kb", 1 << 10},
+                 {"m", 1000000}, {"mb", 1 << 20}, {"g", 1000000000}, {"gb", 1 << 30}};
+    for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
+        struct view unit = view_of_string(units[i].name);
+        uint64_t count;
+        if (text.size > unit.size &&
+            view_equal_ignoring_case(view_slice(text, text.size - unit.size, unit.size), unit) &&
+            view_to_uint64(view_slice(text, 0, text.size - unit.size), &count) &&
+            count <= (uint64_t)INT64_MAX / units[i].bytes) {
+            *ret_bytes = count * units[i].bytes;
+            return true;
+        }
+    }
+    return false;
+}
+
+bool is_budget_setting(struct view name) {
+    return view_equal_ignoring_case(name, VIEW("maxmemory")) ||
+           view_equal_ignoring_case(name, VIEW("maxmemory-policy"));
+}
+
+const char *read_budget_setting(struct view name, struct view value, struct keyspace *keyspace) {
+    if (view_equal_ignoring_case(name, VIEW("maxmemory"))) {
+        return read_bytes_setting(value, &keyspace->max_bytes) ? NULL : "argument must be a memory value";
+    }
+    for (unsigned policy = 0; policy_names[policy] != NULL; policy++) {
+        if (view_equal_ignoring_case(value, view_of_string(policy_names[policy]))) {
+            keyspace->policy = (enum eviction_policy)policy;
+            return NULL;
+        }
+    }
+    return "argument(s) must be one of the following: volatile-lru, volatile-lfu, volatile-random, volatile-ttl, "
+           "allkeys-lru, allkeys-lfu, allkeys-random, noeviction";
+}
+
 static bool read_option(struct call *call, size_t argument, struct keyspace *keyspace) {
     const struct view conflicts[] = {VIEW("siblings"), VIEW("lww")};
     const struct view durabilities[] = {VIEW("sync"), VIEW("interval"), VIEW("none")};
     unsigned choice = 0;
+    if (is_budget_setting(call->arguments[argument])) {
+        const char *problem = read_budget_setting(call->arguments[argument], call->arguments[argument + 1], keyspace);
+        if (problem != NULL) {
+            CALL_ERROR_OF(call, VIEW("ERR invalid "), call->arguments[argument], VIEW(": "), view_of_string(problem));
+        }
+        return problem == NULL;
+    }
     if (call_is(call, argument, VIEW("read-quorum"))) {
         return read_quorum(call, argument + 1, false, &keyspace->read_quorum);
     }
@@ -71,7 +119,7 @@ static bool read_option(struct call *call, size_t argument, struct keyspace *key
     return false;
 }
 
-static void submit_change(struct call *call, const struct keyspace_change *change) {
+void submit_keyspace_change(struct call *call, const struct keyspace_change *change) {
     struct buffer *encoding = &call->front->encoding;
     if (call_must_wait_alone(call)) {
         return;
@@ -97,12 +145,7 @@ static bool read_prefix(struct call *call, struct keyspace *keyspace) {
 }
 
 void run_gramme_keyspace_set(struct call *call) {
-    struct keyspace_change change = {.keyspace = {.read_quorum = KEYSPACE_UNCHANGED,
-                                                  .write_quorum = KEYSPACE_UNCHANGED,
-                                                  .primary_read_quorum = KEYSPACE_UNCHANGED,
-                                                  .primary_write_quorum = KEYSPACE_UNCHANGED,
-                                                  .conflict = (enum conflict_rule)KEYSPACE_UNCHANGED,
-                                                  .durability = (enum durability)KEYSPACE_UNCHANGED}};
+    struct keyspace_change change = keyspace_change_none();
     if (!read_prefix(call, &change.keyspace)) {
         return;
     }
@@ -115,12 +158,12 @@ void run_gramme_keyspace_set(struct call *call) {
             return;
         }
     }
-    submit_change(call, &change);
+    submit_keyspace_change(call, &change);
 }
 
 void run_gramme_keyspace_del(struct call *call) {
     struct keyspace_change change = {.removes = true};
     if (read_prefix(call, &change.keyspace)) {
-        submit_change(call, &change);
+        submit_keyspace_change(call, &change);
     }
 }

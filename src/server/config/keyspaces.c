@@ -5,9 +5,11 @@
 #include "server/config_text.h"
 
 const char *const keyspace_option_names[] = {
-    "read-quorum", "write-quorum", "primary-read-quorum", "primary-write-quorum", "conflict", "durability", NULL};
+    "read-quorum", "write-quorum", "primary-read-quorum", "primary-write-quorum",
+    "conflict",    "durability",   "maxmemory",           "maxmemory-policy",
+    NULL};
 
-/* QUORUM_COUNT and the next are conflict and durability; past them there is none. */
+/* The index in keyspace_option_names, which is that of its NULL for an unknown name. */
 static int option_of(struct view name) {
     int option = 0;
     while (keyspace_option_names[option] != NULL && !word_is(name, keyspace_option_names[option])) {
@@ -43,6 +45,13 @@ static bool parse_keyspace_option(struct parser *parser, struct keyspace_line *k
         return keyspace->durability != NOT_SAID
                    ? parser_fail(parser, "'%.*s' is set twice", SHOWN(name))
                    : parse_choice(parser, "durability", value, durability_names, &keyspace->durability);
+    case QUORUM_COUNT + 2:
+        return keyspace->max_bytes != 0 ? parser_fail(parser, "'%.*s' is set twice", SHOWN(name))
+                                        : parse_size(parser, "maxmemory", value, 0, &keyspace->max_bytes);
+    case QUORUM_COUNT + 3:
+        return keyspace->policy != NOT_SAID
+                   ? parser_fail(parser, "'%.*s' is set twice", SHOWN(name))
+                   : parse_choice(parser, "maxmemory-policy", value, policy_names, &keyspace->policy);
     default:
         break;
     }
@@ -54,8 +63,9 @@ static bool parse_keyspace_option(struct parser *parser, struct keyspace_line *k
 bool parse_keyspace(struct parser *parser) {
     const struct words *words = &parser->words;
     if (words->count < 2 || words->count % 2 != 0) {
-        return parser_fail(parser, "expected 'keyspace PREFIX [read-quorum n] [write-quorum n] [primary-read-quorum n] "
-                                   "[primary-write-quorum n] [conflict c] [durability d]'");
+        return parser_fail(
+            parser, "expected 'keyspace PREFIX [read-quorum n] [write-quorum n] [primary-read-quorum n] "
+                    "[primary-write-quorum n] [conflict c] [durability d] [maxmemory size] [maxmemory-policy p]'");
     }
     struct view prefix = parser_name(parser, "the prefix of a keyspace", &words->word[1]);
     if (prefix.size == 0 || prefix.size > KEYSPACE_PREFIX_SIZE) {
@@ -71,8 +81,8 @@ bool parse_keyspace(struct parser *parser) {
         return parser_fail(parser, "too many keyspaces; the limit is %d", LIMIT_KEYSPACES - 1);
     }
     struct keyspace_line *keyspace = &parser->keyspaces[parser->keyspace_count++];
-    *keyspace =
-        (struct keyspace_line){.line = parser->line, .prefix = prefix, .conflict = NOT_SAID, .durability = NOT_SAID};
+    *keyspace = (struct keyspace_line){
+        .line = parser->line, .prefix = prefix, .conflict = NOT_SAID, .durability = NOT_SAID, .policy = NOT_SAID};
     for (size_t i = 2; i < words->count; i += 2) {
         if (!parse_keyspace_option(parser, keyspace, words->word[i].text, words->word[i + 1].text)) {
             return false;
@@ -117,6 +127,8 @@ static struct keyspace keyspace_from_line(const struct parser *parser, const str
         .primary_write_quorum = primary_of(parser, line, QUORUM_PRIMARY_WRITE),
         .conflict = (enum conflict_rule)(line->conflict != NOT_SAID ? line->conflict : defaults->conflict),
         .durability = (enum durability)(line->durability != NOT_SAID ? line->durability : defaults->durability),
+        .policy = line->policy != NOT_SAID ? (enum eviction_policy)line->policy : EVICT_NOTHING,
+        .max_bytes = line->max_bytes,
     };
     if (line->prefix.size > 0) {
         memcpy(keyspace.prefix, line->prefix.data, line->prefix.size);

@@ -20,6 +20,8 @@ struct keyspace_line {
     uint32_t quorums[QUORUM_COUNT]; /* 0 when not said */
     int conflict;
     int durability;
+    int policy;
+    uint64_t max_bytes;
 };
 
 /* The first name that the cluster agrees on and that looks as if something had got into it: a quote, a special blank.

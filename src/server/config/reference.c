@@ -68,6 +68,11 @@ static const struct description consistency[] = {
                            "the write to disk. With `interval`, it hands the write to the operating system and syncs "
                            "once a second, so a power failure can lose recent writes. With `none`, it only has the "
                            "write in memory, so a crash of the process can lose it too."},
+    {"maxmemory", .default_text = "0, which means no budget",
+     .text = "How many bytes the keys of the default keyspace may take on each node, in memory or on disk. `CONFIG "
+             "SET` changes it on all nodes. See [Running a cache](../guide/cache.md)."},
+    {"maxmemory-policy", .text = "Which keys a node evicts at `maxmemory`. The `volatile` policies evict only keys "
+                                 "that have a TTL. If there is no key to evict, writes fail with `-BUSY`."},
     {"keyspace", .syntax = "keyspace PREFIX [OPTION VALUE ...]",
      .text =
          "Gives the keys that start with `PREFIX` their own options, for example `keyspace cache: write-quorum 1 "
@@ -124,7 +129,7 @@ static const struct description resources[] = {
      .text = "The number of threads that serve requests. Each shard handles its own share of the node's partitions."},
     {"memory-limit", .default_text = "three quarters of the machine's memory, or of the cgroup's limit",
      .text = "While the node's resident memory is above this limit, writes fail with `-BUSY`. Deletes still work. The "
-             "node never evicts keys."},
+             "node evicts keys only at `maxmemory`."},
     {"script-memory-limit", .default_text = "a fifth of `memory-limit`, but at least 68 MiB and at most 1 GiB",
      .text = "The memory that one script or transaction may use: the keys that it has locked, its changes, and its Lua "
              "values. A key counts as about 2 KiB plus its value. Past the limit it fails and writes nothing."},
@@ -256,8 +261,8 @@ static void append_paragraphs(struct buffer *page, const char *text) {
 /* --- The page ---------------------------------------------------------------------------------------------------- */
 
 static void append_keyspace_options(struct buffer *page) {
-    append_paragraphs(page,
-                      "Each option means the same as the setting of that name, and defaults to that setting's value.");
+    append_paragraphs(page, "Each option means the same as the setting of that name, and defaults to that setting's "
+                            "value. Only `maxmemory` and `maxmemory-policy` are not inherited.");
     append(page, "\n| option | values |\n|---|---|\n");
     for (const char *const *name = keyspace_option_names; *name != NULL; name++) {
         struct setting_facts facts = settings_facts(*name);

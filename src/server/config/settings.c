@@ -258,6 +258,8 @@ static const struct setting settings[] = {
     {"primary-write-quorum", QUORUM(QUORUM_PRIMARY_WRITE, primary_write_quorum)},
     {"conflict", CHOICE(defaults.conflict, conflict_names, CONFLICT_SIBLINGS), AS_BECAME(conflict)},
     {"durability", CHOICE(defaults.durability, durability_names, DURABILITY_SYNC), AS_BECAME(durability)},
+    {"maxmemory", SIZE(defaults.max_bytes, 0, 0), AS_BECAME(max_bytes), .is_live = true},
+    {"maxmemory-policy", CHOICE(defaults.policy, policy_names, EVICT_NOTHING), AS_BECAME(policy), .is_live = true},
     {"keyspace", .read_line = parse_keyspace, .fits_line = fits_keyspace},
     {"requirepass", .read_line = parse_no_line},
     {"user", .read_line = parse_no_line},

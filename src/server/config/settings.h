@@ -17,7 +17,7 @@ bool settings_check_presence(struct parser *parser);
 /* Where the file says it; 0 when it doesn't. `name` must be a setting. */
 size_t settings_line_of(const struct parser *parser, const char *name);
 
-enum { SETTING_FACT_BYTES = 96 };
+enum { SETTING_FACT_BYTES = 160 };
 
 /* What the parser accepts for one setting, as Markdown for the reference page. */
 struct setting_facts {

@@ -24,7 +24,12 @@ static const struct {
     {"acl_access_denied_channel", NULL, "Commands denied because the user may not access a channel"},
     {"gramme_transactions_unisolated", NULL, "Transactions that read several keys but ran without isolation"},
     {"expired_keys", NULL, "Keys that expired, each counted at one node"},
-    {"evicted_keys", "", ""}, /* never any */
+    {"evicted_keys", NULL, "Keys that were evicted, each counted at the node that chose it"},
+    {"gramme_cache_budget_bytes", NULL, "Sum of maxmemory over all keyspaces"},
+    {"gramme_cache_used_bytes", NULL, "Bytes on this node that count against a maxmemory"},
+    {"gramme_cache_full", NULL, "1 if a keyspace has reached maxmemory, has nothing to evict and refuses writes"},
+    {"gramme_cache_scanning", NULL, "1 while the node scans its data to find out what counts against maxmemory"},
+    {"gramme_cache_delayed_writes", NULL, "Times that a write had to wait for evictions"},
     {"keyspace_hits", NULL, "Reads that found the key"},
     {"keyspace_misses", NULL, "Reads that did not find the key"},
     {"gramme_operations_now", NULL, "Client operations waiting for a result"},

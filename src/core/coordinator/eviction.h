@@ -1,0 +1,52 @@
+/* Keeps each keyspace within its `maxmemory` (docs/internals/eviction.md). Every replica chooses victims for itself. It
+ * removes an unpinned key at once and notifies the other replicas (replica/horizons.h). For a pinned key, it asks the
+ * key's coordinator for an ordinary delete.
+ *
+ * If writes outrun eviction, they wait at a gate before they get their version:
+ *
+ *      OPEN    -- a write finds the budget exceeded           -->  CLOSED
+ *      CLOSED  -- enough is evicted, or is about to be        -->  OPEN
+ *      CLOSED  -- a whole step finds only keys that are busy  -->  STUCK, which lets writes pass until the next step
+ *
+ * A closed gate stops all writes of its keyspace, so that they stay in order. A keyspace can be far above a budget that
+ * was just lowered. So that its writes do not all miss their deadlines, its N coordinators may together refill half of
+ * what each step has freed. */
+#ifndef GRAMME_CORE_COORDINATOR_EVICTION_H
+#define GRAMME_CORE_COORDINATOR_EVICTION_H
+
+#include "base/figure.h"
+#include "replica/cache_index.h"
+#include "wire/operation.h"
+
+struct request;
+
+enum gate_state { GATE_OPEN, GATE_CLOSED, GATE_STUCK };
+
+struct gate {
+    enum gate_state state;
+    uint64_t level_bytes; /* writes pass up to this usage even if it is above the budget */
+};
+
+struct eviction {
+    struct gate gates[LIMIT_KEYSPACES];
+    uint32_t pending; /* victims that wait for the disk or for their delete */
+    bool has_failure; /* a delete has failed, so no other begins until the next tick */
+    uint64_t evicted, delayed;
+};
+
+void eviction_tick(struct shard *shard);
+void eviction_follow_table(struct shard *shard);
+void eviction_on_alarm(struct shard *shard);
+/* The disk has read a victim. */
+void eviction_on_loaded(struct shard *shard, struct view key);
+/* The delete of a pinned victim has ended. */
+void eviction_answered(struct shard *shard, uint64_t key_hash, const struct result *result);
+/* MESSAGE_EVICTED. */
+void eviction_on_notice(struct shard *shard, struct view body);
+
+/* Whether the write must wait at the gate. `shard->up.stamp_again` follows when that opens. */
+bool eviction_delays(struct shard *shard, const struct request *request);
+
+void eviction_figures(const struct shard *shard, const struct figure_list *list);
+
+#endif

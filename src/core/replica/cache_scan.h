@@ -1,0 +1,15 @@
+/* Fills the cache index (cache_index.h) from the store, after a start and after a keyspace gets a budget. It reads each
+ * partition's keys and then its tree nodes. A scan shows the records as they are when it answers, so it needs no
+ * coordination with writes. */
+#ifndef GRAMME_CORE_REPLICA_CACHE_SCAN_H
+#define GRAMME_CORE_REPLICA_CACHE_SCAN_H
+
+#include "shared/storage.h"
+
+struct shard;
+
+void cache_scan_continue(struct shard *shard);
+void cache_scan_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
+                           uint32_t count, bool is_end, uint64_t next_hash);
+
+#endif

@@ -1,0 +1,66 @@
+/* Eviction without tombstones (docs/internals/eviction.md, models/evict.pml).
+ *
+ * For each Merkle segment, a replica keeps a *horizon*: the greatest timestamp of anything that it has evicted there.
+ * The horizon acts as a tombstone for every key that the replica does not have, and leaves the others alone.
+ *
+ *      absent  -- a copy arrives that was born after the horizon -->  present; its `after` is at least the horizon
+ *      absent  -- any other unpinned copy arrives                -->  absent; the horizon covers that copy
+ *      present -- it is chosen, or its lifetime is over          -->  absent; the horizon covers the copy
+ *
+ * Invariant: a replica that has stored a write either still has a copy that has seen it, or has a horizon or an `after`
+ * that covers every copy which that write replaced. */
+#ifndef GRAMME_CORE_REPLICA_HORIZONS_H
+#define GRAMME_CORE_REPLICA_HORIZONS_H
+
+#include "replica/replica.h"
+
+struct partition_horizons {
+    struct hybrid_time least;     /* of all its segments */
+    struct hybrid_time *segments; /* NULL until the first eviction */
+};
+
+struct horizons {
+    struct partition_horizons *partitions;
+    struct hybrid_time greatest; /* only this one is stored, and a restart gives it to every segment */
+    /* The greatest that anti-entropy has sent or received. New keys start after it, so that a replica which has
+     * restarted or adopted a horizon seldom has one that their coordinator does not know. */
+    struct hybrid_time shared;
+};
+
+void horizons_init(struct shard *shard);
+
+/* False if the object can be stored as it is. */
+static inline bool horizons_concern(const struct horizons *horizons, const struct object *object) {
+    return horizons->greatest.value != 0 || lifetime_is_set(object->lifetime);
+}
+
+/* The least horizon that a replica needs once it has evicted the object. */
+struct hybrid_time horizon_covering(const struct object *object);
+struct hybrid_time horizon_of_key(const struct shard *shard, struct partition partition, struct view key);
+/* The object's lifetime once it knows of that horizon. It is pinned if the keyspace's policy requires that. */
+struct lifetime lifetime_after(const struct keyspace *keyspace, const struct object *object,
+                               struct hybrid_time horizon);
+/* The lifetime that the object gets if this replica stores it over the copy. */
+struct lifetime horizons_judge(const struct shard *shard, struct partition partition, struct view key,
+                               const struct copy *copy, const struct object *object);
+
+/* Removes the copy just loaded, and raises the key's horizon to cover it and to at least `horizon`. It answers like
+ * replica_store(). */
+enum storage_status horizons_evict(struct shard *shard, struct partition partition, struct view key,
+                                   const struct copy *copy, struct hybrid_time horizon, enum durability durability,
+                                   struct waiting_write *waiting);
+/* Asks the other replicas to evict the key too. */
+void horizons_notify(struct shard *shard, struct partition partition, struct view key, struct hybrid_time horizon);
+/* Both of the above, for a caller that does not wait for the disk. False if the store takes no writes. */
+bool horizons_evict_everywhere(struct shard *shard, struct partition partition, struct view key,
+                               const struct copy *copy, struct hybrid_time horizon);
+
+/* The horizon for an anti-entropy message to that peer. */
+struct hybrid_time horizons_share(struct shard *shard, struct member_index peer);
+void horizons_hear(struct shard *shard, struct hybrid_time horizon);
+/* This replica has the same keys as a peer with that horizon. */
+void horizons_adopt(struct shard *shard, struct partition partition, struct hybrid_time horizon);
+/* This shard has become a replica of the partition, and must accept its old keys. */
+void horizons_clear(struct shard *shard, struct partition partition);
+
+#endif

@@ -1,0 +1,28 @@
+/* What the replicas of a cache tell each other, from PROTOCOL_WITH_EVICTION on. Neither message is answered, and no
+ * guarantee depends on its arrival. */
+#ifndef GRAMME_WIRE_EVICTION_MESSAGE_H
+#define GRAMME_WIRE_EVICTION_MESSAGE_H
+
+#include "base/codec.h"
+#include "version/clock.h"
+
+enum eviction_message_kind { MESSAGE_EVICTED = 130, MESSAGE_USED = 131 };
+
+/* The receiver should evict its copy of the key too, if that was born up to the horizon. */
+struct message_evicted {
+    struct hybrid_time horizon;
+    struct view key;
+};
+
+/* A client has just used the key. */
+struct message_used {
+    uint64_t key_hash;
+    uint8_t frequency; /* the sender's LFU counter */
+};
+
+void message_encode_evicted(struct buffer *buffer, const struct message_evicted *message);
+bool message_decode_evicted(struct view body, struct message_evicted *ret_message);
+void message_encode_used(struct buffer *buffer, const struct message_used *message);
+bool message_decode_used(struct view body, struct message_used *ret_message);
+
+#endif
