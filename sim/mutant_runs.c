@@ -12,6 +12,7 @@ enum workload_kind {
     TRANSACTIONS,
     QUEUES,
     PAGES,
+    CACHE,
     IDLE_KEYS,
     USERS,
     OUTAGE,
@@ -123,6 +124,11 @@ static const struct mutant_run {
     [MUTANT_LONG_TASK_IGNORES_CHANGES] = {1, ELEMENTS, MISSED_WRITES, 3, LONG_TASKS},
     [MUTANT_REDO_WRITES_EARLY] = {1, BANK, NO_FAULTS, 4, 0},
     [MUTANT_REPLAY_WRITES_EARLY] = {1, BANK, FAULT_BIT(CRASH), 4, CALM},
+    [MUTANT_EVICT_WITHOUT_HORIZON] = {1, CACHE, MISSED_WRITES, 3, 0},
+    [MUTANT_READ_IGNORES_HORIZON] = {1, CACHE, MISSED_WRITES, 3, 0},
+    [MUTANT_RESTART_FORGETS_HORIZON] = {1, CACHE, FAULT_BIT(CRASH), 3, MANY_FAULTS},
+    [MUTANT_VOLATILE_EVICTS_ALL] = {1, CACHE, NO_FAULTS, 3, 0},
+    [MUTANT_BUDGET_MISSES_NODES] = {1, CACHE, NO_FAULTS, 3, 0},
     [MUTANT_REDO_ACK_BEFORE_DURABLE] = {1, BANK, NO_FAULTS, 4, 0},
     [MUTANT_REDO_DROPPED_EARLY] = {1, BANK, MISSED_WRITES, 4, CALM},
     [MUTANT_REDO_NEVER_REPLAYED] = {1, BANK, FAULT_BIT(CRASH), 4, CALM},
@@ -154,6 +160,7 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.faults = run.is_quiet_network ? 0 : row->faults;
     run.is_basic = workload != OUTAGE && (row->traits & ALL_COMMANDS) == 0;
     run.draws_no_scenarios = true;
+    run.is_cache = workload == CACHE;
     run.has_outage = workload == OUTAGE;
     run.has_long_tasks = (row->traits & LONG_TASKS) != 0;
     run.has_upgrade = workload == OLD_ELEMENTS || (row->traits & UPGRADE) != 0;

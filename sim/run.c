@@ -7,6 +7,7 @@
 #include "sim/account.h"
 #include "sim/ambush.h"
 #include "sim/bank_check.h"
+#include "sim/cache_run.h"
 #include "sim/client.h"
 #include "sim/convergence.h"
 #include "sim/detection.h"
@@ -786,28 +787,32 @@ static void collect(struct run *run, const struct run_options *options, struct r
         run->world.failed = true;
     }
     result->excuses = excuse_counts_of(&run->history);
-    result->passed = !run->world.failed;
-    result->trace_hash = run->world.trace_hash;
-    result->simulated_ns = run->world.now.ns;
-    result->events = run->world.event_count;
-    result->deliveries = run->cluster.network.deliveries;
     result->stamps = run->account.stamps;
     result->second_rounds = run->second_rounds;
     result->hints = run->hints;
     plan_describe(&run->plan, result->plan, sizeof(result->plan));
-    result->nodes = run->cluster.node_count;
-    result->shards = run->cluster.options.shard_count;
     for (int name = 0; name < OP_NAMES; name++) {
         result->ok += run->history.outcomes[name][OP_OK];
         result->failed += run->history.outcomes[name][OP_FAILED];
         result->in_doubt += run->history.outcomes[name][OP_IN_DOUBT];
     }
+    run_collect_totals(&run->nemesis, result);
+}
+
+void run_collect_totals(const struct nemesis *nemesis, struct run_result *result) {
+    result->passed = !nemesis->world->failed;
+    result->trace_hash = nemesis->world->trace_hash;
+    result->simulated_ns = nemesis->world->now.ns;
+    result->events = nemesis->world->event_count;
+    result->deliveries = nemesis->cluster->network.deliveries;
+    result->nodes = nemesis->cluster->node_count;
+    result->shards = nemesis->cluster->options.shard_count;
     result->operations = result->ok + result->failed + result->in_doubt;
     size_t used = 0;
     for (int fault = 0; fault < FAULT_CLASSES; fault++) {
-        result->has_fault[fault] = run->nemesis.enabled[fault];
-        result->strikes[fault] = fault == FAULT_MEMBERS ? run->nemesis.steward.changed : run->nemesis.fired[fault];
-        if (run->nemesis.enabled[fault] && used < sizeof(result->faults)) {
+        result->has_fault[fault] = nemesis->enabled[fault];
+        result->strikes[fault] = fault == FAULT_MEMBERS ? nemesis->steward.changed : nemesis->fired[fault];
+        if (nemesis->enabled[fault] && used < sizeof(result->faults)) {
             used += (size_t)snprintf(result->faults + used, sizeof(result->faults) - used, " %s",
                                      fault_text((enum fault_class)fault));
         }
@@ -902,17 +907,18 @@ static void converge(struct run *run, struct run_result *result) {
 }
 
 void run_seed(const struct run_options *options, struct run_result *ret_result) {
-    struct run *run = calloc(1, sizeof(*run));
-    ENSURE(run != NULL);
     memset(ret_result, 0, sizeof(*ret_result));
 #ifdef GRAMME_MUTANTS
     mutant_active = options->mutant;
 #endif
-    run_init(run, options);
-    if (options->trace_path != NULL) {
-        bool to_output = strcmp(options->trace_path, "-") == 0;
-        run->world.trace_file = to_output ? stdout : fopen(options->trace_path, "w");
+    if (options->is_cache) {
+        cache_run_seed(options, ret_result);
+        return;
     }
+    struct run *run = calloc(1, sizeof(*run));
+    ENSURE(run != NULL);
+    run_init(run, options);
+    world_open_trace(&run->world, options->trace_path);
     if (run->plan.replica_count == 1) {
         pass(run, NS_PER_MS); /* a sole owner is in sync from its first tick, and the core reads instant 0 as never */
     }
@@ -950,10 +956,7 @@ void run_seed(const struct run_options *options, struct run_result *ret_result) 
         outage_run(&run->workload, &run->nemesis, options->seed);
     }
     collect(run, options, ret_result);
-    if (run->world.trace_file != NULL && run->world.trace_file != stdout) {
-        fclose(run->world.trace_file);
-    }
-    run->world.trace_file = NULL;
+    world_close_trace(&run->world);
     run_release(run);
     free(run);
 }

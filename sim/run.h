@@ -38,6 +38,7 @@ struct run_options {
     bool reads_one;         /* R is 1 and W is N: much ends within the step in which it began */
     bool has_one_replica;   /* N is 1 */
     bool has_long_tasks;    /* ordinary writes of elements run as long tasks (replica/long_tasks.h) */
+    bool is_cache;          /* sim/cache_run.h */
     bool has_outage;        /* sim/outage.h */
     bool has_strict_quorums;
     bool has_frequent_faults;
@@ -73,5 +74,7 @@ struct run_result {
 };
 
 void run_seed(const struct run_options *options, struct run_result *ret_result);
+/* Fills in what every kind of run reports. The counts of outcomes must be there already. */
+void run_collect_totals(const struct nemesis *nemesis, struct run_result *result);
 
 #endif

@@ -70,3 +70,16 @@ void world_trace(struct world *world, const char *format, ...) {
     fputc('\n', world->trace_file);
     va_end(arguments);
 }
+
+void world_open_trace(struct world *world, const char *path) {
+    if (path != NULL) {
+        world->trace_file = strcmp(path, "-") == 0 ? stdout : fopen(path, "w");
+    }
+}
+
+void world_close_trace(struct world *world) {
+    if (world->trace_file != NULL && world->trace_file != stdout) {
+        fclose(world->trace_file);
+    }
+    world->trace_file = NULL;
+}

@@ -43,6 +43,9 @@ void world_run(struct world *world, struct instant until);
 
 /* Mixes what happened into the trace's hash. */
 void world_note(struct world *world, const char *what, uint64_t a, uint64_t b, struct view bytes);
+/* A path of NULL means no trace, and "-" standard output. */
+void world_open_trace(struct world *world, const char *path);
+void world_close_trace(struct world *world);
 bool world_traces(const struct world *world);
 /* One line of the readable trace, with the time in front. */
 void world_trace(struct world *world, const char *format, ...) __attribute__((format(printf, 2, 3)));
