@@ -57,6 +57,10 @@ bench: dependencies
 	@scripts/build bench gramme gramme-load resp-floor
 	@bench/run $(OPTIONS)
 
+bench-cache: dependencies
+	@scripts/build bench gramme gramme-load
+	@bench/cache $(OPTIONS)
+
 bench-large: dependencies
 	@scripts/build bench gramme gramme-load
 	@bench/large $(OPTIONS)
@@ -176,6 +180,7 @@ help:
 	@echo "  make bench            compare Gramme with redis-server; OPTIONS=--help lists the options"
 	@echo "  make figures          measure everything in docs/performance.md and rewrite its tables (twenty minutes)"
 	@echo "  make bench-large      compare with Redis and Kvrocks at up to ten million keys (hours); see OPTIONS=--help"
+	@echo "  make bench-cache      compare the hit ratio of a cache with that of Redis, also with a node down"
 	@echo "  make bench-start      measure how long a killed node takes to recover, beside a Redis replica"
 	@echo "  make bench-idle       measure how 10,000 idle connections affect other clients"
 	@echo "  make bench-gossip     measure the cost and speed of gossip for 4 to 500 nodes, in virtual time"
@@ -183,4 +188,4 @@ help:
 	@echo "  make flamegraph       write CPU flame graphs to build/flame/ (needs linux-perf)"
 
 .DEFAULT_GOAL := build
-.PHONY: screenshots build run shop shop-day install deb check test fresh-debian bench bench-large figures flamegraph bench-idle bench-start bench-gossip bench-placement sim fuzz soak acceptance namespaces installing upgrading differential docs format lint dependencies clean models models-large help
+.PHONY: screenshots build run shop shop-day install deb check test fresh-debian bench bench-cache bench-large figures flamegraph bench-idle bench-start bench-gossip bench-placement sim fuzz soak acceptance namespaces installing upgrading differential docs format lint dependencies clean models models-large help
