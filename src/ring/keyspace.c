@@ -230,7 +230,9 @@ static const char *set(struct keyspace_table *table, const struct keyspace *said
     keyspace->durability = (uint8_t)said->durability == KEYSPACE_UNCHANGED ? keyspace->durability : said->durability;
     keyspace->policy = (uint8_t)said->policy == KEYSPACE_UNCHANGED ? keyspace->policy : said->policy;
     keyspace->max_bytes = said->max_bytes == KEYSPACE_BYTES_UNCHANGED ? keyspace->max_bytes : said->max_bytes;
-    if (keyspace->read_quorum > replicas || keyspace->write_quorum > replicas) {
+    /* A cluster with fewer members than N has quorums above that already, and can still change other settings. */
+    if ((said->read_quorum != KEYSPACE_UNCHANGED && said->read_quorum > replicas) ||
+        (said->write_quorum != KEYSPACE_UNCHANGED && said->write_quorum > replicas)) {
         return "ERR read-quorum and write-quorum cannot exceed the number of replicas";
     }
     if (keyspace->primary_read_quorum > keyspace->read_quorum ||
