@@ -188,10 +188,15 @@ static size_t begin_roots(struct shard *shard, struct member_index peer, struct 
                                                                .your_losses = their_losses});
 }
 
+/* A missed eviction leaves a difference in a partition that may never be quiet, and a move would wait for it. */
+static bool move_awaits_evictions(const struct shard *shard, struct partition partition) {
+    return shard->horizons->shared.value != 0 && moves_must_meet(shard, partition);
+}
+
 static void add_root(struct shard *shard, struct member_index peer, struct buffer *output, struct partition partition) {
     struct exchange_root root = {
         .partition = partition,
-        .wants_answer = shard->informed->met[partition.value].ns == 0,
+        .wants_answer = shard->informed->met[partition.value].ns == 0 || move_awaits_evictions(shard, partition),
         .root = root_for(shard, peer, partition),
     };
     message_add_root(output, &root);
@@ -309,7 +314,10 @@ static bool is_worth_comparing(const struct shard *shard, const struct exchange_
     uint64_t now = shard_now(shard).ns;
     uint64_t met = shard->informed->met[partition.value].ns;
     bool is_quiet = now >= shard->trees->changed[partition.value].ns + EXCHANGE_QUIET_MS * NS_PER_MS;
-    return is_quiet || met == 0 || digest_equal(root->root, nothing) || now >= met + EXCHANGE_BUSY_MS * NS_PER_MS;
+    bool is_awaited =
+        move_awaits_evictions(shard, partition) || (shard->horizons->shared.value != 0 && root->wants_answer);
+    return is_awaited || is_quiet || met == 0 || digest_equal(root->root, nothing) ||
+           now >= met + EXCHANGE_BUSY_MS * NS_PER_MS;
 }
 
 /* Of more differences than are taken up at once, others each time: those that come first must not starve the rest. */
