@@ -1,5 +1,7 @@
 #include "sim/cache_clients.h"
 
+#include "replica/replica.h"
+#include "shared/shard_state.h"
 #include "sim/final.h"
 #include "wire/resp_reader.h"
 
@@ -246,6 +248,23 @@ static void send_command(struct cache_client *client) {
     node_session_send(&client->session, view_of_string(text));
 }
 
+/* A policy seldom picks a key that is in use, and notices are seldom lost. The protocol must allow both, so a random
+ * node silently evicts the key. */
+static void evict_silently(struct cache_clients *all, const struct cache_key *key) {
+    const struct node *node = &all->cluster->nodes[rng_below(&all->rng, all->cluster->node_count)];
+    if (!all->evicts_silently || key == NULL || !node->is_up || node->is_paused) {
+        return;
+    }
+    const struct view name = view_of_string(key->name);
+    const struct partition partition = ring_partition_of_key(all->cluster->ring, name);
+    struct shard *shard = node->shards[partition_shard(partition, node->shard_count)].shard;
+    struct copy copy;
+    if (replica_role(shard, partition) == ROLE_HOLDER && replica_load(shard, partition, name, &copy) == STORAGE_FOUND &&
+        !lifetime_is_pinned(copy.object.lifetime)) {
+        (void)replica_evict(shard, partition, name, &copy, (struct hybrid_time){0}, DURABILITY_NONE, NULL);
+    }
+}
+
 static void disconnect(struct cache_client *client) {
     on_ended(&client->session);
     if (client->session.node != NULL) {
@@ -258,6 +277,7 @@ static void on_next(struct world *world, struct world_event *event) {
     struct cache_client *client = CONTAINER_OF(event, struct cache_client, next);
     struct cache_clients *all = client->all;
     struct node *node = &all->cluster->nodes[rng_below(&all->rng, all->cluster->node_count)];
+    evict_silently(all, all->clients[rng_below(&all->rng, CACHE_CLIENTS)].key);
     disconnect(client);
     client->session = (struct sim_session){.received = on_received, .ended = on_ended, .client = client};
     if (node_takes_part(node) && !node->is_paused &&

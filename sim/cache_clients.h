@@ -44,6 +44,7 @@ struct cache_clients {
     struct rng rng;
     struct cache_client clients[CACHE_CLIENTS];
     uint32_t next_number;
+    bool evicts_silently; /* a fault, which keeps replicas different */
     uint64_t ok, failed, in_doubt;
     uint64_t hits, misses; /* of reads of keys that were written */
     char violation[200];

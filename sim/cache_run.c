@@ -226,8 +226,10 @@ static void run_faults(struct cache_run *run, const struct run_options *options)
         nemesis_heal(&run->nemesis);
     } else {
         nemesis_start(&run->nemesis);
+        run->clients.evicts_silently = true;
     }
     world_run(&run->world, instant_after_ns(run->world.now, options->time_ns));
+    run->clients.evicts_silently = false;
     nemesis_heal(&run->nemesis);
     pass_s(run, 5);
     for (uint32_t waited = 0; waited < SETTLE_S_MAX && !steward_is_done(&run->nemesis.steward); waited++) {

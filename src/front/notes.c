@@ -255,6 +255,7 @@ static const struct command_note table[] = {
     {"gramme.keyspaces", "O(N) for N keyspaces", NOTE_NONE},
     {"gramme.keyspace|set", MEMBERS,
      "Takes a prefix and any of `read-quorum n`, `write-quorum n`, `primary-read-quorum n`, `primary-write-quorum n`, "
+     "`maxmemory bytes`, `maxmemory-policy name`, "
      "`conflict siblings|lww` and `durability sync|interval|none`. " NEEDS_ALL},
     {"gramme.keyspace|del", MEMBERS, "Takes a prefix. " NEEDS_ALL},
     {"gramme.members", MEMBERS,
@@ -277,6 +278,7 @@ static const struct command_note table[] = {
      "Changes `busy-reply-threshold`, `slowlog-log-slower-than`, `slowlog-max-len` and `latency-monitor-threshold` "
      "until the node stops. "
      "Setting `tls-cert-file`, `tls-key-file` or `tls-ca-cert-file` to its current value reloads the certificates. "
+     "`maxmemory` and `maxmemory-policy` change the default keyspace on all nodes, for good. "
      "Other settings need a restart, except keyspaces, which `GRAMME.KEYSPACE` changes."},
     {"config|resetstat", ONE, NOTE_NONE},
     {"config|rewrite", SETTINGS, "Leaves the rest of the file unchanged."},

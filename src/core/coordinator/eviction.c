@@ -64,7 +64,7 @@ static bool evict(struct shard *shard, struct cache_entry *entry) {
         return delete_pinned(shard, entry, key);
     }
     bool is_live = object_has_live(&copy.object, shard_wall(shard));
-    bool is_evicted = horizons_evict_everywhere(shard, partition, key, &copy, (struct hybrid_time){0});
+    bool is_evicted = replica_evict_everywhere(shard, partition, key, &copy, (struct hybrid_time){0});
     shard->eviction->evicted += is_evicted && is_live ? 1 : 0;
     return is_evicted;
 }
@@ -110,20 +110,11 @@ void eviction_on_notice(struct shard *shard, struct view body) {
     if (status == STORAGE_PENDING) {
         replica_park_message(shard, PARKED_EVICTION_NOTICE, notice.key, &(struct source){0}, body);
     } else if (status == STORAGE_FOUND && lifetime_is_over(lifetime_of(shard, notice.key, &copy, notice.horizon))) {
-        (void)horizons_evict(shard, partition, notice.key, &copy, notice.horizon, DURABILITY_NONE, NULL);
+        (void)replica_evict(shard, partition, notice.key, &copy, notice.horizon, DURABILITY_NONE, NULL);
     }
 }
 
 /* ---- budgets ---- */
-
-static uint64_t staying_bytes(const struct key_budget *budget) {
-    return budget->used_bytes - budget->leaving_bytes;
-}
-
-static bool is_exceeded(const struct key_budget *budget, const struct gate *gate) {
-    return staying_bytes(budget) > budget->max_bytes && staying_bytes(budget) > gate->level_bytes &&
-           !key_budget_is_full(budget);
-}
 
 /* Returns false if it finds nothing that it can evict now. */
 static bool make_room(struct shard *shard, const struct key_budget *budget) {
@@ -144,14 +135,14 @@ static bool make_room(struct shard *shard, const struct key_budget *budget) {
 void eviction_on_alarm(struct shard *shard) {
     bool has_opened = false;
     for (size_t i = 0; i < LIMIT_KEYSPACES; i++) {
-        const struct key_budget *budget = &shard->cache_index->budgets[i];
-        struct gate *gate = &shard->eviction->gates[i];
-        uint64_t before = staying_bytes(budget);
+        struct key_budget *budget = &shard->cache_index->budgets[i];
+        struct gate *gate = &budget->gate;
+        uint64_t before = key_budget_staying_bytes(budget);
         bool is_stuck = !make_room(shard, budget);
-        uint64_t freed = before > staying_bytes(budget) ? before - staying_bytes(budget) : 0;
+        uint64_t freed = before > key_budget_staying_bytes(budget) ? before - key_budget_staying_bytes(budget) : 0;
         gate->level_bytes =
-            freed > 0 ? staying_bytes(budget) + freed / (2 * (uint64_t)ring_replica_count(shard->ring)) : 0;
-        enum gate_state next = is_stuck ? GATE_STUCK : is_exceeded(budget, gate) ? GATE_CLOSED : GATE_OPEN;
+            freed > 0 ? key_budget_staying_bytes(budget) + freed / (2 * (uint64_t)ring_replica_count(shard->ring)) : 0;
+        enum gate_state next = is_stuck ? GATE_STUCK : key_budget_is_exceeded(budget) ? GATE_CLOSED : GATE_OPEN;
         has_opened = has_opened || (gate->state == GATE_CLOSED && next != GATE_CLOSED);
         gate->state = next;
     }
@@ -172,23 +163,8 @@ void eviction_follow_table(struct shard *shard) {
     bool had_budgets = shard->cache_index->has_budgets;
     cache_index_follow_table(shard);
     if (had_budgets) {
-        memset(shard->eviction->gates, 0, sizeof(shard->eviction->gates));
         shard->up.stamp_again(shard);
     }
-}
-
-bool eviction_delays(struct shard *shard, const struct request *request) {
-    const struct key_budget *budget = cache_index_budget_of(shard, request->operation.key);
-    if (budget == NULL || request->write.round > 0 || operation_evicts(&request->operation)) {
-        return false;
-    }
-    struct gate *gate = &shard->eviction->gates[budget - shard->cache_index->budgets];
-    if (gate->state == GATE_OPEN && is_exceeded(budget, gate)) {
-        gate->state = GATE_CLOSED;
-        cache_index_wake(shard);
-    }
-    shard->eviction->delayed += gate->state == GATE_CLOSED ? 1 : 0;
-    return gate->state == GATE_CLOSED;
 }
 
 void eviction_figures(const struct shard *shard, const struct figure_list *list) {
@@ -205,5 +181,5 @@ void eviction_figures(const struct shard *shard, const struct figure_list *list)
     figure_level(list, VIEW("gramme_cache_used_bytes"), used_bytes);
     figure_most(list, VIEW("gramme_cache_full"), is_full ? 1 : 0);
     figure_most(list, VIEW("gramme_cache_scanning"), index->scan.state != CACHE_SCAN_DONE ? 1 : 0);
-    figure_count(list, VIEW("gramme_cache_delayed_writes"), shard->eviction->delayed);
+    figure_count(list, VIEW("gramme_cache_delayed_writes"), index->delayed_writes);
 }

@@ -18,20 +18,10 @@
 #include "replica/cache_index.h"
 #include "wire/operation.h"
 
-struct request;
-
-enum gate_state { GATE_OPEN, GATE_CLOSED, GATE_STUCK };
-
-struct gate {
-    enum gate_state state;
-    uint64_t level_bytes; /* writes pass up to this usage even if it is above the budget */
-};
-
 struct eviction {
-    struct gate gates[LIMIT_KEYSPACES];
     uint32_t pending; /* victims that wait for the disk or for their delete */
     bool has_failure; /* a delete has failed, so no other begins until the next tick */
-    uint64_t evicted, delayed;
+    uint64_t evicted;
 };
 
 void eviction_tick(struct shard *shard);
@@ -43,9 +33,6 @@ void eviction_on_loaded(struct shard *shard, struct view key);
 void eviction_answered(struct shard *shard, uint64_t key_hash, const struct result *result);
 /* MESSAGE_EVICTED. */
 void eviction_on_notice(struct shard *shard, struct view body);
-
-/* Whether the write must wait at the gate. `shard->up.stamp_again` follows when that opens. */
-bool eviction_delays(struct shard *shard, const struct request *request);
 
 void eviction_figures(const struct shard *shard, const struct figure_list *list);
 

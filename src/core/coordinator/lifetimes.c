@@ -35,8 +35,7 @@ static bool apply_horizon(struct shard *shard, const struct request *request, st
         return true;
     }
     if (request_writes_hint(shard, request) ||
-        !horizons_evict_everywhere(shard, request->partition, request->operation.key, copy,
-                                   request->lifetime.horizon)) {
+        !replica_evict_everywhere(shard, request->partition, request->operation.key, copy, request->lifetime.horizon)) {
         return false;
     }
     *copy = (struct copy){0};
@@ -56,7 +55,7 @@ enum storage_status lifetimes_check_copy(struct shard *shard, struct request *re
  * bound (version/clock.h). */
 static struct object placeholder(struct shard *shard, struct request *request) {
     enum { TIMESTAMP_GAP = 2 };
-    raise_horizon(request, horizon_of_key(shard, request->partition, request->operation.key));
+    raise_horizon(request, replica_horizon(shard, request->partition, request->operation.key));
     raise_horizon(request, shard->horizons->shared);
     struct hybrid_time born = {request->lifetime.horizon.value + 1};
     if (shard_time(shard).value + TIMESTAMP_GAP < shard->clock.bound.value) {

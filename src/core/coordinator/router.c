@@ -742,7 +742,8 @@ static void route(struct shard *shard, const struct operation *operation, const 
         return;
     }
     if (!load_admits(shard, operation)) {
-        origin_answer_outcome(shard, origin, OUTCOME_BUSY, shard->load.memory_is_short ? MEMORY_SHORT_DETAIL : "");
+        bool is_full = shard->load.memory_is_short && origin->kind == ORIGIN_CLIENT;
+        origin_answer_outcome(shard, origin, OUTCOME_BUSY, is_full ? MEMORY_FULL_ADVICE : "");
         return;
     }
     if (runs_here || (operation->flags & OPERATION_MAY_FALL_BACK) != 0) {

@@ -1,10 +1,10 @@
 #include "coordinator/versioning.h"
 
 #include "base/mutant.h"
-#include "coordinator/eviction.h"
 #include "coordinator/key_lock.h"
 #include "members/clock_bound.h"
 #include "members/flush.h"
+#include "replica/cache_index.h"
 #include "replica/label.h"
 #include "version/counter.h"
 
@@ -145,6 +145,11 @@ static bool next_timestamp(struct shard *shard, const struct request *request, c
     return clock_stamp(&shard->clock, shard_wall(shard), above, ret_time);
 }
 
+static bool awaits_eviction(struct shard *shard, const struct request *request) {
+    return shard->cache_index->has_budgets && request->write.round == 0 && !operation_evicts(&request->operation) &&
+           cache_index_delays(shard, request->operation.key);
+}
+
 bool versioning_assign(struct shard *shard, struct request *request, const struct copy *copy,
                        const struct effect *effect) {
     static const struct context no_past;
@@ -153,7 +158,7 @@ bool versioning_assign(struct shard *shard, struct request *request, const struc
     bool increments = effect == NULL || effect_increments(effect);
     /* A transaction waits for a flush when it commits, not when it locks. */
     bool awaits_flush = increments && !request_has(request, OPERATION_HOLD) && flush_is_asked(shard);
-    if (awaits_flush || eviction_delays(shard, request) || !label_is_learnt(shard) ||
+    if (awaits_flush || awaits_eviction(shard, request) || !label_is_learnt(shard) ||
         !next_timestamp(shard, request, copy, past->greatest, &version->stamp.time)) {
         request_await_timestamp(shard, request);
         return false;

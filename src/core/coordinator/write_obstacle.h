@@ -3,7 +3,8 @@
 #ifndef GRAMME_CORE_COORDINATOR_WRITE_OBSTACLE_H
 #define GRAMME_CORE_COORDINATOR_WRITE_OBSTACLE_H
 
-#define MEMORY_SHORT_DETAIL                                                                                            \
+#define MEMORY_SHORT_DETAIL "BUSY memory is full (memory-limit); nothing stored"
+#define MEMORY_FULL_ADVICE                                                                                             \
     "BUSY the node is full: it has reached its memory-limit; nothing was done. Delete keys, raise memory-limit, or "   \
     "set maxmemory and maxmemory-policy"
 #define BUDGET_FULL_DETAIL                                                                                             \

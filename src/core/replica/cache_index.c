@@ -2,8 +2,6 @@
 
 #include "base/mutant.h"
 #include "replica/cache_usage.h"
-#include "replica/tree_nodes.h"
-#include "replica/trees.h"
 #include "ring/page.h"
 #include "shared/shard_state.h"
 
@@ -88,6 +86,7 @@ void cache_index_follow_table(struct shard *shard) {
     for (size_t i = 0; i < index->table->count; i++) {
         const struct keyspace *keyspace = &index->table->keyspaces[i];
         index->budgets[i].policy = keyspace->policy;
+        index->budgets[i].gate = (struct gate){.state = GATE_OPEN};
         index->budgets[i].max_bytes =
             keyspace->max_bytes == 0 ? 0 : (keyspace->max_bytes - 1) / shard->options.shard_count + 1;
         index->has_budgets = index->has_budgets || keyspace->max_bytes != 0;
@@ -114,6 +113,17 @@ void cache_index_wake(struct shard *shard) {
     if (!timer_is_scheduled(timer)) {
         timers_schedule(&shard->timers, timer, instant_after_ns(shard_now(shard), 1));
     }
+}
+
+bool cache_index_delays(struct shard *shard, struct view key) {
+    struct key_budget *budget = cache_index_budget_of(shard, key);
+    if (budget != NULL && budget->gate.state == GATE_OPEN && key_budget_is_exceeded(budget)) {
+        budget->gate.state = GATE_CLOSED;
+        cache_index_wake(shard);
+    }
+    bool is_closed = budget != NULL && budget->gate.state == GATE_CLOSED;
+    shard->cache_index->delayed_writes += is_closed ? 1 : 0;
+    return is_closed;
 }
 
 /* ---- entries ---- */
@@ -175,7 +185,7 @@ struct cache_entry *cache_index_find_hash(const struct shard *shard, uint64_t ke
 
 struct cache_entry *cache_index_find(const struct shard *shard, struct view key) {
     struct cache_entry *entry =
-        shard->cache_index->has_budgets ? cache_index_find_hash(shard, trees_place(shard, key)) : NULL;
+        shard->cache_index->has_budgets ? cache_index_find_hash(shard, hash64(key, shard->options.place_seed)) : NULL;
     while (entry != NULL && !view_equal(view_of(entry->key, entry->key_bytes), key)) {
         entry = entry_of(map_next(&entry->node));
     }
@@ -250,21 +260,18 @@ void cache_index_node_scanned(struct shard *shard, struct view record_key, size_
     }
 }
 
-bool cache_index_delete_nodes(struct shard *shard, struct partition partition, uint64_t generation) {
-    struct cache_index *index = shard->cache_index;
-    struct storage *storage = &shard->options.storage;
-    struct cache_tree *tree = find_tree(index, generation);
+bool cache_index_list_nodes(const struct shard *shard, uint64_t generation, struct buffer *deletions) {
+    const struct cache_tree *tree = find_tree(shard->cache_index, generation);
     if (tree == NULL || tree->entry == NULL) {
         return false;
     }
-    for (uint32_t count = 0; count < NODES_DELETED_AT_ONCE && !list_empty(&tree->nodes); count++) {
-        struct tree_node_id id = CONTAINER_OF(list_first(&tree->nodes), struct cache_node, in_tree)->id;
-        uint8_t name[TREE_NODE_KEY_BYTES_MAX];
-        (void)storage->remove(storage->self, STORAGE_OBJECTS, storage_nodes_of(partition),
-                              tree_nodes_record_key(generation, id, name), DURABILITY_NONE, 0);
-        set_node(index, tree, id, 0);
+    const struct list_node *node = list_first(&tree->nodes);
+    for (uint32_t count = 0; count < NODES_DELETED_AT_ONCE && node != NULL; count++) {
+        const struct forest_change deletion = {.id = CONTAINER_OF(node, struct cache_node, in_tree)->id};
+        buffer_append(deletions, &deletion, sizeof(deletion));
+        node = list_next(&tree->nodes, node);
     }
-    return list_empty(&tree->nodes) && index->scan.state == CACHE_SCAN_DONE;
+    return node == NULL && shard->cache_index->scan.state == CACHE_SCAN_DONE;
 }
 
 /* ---- records ---- */
@@ -304,7 +311,7 @@ static struct cache_entry *add_entry(struct shard *shard, const struct key_budge
     if (key.size > 0) {
         memcpy(entry->key, key.data, key.size);
     }
-    map_insert(&index->entries, &entry->node, trees_place(shard, key));
+    map_insert(&index->entries, &entry->node, hash64(key, shard->options.place_seed));
     return entry;
 }
 

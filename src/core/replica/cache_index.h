@@ -37,12 +37,21 @@ struct cache_entry {
     uint8_t key[];
 };
 
+/* See coordinator/eviction.h. */
+enum gate_state { GATE_OPEN, GATE_CLOSED, GATE_STUCK };
+
+struct gate {
+    enum gate_state state;
+    uint64_t level_bytes; /* writes pass up to this usage even if it is above the budget */
+};
+
 /* This shard's share of one keyspace. */
 struct key_budget {
     enum eviction_policy policy;
     uint64_t max_bytes; /* 0: its keys are not indexed */
     uint64_t used_bytes;
     uint64_t leaving_bytes;
+    struct gate gate;
     struct buffer candidates; /* struct cache_entry * */
 };
 
@@ -64,6 +73,7 @@ struct cache_index {
     struct cache_scan scan;
     struct alarm pressure; /* rings when a budget needs evictions (coordinator/eviction.h) */
     struct rng rng;
+    uint64_t delayed_writes;
 };
 
 void cache_index_init(struct shard *shard);
@@ -78,8 +88,9 @@ void cache_index_nodes_stored(struct shard *shard, struct view key, uint64_t gen
                               const struct forest_change *changes, uint32_t count);
 /* A scan has found a tree node of that size, or has deleted it if the size is 0. */
 void cache_index_node_scanned(struct shard *shard, struct view record_key, size_t bytes);
-/* Deletes the tree nodes of an evicted collection from the store. False if some may be left for the node sweep. */
-bool cache_index_delete_nodes(struct shard *shard, struct partition partition, uint64_t generation);
+/* Appends a struct forest_change that deletes each of the generation's nodes. False if some may be missing from that
+ * list, and are left to the node sweep. */
+bool cache_index_list_nodes(const struct shard *shard, uint64_t generation, struct buffer *deletions);
 
 /* ---- entries and budgets ---- */
 
@@ -94,17 +105,29 @@ void cache_index_set_leaving(struct cache_index *index, struct cache_entry *entr
 /* Schedules the `pressure` alarm for the next step. */
 void cache_index_wake(struct shard *shard);
 
+static inline uint64_t key_budget_staying_bytes(const struct key_budget *budget) {
+    return budget->used_bytes - budget->leaving_bytes;
+}
+
 /* Eviction starts 2 % below the budget, so that writes seldom have to wait for it. */
 static inline bool key_budget_needs_eviction(const struct key_budget *budget) {
-    return budget->used_bytes - budget->leaving_bytes > budget->max_bytes - budget->max_bytes / 50 &&
+    return key_budget_staying_bytes(budget) > budget->max_bytes - budget->max_bytes / 50 &&
            buffer_size(&budget->candidates) > 0;
 }
 
 /* The budget is used up, and nothing can be evicted. */
 static inline bool key_budget_is_full(const struct key_budget *budget) {
-    return budget->used_bytes - budget->leaving_bytes > budget->max_bytes && buffer_size(&budget->candidates) == 0;
+    return key_budget_staying_bytes(budget) > budget->max_bytes && buffer_size(&budget->candidates) == 0;
+}
+
+/* Writes should wait for evictions. */
+static inline bool key_budget_is_exceeded(const struct key_budget *budget) {
+    uint64_t bytes = key_budget_staying_bytes(budget);
+    return bytes > budget->max_bytes && bytes > budget->gate.level_bytes && !key_budget_is_full(budget);
 }
 
 bool cache_index_is_full(const struct shard *shard, struct view key);
+/* Whether a write of the key must wait at the gate. `shard->up.stamp_again` follows when that opens. */
+bool cache_index_delays(struct shard *shard, struct view key);
 
 #endif

@@ -5,7 +5,6 @@
 #include "orset/part_values.h"
 #include "orset/upkeep.h"
 #include "replica/collection_work.h"
-#include "replica/horizons.h"
 #include "replica/long_tasks.h"
 #include "replica/staging.h"
 #include "replica/tree_nodes.h"
@@ -262,7 +261,7 @@ static enum storage_status finish_merge(struct collection_access *access, const 
         object_merge(&own, &theirs, keyspace_of_key(shard->options.keyspaces, access->key)->conflict, arena);
     ret_merge->is_changed = copy->is_flushed || !object_equal(&ret_merge->object, &copy->object);
     if (!lifetime_is_pinned(ret_merge->object.lifetime) && access->family == STORAGE_OBJECTS &&
-        lifetime_is_over(horizons_judge(shard, access->partition, access->key, copy, &ret_merge->object))) {
+        lifetime_is_over(replica_lifetime_of(shard, access->partition, access->key, copy, &ret_merge->object))) {
         ret_merge->progress = MERGE_COMPLETE; /* storing it will evict the key, so there is nothing to fetch */
     }
     return STORAGE_FOUND;

@@ -12,7 +12,10 @@
 #ifndef GRAMME_CORE_REPLICA_HORIZONS_H
 #define GRAMME_CORE_REPLICA_HORIZONS_H
 
-#include "replica/replica.h"
+#include "ring/ring.h"
+#include "version/object.h"
+
+struct shard;
 
 struct partition_horizons {
     struct hybrid_time least;     /* of all its segments */
@@ -36,24 +39,13 @@ static inline bool horizons_concern(const struct horizons *horizons, const struc
 
 /* The least horizon that a replica needs once it has evicted the object. */
 struct hybrid_time horizon_covering(const struct object *object);
-struct hybrid_time horizon_of_key(const struct shard *shard, struct partition partition, struct view key);
+struct hybrid_time horizons_at(const struct shard *shard, struct partition partition, struct view key);
+void horizons_raise(struct shard *shard, struct partition partition, struct view key, struct hybrid_time horizon);
 /* The object's lifetime once it knows of that horizon. It is pinned if the keyspace's policy requires that. */
 struct lifetime lifetime_after(const struct keyspace *keyspace, const struct object *object,
                                struct hybrid_time horizon);
-/* The lifetime that the object gets if this replica stores it over the copy. */
-struct lifetime horizons_judge(const struct shard *shard, struct partition partition, struct view key,
-                               const struct copy *copy, const struct object *object);
-
-/* Removes the copy just loaded, and raises the key's horizon to cover it and to at least `horizon`. It answers like
- * replica_store(). */
-enum storage_status horizons_evict(struct shard *shard, struct partition partition, struct view key,
-                                   const struct copy *copy, struct hybrid_time horizon, enum durability durability,
-                                   struct waiting_write *waiting);
 /* Asks the other replicas to evict the key too. */
 void horizons_notify(struct shard *shard, struct partition partition, struct view key, struct hybrid_time horizon);
-/* Both of the above, for a caller that does not wait for the disk. False if the store takes no writes. */
-bool horizons_evict_everywhere(struct shard *shard, struct partition partition, struct view key,
-                               const struct copy *copy, struct hybrid_time horizon);
 
 /* The horizon for an anti-entropy message to that peer. */
 struct hybrid_time horizons_share(struct shard *shard, struct member_index peer);

@@ -424,7 +424,7 @@ enum storage_status replica_store(struct shard *shard, struct partition partitio
         return write_record(shard, partition, key, copy, object, durability, waiting);
     }
     struct object judged = *object;
-    judged.lifetime = horizons_judge(shard, partition, key, copy, object);
+    judged.lifetime = replica_lifetime_of(shard, partition, key, copy, object);
     if (!lifetime_is_over(judged.lifetime)) {
         return write_record(shard, partition, key, copy, &judged, durability, waiting);
     }
@@ -432,7 +432,7 @@ enum storage_status replica_store(struct shard *shard, struct partition partitio
     record_encode(&shard->record, &copy->record.local, &judged); /* for replica_written() */
     struct hybrid_time horizon = horizon_covering(&judged);
     horizons_notify(shard, partition, key, horizon);
-    enum storage_status status = horizons_evict(shard, partition, key, copy, horizon, durability, waiting);
+    enum storage_status status = replica_evict(shard, partition, key, copy, horizon, durability, waiting);
     note_refusal(shard, status);
     return status;
 }

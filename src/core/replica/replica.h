@@ -233,6 +233,23 @@ struct waiting_write {
 
 void waiting_write_free(struct shard *shard, struct waiting_write *waiting);
 
+/* ---- eviction (horizons.h) ---- */
+
+/* The horizon that applies if this replica lacks the key. */
+struct hybrid_time replica_horizon(const struct shard *shard, struct partition partition, struct view key);
+/* The lifetime that the object gets if this replica stores it over the copy. */
+struct lifetime replica_lifetime_of(const struct shard *shard, struct partition partition, struct view key,
+                                    const struct copy *copy, const struct object *object);
+
+/* Removes the copy just loaded, and raises the key's horizon to cover it and to at least `horizon`. It answers like
+ * replica_store(). */
+enum storage_status replica_evict(struct shard *shard, struct partition partition, struct view key,
+                                  const struct copy *copy, struct hybrid_time horizon, enum durability durability,
+                                  struct waiting_write *waiting);
+/* Also notifies the other replicas, and does not wait for the disk. False if the store takes no writes. */
+bool replica_evict_everywhere(struct shard *shard, struct partition partition, struct view key, const struct copy *copy,
+                              struct hybrid_time horizon);
+
 /* ---- between the replica's own files ---- */
 
 struct waiting_write *waiting_write_new(struct shard *shard, uint64_t request);

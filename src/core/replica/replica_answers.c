@@ -94,7 +94,7 @@ static struct view kept_context(struct shard *shard, const struct message_put *p
     const struct object *merged = &merge->object;
     struct lifetime lifetime = incoming->lifetime;
     if (horizons_concern(shard->horizons, merged) || lifetime_is_set(lifetime)) {
-        lifetime = horizons_judge(shard, put->partition, put->key, copy, merged);
+        lifetime = replica_lifetime_of(shard, put->partition, put->key, copy, merged);
     }
     bool reports_lifetime = lifetime.after.value > incoming->lifetime.after.value || lifetime_is_over(lifetime) ||
                             lifetime_is_pinned(lifetime) != lifetime_is_pinned(incoming->lifetime);
@@ -556,7 +556,7 @@ static bool answer_by_record(struct shard *shard, const struct source *source, c
     bool is_absent = status == STORAGE_ABSENT || (is_unreadable && MUTANT(ERROR_IS_ABSENCE));
     if (is_absent) {
         answer->status = ANSWER_ABSENT;
-        const uint64_t horizon = htole64(horizon_of_key(shard, read->partition, read->key).value);
+        const uint64_t horizon = htole64(replica_horizon(shard, read->partition, read->key).value);
         answer->object =
             horizon != 0 ? arena_copy(&shard->scratch, view_of(&horizon, sizeof(horizon))) : answer->object;
     } else if (object.size > 0) {

@@ -68,7 +68,7 @@ static const struct description consistency[] = {
                            "the write to disk. With `interval`, it hands the write to the operating system and syncs "
                            "once a second, so a power failure can lose recent writes. With `none`, it only has the "
                            "write in memory, so a crash of the process can lose it too."},
-    {"maxmemory", .default_text = "0, which means no budget",
+    {"maxmemory", .default_text = ", which means no budget",
      .text = "How many bytes the keys of the default keyspace may take on each node, in memory or on disk. `CONFIG "
              "SET` changes it on all nodes. See [Running a cache](../guide/cache.md)."},
     {"maxmemory-policy", .text = "Which keys a node evicts at `maxmemory`. The `volatile` policies evict only keys "
@@ -270,6 +270,15 @@ static void append_keyspace_options(struct buffer *page) {
     }
 }
 
+/* The values fill two lines at most. */
+static void append_values(struct buffer *page, const char *values) {
+    size_t first = strlen(values);
+    while (strlen("- Values: ") + first > PAGE_COLUMNS || (values[first] != '\0' && values[first] != ' ')) {
+        first--;
+    }
+    append_format(page, "- Values: %.*s%s%s\n", (int)first, values, values[first] != '\0' ? "\n " : "", values + first);
+}
+
 static void append_setting(struct buffer *page, const struct description *setting) {
     struct setting_facts facts = settings_facts(setting->name);
     append_format(page, "\n### `%s`\n\n", setting->name);
@@ -279,7 +288,8 @@ static void append_setting(struct buffer *page, const struct description *settin
         const char *unset = facts.is_required           ? "none; this setting is required"
                             : facts.standard[0] == '\0' ? "not set"
                                                         : "";
-        append_format(page, "- Values: %s\n- Default: %s%s\n", facts.values, facts.standard,
+        append_values(page, facts.values);
+        append_format(page, "- Default: %s%s\n", facts.standard,
                       setting->default_text != NULL ? setting->default_text : unset);
     }
     if (facts.is_live) {
