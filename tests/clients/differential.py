@@ -367,7 +367,15 @@ def compare(seed, redis_port, gramme_port, by_scripts=False):
                            for at, command, our, their in differences(commands, ours, theirs)]
 
 
-def run(count, seed, nodes, by_scripts=False, is_tiny=False, most_told=20):
+def become_cache(gramme, policy):
+    """After many evictions, every missing key might be an evicted one. The budget is then lifted."""
+    for words in (["maxmemory-policy", policy, "maxmemory", 1000], ["maxmemory", "1gb"]):
+        request = harness.encode("CONFIG", "SET", *words)
+        harness.eventually(lambda: harness.replies(gramme.nodes[0], [request]) == ["OK"], 60, "the budget is set")
+        harness.replies(gramme.nodes[0], [harness.encode("SET", key, "v", "EX", 999) for key in range(8000)])
+
+
+def run(count, seed, nodes, by_scripts=False, is_tiny=False, most_told=20, policy=None):
     """The number of commands, and lines that tell of differences."""
     require_redis_7_0()
     sent, told = 0, []
@@ -376,6 +384,8 @@ def run(count, seed, nodes, by_scripts=False, is_tiny=False, most_told=20):
         for node in gramme.nodes if is_tiny else ():
             node.environment["GRAMME_TINY_TREE_NODES"] = "1"
         gramme.start()
+        if policy:
+            become_cache(gramme, policy)
         redis = RedisCluster(1)
         try:
             while sent < count and len(told) < most_told:

@@ -29,6 +29,12 @@ def test_scripts_say_what_redis_scripts_say():
     agree(10_000, 3, by_scripts=True)
 
 
+def test_a_cache_says_what_redis_says():
+    for policy in ("allkeys-lru", "volatile-lfu"):
+        sent, told = differential.run(4000, 1, 1, policy=policy)
+        assert sent >= 4000 and not told, "\n".join(told)
+
+
 def test_a_planted_difference_is_found():
     error = harness.ReplyError
     commands = [["SET", "a", "1"], ["GET", "a"], ["TTL", "a"], ["KEYS", "*"], ["MULTI"], ["GET", "a"], ["EXEC"]]

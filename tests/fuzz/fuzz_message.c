@@ -8,6 +8,7 @@
 #include "wire/compare_message.h"
 #include "wire/consensus_message.h"
 #include "wire/detector_message.h"
+#include "wire/eviction_message.h"
 #include "wire/exchange_message.h"
 #include "wire/farewell_message.h"
 #include "wire/fence_message.h"
@@ -434,6 +435,21 @@ static void check_compare(uint8_t kind, struct view body) {
     }
 }
 
+static void check_eviction(uint8_t kind, struct view body) {
+    struct message_evicted evicted;
+    struct message_used used;
+    struct buffer again = {0};
+    if (kind == MESSAGE_EVICTED && message_decode_evicted(body, &evicted)) {
+        message_encode_evicted(&again, &evicted);
+    } else if (kind == MESSAGE_USED && message_decode_used(body, &used)) {
+        message_encode_used(&again, &used);
+    }
+    ENSURE(buffer_size(&again) == 0 ||
+           view_equal(view_slice(buffer_view(&again), FRAME_HEADER_BYTES, buffer_size(&again) - FRAME_HEADER_BYTES),
+                      body));
+    buffer_release(&again);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size == 0) {
         return 0;
@@ -459,6 +475,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_catch_up(kind, body);
     } else if (kind == MESSAGE_COMPARE || kind == MESSAGE_COMPARED) {
         check_compare(kind, body);
+    } else if (kind == MESSAGE_EVICTED || kind == MESSAGE_USED) {
+        check_eviction(kind, body);
     } else if (kind == MESSAGE_PARCEL) {
         check_parcel(body);
     } else if (kind >= MESSAGE_FAREWELL && kind <= MESSAGE_FILL) {

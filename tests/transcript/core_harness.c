@@ -375,6 +375,8 @@ struct rig *rig_new(struct rig_options options) {
     rig->keyspaces.keyspaces[0].primary_write_quorum = options.primary_write_quorum;
     rig->keyspaces.keyspaces[0].conflict = options.conflict;
     rig->keyspaces.keyspaces[0].durability = options.durability;
+    rig->keyspaces.keyspaces[0].policy = options.policy;
+    rig->keyspaces.keyspaces[0].max_bytes = options.max_bytes;
     memset(rig->secrets.cluster.bytes, 'c', sizeof(rig->secrets.cluster.bytes));
     memset(rig->secrets.current.bytes, 's', sizeof(rig->secrets.current.bytes));
     make_ring(rig);

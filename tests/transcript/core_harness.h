@@ -62,6 +62,8 @@ struct rig_options {
     uint8_t primary_write_quorum;
     enum conflict_rule conflict;
     enum durability durability;
+    enum eviction_policy policy;
+    uint64_t max_bytes;
     bool was_unclean;
     bool is_refilling;     /* its store is new */
     struct view data_loss; /* the report that its store has */

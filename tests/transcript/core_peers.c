@@ -13,6 +13,7 @@
 #include "wire/fence_message.h"
 #include "wire/edit.h"
 #include "wire/group_message.h"
+#include "wire/eviction_message.h"
 #include "wire/missed_message.h"
 #include "wire/moving_message.h"
 #include "wire/question_message.h"
@@ -165,6 +166,10 @@ static void take_frame(struct rig *rig, struct fake_link *fake, const struct fra
         if (rig->options.keeps_messages) {
             keep_message(rig, fake, frame);
         }
+        break;
+    case MESSAGE_EVICTED:
+    case MESSAGE_USED:
+        keep_message(rig, fake, frame);
         break;
     case MESSAGE_MISSED:
         rig->missed[index_of(fake->peer)]++;

@@ -175,8 +175,37 @@ static void test_changes(void **state) {
     buffer_release(&bytes);
 }
 
+static void a_budget_is_encoded_only_if_there_is_one_and_is_not_inherited(void **state) {
+    (void)state;
+    struct keyspace_table table;
+    struct keyspace_table decoded;
+    struct keyspace_change change = keyspace_change_none();
+    struct buffer bytes = {0};
+    keyspace_table_init(&table);
+    keyspace_table_encode(&bytes, &table);
+    assert_true(view_equal(buffer_view(&bytes), VIEW("\0\1\0\2\2\0\0\0\0"))); /* as in release 0.2.0 */
+    const struct digest before = keyspace_table_digest(&table);
+    change.keyspace.policy = EVICT_VOLATILE_TTL;
+    change.keyspace.max_bytes = 1000;
+    assert_null(keyspace_table_change(&table, &change, 3));
+    assert_false(digest_equal(keyspace_table_digest(&table), before));
+    change = keyspace_change_none();
+    change.keyspace.prefix_bytes = 1;
+    assert_null(keyspace_table_change(&table, &change, 3));
+    buffer_clear(&bytes);
+    keyspace_table_encode(&bytes, &table);
+    assert_true(keyspace_table_decode(buffer_view(&bytes), &decoded));
+    assert_int_equal(decoded.keyspaces[0].policy, EVICT_VOLATILE_TTL);
+    assert_int_equal(decoded.keyspaces[0].max_bytes, 1000);
+    assert_false(keyspace_limits_memory(&decoded.keyspaces[1]));
+    bytes.data[bytes.end - 2] = EVICT_VOLATILE_TTL + 1;
+    assert_false(keyspace_table_decode(buffer_view(&bytes), &decoded));
+    buffer_release(&bytes);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_budget_is_encoded_only_if_there_is_one_and_is_not_inherited),
         cmocka_unit_test(test_default),
         cmocka_unit_test(test_longest_prefix_wins),
         cmocka_unit_test(test_refusals),

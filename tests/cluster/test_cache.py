@@ -1,0 +1,97 @@
+#!/usr/bin/python3
+"""A keyspace with maxmemory evicts keys or refuses writes, as its policy says."""
+
+import sys
+
+from harness import Cluster, encode, eventually, replies, run_tests
+
+BUDGET = 1 << 20
+VALUE = "x" * 2000
+SETTINGS = {"shards": 2, "partitions": 64, "durability": "interval", "deadline-ms": 10000}
+
+
+def ask(node, *words):
+    return replies(node, [encode(*words)])[0]
+
+
+def change(node, *words):
+    eventually(lambda: ask(node, *words) == "OK", 60, "the setting is changed")
+
+
+def write(node, commands):
+    errors = [reply for reply in replies(node, [encode(*words) for words in commands]) if isinstance(reply, Exception)]
+    assert not errors, errors[:3]
+
+
+def read(node, keys):
+    return replies(node, [encode("GET", key) for key in keys])
+
+
+def await_in_sync(cluster):
+    for node in cluster.nodes:
+        eventually(lambda node=node: node.info()["gramme_uninformed_partitions"] == "0", 120, "in sync")
+
+
+def await_budget(node):
+    def holds():
+        info = node.info()
+        return info["gramme_cache_scanning"] == "0" and 0 < int(info["gramme_cache_used_bytes"]) <= BUDGET
+
+    eventually(holds, 60, "the budget holds")
+
+
+def test_eviction_goes_on_with_a_node_down_and_nothing_old_returns():
+    keyspace = f"cache: maxmemory {BUDGET} maxmemory-policy allkeys-lru"
+    with Cluster(3, settings={**SETTINGS, "keyspace": keyspace}) as cluster:
+        first, second, third = cluster.nodes
+        await_in_sync(cluster)
+        keys = [f"cache:{number}" for number in range(200)]
+        kept = [f"kept:{number}" for number in range(200)]
+        write(first, [("SET", key, "old") for key in keys + kept])
+        third.stop()
+        write(first, [("SET", key, "new") for key in keys])
+        write(first, [("SET", f"cache:more:{number}", VALUE) for number in range(10 * BUDGET // len(VALUE))])
+        for node in (first, second):
+            await_budget(node)
+        assert sum(int(node.info()["evicted_keys"]) for node in (first, second)) > 9 * BUDGET // len(VALUE)
+        for node in (first, second):
+            node.stop()
+        cluster.start()
+        cluster.wait_ready(60)
+        found = read(third, keys)
+        assert None in found and set(found) <= {None, b"new"}, set(found)
+        assert set(read(third, kept)) == {b"old"}
+        await_budget(first)
+
+
+def test_a_full_store_refuses_writes_until_it_gets_a_policy():
+    with Cluster(3, settings={**SETTINGS, "storage": "memory"}) as cluster:
+        node, other = cluster.nodes[:2]
+        await_in_sync(cluster)
+        kept = [f"kept:{number}" for number in range(50)]
+        write(node, [("SET", key, "for ever") for key in kept])
+        for number in range(0, 300, 10):
+            write(node, [words for key in range(number, number + 10) for words in
+                         (("RPUSH", key, *[VALUE] * 5), ("EXPIRE", key, 9999))])
+        change(other, "CONFIG", "SET", "maxmemory", "1mb")
+        eventually(lambda: node.info()["gramme_cache_scanning"] == "0", 60, "the keys are counted")
+        refusal = str(ask(node, "SET", "more", "v"))
+        assert refusal.startswith("BUSY the node is full") and "maxmemory" in refusal, refusal
+        assert ask(node, "DEL", 0) == 1
+        for words in (("maxmemory", "1xb"), ("maxmemory-policy", "lru"), ("maxmemory", "2mb", "slowlog-max-len", 5)):
+            assert str(ask(node, "CONFIG", "SET", *words)).startswith("ERR CONFIG SET failed"), words
+
+        change(other, "CONFIG", "SET", "maxmemory-policy", "volatile-lru")
+        assert ask(node, "CONFIG", "GET", "maxmemory*") == [b"maxmemory", b"1048576",
+                                                            b"maxmemory-policy", b"volatile-lru"]
+        memory = node.info("memory")
+        assert (memory["maxmemory"], memory["maxmemory_policy"]) == ("1048576", "volatile-lru")
+        await_budget(node)
+        assert ask(node, "SET", "more", "v") == "OK"
+        lengths = replies(node, [encode("LLEN", key) for key in range(300)])
+        assert set(lengths) <= {0, 5} and sum(lengths) * len(VALUE) <= BUDGET, lengths
+        assert set(read(node, kept)) == {b"for ever"}
+
+
+if __name__ == "__main__":
+    sys.exit(run_tests(globals()))

@@ -1,0 +1,251 @@
+/* Budgets, policies, and eviction without tombstones (coordinator/eviction.h, replica/horizons.h). */
+#include "coordinator/eviction.h"
+#include "core_group.h"
+#include "replica/replica.h"
+#include "shared/shard_state.h"
+#include "wire/eviction_message.h"
+
+enum { ROOMY = 1 << 20, TWO_KEYS = 2000 /* with values of 600 bytes */ };
+
+static struct group *cache_new(enum eviction_policy policy, uint64_t max_bytes) {
+    struct group *group = group_new((struct rig_options){.policy = policy, .max_bytes = max_bytes});
+    for (uint32_t i = 0; i < group->count; i++) {
+        rig_key(group->rigs[i], "l", "ABC");
+        rig_key(group->rigs[i], "m", "ABC");
+    }
+    return group;
+}
+
+static bool has(struct group *group, char member, const char *key) {
+    struct rig *rig = group_rig(group, member);
+    struct copy copy;
+    return replica_load(rig->shard, rig_partition(rig, key), rig_key_name(rig, key), &copy) == STORAGE_FOUND &&
+           object_is_key(&copy.object);
+}
+
+/* The members evict k, and their notices are lost. */
+static void evict_silently(struct group *group, const char *members) {
+    for (; *members != '\0'; members++) {
+        struct rig *rig = group_rig(group, *members);
+        struct partition partition = rig_partition(rig, "k");
+        struct copy copy;
+        step_begin(rig);
+        assert_int_equal(replica_load(rig->shard, partition, rig_key_name(rig, "k"), &copy), STORAGE_FOUND);
+        assert_false(lifetime_is_pinned(copy.object.lifetime));
+        (void)replica_evict(rig->shard, partition, rig_key_name(rig, "k"), &copy, (struct hybrid_time){0},
+                            DURABILITY_NONE, NULL);
+        step_end(rig);
+    }
+    group->holds[MESSAGE_EVICTED] = true;
+}
+
+/* A runs the command while the other member gets no messages. */
+static void without(struct group *group, char member, const char *command, const char *reply) {
+    group->held_for = member;
+    expect(group, 'A', command, reply);
+    group_lose(group, member);
+    group->held_for = 0;
+}
+
+/* ---- stale replicas ---- */
+
+static void an_older_value_does_not_return(void **state) {
+    (void)state;
+    for (const char *reader = "AC"; *reader != '\0'; reader++) {
+        struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
+        expect(group, 'A', "SET k old", "OK");
+        without(group, 'C', "SET k new", "OK");
+        evict_silently(group, "AB");
+        group->held_for = 'B';
+        expect(group, *reader, "EXISTS k", ":0");
+        assert_false(has(group, *reader, "k"));
+        group_free(group);
+    }
+}
+
+static void a_new_collection_does_not_merge_with_an_evicted_one(void **state) {
+    (void)state;
+    struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
+    expect(group, 'A', "SADD k a b c", ":3");
+    evict_silently(group, "AB");
+    without(group, 'C', "SADD k d", ":1");
+    expect(group, 'C', "SCARD k", ":0");
+    group_free(group);
+}
+
+static void a_delta_does_not_bring_back_a_part(void **state) {
+    (void)state;
+    struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
+    expect(group, 'A', "SADD k a b c", ":3");
+    evict_silently(group, "C");
+    group->held_for = 'C';
+    expect(group, 'A', "SADD k d", ":1");
+    group->held_for = 0;
+    group_run(group, 10);
+    assert_false(has(group, 'C', "k"));
+    group_free(group);
+}
+
+static void a_delete_that_finds_nothing_completes_the_eviction(void **state) {
+    (void)state;
+    struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
+    expect(group, 'A', "SET k old", "OK");
+    evict_silently(group, "A");
+    without(group, 'C', "DEL k", ":0");
+    group->held_for = 'A';
+    expect(group, 'C', "EXISTS k", ":0");
+    group_free(group);
+}
+
+static void a_set_survives_the_eviction_of_what_it_replaces(void **state) {
+    (void)state;
+    struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
+    expect(group, 'A', "SET k old", "OK");
+    evict_silently(group, "BC");
+    expect(group, 'A', "SET k newer", "OK");
+    expect(group, 'B', "STRLEN k", ":5");
+    group_free(group);
+}
+
+static void a_set_is_not_written_again_once_its_coordinator_has_evicted_it(void **state) {
+    (void)state;
+    struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
+    expect(group, 'A', "SET k old", "OK");
+    evict_silently(group, "BC");
+    rig_forget(group_rig(group, 'A'));
+    client(group_rig(group, 'A'), "SET k new");
+    evict_silently(group, "A");
+    assert_string_equal(group_reply(group, 'A', 0), "OK");
+    expect(group, 'B', "EXISTS k", ":0");
+    group_free(group);
+}
+
+static void a_value_that_replaces_a_pinned_one_is_pinned(void **state) {
+    (void)state;
+    struct group *group = cache_new(EVICT_VOLATILE_LRU, ROOMY);
+    without(group, 'C', "SET k old", "OK");
+    expect(group, 'C', "SET k new EX 100", "OK");
+    expect(group, 'C', "SET l new EX 100", "OK");
+    assert_true(lifetime_is_pinned(disk_object(group_rig(group, 'C'), "k").lifetime));
+    assert_false(lifetime_is_pinned(disk_object(group_rig(group, 'C'), "l").lifetime));
+    group_free(group);
+}
+
+static void a_pinned_key_drops_the_value_of_an_evicted_copy(void **state) {
+    (void)state;
+    struct group *group = cache_new(EVICT_VOLATILE_LRU, ROOMY);
+    expect(group, 'A', "SET k 100 EX 100", "OK");
+    evict_silently(group, "AB");
+    without(group, 'C', "INCR k", ":1");
+    without(group, 'B', "INCR k", ":2");
+    group_free(group);
+}
+
+static void a_refilled_replica_adopts_a_horizon_only_while_it_is_equal(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){.policy = EVICT_ALLKEYS_LRU, .is_refilling = true});
+    struct message_summary summary = {.ring = ring_digest(rig->ring)};
+    struct buffer frame = {0};
+    pass_ms(rig, 2000);
+    message_encode_summary(&frame, MESSAGE_SUMMARY, &summary);
+    peer_sends(rig, 'B', 0, false, &frame);
+    summary = rig->last_summary;
+    summary.your_losses = summary.losses;
+    summary.your_turns = summary.turns;
+    summary.horizon = 77;
+    for (uint64_t expected = 0; expected <= summary.horizon; expected += summary.horizon) {
+        summary.roots.low ^= 1;
+        buffer_clear(&frame);
+        message_encode_summary(&frame, MESSAGE_ALL_SAME, &summary);
+        peer_sends(rig, 'B', 0, false, &frame);
+        assert_int_equal(replica_horizon(rig->shard, rig_partition(rig, "k"), rig_key_name(rig, "k")).value, expected);
+    }
+    buffer_release(&frame);
+    rig_forget(rig);
+    rig_free(rig);
+}
+
+/* ---- budgets ---- */
+
+/* k is the oldest key and expires last, but it is read, and C takes no part in those reads. */
+static void each_replica_chooses_the_victim_of_the_policy(void **state) {
+    (void)state;
+    const enum eviction_policy policies[] = {EVICT_ALLKEYS_LRU, EVICT_ALLKEYS_LFU, EVICT_VOLATILE_LRU,
+                                             EVICT_VOLATILE_LFU, EVICT_VOLATILE_TTL};
+    for (size_t i = 0; i < sizeof(policies) / sizeof(policies[0]); i++) {
+        struct group *group = cache_new(policies[i], TWO_KEYS);
+        expect(group, 'A', "SET k x*600 EX 300", "OK");
+        group_run(group, 20);
+        expect(group, 'A', "SET l x*600 EX 200", "OK");
+        group_run(group, 20);
+        expect(group, 'A', "STRLEN k", ":600");
+        expect(group, 'A', "SET m x*600 EX 100", "OK");
+        group_run(group, 5);
+        for (char member = 'A'; member != 'D'; member++) {
+            assert_true(has(group, member, "k"));
+            assert_int_equal(has(group, member, "l"), policies[i] == EVICT_VOLATILE_TTL);
+            assert_int_equal(has(group, member, "m"), policies[i] != EVICT_VOLATILE_TTL);
+        }
+        group_free(group);
+    }
+}
+
+static void a_write_waits_for_an_eviction(void **state) {
+    (void)state;
+    struct group *group = cache_new(EVICT_ALLKEYS_RANDOM, TWO_KEYS);
+    expect(group, 'A', "SET k x*3000", "OK");
+    expect(group, 'A', "SET l v", "OK");
+    assert_int_equal(group_rig(group, 'A')->shard->cache_index->delayed_writes, 1);
+    assert_false(has(group, 'A', "k"));
+    group_free(group);
+}
+
+static void a_full_keyspace_refuses_growth_until_a_key_may_go(void **state) {
+    (void)state;
+    const char *const writes[] = {"SET l v", "INCR l", "SADD l v", "MSET l v m v"};
+    struct group *group = cache_new(EVICT_VOLATILE_RANDOM, TWO_KEYS);
+    expect(group, 'A', "HSET k f x*3000", ":1");
+    group_run(group, 200);
+    for (size_t i = 0; i < sizeof(writes) / sizeof(writes[0]); i++) {
+        assert_non_null(strstr(group_ask(group, 'A', "%s", writes[i]), "BUSY"));
+    }
+    expect(group, 'A', "EXPIRE k 100", ":1");
+    group_run(group, 5);
+    expect(group, 'B', "EXISTS k", ":0");
+    expect(group, 'A', "SET l v", "OK");
+    group_free(group);
+}
+
+static void a_budget_needs_every_member_to_support_it(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    peer_dies(rig, 'C');
+    rig->protocols['C' - 'A'] = PROTOCOL_WITH_EVICTION - 1;
+    peer_returns(rig, 'C');
+    pass_ms(rig, 2500);
+    rig_forget(rig);
+    client(rig, "CONFIG SET maxmemory-policy allkeys-lru");
+    assert_true(was_said(rig, "upgrade all nodes first"));
+    assert_int_equal(rig->shard->options.keyspaces->version, 0);
+    rig_forget(rig);
+    rig_free(rig);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_older_value_does_not_return),
+        cmocka_unit_test(a_new_collection_does_not_merge_with_an_evicted_one),
+        cmocka_unit_test(a_delta_does_not_bring_back_a_part),
+        cmocka_unit_test(a_delete_that_finds_nothing_completes_the_eviction),
+        cmocka_unit_test(a_set_survives_the_eviction_of_what_it_replaces),
+        cmocka_unit_test(a_set_is_not_written_again_once_its_coordinator_has_evicted_it),
+        cmocka_unit_test(a_value_that_replaces_a_pinned_one_is_pinned),
+        cmocka_unit_test(a_pinned_key_drops_the_value_of_an_evicted_copy),
+        cmocka_unit_test(a_refilled_replica_adopts_a_horizon_only_while_it_is_equal),
+        cmocka_unit_test(each_replica_chooses_the_victim_of_the_policy),
+        cmocka_unit_test(a_write_waits_for_an_eviction),
+        cmocka_unit_test(a_full_keyspace_refuses_growth_until_a_key_may_go),
+        cmocka_unit_test(a_budget_needs_every_member_to_support_it),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
