@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Callable
 
-from large_systems import LOOPBACK, Gramme, info, processes, systems
+from large_systems import LOOPBACK, SERVERS, Gramme, info, processes, systems
 
 MIB = 1 << 20
 BATCH = 100
@@ -155,8 +155,10 @@ def main() -> int:
     parser.add_argument("--value-bytes", type=int, default=1000)
     parser.add_argument("--keys", type=int, default=1_000_000, help="how many different keys the client asks for")
     parser.add_argument("--policy", default="allkeys-lru")
-    parser.add_argument("--port", type=int, default=7601, help="the first of three")
+    parser.add_argument("--port", type=int, default=7700, help="the first of three")
     options = parser.parse_args()
+    for port in range(options.port, options.port + SERVERS):
+        socket.create_server((LOOPBACK, port)).close()  # fails if the load would reach some other server
     print("| system | keys | hits, % | errors | peak, % of budget | peak resident MiB | SETs/s in the flood |")
     print("|---|---|---|---|---|---|---|")
     with tempfile.TemporaryDirectory(prefix="gramme-cache-") as name:
