@@ -167,9 +167,10 @@ static void test_info(void **state) {
     for (size_t i = 0; i < sizeof(wanted) / sizeof(wanted[0]); i++) {
         assert_true(view_has(all, wanted[i]));
     }
-    ask(world, "INFO memory", "$55\r\n# Memory\r\nnumber_of_cached_scripts:0\r\nused_memory:123\r\n\r\n");
+    ask(world, "INFO memory",
+        "$80\r\n# Memory\r\nnumber_of_cached_scripts:0\r\ngramme_maxmemory_used:0\r\nused_memory:123\r\n\r\n");
     ask(world, "INFO replication MEMORY",
-        "$105\r\n# Memory\r\nnumber_of_cached_scripts:0\r\nused_memory:123\r\n\r\n# "
+        "$130\r\n# Memory\r\nnumber_of_cached_scripts:0\r\ngramme_maxmemory_used:0\r\nused_memory:123\r\n\r\n# "
         "Replication\r\nrole:master\r\nconnected_slaves:0\r\n\r\n");
     ask(world, "INFO nothing", "$0\r\n\r\n");
     world_send(world, "INFO everything\r\n");
