@@ -196,6 +196,12 @@ static unsigned uses_of(uint32_t key_flags) {
     return ((key_flags & KEY_ACCESS) != 0 ? USER_READS : 0U) | ((key_flags & writes) != 0 ? USER_WRITES : 0U);
 }
 
+/* XCLAIM and XAUTOCLAIM reply with entries, although their key flags in Redis say that they only write. */
+static bool is_claim(const struct command *command) {
+    const struct view name = view_of_string(command->name);
+    return view_equal(name, VIEW("xclaim")) || view_equal(name, VIEW("xautoclaim"));
+}
+
 /* ZADD with INCR replies with the new score, although its key flags, which are those of Redis, say that it only writes.
  * The options end at the first score, so a member named "incr" does not count. */
 static bool is_zadd_incr(const struct command *command, const struct view *arguments, size_t count) {
@@ -223,7 +229,7 @@ static enum denial check_keys(const struct rights *rights, const struct command 
         *ret_key = VIEW("*");
         return DENIED_KEY;
     }
-    uint32_t extra_flags = is_zadd_incr(command, arguments, count) ? KEY_ACCESS : 0;
+    uint32_t extra_flags = is_zadd_incr(command, arguments, count) || is_claim(command) ? KEY_ACCESS : 0;
     for (size_t key = command_next_key(command, arguments, count, 0); key != 0;
          key = command_next_key(command, arguments, count, key)) {
         uint32_t flags = command_key_flags(command, arguments, count, key) | extra_flags;

@@ -49,7 +49,7 @@ lmove KEY NEW LEFT LEFT; lmove OWN KEY LEFT LEFT; blmove KEY NEW LEFT LEFT 0.01;
 brpoplpush KEY NEW 0.01
 xadd KEY 2-1 m v; xlen KEY; xrange KEY - +; xrevrange KEY + -; xtrim KEY MAXLEN 0; xdel KEY 1-1
 xread STREAMS OWN KEY 0 0; xread COUNT 1 BLOCK 10 STREAMS KEY 0
-xgroup create KEY g 0; xgroup setid KEY g 0; xgroup createconsumer KEY g c; xreadgroup GROUP g c STREAMS KEY >
+xgroup create KEY h 0; xgroup setid KEY g 0; xgroup createconsumer KEY g c; xreadgroup GROUP g c STREAMS KEY >
 xreadgroup GROUP streams streams STREAMS OWN KEY > >; xpending KEY g; xclaim KEY g c 0 1-1; xautoclaim KEY g c 0 0
 xack KEY g 1-1; xinfo stream KEY; xinfo groups KEY; xinfo consumers KEY g; xsetid KEY 9-9
 xgroup delconsumer KEY g c; xgroup destroy KEY g

@@ -22,7 +22,8 @@ TYPES = {
     "set": "SADD {key} m {text}",
     "sorted set": "ZADD {key} {number} m 5000 {text}",
     "list": "RPUSH {key} {text} m {text}",
-    "stream": "XADD {key} 1-1 m {text}",
+    "stream": "XADD {key} 1-1 m {text}; XGROUP CREATE {key} g 0; XGROUP CREATE {key} streams 0; "
+              "XCLAIM {key} g c 0 1-1 FORCE",
     "geo": "GEOADD {key} {degrees} {degrees} m 0 0 n",
     "hyperloglog": "PFADD {key} {text}",
 }
@@ -65,7 +66,8 @@ def pipeline(connection, commands):
 
 def fill(admin, keys, secret):
     """`keys` maps each key to its type."""
-    replies = pipeline(admin, [TYPES[kind].format(key=key, **secret).split() for key, kind in keys.items()])
+    replies = pipeline(admin, [command.format(key=key, **secret).split() for key, kind in keys.items()
+                               for command in TYPES[kind].split(";")])
     assert not any(isinstance(reply, ReplyError) for reply in replies), replies
 
 
