@@ -586,6 +586,20 @@ static void an_owner_whose_links_are_coming_up_leaves_it_to_the_others(void **st
     rig_free(rig);
 }
 
+static void a_replica_that_is_catching_up_needs_one_more_link_to_read(void **state) {
+    (void)state;
+    struct rig *rig = back_with_one_link((struct rig_options){.was_unclean = true, .durability = DURABILITY_INTERVAL});
+    peer_returns(rig, 'B');
+    rig_forget(rig);
+    peer_operates(rig, 'D', true, "setnx k v");
+    says(rig, "D: result noreplicas");
+    peer_returns(rig, 'C');
+    rig_forget(rig);
+    peer_operates(rig, 'D', true, "setnx k v");
+    says(rig, "B: read k", "C: read k, an outline");
+    rig_free(rig);
+}
+
 static void owners_that_stay_away_are_done_without(void **state) {
     (void)state;
     struct rig *rig = back_with_one_link((struct rig_options){0});
@@ -674,6 +688,7 @@ int main(void) {
         cmocka_unit_test(quorums_of_one_need_no_other_link),
         cmocka_unit_test(an_owner_that_was_never_alone_serves_who_comes_back),
         cmocka_unit_test(of_five_owners_the_fourth_is_asked_too),
+        cmocka_unit_test(a_replica_that_is_catching_up_needs_one_more_link_to_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

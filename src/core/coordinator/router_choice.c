@@ -105,6 +105,8 @@ static bool reaches_quorum(const struct shard *shard, const struct operation *op
     uint32_t written = operation->write_quorum != 0 ? operation->write_quorum : keyspace->write_quorum;
     bool writes = operation_is_write(operation);
     bool reads = !writes || operation_is_conditional(operation);
+    /* After a crash, this replica's "no such key" may not count towards R. */
+    read += replica_is_informed(shard, keyspace, partition) ? 0 : 1;
     return in_reach == owners || ((!reads || in_reach >= read) && (!writes || in_reach >= written));
 }
 
