@@ -280,6 +280,9 @@ static bool send_key(struct job *job, const struct backup_key *key) {
         return send_if_orphan(job, key, now);
     }
     job->keys += key->copy_count > 0 || !object_is_absent(&key->object) ? 1 : 0;
+    if (lifetime_is_over(key->object.lifetime)) {
+        return true; /* one backup has a copy that another node had evicted */
+    }
     if (key->copy_count > 0 && !send_collection(job, key, restore_collection_open(job->reader, key, now), now)) {
         return false;
     }

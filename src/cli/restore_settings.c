@@ -7,7 +7,7 @@
 
 #include <stdio.h>
 
-enum { ASK_MS = 10000, DESCRIPTION_SIZE = KEYSPACE_PREFIX_SIZE + 160 };
+enum { ASK_MS = 10000, DESCRIPTION_SIZE = KEYSPACE_PREFIX_SIZE + 240 };
 
 /* Returns an empty list if the cluster refuses, so that everything which cannot be checked is reported. */
 static const struct resp_reply *ask_for_list(struct restore *restore, const struct view *words, size_t count) {
@@ -96,11 +96,17 @@ static bool reaches(const struct resp_reply *found, const char *name, uint64_t q
     return (uint64_t)field_of(found, name)->integer >= (quorum < replicas ? quorum : replicas);
 }
 
+/* The new machines may have another size, so any maxmemory will do. */
+static bool has_budget_of(const struct resp_reply *found, const struct keyspace *keyspace) {
+    return !keyspace_limits_memory(keyspace) ||
+           view_equal(field_of(found, "maxmemory-policy")->text, view_of_string(policy_names[keyspace->policy]));
+}
+
 static bool is_equivalent(const struct resp_reply *found, const struct keyspace *keyspace, uint64_t replicas) {
     return view_equal(field_of(found, "prefix")->text, keyspace_prefix(keyspace)) &&
            view_equal(field_of(found, "conflict")->text, view_of_string(conflict_names[keyspace->conflict])) &&
            view_equal(field_of(found, "durability")->text, view_of_string(durability_names[keyspace->durability])) &&
-           reaches(found, "read-quorum", keyspace->read_quorum, replicas) &&
+           has_budget_of(found, keyspace) && reaches(found, "read-quorum", keyspace->read_quorum, replicas) &&
            reaches(found, "write-quorum", keyspace->write_quorum, replicas) &&
            reaches(found, "primary-read-quorum", keyspace->primary_read_quorum, replicas) &&
            reaches(found, "primary-write-quorum", keyspace->primary_write_quorum, replicas);
@@ -115,6 +121,10 @@ static json_t *describe(const struct keyspace *keyspace) {
                    (int)keyspace->prefix_bytes, (const char *)keyspace->prefix, keyspace->read_quorum,
                    keyspace->write_quorum, keyspace->primary_read_quorum, keyspace->primary_write_quorum,
                    conflict_names[keyspace->conflict], durability_names[keyspace->durability]);
+    if (keyspace_limits_memory(keyspace)) {
+        (void)snprintf(text + strlen(text), sizeof(text) - strlen(text), " maxmemory %llu maxmemory-policy %s",
+                       (unsigned long long)keyspace->max_bytes, policy_names[keyspace->policy]);
+    }
     return finding_text(view_of_string(text));
 }
 

@@ -376,14 +376,16 @@ def test_a_restore_names_the_nodes_and_partitions_that_it_lacks():
 
 def test_a_restore_names_the_users_and_keyspaces_that_it_leaves_out():
     changes = [encode("ACL", "SETUSER", "alice", "on", ">secret", "~cart:*", "+get"),
-               encode("GRAMME.KEYSPACE", "SET", "cart:", "conflict", "lww")]
+               encode("GRAMME.KEYSPACE", "SET", "cart:", "conflict", "lww"),
+               encode("CONFIG", "SET", "maxmemory", "1mb", "maxmemory-policy", "allkeys-lru")]
     with Folder() as folder, Cluster(1, settings={"replicas": 1}) as old, Cluster(1, settings={"replicas": 1}) as new:
         for change in changes:
             Data.say(old.nodes[0], [change])
         paths = back_up(old, folder)
         code, missing = findings(new, paths)
         assert code == 1 and missing["users"] == ["alice"], missing
-        assert [item.split()[0] for item in missing["keyspaces"]] == ["'cart:'"], missing
+        default, cart = sorted(missing["keyspaces"])
+        assert default.endswith("maxmemory 1048576 maxmemory-policy allkeys-lru") and cart.startswith("'cart:'"), missing
         for change in changes:
             Data.say(new.nodes[0], [change])
         assert findings(new, paths) == (0, {})
