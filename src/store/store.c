@@ -195,14 +195,16 @@ static bool needs_format_2(enum storage_family family, struct view bytes) {
            (object_bytes_have_collection(record.object_bytes) || object_bytes_have_lifetime(record.object_bytes));
 }
 
+static bool mark_format_2(struct store *store) {
+    store->needs_mark = !store->port->operations->mark_trees(store->port);
+    return !store->needs_mark;
+}
+
 static enum storage_status write_record(void *self, enum storage_family of, struct partition partition, struct view key,
                                         struct view record, enum durability durability, uint64_t token) {
     struct store *store = self;
-    if (store->needs_mark && storage_holds_keys(partition) && needs_format_2(of, record)) {
-        if (!store->port->operations->mark_trees(store->port)) {
-            return STORAGE_ERROR;
-        }
-        store->needs_mark = false;
+    if (store->needs_mark && storage_holds_keys(partition) && needs_format_2(of, record) && !mark_format_2(store)) {
+        return STORAGE_ERROR;
     }
     const struct record_name name = name_of(store, of, partition, key);
     struct object_entry *entry = entry_to_change(store, &name);
@@ -328,7 +330,10 @@ static void put_record(struct store *store, const uint8_t key[METADATA_SHARD_KEY
 static enum storage_status remember_keyspaces(void *self, struct view table, uint64_t token) {
     struct store *store = self;
     uint8_t key[METADATA_SHARD_KEY_BYTES];
-    if (store->group.failed) {
+    struct keyspace_table decoded;
+    bool needs_mark =
+        store->needs_mark && keyspace_table_decode(table, &decoded) && keyspace_table_limits_memory(&decoded);
+    if (store->group.failed || (needs_mark && !mark_format_2(store))) {
         return STORAGE_ERROR;
     }
     metadata_keyspaces_key(key, store->options.shard_index);

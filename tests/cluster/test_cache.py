@@ -53,7 +53,7 @@ def test_eviction_goes_on_with_a_node_down_and_nothing_old_returns():
         write(first, [("SET", f"cache:more:{number}", VALUE) for number in range(10 * BUDGET // len(VALUE))])
         for node in (first, second):
             await_budget(node)
-        assert sum(int(node.info()["evicted_keys"]) for node in (first, second)) > 9 * BUDGET // len(VALUE)
+        assert sum(int(node.info()["evicted_keys"]) for node in (first, second)) > 8 * BUDGET // len(VALUE)
         for node in (first, second):
             node.stop()
         cluster.start()

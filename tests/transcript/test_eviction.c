@@ -231,6 +231,20 @@ static void a_budget_needs_every_member_to_support_it(void **state) {
     rig_free(rig);
 }
 
+/* ---- changing the policy ---- */
+
+static void a_former_cache_keeps_a_key_that_one_replica_lacks(void **state) {
+    (void)state;
+    struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
+    expect(group, 'A', "SET k v", "OK");
+    evict_silently(group, "C");
+    expect(group, 'A', "CONFIG SET maxmemory-policy noeviction", "OK");
+    group->held_for = 'B';
+    expect(group, 'C', "EXISTS k", ":1");
+    assert_true(has(group, 'A', "k"));
+    group_free(group);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_older_value_does_not_return),
@@ -246,6 +260,7 @@ int main(void) {
         cmocka_unit_test(a_write_waits_for_an_eviction),
         cmocka_unit_test(a_full_keyspace_refuses_growth_until_a_key_may_go),
         cmocka_unit_test(a_budget_needs_every_member_to_support_it),
+        cmocka_unit_test(a_former_cache_keeps_a_key_that_one_replica_lacks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -125,6 +125,13 @@ static struct apply_env env_of(struct shard *shard, const struct request *reques
     return env;
 }
 
+/* The policy can change while the delete of a victim waits for the key's lock. */
+static bool policy_allows(const struct shard *shard, const struct request *eviction) {
+    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, eviction->operation.key);
+    return keyspace_is_cache(keyspace) &&
+           (!policy_is_volatile(keyspace->policy) || request_has(eviction, OPERATION_EXPIRY_SOME));
+}
+
 /* A second round has passed its conditions already, and a DEL that could not read has nothing to check them against. */
 static struct result evaluate(struct shard *shard, const struct request *request, const struct object *object,
                               struct apply_env env, struct effect *ret_effect) {
@@ -132,6 +139,10 @@ static struct result evaluate(struct shard *shard, const struct request *request
     if (!request_decode_context(shard, request->operation.context, context)) {
         *ret_effect = (struct effect){.kind = EFFECT_NONE};
         return (struct result){.outcome = OUTCOME_REFUSED, .detail = VIEW("ERR invalid context")};
+    }
+    if (operation_evicts(&request->operation) && request->write.round == 0 && !policy_allows(shard, request)) {
+        *ret_effect = (struct effect){.kind = EFFECT_NONE};
+        return (struct result){.outcome = OUTCOME_UNCHANGED};
     }
     env.context = context;
     if (request->write.round == 0 && request->write.mode != WRITE_UNREAD) {

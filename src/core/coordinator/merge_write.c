@@ -5,6 +5,7 @@
 #include "coordinator/lifecycle.h"
 #include "coordinator/participants.h"
 #include "replica/collections.h"
+#include "replica/horizons.h"
 #include "replica/label.h"
 
 /* Returns FOUND, PENDING or an error. */
@@ -57,6 +58,15 @@ static void write_delta(struct shard *shard, struct request *request, const stru
     unlock(shard, key, locked_at);
 }
 
+/* A redo record is written before its keys are pinned, so a replay must pin what the policy protects. */
+static struct lifetime lifetime_of_replay(const struct shard *shard, const struct request *request,
+                                          const struct object *delta) {
+    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, request->operation.key);
+    struct lifetime lifetime = lifetime_after(keyspace, delta, (struct hybrid_time){0});
+    lifetime.born.value = keyspace_is_cache(keyspace) || object_is_placeholder(delta) ? lifetime.born.value : 0;
+    return lifetime;
+}
+
 void merge_write_begin(struct shard *shard, struct request *request) {
     struct reader reader = reader_of(request->operation.context);
     const uint64_t label = read_u64(&reader);
@@ -79,6 +89,7 @@ void merge_write_begin(struct shard *shard, struct request *request) {
                !participants_suffice_to_write(shard, request)) {
         request_fail(shard, request);
     } else {
+        delta.lifetime = lifetime_of_replay(shard, request, &delta);
         delta.mark = is_hint ? label : LABEL_FIRST;
         clock_observe(&shard->clock, shard_wall(shard), object_greatest_time(&delta));
         write_delta(shard, request, &delta);

@@ -48,7 +48,7 @@ struct lifetime lifetime_after(const struct keyspace *keyspace, const struct obj
                                struct hybrid_time horizon) {
     struct lifetime lifetime = {object->lifetime.born, hybrid_time_max(object->lifetime.after, horizon)};
     if (!keyspace_is_cache(keyspace)) {
-        return lifetime_is_over(lifetime) ? lifetime : object->lifetime;
+        return object->lifetime;
     }
     if (policy_is_volatile(keyspace->policy) && !is_expiring_string(object) && !MUTANT(VOLATILE_EVICTS_ALL)) {
         lifetime.born.value = 0;

@@ -8,14 +8,12 @@
 #include "replica/trees.h"
 #include "shared/shard_state.h"
 
-/* A keyspace that is no longer a cache can still have unpinned keys. A replica that has lost those must take them back.
- */
+/* A keyspace that is no longer a cache can still have unpinned keys. A replica that lacks one must take it back. */
 struct hybrid_time replica_horizon(const struct shard *shard, struct partition partition, struct view key) {
     if (shard->horizons->greatest.value == 0 || replica_family(shard, partition) == STORAGE_HINTS) {
         return (struct hybrid_time){0};
     }
-    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, key);
-    if (!keyspace_is_cache(keyspace) && !replica_is_informed(shard, keyspace, partition)) {
+    if (!keyspace_is_cache(keyspace_of_key(shard->options.keyspaces, key))) {
         return (struct hybrid_time){0};
     }
     return horizons_at(shard, partition, key);
