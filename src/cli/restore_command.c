@@ -22,7 +22,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 enum { FOLDERS_MOST = 256, SAMPLE = 100, PROGRESS_MS = 1000, ERROR_SIZE = 1200 };
@@ -57,12 +56,6 @@ struct job {
     bool shows_progress;
     bool accepts_missing;
 };
-
-static struct wall_time now_wall(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (struct wall_time){(uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000};
-}
 
 /* ---- sending ---- */
 
@@ -273,7 +266,7 @@ static bool send_living(struct job *job, struct view key, const struct object *o
 }
 
 static bool send_key(struct job *job, const struct backup_key *key) {
-    struct wall_time now = now_wall();
+    struct wall_time now = {unix_time_ms()};
     arena_reset(&job->arena);
     job->has_part = false;
     if (page_is(key->name)) {

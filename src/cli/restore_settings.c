@@ -1,6 +1,7 @@
 #include "cli/restore_settings.h"
 
 #include "cli/information.h"
+#include "cli/remote/reply.h"
 #include "members/users.h"
 #include "users/table.h"
 #include "wire/users_message.h"
@@ -36,9 +37,7 @@ static bool find_newest_users(const struct backup_reader *reader, struct view *r
 /* Takes the next word that is not a password hash. Hashes are salted, so equal passwords have different ones. */
 static struct view next_rule(struct view *line) {
     while (line->size > 0) {
-        struct view word = view_slice(*line, 0, view_find(*line, ' '));
-        size_t taken = word.size < line->size ? word.size + 1 : word.size;
-        *line = view_slice(*line, taken, line->size - taken);
+        struct view word = text_split(line, ' ');
         if (word.size > 0 && word.data[0] != '#') {
             return word;
         }
@@ -81,31 +80,21 @@ static void compare_users(struct restore *restore, struct view table, struct res
 
 /* ---- keyspaces ---- */
 
-static const struct resp_reply *field_of(const struct resp_reply *map, const char *name) {
-    static const struct resp_reply none = {.kind = RESP_REPLY_ARRAY};
-    for (size_t i = 0; i + 1 < map->count; i += 2) {
-        if (view_equal(map->items[i].text, view_of_string(name))) {
-            return &map->items[i + 1];
-        }
-    }
-    return &none;
-}
-
 /* The new cluster may have fewer replicas than the old quorum. */
 static bool reaches(const struct resp_reply *found, const char *name, uint64_t quorum, uint64_t replicas) {
-    return (uint64_t)field_of(found, name)->integer >= (quorum < replicas ? quorum : replicas);
+    return (uint64_t)reply_field(found, name)->integer >= (quorum < replicas ? quorum : replicas);
 }
 
 /* The new machines may have another size, so any maxmemory will do. */
 static bool has_budget_of(const struct resp_reply *found, const struct keyspace *keyspace) {
     return !keyspace_limits_memory(keyspace) ||
-           view_equal(field_of(found, "maxmemory-policy")->text, view_of_string(policy_names[keyspace->policy]));
+           view_equal(reply_field(found, "maxmemory-policy")->text, view_of_string(policy_names[keyspace->policy]));
 }
 
 static bool is_equivalent(const struct resp_reply *found, const struct keyspace *keyspace, uint64_t replicas) {
-    return view_equal(field_of(found, "prefix")->text, keyspace_prefix(keyspace)) &&
-           view_equal(field_of(found, "conflict")->text, view_of_string(conflict_names[keyspace->conflict])) &&
-           view_equal(field_of(found, "durability")->text, view_of_string(durability_names[keyspace->durability])) &&
+    return view_equal(reply_field(found, "prefix")->text, keyspace_prefix(keyspace)) &&
+           view_equal(reply_field(found, "conflict")->text, view_of_string(conflict_names[keyspace->conflict])) &&
+           view_equal(reply_field(found, "durability")->text, view_of_string(durability_names[keyspace->durability])) &&
            has_budget_of(found, keyspace) && reaches(found, "read-quorum", keyspace->read_quorum, replicas) &&
            reaches(found, "write-quorum", keyspace->write_quorum, replicas) &&
            reaches(found, "primary-read-quorum", keyspace->primary_read_quorum, replicas) &&

@@ -66,19 +66,6 @@ static bool add_item(struct builder *builder, enum rdb_kind kind, struct view na
            rdb_expect(&builder->reader, collection_set(collection, name, bytes));
 }
 
-static struct view encode_entry(const struct rdb_element *entry, struct arena *arena) {
-    size_t capacity = 0;
-    for (size_t i = 0; i < entry->count; i++) {
-        capacity += entry->strings[i].size + VARINT_BYTES_MOST;
-    }
-    struct buffer bytes = {.data = arena_take(arena, capacity), .capacity = capacity};
-    for (size_t i = 0; i < entry->count; i++) {
-        write_sized(&bytes, entry->strings[i]);
-    }
-    arena_shrink_last(arena, capacity, buffer_size(&bytes));
-    return buffer_view(&bytes);
-}
-
 static bool add_element(void *self, const struct rdb_element *element) {
     struct builder *builder = self;
     struct arena *arena = builder->context->arena;
@@ -86,7 +73,7 @@ static bool add_element(void *self, const struct rdb_element *element) {
     if (kind == RDB_STREAM) {
         struct view name = stream_id_name(from_rdb_id(element->id), arena);
         builder->last_entry = element->id;
-        return add_item(builder, kind, name, encode_entry(element, arena));
+        return add_item(builder, kind, name, stream_entry_encode(element->strings, element->count, arena));
     }
     struct view first = arena_copy(arena, element->strings[0]);
     switch (kind) {

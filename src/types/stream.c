@@ -190,18 +190,6 @@ static bool choose_id(struct type_call *call, const struct stream *stream, enum 
     return true;
 }
 
-static struct view encode_fields(const struct type_call *call, size_t first) {
-    size_t capacity = 0;
-    for (size_t i = first; i < call->count; i++) {
-        capacity += VARINT_BYTES_MOST + call->arguments[i].size;
-    }
-    struct buffer bytes = {.data = arena_take(call->arena, capacity), .capacity = capacity};
-    for (size_t i = first; i < call->count; i++) {
-        write_sized(&bytes, call->arguments[i]);
-    }
-    return buffer_view(&bytes);
-}
-
 static void type_xadd(struct type_call *call) {
     struct trimming trimming;
     struct stream stream;
@@ -231,7 +219,8 @@ static void type_xadd(struct type_call *call) {
         uint32_t excess = count_excess(&stream, &trimming, &id);
         remove_oldest(&stream, excess);
         if (excess <= span_count(stream.entries)) {
-            (void)collection_set(stream.elements, stream_id_name(id, call->arena), encode_fields(call, place + 1));
+            struct view entry = stream_entry_encode(call->arguments + place + 1, call->count - place - 1, call->arena);
+            (void)collection_set(stream.elements, stream_id_name(id, call->arena), entry);
         }
         stream.last = id;
         note_removal(call, &stream, excess, STREAM_ID_MIN);

@@ -47,6 +47,19 @@ void stream_mark_last(struct collection *elements, struct stream_id last) {
     (void)collection_set(elements, VIEW(""), stream_id_name(last, elements->arena));
 }
 
+struct view stream_entry_encode(const struct view *strings, size_t count, struct arena *arena) {
+    size_t capacity = 0;
+    for (size_t i = 0; i < count; i++) {
+        capacity += strings[i].size + VARINT_BYTES_MOST;
+    }
+    struct buffer bytes = {.data = arena_take(arena, capacity), .capacity = capacity};
+    for (size_t i = 0; i < count; i++) {
+        write_sized(&bytes, strings[i]);
+    }
+    arena_shrink_last(arena, capacity, buffer_size(&bytes));
+    return buffer_view(&bytes);
+}
+
 /* ---- records ---- */
 
 struct buffer stream_record_name(enum stream_record_tag tag, size_t more_bytes, struct arena *arena) {

@@ -29,6 +29,8 @@ uint32_t stream_rank(const struct stream *stream, struct stream_id id, bool is_a
 struct stream_id stream_first_id(const struct stream *stream);
 const struct item *stream_find(const struct stream *stream, struct stream_id id);
 void stream_mark_last(struct collection *elements, struct stream_id last);
+/* The bytes of an entry. Fields and values alternate in `strings`. */
+struct view stream_entry_encode(const struct view *strings, size_t count, struct arena *arena);
 
 /* ---- records ---- */
 

@@ -9,6 +9,7 @@
 #include "rdb/format.h"
 #include "rdb/writer.h"
 #include "server/folder.h"
+#include "server/clock.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -4,6 +4,7 @@
 #include "rdb/group.h"
 #include "types/stream_id.h"
 #include "wire/limit_errors.h"
+#include "server/clock.h"
 
 enum { PAGE_COUNT_FIRST = 16, PAGE_COUNT_MAX = 4096, PAGE_BYTES = 1024 * 1024 };
 

@@ -1,5 +1,7 @@
 #include "cli/follow/replay.h"
 
+#include "server/clock.h"
+
 enum { BLOCK_COMMANDS = 250, ROUND_COMMANDS = 2000, ROUND_BYTES = 1024 * 1024, CLOCK_MARGIN_MS = 2000 };
 
 static void request_block(struct pipeline *pipeline, struct change *change) {

@@ -107,9 +107,3 @@ struct quoted quote(struct view bytes) {
     snprintf(quoted.text + size, sizeof(quoted.text) - size, "\"%s", i < bytes.size ? "..." : "");
     return quoted;
 }
-
-uint64_t unix_time_ms(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}

@@ -46,7 +46,6 @@ struct quoted {
 
 /* Untrusted bytes in double quotes, with the escapes that redis-cli reads. A long text is shortened. */
 struct quoted quote(struct view bytes);
-uint64_t unix_time_ms(void);
 
 static inline const char *plural(uint64_t count) {
     return count == 1 ? "" : "s";

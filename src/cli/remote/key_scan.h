@@ -5,7 +5,7 @@
 
 #include "cli/remote/remote.h"
 
-/* Exists in database 0 while an import is unfinished (import/target.h). Scans leave it out. */
+/* Exists in database 0 while an import is unfinished (import/import.h). Scans leave it out. */
 #define IMPORT_MARKER_KEY "gramme:import-in-progress"
 
 /* Returns false to end the scan. */

@@ -23,8 +23,8 @@ struct request {
     struct remote_node *asking; /* after an ASK redirection */
     size_t offset;              /* of its commands in the pipeline */
     size_t command_count;
-    const struct resp_reply
-        *reply; /* the first error, also within EXEC, or else the last reply; a null until answered */
+    /* The first error, also within EXEC, or else the last reply. It is a null until the server has answered. */
+    const struct resp_reply *reply;
 };
 
 /* Starts as zero, except for the database. */

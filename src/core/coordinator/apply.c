@@ -255,7 +255,7 @@ static struct result evaluate_command(const struct object *object, const struct 
     if (command == NULL || (operation->kind == OPERATION_READ && command->use != TYPE_READS)) {
         return refused("ERR the key's coordinator does not know this command: upgrade all nodes first");
     }
-    bool may_be_long = env->short_changes_max != 0 && collection_takes_changes(object, env);
+    bool may_be_long = env->short_changes_max != 0 && !call.writes_old_format;
     call.short_changes_max = may_be_long ? env->short_changes_max : 0;
     if (may_be_long && call.count / 2 > call.short_changes_max) {
         return too_long(effect);
@@ -270,7 +270,7 @@ static struct result evaluate_command(const struct object *object, const struct 
     if (call.is_long || (may_be_long && writes && effect->elements.count > call.short_changes_max)) {
         return too_long(effect);
     }
-    bool is_for_part = writes && collection_takes_changes(object, env);
+    bool is_for_part = writes && !call.writes_old_format;
     effect->is_conditional = call.is_conditional;
     if (writes && !is_for_part && !env->is_replay && !collection_fits(call.collection)) {
         return refused(COLLECTION_TOO_LARGE);

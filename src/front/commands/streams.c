@@ -44,8 +44,7 @@ static const struct command rows[] = {
 static const struct command_note notes[] = {
     {"xread", "O(log N + M) for each stream",
      "With `BLOCK`, a new entry wakes all waiting readers. When a network partition heals, entries can appear before "
-     "an "
-     "ID that a reader has already passed, and that reader misses them. A consumer group does not."},
+     "an ID that a reader has already passed, and that reader misses them. A consumer group does not."},
     {"xreadgroup", "O(M log N)",
      "A group also delivers entries that arrive late, with a smaller ID. After a failure, an entry can be delivered "
      "twice. One call stops after 10,000 entries or 4 MiB from each stream."},
