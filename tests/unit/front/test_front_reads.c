@@ -1,4 +1,4 @@
-/* XREAD with BLOCK. Those who tell a client of new entries are played by world_tell(). */
+/* XREAD. Those who tell a client of new entries are played by world_tell(). */
 #include "front_world.h"
 
 #include <stdio.h>
@@ -24,6 +24,22 @@ static void test_what_is_there_needs_no_wait(void **state) {
     ask(world, "XREAD BLOCK 0 STREAMS s 00000000000000000000000000000000000000000000000001-1",
         OF_STREAM("*1\r\n" ENTRY("2-1", "v")));
     assert_int_equal(world->wait_count, 0);
+}
+
+static void test_several_streams_are_read_at_once(void **state) {
+    struct world *world = *state;
+    add(world, world->session, "r", "6-0");
+    add(world, world->session, "s", "5-0");
+    add(world, world->session, "s", "6-0");
+    ask(world, "XREAD STREAMS r none s 5 0 0",
+        "*2\r\n*2\r\n$1\r\nr\r\n*1\r\n" ENTRY("6-0", "v") "*2\r\n$1\r\ns\r\n*2\r\n" ENTRY("5-0", "v")
+            ENTRY("6-0", "v"));
+    ask(world, "XREAD COUNT 1 STREAMS r none s $ $ 0", OF_STREAM("*1\r\n" ENTRY("5-0", "v")));
+    ask(world, "XREAD STREAMS r none s 6 5 18446744073709551615-18446744073709551615", "*-1\r\n");
+    world_send(world, "HELLO 3\r\n");
+    (void)world_take(world);
+    ask(world, "XREAD STREAMS s none r 5 0 $", "%1\r\n$1\r\ns\r\n*1\r\n" ENTRY("6-0", "v"));
+    ask(world, "XREAD STREAMS s none r 6 $ $", "_\r\n");
 }
 
 static void test_the_next_that_comes(void **state) {
@@ -69,6 +85,8 @@ static void test_errors(void **state) {
         "-ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.\r\n");
     ask(world, "XREAD NOACK STREAMS s 0",
         "-ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.\r\n");
+    ask(world, "XREAD STREAMS s >",
+        "-ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.\r\n");
     ask(world, "XREADGROUP COUNT 1 NOACK STREAMS s >", "-ERR Missing GROUP option for XREADGROUP\r\n");
     ask(world, "SADD set a", ":1\r\n");
     ask(world, "XREAD BLOCK 0 STREAMS s set 0 0",
@@ -89,6 +107,7 @@ static void test_the_newer_protocol(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_what_is_there_needs_no_wait, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_several_streams_are_read_at_once, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_the_next_that_comes, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_the_time_is_over, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_nobody_waits_inside_exec, world_setup, world_teardown),
