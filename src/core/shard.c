@@ -99,10 +99,10 @@ static const struct keyspace *port_default_keyspace(void *self) {
     return &shard_keyspaces(self)->keyspaces[0];
 }
 
-static void port_backup(void *self, struct view path, uint64_t token) {
+static void port_backup(void *self, enum backup_kind kind, struct view argument, uint64_t token) {
     struct shard *shard = self;
     const struct shard_driver *driver = &shard->options.driver;
-    const char *refusal = driver->backup != NULL ? driver->backup(driver->self, path, token)
+    const char *refusal = driver->backup != NULL ? driver->backup(driver->self, kind, argument, token)
                                                  : "ERR this node has no data on disk to back up";
     if (refusal != NULL) {
         struct result result = {.outcome = OUTCOME_REFUSED, .detail = view_of_string(refusal)};
@@ -237,6 +237,7 @@ static void shard_open_front(struct shard *shard) {
         .show = publish_show,
         .kill_scripts = port_kill_scripts,
         .script_log = shard->options.driver.script_log,
+        .flush_log = shard->options.driver.flush_log,
     };
     shard->front = front_new(options, port);
     front_take_users(shard->front, shard->users->version, users_table(shard));

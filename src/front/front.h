@@ -13,6 +13,7 @@
 #include "base/buffer.h"
 #include "base/figure.h"
 #include "base/identity.h"
+#include "front/driver_requests.h"
 #include "front/explained.h"
 #include "ring/database.h"
 #include "version/token.h"
@@ -75,8 +76,8 @@ struct front_port {
     void (*keyspaces)(void *self, int protocol, struct buffer *reply);
     /* CONFIG GET and SET of maxmemory and its policy. NULL in a front without a shard. */
     const struct keyspace *(*default_keyspace)(void *self);
-    /* GRAMME.BACKUP: as submit(), but that it may take as long as it takes; what was written is the result's detail. */
-    void (*backup)(void *self, struct view path, uint64_t token);
+    /* Like submit(), but without a deadline. The reply is the result's detail. */
+    void (*backup)(void *self, enum backup_kind kind, struct view argument, uint64_t token);
     /* A question about a password (users/password.h), which takes its time; the answer is the result's object. BUSY:
      * too many wait already. */
     void (*ask_password)(void *self, struct view question, uint64_t token);
@@ -89,6 +90,7 @@ struct front_port {
     void (*show)(void *self, uint32_t thread, struct view line);
     /* redis.log() of a script that a client of this front ran, with Redis' level. NULL: there is no log. */
     void (*script_log)(int level, struct view text);
+    void (*flush_log)(const struct flush_report *report); /* NULL: there is no log */
     /* SCRIPT KILL: stops this thread's long scripts, and returns whether there were any. NULL: it runs none. */
     bool (*kill_scripts)(void *self);
     /* GRAMME.EXPLAIN: placement as known here; the front gathers the replicas' records through INSPECT operations to

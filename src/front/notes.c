@@ -269,8 +269,12 @@ static const struct command_note table[] = {
     {"gramme.members|commit", ONE, FOR_CLI},
     {"gramme.members|acknowledge-loss", ONE, FOR_CLI},
     {"gramme.backup", "O(N) for N data files",
-     "Takes an absolute path. This is an admin command. To back up all nodes, run `gramme backup --cluster`."},
-    {"gramme.restore", ONE, "Used by `gramme restore`. Restoring the same record twice has no further effect."},
+     "Takes an absolute path. This is an admin command. To back up all nodes, run `gramme backup --to`."},
+    {"gramme.snapshot", "O(N) for N records",
+     "Used by `gramme backup --to`. This admin command reads all keys, whatever the user's key patterns are."},
+    {"gramme.restore", ONE,
+     "Used by `gramme restore`. Restoring the same record twice has no further effect. With `NX`, it writes a string "
+     "as a new version, and returns null if the key exists."},
 
     {"info", ONE, "Has the Redis fields that apply to Gramme, plus fields that start with `gramme_`."},
     {"config|get", SETTINGS, NOTE_NONE},

@@ -433,7 +433,9 @@ static const struct command table[] = {
 
     {"gramme.backup", run_gramme_backup, 2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
      "Copies this node's data to a new folder on its machine", LEAF},
-    {"gramme.restore", run_gramme_restore, 3, COMMAND_WRITE | COMMAND_DENYOOM | COMMAND_ADMIN, GROUP_SERVER,
+    {"gramme.snapshot", run_gramme_snapshot, 2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.3.0",
+     "Sends this node's data to a client that collects a backup", LEAF},
+    {"gramme.restore", run_gramme_restore, -3, COMMAND_WRITE | COMMAND_DENYOOM | COMMAND_ADMIN, GROUP_SERVER,
      ONE_KEY(KEY_RW | KEY_UPDATE), NULL, "0.1.0", "Merges one record from a backup into a key", LEAF},
 
     {"subscribe", run_subscribe, -2, LISTEN_FLAGS, GROUP_PUBSUB, NO_KEYS, NULL, "2.0.0", "Subscribes to channels",

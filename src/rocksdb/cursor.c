@@ -18,6 +18,11 @@ void cursor_init(struct cursor *cursor, rocksdb_t *database, rocksdb_column_fami
     rocksdb_readoptions_set_fill_cache(cursor->options, 0);
     rocksdb_readoptions_set_iterate_upper_bound(cursor->options, (const char *)to.data, to.size);
     cursor->iterator = rocksdb_create_iterator_cf(database, cursor->options, family);
+    cursor_seek(cursor, from);
+}
+
+void cursor_seek(struct cursor *cursor, struct view from) {
+    rocksdb_free(cursor_take_error(cursor));
     rocksdb_iter_seek(cursor->iterator, from.size == 0 ? "" : (const char *)from.data, from.size);
     load_record(cursor);
 }

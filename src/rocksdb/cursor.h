@@ -23,6 +23,8 @@ struct cursor {
 void cursor_init(struct cursor *cursor, rocksdb_t *database, rocksdb_column_family_handle_t *family, struct view from,
                  struct view to);
 void cursor_release(struct cursor *cursor);
+/* Also clears the error. The cursor still sees the tables as they were at cursor_init(). */
+void cursor_seek(struct cursor *cursor, struct view from);
 void cursor_next(struct cursor *cursor);
 /* The caller frees the error. */
 char *cursor_take_error(struct cursor *cursor);

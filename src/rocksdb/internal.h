@@ -4,6 +4,7 @@
 #define GRAMME_ROCKSDB_INTERNAL_H
 
 #include "base/rng.h"
+#include "rocksdb/backup/snapshots.h"
 #include "rocksdb/journal.h"
 #include "rocksdb/rocksdb_leaf.h"
 #include "rocksdb/summary_file.h"
@@ -48,6 +49,7 @@ struct rocksdb_leaf {
     struct summary_file summary_file;
     struct buffer summary_log; /* from the opening until the store takes it */
     struct reclaim reclaim;
+    struct snapshots snapshots;
     struct work_queue writes;
     struct work_queue reads;
     pthread_t writer;
@@ -151,6 +153,9 @@ bool rocksdb_leaf_write_inline(struct rocksdb_leaf *leaf, const struct leaf_batc
 /* The first failure wins; the leaf has failed from now on. Frees the text. */
 void rocksdb_leaf_fail(struct rocksdb_leaf *leaf, char *text);
 void rocksdb_leaf_fail_by(struct rocksdb_leaf *leaf, const char *what, int error);
+
+/* Waits until every completed batch is in the tables. */
+bool rocksdb_leaf_drain(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]);
 
 /* An error of reading or writing, met at a key or by a compaction. Damage to files is noted, so that the next opening
  * mends it. From threads that may block. */

@@ -392,6 +392,7 @@ static void start_thread(pthread_t *thread, void *(*body)(void *leaf), struct ro
 }
 
 static void free_leaf(struct rocksdb_leaf *leaf) {
+    snapshots_release(&leaf->snapshots);
     rocksdb_leaf_close_database(leaf);
     if (leaf->journal.path[0] != '\0') {
         journal_close(&leaf->journal);
@@ -449,6 +450,7 @@ static struct rocksdb_leaf *new_leaf(const char *path, const struct rocksdb_leaf
     work_queue_init(&leaf->writes);
     work_queue_init(&leaf->reads);
     init_locks(leaf);
+    snapshots_init(&leaf->snapshots);
     (void)snprintf(leaf->path, sizeof(leaf->path), "%s", path);
     configure_access(leaf);
     if (!configure_database(leaf, ret_text)) {
@@ -616,11 +618,18 @@ char *rocksdb_leaf_link_files(struct rocksdb_leaf *leaf, const char *path) {
     return error;
 }
 
-bool rocksdb_leaf_checkpoint(struct rocksdb_leaf *leaf, const char *path, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
+bool rocksdb_leaf_drain(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
     if (!journal_drain(&leaf->journal)) {
         tell(ret_text, atomic_load(&leaf->failed)
                            ? "cannot flush the write-ahead log to tables: storage has failed"
                            : "cannot flush the write-ahead log to tables: the disk is full, or the node is stopping");
+        return false;
+    }
+    return true;
+}
+
+bool rocksdb_leaf_checkpoint(struct rocksdb_leaf *leaf, const char *path, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
+    if (!rocksdb_leaf_drain(leaf, ret_text)) {
         return false;
     }
     pthread_mutex_lock(&leaf->flush_mutex);

@@ -1,6 +1,7 @@
 #include "server/backup.h"
 
 #include "base/ensure.h"
+#include "rocksdb/backup/snapshots.h"
 #include "server/folder.h"
 #include "server/node_leaf.h"
 
@@ -18,12 +19,13 @@ struct backup {
     struct loop *loop;
     struct ring *ring; /* when it began */
     uint64_t token;
-    uint64_t objects_about;
     struct instant since;
     char path[PATH_SIZE];
     char partial[PATH_SIZE];
     char problem[PATH_SIZE + NODE_LEAF_TEXT_SIZE + 64]; /* an error line; empty: it was made */
-    struct buffer manifest;
+    struct buffer argument;                             /* of GRAMME.SNAPSHOT; `request` points into it */
+    struct snapshot_request request;
+    struct buffer reply;
 };
 
 /* ---- the manifest ---- */
@@ -42,7 +44,7 @@ __attribute__((format(printf, 2, 3))) static void append_line(struct buffer *tex
 static void describe(struct backup *backup, time_t began) {
     const struct node *node = backup->loop->node;
     const struct config *config = node->config;
-    struct buffer *text = &backup->manifest;
+    struct buffer *text = &backup->reply;
     struct digest ring = ring_digest(backup->ring);
     struct node_leaf_usage usage = {0};
     struct node_id cluster;
@@ -86,7 +88,7 @@ static bool fill(struct backup *backup) {
     describe(backup, began); /* after the copy, because the format of the store can change meanwhile */
     bool is_synced = folder_sync(inside);
     (void)snprintf(inside, sizeof(inside), "%s/" BACKUP_MANIFEST, backup->partial);
-    is_synced = is_synced && folder_write_file(inside, buffer_view(&backup->manifest)) && folder_sync(backup->partial);
+    is_synced = is_synced && folder_write_file(inside, buffer_view(&backup->reply)) && folder_sync(backup->partial);
     if (!is_synced) {
         fail(backup, "cannot sync the copy to disk", strerrordesc_np(errno));
     }
@@ -113,39 +115,23 @@ static void make(uv_work_t *work) {
     }
 }
 
-/* ---- on the loop's ---- */
-
-static void made(uv_work_t *work, int status) {
+static void serve(uv_work_t *work) {
     struct backup *backup = work->data;
-    struct loop *loop = backup->loop;
-    bool is_made = status == 0 && backup->problem[0] == '\0';
-    struct view text = is_made ? buffer_view(&backup->manifest) : view_of_string(backup->problem);
-    unsigned long long ms = (loop_now(loop).ns - backup->since.ns) / NS_PER_MS;
-    if (is_made) {
-        log_event(CONFIG_LOG_INFO, "backup-made", "path=\"%s\" ms=%llu", backup->path, ms);
-    } else {
-        log_event(CONFIG_LOG_ERROR, "backup-failed", "path=\"%s\" why=\"%s\"", backup->path, backup->problem);
+    char error[ROCKSDB_LEAF_TEXT_BYTES];
+    time_t began = time(NULL);
+    if (!snapshots_serve(node_leaf_engine(backup->loop->node->leaf), &backup->request, &backup->reply, error)) {
+        fail(backup, "cannot read the node's snapshot", error);
+    } else if (backup->request.verb == SNAPSHOT_OPEN) {
+        describe(backup, began);
     }
-    atomic_store(&loop->node->is_backing_up, false);
-    if (loop->phase != NODE_ENDING) {
-        shard_backup_done(loop->shard, backup->token, is_made, text, loop_step(loop));
-    }
-    buffer_release(&backup->manifest);
-    ring_free(backup->ring);
-    free(backup);
 }
 
-const char *backup_begin(struct loop *loop, struct view path, uint64_t token) {
-    struct node *node = loop->node;
-    if (!node_leaf_can_be_copied(node->leaf)) {
-        return "ERR this node keeps its data in memory and cannot be backed up; backups need 'storage rocksdb'";
-    }
-    if (path.size >= CONFIG_PATH_SIZE) {
-        return "ERR the backup folder's path is too long; the limit is 1023 bytes";
-    }
-    if (atomic_exchange(&node->is_backing_up, true)) {
-        return "BUSY a backup of this node is already running; try again when it has finished";
-    }
+/* ---- on the loop's thread ---- */
+
+#define IN_MEMORY  "ERR this node keeps its data in memory and cannot be backed up; backups need 'storage rocksdb'"
+#define IS_RUNNING "BUSY a backup of this node is already running; try again when it has finished"
+
+static struct backup *backup_new(struct loop *loop, uint64_t token) {
     struct backup *backup = calloc(1, sizeof(*backup));
     ENSURE(backup != NULL);
     backup->work.data = backup;
@@ -153,12 +139,88 @@ const char *backup_begin(struct loop *loop, struct view path, uint64_t token) {
     backup->ring = ring_retain(shard_ring(loop->shard));
     backup->token = token;
     backup->since = loop_now(loop);
-    buffer_init(&backup->manifest);
+    return backup;
+}
+
+static void answer_and_free(struct backup *backup) {
+    struct loop *loop = backup->loop;
+    bool is_done = backup->problem[0] == '\0';
+    struct view text = is_done ? buffer_view(&backup->reply) : view_of_string(backup->problem);
+    if (loop->phase != NODE_ENDING) {
+        shard_backup_done(loop->shard, backup->token, is_done, text, loop_step(loop));
+    }
+    buffer_release(&backup->argument);
+    buffer_release(&backup->reply);
+    ring_free(backup->ring);
+    free(backup);
+}
+
+static void made(uv_work_t *work, int status) {
+    struct backup *backup = work->data;
+    unsigned long long ms = (loop_now(backup->loop).ns - backup->since.ns) / NS_PER_MS;
+    ENSURE(status == 0); /* the work is never cancelled */
+    if (backup->problem[0] == '\0') {
+        log_event(CONFIG_LOG_INFO, "backup-made", "path=\"%s\" ms=%llu", backup->path, ms);
+    } else {
+        log_event(CONFIG_LOG_ERROR, "backup-failed", "path=\"%s\" why=\"%s\"", backup->path, backup->problem);
+    }
+    atomic_store(&backup->loop->node->is_backing_up, false);
+    answer_and_free(backup);
+}
+
+const char *backup_begin(struct loop *loop, struct view path, uint64_t token) {
+    struct node *node = loop->node;
+    if (node_leaf_engine(node->leaf) == NULL) {
+        return IN_MEMORY;
+    }
+    if (path.size >= CONFIG_PATH_SIZE) {
+        return "ERR the backup folder's path is too long; the limit is 1023 bytes";
+    }
+    if (atomic_exchange(&node->is_backing_up, true)) {
+        return IS_RUNNING;
+    }
+    struct backup *backup = backup_new(loop, token);
     (void)snprintf(backup->path, sizeof(backup->path), "%.*s", (int)path.size, (const char *)path.data);
     (void)snprintf(backup->partial, sizeof(backup->partial), "%.*s.partial-%016llx%08x", (int)path.size,
                    (const char *)path.data, (unsigned long long)node->run, atomic_fetch_add(&node->backups, 1));
     log_event(CONFIG_LOG_INFO, "backup-begun", "path=\"%s\"", backup->path);
     int status = uv_queue_work(&loop->uv, &backup->work, make, made);
+    ENSURE(status == 0);
+    return NULL;
+}
+
+static void served(uv_work_t *work, int status) {
+    struct backup *backup = work->data;
+    enum snapshot_verb verb = backup->request.verb;
+    unsigned long long id = backup->request.id;
+    ENSURE(status == 0);
+    if (backup->problem[0] != '\0') {
+        log_event(CONFIG_LOG_ERROR, "backup-failed", "snapshot=%016llx why=\"%s\"", id, backup->problem);
+    } else if (verb == SNAPSHOT_OPEN || verb == SNAPSHOT_CLOSE) {
+        log_event(CONFIG_LOG_INFO, verb == SNAPSHOT_OPEN ? "snapshot-opened" : "snapshot-closed", "snapshot=%016llx",
+                  id);
+    }
+    if (verb == SNAPSHOT_OPEN) {
+        atomic_store(&backup->loop->node->is_backing_up, false);
+    }
+    answer_and_free(backup);
+}
+
+const char *backup_serve(struct loop *loop, struct view argument, uint64_t token) {
+    struct snapshot_request request;
+    if (node_leaf_engine(loop->node->leaf) == NULL) {
+        return IN_MEMORY;
+    }
+    if (!snapshot_request_decode(argument, &request)) {
+        return "ERR the argument is not a valid snapshot request; use 'gramme backup --to FOLDER'";
+    }
+    if (request.verb == SNAPSHOT_OPEN && atomic_exchange(&loop->node->is_backing_up, true)) {
+        return IS_RUNNING;
+    }
+    struct backup *backup = backup_new(loop, token);
+    buffer_append_view(&backup->argument, argument);
+    (void)snapshot_request_decode(buffer_view(&backup->argument), &backup->request);
+    int status = uv_queue_work(&loop->uv, &backup->work, serve, served);
     ENSURE(status == 0);
     return NULL;
 }

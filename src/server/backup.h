@@ -17,5 +17,7 @@
 
 /* As driver->backup (shared/driver.h): NULL, and shard_backup_done() follows; or why not. One at a time. */
 const char *backup_begin(struct loop *loop, struct view path, uint64_t token);
+/* Serves GRAMME.SNAPSHOT (rocksdb/backup/snapshots.h) in the same way. OPEN is answered with the manifest. */
+const char *backup_serve(struct loop *loop, struct view argument, uint64_t token);
 
 #endif

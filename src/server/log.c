@@ -196,3 +196,16 @@ void log_tick(void) {
 void log_close(void) {
     write_kept(INT64_MAX);
 }
+
+void log_escape(struct view text, char *escaped, size_t capacity) {
+    size_t used = 0;
+    size_t at = 0;
+    for (; at < text.size && used + sizeof("\\\"...") <= capacity; at++) {
+        uint8_t byte = text.data[at];
+        if (byte == '"' || byte == '\\') {
+            escaped[used++] = '\\';
+        }
+        escaped[used++] = (char)(byte < ' ' ? '?' : byte);
+    }
+    (void)snprintf(escaped + used, capacity - used, "%s", at < text.size ? "..." : "");
+}

@@ -4,6 +4,7 @@
 #include "server/script_log.h"
 #include "server/acceptor.h"
 #include "server/backup.h"
+#include "server/flush_log.h"
 #include "server/certificates.h"
 #include "server/config_rewrite.h"
 #include "server/connection.h"
@@ -124,8 +125,8 @@ static void driver_information(void *self, struct view section, struct buffer *t
     information_describe(loop->node, &shard_keyspaces(loop->shard)->keyspaces[0], section, text);
 }
 
-static const char *driver_backup(void *self, struct view path, uint64_t token) {
-    return backup_begin(self, path, token);
+static const char *driver_backup(void *self, enum backup_kind kind, struct view argument, uint64_t token) {
+    return kind == BACKUP_TO_FOLDER ? backup_begin(self, argument, token) : backup_serve(self, argument, token);
 }
 
 static enum password_outcome driver_ask_password(void *self, struct view question, uint64_t token,
@@ -233,7 +234,9 @@ static void log_shared(const struct loop *loop, enum trace_kind kind) {
         break;
     case TRACE_FLUSHED:
         log_repeated(CONFIG_LOG_WARNING, "flushed", (struct log_subject){.kind = "flushed"},
-                     "shard=%u meaning=\"a flush has deleted the keys that were written before it\"", loop->index);
+                     "shard=%u meaning=\"a flush has deleted the keys that were written before it; the node that "
+                     "received the command logs its client as flush-requested\"",
+                     loop->index);
         break;
     default:
         break; /* of single keys: for checkers */
@@ -722,6 +725,7 @@ void loop_init(struct loop *loop, struct node *node, uint32_t index, struct leaf
         .draw = driver_draw,
         .make_room = driver_make_room,
         .script_log = script_log,
+        .flush_log = flush_log,
         .trace = driver_trace,
     };
     loop->shard = shard_new(&complete, moment_of_node(node));

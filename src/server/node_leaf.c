@@ -185,8 +185,8 @@ uint64_t node_leaf_sync_delay_ns(const struct node_leaf *leaf) {
     return leaf->rocksdb == NULL ? 0 : rocksdb_leaf_sync_delay_ns(leaf->rocksdb);
 }
 
-bool node_leaf_can_be_copied(const struct node_leaf *leaf) {
-    return leaf->rocksdb != NULL;
+struct rocksdb_leaf *node_leaf_engine(struct node_leaf *leaf) {
+    return leaf->rocksdb;
 }
 
 bool node_leaf_has_trees(struct node_leaf *leaf) {

@@ -55,7 +55,8 @@ enum { NODE_LEAF_TEXT_SIZE = 512 };
 /* Copies it into a new folder, of hard links where it can be. Blocking, from any thread. False with a sentence; what is
  * kept in memory can't be copied. */
 bool node_leaf_copy(struct node_leaf *leaf, const char *path, char ret_text[NODE_LEAF_TEXT_SIZE]);
-bool node_leaf_can_be_copied(const struct node_leaf *leaf);
+/* NULL with `storage memory`. */
+struct rocksdb_leaf *node_leaf_engine(struct node_leaf *leaf);
 /* Whether the store on disk has format 2 (store/leaf.h). From any thread. */
 bool node_leaf_has_trees(struct node_leaf *leaf);
 

@@ -4,7 +4,6 @@
 #include "server/log.h"
 
 #include <pthread.h>
-#include <stdio.h>
 
 enum { LINES_PER_WINDOW = 100, WINDOW_MS = 10 * 1000, TEXT_BYTES_MAX = 800 };
 
@@ -25,20 +24,6 @@ static bool window_admits_line(void) {
     return admits;
 }
 
-/* Writes the inside of a quoted logfmt value. Text that does not fit ends with "...". */
-static void escape(struct view text, char *escaped, size_t capacity) {
-    size_t used = 0;
-    size_t at = 0;
-    for (; at < text.size && used + sizeof("\\\"...") <= capacity; at++) {
-        uint8_t byte = text.data[at];
-        if (byte == '"' || byte == '\\') {
-            escaped[used++] = '\\';
-        }
-        escaped[used++] = (char)(byte < ' ' ? '?' : byte);
-    }
-    (void)snprintf(escaped + used, capacity - used, "%s", at < text.size ? "..." : "");
-}
-
 void script_log(int level, struct view text) {
     enum config_log_level own_level = level >= 3 ? CONFIG_LOG_WARNING : level == 2 ? CONFIG_LOG_INFO : CONFIG_LOG_DEBUG;
     char escaped[TEXT_BYTES_MAX];
@@ -50,6 +35,6 @@ void script_log(int level, struct view text) {
                      "why=\"scripts may log %d lines in %d seconds\"", LINES_PER_WINDOW, WINDOW_MS / 1000);
         return;
     }
-    escape(text, escaped, sizeof(escaped));
+    log_escape(text, escaped, sizeof(escaped));
     log_event(own_level, "script-log", "text=\"%s\"", escaped);
 }

@@ -259,7 +259,7 @@ static void describe_groups(struct collection *elements, struct rdb_stream *resu
     }
 }
 
-static void write_stream(struct rdb_writer *writer, struct collection *elements) {
+static void write_stream(struct rdb_writer *writer, struct collection *elements, bool keeps_statistics) {
     struct item_list list = collection_list(elements);
     struct stream_id last = STREAM_ID_MIN;
     struct buffer views = {0};
@@ -276,7 +276,7 @@ static void write_stream(struct rdb_writer *writer, struct collection *elements)
     }
     struct rdb_stream stream = {.last_id = to_rdb_id(last)};
     /* After a source has missed data, the result is discarded anyway. */
-    if (has_groups && list.count == elements->count) {
+    if ((has_groups || keeps_statistics) && list.count == elements->count) {
         writer->version = RDB_VERSION_REDIS_7; /* a group's lag needs the counters */
         describe_groups(elements, &stream);
     }
@@ -321,7 +321,7 @@ void redis_payload_write(struct buffer *payload, const struct redis_value *value
             kind++;
         }
         if (kind == RDB_STREAM) {
-            write_stream(&writer, value->collection);
+            write_stream(&writer, value->collection, value->keeps_statistics);
         } else {
             write_items(&writer, kind, value->collection);
         }

@@ -30,7 +30,7 @@ enum operation_kind {
 enum operation_flag {
     OPERATION_PLAIN = 1 << 0,       /* PUT: replaces all that its coordinator has; else it follows `context` alone */
     OPERATION_TOMBSTONE = 1 << 1,   /* PUT: deletes */
-    OPERATION_IF_ABSENT = 1 << 2,   /* PUT: SET NX */
+    OPERATION_IF_ABSENT = 1 << 2,   /* PUT: SET NX. RESTORE, from PROTOCOL_WITH_TREES on: GRAMME.RESTORE NX */
     OPERATION_IF_PRESENT = 1 << 3,  /* PUT: SET XX; DEL */
     OPERATION_RETURN_OLD = 1 << 4,  /* PUT: SET GET; the object before */
     OPERATION_KEEP_EXPIRY = 1 << 5, /* PUT: SET KEEPTTL */

@@ -326,7 +326,36 @@ static struct result evaluate_whole(const struct object *object, const struct op
 
 /* ---- backups ---- */
 
-#define PREDATES_FLUSH "ERR the key predates this cluster's last flush; restore into a new cluster"
+#define PREDATES_FLUSH "ERR the key predates this cluster's last flush; run the restore again"
+
+static bool has_only_strings(const struct object *object) {
+    for (uint32_t i = 0; i < object->value_count; i++) {
+        if (object->values[i].type != VALUE_STRING) {
+            return false;
+        }
+    }
+    return object->value_count > 0 && object->value_count <= LIMIT_SIBLINGS && object->collection == NULL;
+}
+
+/* GRAMME.RESTORE NX replaces what has been deleted or has expired. A plain SET takes no lock, so one can be concurrent
+ * with it. The values therefore get the earliest possible timestamps, from the start of the restore on, and lose to
+ * that SET. The actor depends on the timestamp, so that a retry cannot give one dot two meanings. */
+static struct object as_new_versions(const struct object *restored, const struct object *object, struct arena *arena) {
+    uint64_t replaced = object_is_placeholder(object) ? 0 : object_greatest_time(object).value;
+    struct hybrid_time time = hybrid_time_max(restored->context.greatest, (struct hybrid_time){replaced + 1});
+    struct dot dot = {hash64(view_of(&time, sizeof(time)), restored->values[0].dot.actor) | 1, 1};
+    struct value *values = ARENA_ARRAY(arena, struct value, restored->value_count);
+    struct context context = object_past(object, arena);
+    for (uint32_t i = 0; i < restored->value_count; i++, dot.n++, time.value++) {
+        values[i] = restored->values[i];
+        values[i].dot = dot;
+        values[i].time = time;
+        values[i].expiry.stamp.value = values[i].expiry.at.ms != 0 ? time.value : 0;
+        context = context_add(&context, dot, arena);
+        context.greatest = hybrid_time_max(context.greatest, time);
+    }
+    return (struct object){.context = context, .values = values, .value_count = restored->value_count};
+}
 
 /* Actors are random numbers, so the dots of another cluster identify its writes here too. A record that is restored
  * twice is therefore stored once, and does not undo what has overwritten it since. */
@@ -334,7 +363,7 @@ static struct result evaluate_restore(const struct object *object, const struct 
                                       const struct apply_env *env, struct effect *effect) {
     struct object *restored = &effect->restored;
     if (!object_decode(operation->value, env->arena, restored) || object_is_absent(restored) ||
-        !object_is_whole(restored) ||
+        !object_is_whole(restored) || (has(operation, OPERATION_IF_ABSENT) && !has_only_strings(restored)) ||
         ((object->collection != NULL || restored->collection != NULL) &&
          !part_as_update(restored, env->arena, &effect->restored_part))) {
         return refused("ERR the payload is not a valid record from a Gramme backup");
@@ -356,6 +385,13 @@ static struct result evaluate_restore(const struct object *object, const struct 
     }
     if (object_is_placeholder(restored) || lifetime_is_over(restored->lifetime)) {
         return (struct result){.outcome = OUTCOME_DONE}; /* the key had been evicted */
+    }
+    if (has(operation, OPERATION_IF_ABSENT)) {
+        if (object_has_live(object, env->now) || object_awaits_pages(object)) {
+            return (struct result){.outcome = OUTCOME_UNCHANGED};
+        }
+        *restored = as_new_versions(restored, object, env->arena);
+        effect->restored_part = (struct update){0};
     }
     effect->kind = EFFECT_RESTORE;
     effect->past.greatest = restored->context.greatest;

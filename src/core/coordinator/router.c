@@ -188,7 +188,8 @@ static struct relay *relay_find(const struct shard *shard, uint64_t id) {
 static bool operation_may_repeat(const struct operation *operation) {
     const uint32_t conditions = OPERATION_READS | OPERATION_TOMBSTONE;
     return (operation->kind == OPERATION_READ && (operation->flags & OPERATION_WAITS) == 0) ||
-           operation->kind == OPERATION_INSPECT || operation->kind == OPERATION_RESTORE ||
+           operation->kind == OPERATION_INSPECT ||
+           (operation->kind == OPERATION_RESTORE && (operation->flags & conditions) == 0) ||
            (operation->kind == OPERATION_PUT && (operation->flags & OPERATION_PLAIN) != 0 &&
             (operation->flags & conditions) == 0);
 }

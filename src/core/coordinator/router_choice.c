@@ -20,7 +20,8 @@ static bool operation_is_conditional(const struct operation *operation) {
         return false;
     }
     return operation->kind == OPERATION_EXPIRE || (operation->flags & (OPERATION_WAITS | OPERATION_AT_FIRST)) != 0 ||
-           (operation->kind == OPERATION_PUT && (operation->flags & OPERATION_READS) != 0);
+           ((operation->kind == OPERATION_PUT || operation->kind == OPERATION_RESTORE) &&
+            (operation->flags & OPERATION_READS) != 0);
 }
 
 bool router_may_read(const struct shard *shard) {

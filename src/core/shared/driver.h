@@ -4,6 +4,7 @@
 
 #include "base/buffer.h"
 #include "base/identity.h"
+#include "front/driver_requests.h"
 #include "ring/keyspace.h"
 #include "ring/ring.h"
 #include "ring/unsynced_keys.h"
@@ -62,9 +63,9 @@ struct shard_driver {
     struct instant (*clock)(void *self);
     /* Appends "name:value\r\n" lines that only the driver knows (memory, cpu, uptime) to INFO's section. NULL: none. */
     void (*information)(void *self, struct view section, struct buffer *text);
-    /* Begin to copy the node's store into that new folder: answered by shard_backup_done() in a later step. Not NULL:
-     * why not, an error line. NULL: the driver has nothing to copy. */
-    const char *(*backup)(void *self, struct view path, uint64_t token);
+    /* Returns an error for the client, or returns NULL and calls shard_backup_done() in a later step. It is NULL if the
+     * driver has nothing to copy. */
+    const char *(*backup)(void *self, enum backup_kind kind, struct view argument, uint64_t token);
     /* A question about a password (users/password.h), which takes its time. NULL: passwords cost nothing here. */
     enum password_outcome (*ask_password)(void *self, struct view question, uint64_t token, struct buffer *ret_answer);
     /* Random bytes that nobody can guess. NULL: the shard's own will do. */
@@ -73,6 +74,7 @@ struct shard_driver {
     void (*make_room)(void *self, size_t bytes);
     /* redis.log(): see front_port. NULL: there is no log. */
     void (*script_log)(int level, struct view text);
+    void (*flush_log)(const struct flush_report *report); /* NULL: there is no log */
     /* What happened, for checkers and people (shared/trace.h). NULL: nobody listens. */
     void (*trace)(void *self, const struct trace_record *record);
     /* Records of single keys (stamped, stored, repaired, second round) are wanted too, not only those of peers. */

@@ -1,5 +1,4 @@
-/* GRAMME.BACKUP and GRAMME.RESTORE: a node's store copied beside it, and objects of such copies taken into a cluster.
- */
+/* The commands behind `gramme backup` and `gramme restore`. */
 #include "front/commands/commands.h"
 #include "ring/database.h"
 #include "ring/page.h"
@@ -7,7 +6,7 @@
 
 enum { PATH_BYTES_MOST = 1024 };
 
-/* ---- GRAMME.BACKUP ---- */
+/* ---- GRAMME.BACKUP and GRAMME.SNAPSHOT ---- */
 
 static void finish_backup(struct answer *answer) {
     if (answer_is_good(answer)) {
@@ -48,8 +47,17 @@ static bool path_is_plain(struct view path) {
     return true;
 }
 
-void run_gramme_backup(struct call *call) {
+static void submit_backup(struct call *call, enum backup_kind kind, struct view argument) {
     struct front *front = call->front;
+    if (call_must_wait_alone(call)) {
+        return;
+    }
+    struct pending *pending = pending_begin(front, call->session, &backup_kind, 1);
+    pending->submitted = 1;
+    front->port.backup(front->port.self, kind, argument, flight_begin(&front->flights, pending, 0));
+}
+
+void run_gramme_backup(struct call *call) {
     uint8_t clean[PATH_BYTES_MOST];
     struct view path = path_clean(call->arguments[1], clean);
     if (call->arguments[1].size > PATH_BYTES_MOST || !path_is_plain(path)) {
@@ -57,26 +65,38 @@ void run_gramme_backup(struct call *call) {
                               "'..' components, double quotes or control characters"));
         return;
     }
-    if (call_must_wait_alone(call)) {
-        return;
-    }
-    struct pending *pending = pending_begin(front, call->session, &backup_kind, 1);
-    pending->submitted = 1;
-    front->port.backup(front->port.self, path, flight_begin(&front->flights, pending, 0));
+    submit_backup(call, BACKUP_TO_FOLDER, path);
+}
+
+void run_gramme_snapshot(struct call *call) {
+    submit_backup(call, BACKUP_TO_CLIENT, call->arguments[1]);
 }
 
 /* ---- GRAMME.RESTORE ---- */
 
 static void finish_restore(struct answer *answer) {
-    if (answer_is_good(answer)) {
+    if (answer->result->outcome == OUTCOME_UNCHANGED) {
+        resp_write_null(answer->reply, answer->pending->protocol);
+    } else if (answer_is_good(answer)) {
         resp_write_raw(answer->reply, VIEW("+OK\r\n"));
     }
 }
 
 static const struct pending_kind restore_kind = {.finish = finish_restore};
 
+/* GRAMME.RESTORE key object [NX] */
 void run_gramme_restore(struct call *call) {
     const struct front_port *port = &call->front->port;
+    bool if_absent = call->count > 3;
+    if (call->count > 4 || (if_absent && !call_is(call, 3, VIEW("nx")))) {
+        call_syntax_error(call);
+        return;
+    }
+    if (if_absent && !port->all_speak(port->self, PROTOCOL_WITH_TREES)) {
+        call_error(call, VIEW("ERR a member of the cluster runs a version that cannot restore deleted keys; upgrade "
+                              "all nodes first"));
+        return;
+    }
     if (database_of_key(call->arguments[1]) != 0 && !port->all_speak(port->self, PROTOCOL_WITH_DATABASES)) {
         call_error(call, VIEW("ERR cannot restore a key outside database 0: a member of the cluster runs a version "
                               "that has only database 0; upgrade all nodes first"));
@@ -88,6 +108,7 @@ void run_gramme_restore(struct call *call) {
     }
     struct operation operation = {
         .kind = OPERATION_RESTORE,
+        .flags = if_absent ? OPERATION_IF_ABSENT : 0,
         .key = call->arguments[1],
         .value = call->arguments[2],
     };

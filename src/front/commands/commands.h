@@ -224,6 +224,7 @@ void run_gramme_explain(struct call *call);
 
 /* backup.c */
 void run_gramme_backup(struct call *call);
+void run_gramme_snapshot(struct call *call);
 void run_gramme_restore(struct call *call);
 
 /* absent.c */

@@ -1,6 +1,7 @@
 /* Commands on keys whatever they hold: deleting, counting, expiry. As in Redis 7.0. */
 #include "front/atomic_writes.h"
 #include "front/commands/commands.h"
+#include "front/users.h"
 #include "types/type_call.h"
 
 /* ---- DEL, EXISTS ---- */
@@ -208,9 +209,27 @@ void run_persist(struct call *call) {
 
 /* ---- FLUSHALL, FLUSHDB ---- */
 
+static void report_flush(const struct front *front, const struct session *session, bool is_of_all, struct view error) {
+    if (front->port.flush_log != NULL && !session->is_on_copies) {
+        front->port.flush_log(&(struct flush_report){
+            .is_of_all = is_of_all,
+            .database = session->database,
+            .user = session_user_name(session),
+            .address = blob_view(&session->address),
+            .client_name = blob_view(&session->name),
+            .error = error,
+        });
+    }
+}
+
 static void finish_flushall(struct answer *answer) {
     if (answer_is_good(answer)) {
         resp_write_raw(answer->reply, VIEW("+OK\r\n"));
+    } else {
+        report_flush(answer->front, answer->pending->session, answer->pending->option != 0,
+                     answer->result->outcome == OUTCOME_INDOUBT
+                         ? VIEW("the outcome is unknown; the keys may be deleted")
+                         : VIEW("it was refused; nothing was deleted"));
     }
 }
 
@@ -226,6 +245,7 @@ void run_flushall(struct call *call) {
         uint16_t database = htole16((uint16_t)(1u << call->session->database));
         bool is_of_all = view_equal(view_of_string(call->command->name), VIEW("flushall"));
         struct view databases = is_of_all ? (struct view){0} : view_of(&database, sizeof(database));
-        call_submit(call, &flushall_kind, 0, &(struct operation){.kind = OPERATION_FLUSH, .value = databases});
+        report_flush(call->front, call->session, is_of_all, (struct view){0});
+        call_submit(call, &flushall_kind, is_of_all, &(struct operation){.kind = OPERATION_FLUSH, .value = databases});
     }
 }

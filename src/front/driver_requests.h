@@ -1,0 +1,22 @@
+/* Arguments that pass unchanged from a command, through the shard, to the shard's driver. */
+#ifndef GRAMME_FRONT_DRIVER_REQUESTS_H
+#define GRAMME_FRONT_DRIVER_REQUESTS_H
+
+#include "base/view.h"
+
+enum backup_kind {
+    BACKUP_TO_FOLDER, /* GRAMME.BACKUP: the argument is the path of a new folder */
+    BACKUP_TO_CLIENT, /* GRAMME.SNAPSHOT: the argument is a request (store/snapshot_page.h) */
+};
+
+/* A flush is reported before it starts, and again if the client gets an error. */
+struct flush_report {
+    bool is_of_all;
+    uint8_t database;
+    struct view user;
+    struct view address;
+    struct view client_name;
+    struct view error;
+};
+
+#endif
