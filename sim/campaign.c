@@ -48,7 +48,8 @@ static void print_workload(const struct run_options *options) {
     printf("%s%s%s%s%s%s", bank[options->bank], groups[options->groups], hashes[options->hashes],
            options->queues == QUEUES_ALONE ? " --queues" : transactions[options->transactions], guests[options->guests],
            options->reads_one ? " --read-one" : "");
-    printf("%s%s%s%s", options->has_one_replica ? " --one-replica" : "", options->has_outage ? " --outage" : "",
+    printf("%s%s%s%s%s", options->reconfigures ? " --reconfigure" : "",
+           options->has_one_replica ? " --one-replica" : "", options->has_outage ? " --outage" : "",
            options->is_basic ? " --basic" : "", options->draws_no_scenarios ? " --no-scenarios" : "");
     printf("%s%s%s%s%s", options->has_long_tasks ? " --long-tasks" : "", options->has_upgrade ? " --upgrade" : "",
            options->has_strict_quorums ? " --strict-quorums" : "", options->has_frequent_faults ? " --many-faults" : "",

@@ -121,6 +121,7 @@ struct cluster {
     struct rng protocol_rng; /* of its own: it came later than others, whose draws it must not move */
     bool mixes_protocols;    /* nodes are upgraded and downgraded as they start */
     bool has_users;          /* none of them to a protocol without any */
+    bool reconfigures;       /* nodes start with any number of shards, and members change their zones */
     struct disk_faults disk;
     struct pool handle_pool;
     struct pool operation_pool;

@@ -31,6 +31,7 @@ static const char *const usage_text =
     "  --many-faults    inject faults eight times as often\n"
     "  --no-faults      inject no faults\n"
     "  --outage         crash some nodes at the end, and check that the others keep serving (1/2)\n"
+    "  --reconfigure    change a node's number of shards at each start, and move members between zones\n"
     "  --cache          run caches with tiny budgets instead of the other workloads\n"
     "  --upgrade        start as release 0.2.0, and upgrade the nodes one by one during the faults (1/5)\n"
     "  --long-tasks     run writes and merges of a few elements as long tasks (1/4)\n"
@@ -124,6 +125,7 @@ enum option_code {
     OPTION_ONE_REPLICA,
     OPTION_SCENARIOS,
     OPTION_OUTAGE,
+    OPTION_RECONFIGURE,
     OPTION_UPGRADE,
     OPTION_CACHE,
     OPTION_LONG_TASKS,
@@ -176,6 +178,7 @@ static const struct option long_options[] = {
     {"one-replica", no_argument, NULL, OPTION_ONE_REPLICA},
     {"scenarios", required_argument, NULL, OPTION_SCENARIOS},
     {"outage", no_argument, NULL, OPTION_OUTAGE},
+    {"reconfigure", no_argument, NULL, OPTION_RECONFIGURE},
     {"cache", no_argument, NULL, OPTION_CACHE},
     {"upgrade", no_argument, NULL, OPTION_UPGRADE},
     {"long-tasks", no_argument, NULL, OPTION_LONG_TASKS},
@@ -267,6 +270,9 @@ static bool take_workload_option(struct run_options *run, int option) {
         return true;
     case OPTION_OUTAGE:
         run->has_outage = true;
+        return true;
+    case OPTION_RECONFIGURE:
+        run->reconfigures = true;
         return true;
     case OPTION_UPGRADE:
         run->has_upgrade = true;

@@ -425,6 +425,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .promise = buffer_view(&birth->promise),
         .users_kept = buffer_view(&birth->users),
         .users_promise = buffer_view(&birth->users_promise),
+        .exclusion = buffer_view(&birth->exclusion),
         .self = start->self,
         .shard_index = shard->index,
         .shard_count = node->shard_count,
@@ -506,6 +507,9 @@ void node_start(struct node *node) {
     node->fails_next_sync = false;
     world_note(node->cluster->world, "start", node->index, node->runs, (struct view){0});
     node->protocol = draw_protocol(node);
+    if (node->cluster->reconfigures) {
+        node->shard_count = (uint32_t)rng_between(&node->cluster->rng, 1, SIM_SHARDS_MOST);
+    }
     world_trace(node->cluster->world, "node %u starts, run %llu, protocol %u", node->index,
                 (unsigned long long)node->runs, node->protocol);
     for (uint32_t index = 0; index < node->shard_count; index++) {

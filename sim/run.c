@@ -546,6 +546,7 @@ static void init_cluster(struct run *run, const struct run_options *options) {
                                    !plan->has_transactions && plan->scenarios == 0 && !plan->has_upgrade &&
                                    !plan->has_bank && !plan->has_groups;
     run->cluster.has_users = plan->has_guests;
+    run->cluster.reconfigures = options->reconfigures;
     run->cluster.watch = watch;
     run->cluster.watch_record = watch_record;
     run->cluster.watch_summary = watch_summary;

@@ -40,6 +40,7 @@ struct run_options {
     bool has_long_tasks;    /* ordinary writes of elements run as long tasks (replica/long_tasks.h) */
     bool is_cache;          /* sim/cache_run.h */
     bool has_outage;        /* sim/outage.h */
+    bool reconfigures;      /* sim/cluster.h */
     bool has_strict_quorums;
     bool has_frequent_faults;
     bool has_frequent_flushes;

@@ -118,7 +118,9 @@ static void add_event(struct steward *steward, struct draft *draft) {
     }
     draft->is_used[member->index] = true;
     node_id_to_text(member->id, id);
-    if (choice < 60 && newcomer != NULL) {
+    if (steward->cluster->reconfigures && rng_chance(&steward->rng, 600000)) {
+        add(draft, " ZONE %s z%u", id, (unsigned)rng_below(&steward->rng, 4));
+    } else if (choice < 60 && newcomer != NULL) {
         add(draft, " REPLACE %s", id);
         add_join(draft, newcomer, weight);
     } else if (choice < 85 && draft->members > MEMBERS_LEAST) {

@@ -15,8 +15,9 @@ struct subcommand {
     const char *name;
     const char *words[CLUSTER_WORDS_MOST]; /* that it takes before the address; NULL: no more */
     int (*run)(const struct cluster_call *call);
-    bool waits;          /* takes --timeout */
-    bool may_be_of_dead; /* takes --dead */
+    bool waits;              /* takes --timeout */
+    bool may_be_of_dead;     /* takes --dead */
+    bool needs_confirmation; /* takes --confirm */
 };
 
 static const struct subcommand subcommands[] = {
@@ -28,9 +29,11 @@ static const struct subcommand subcommands[] = {
     {.name = "leave", .words = {"NODE"}, .run = cluster_leave},
     {.name = "replace", .words = {"OLD", "NEW"}, .run = cluster_replace, .may_be_of_dead = true},
     {.name = "weight", .words = {"NODE", "N"}, .run = cluster_weight},
+    {.name = "zone", .words = {"NODE", "ZONE"}, .run = cluster_zone},
     {.name = "replicas", .words = {"N"}, .run = cluster_replicas},
     {.name = "mark-down", .words = {"NODE"}, .run = cluster_mark_down},
     {.name = "remove", .words = {"NODE"}, .run = cluster_remove},
+    {.name = "remove-lost", .run = cluster_remove_lost, .needs_confirmation = true},
     {.name = "plan", .run = cluster_plan},
     {.name = "commit", .words = {"DIGEST"}, .run = cluster_commit},
     {.name = "abort", .run = cluster_abort},
@@ -70,7 +73,7 @@ static int take_words(const struct subcommand *subcommand, const char *const *wo
 }
 
 static int run_cluster(const struct command *command, int argc, char **argv) {
-    struct option options[] = {{"--timeout", NULL}, LOGIN_OPTIONS, {NULL, NULL}};
+    struct option options[] = {{"--timeout", NULL}, {"--confirm", NULL}, LOGIN_OPTIONS, {NULL, NULL}};
     const char *words[CLUSTER_WORDS_MOST + 2];
     size_t count;
     struct cluster_call call = {.command = command, .address = address_default(), .timeout_s = WAIT_S};
@@ -89,12 +92,16 @@ static int run_cluster(const struct command *command, int argc, char **argv) {
     if (subcommand == NULL) {
         return EXIT_CODE_USAGE;
     }
-    int code = take_words(subcommand, words + 1, count - 1, &options[1], &call);
+    int code = take_words(subcommand, words + 1, count - 1, &options[2], &call);
     if (code != EXIT_CODE_OK) {
         return code;
     }
     if (options[0].value != NULL && !subcommand->waits) {
         return command_usage_error(command, "--timeout can only be used with 'wait-healthy', not with '%s'", words[0]);
+    }
+    call.confirmation = options[1].value;
+    if (call.confirmation != NULL && !subcommand->needs_confirmation) {
+        return command_usage_error(command, "--confirm can only be used with 'remove-lost', not with '%s'", words[0]);
     }
     if (call.is_dead && !subcommand->may_be_of_dead) {
         return command_usage_error(
@@ -106,14 +113,17 @@ static int run_cluster(const struct command *command, int argc, char **argv) {
     return subcommand->run(&call);
 }
 
-const struct command command_cluster = {
+/* The help is longer than the 4,095 bytes that ISO C guarantees for a string. */
+__extension__ const struct command command_cluster = {
     .name = "cluster",
     .arguments = "status | ring | check | watch | plan | abort [--json] [HOST:PORT]\n"
                  "       gramme cluster join | leave | remove | mark-down NODE [--json] [HOST:PORT]\n"
                  "       gramme cluster replace OLD NEW [--dead] [--json] [HOST:PORT]\n"
                  "       gramme cluster weight NODE N [--json] [HOST:PORT]\n"
+                 "       gramme cluster zone NODE ZONE [--json] [HOST:PORT]\n"
                  "       gramme cluster replicas N [--json] [HOST:PORT]\n"
                  "       gramme cluster commit DIGEST [--json] [HOST:PORT]\n"
+                 "       gramme cluster remove-lost [--confirm DIGEST] [--json] [HOST:PORT]\n"
                  "       gramme cluster acknowledge-loss [--json] [HOST:PORT]\n"
                  "       gramme cluster wait-healthy [--timeout S] [--json] [HOST:PORT]",
     .summary = "show the cluster's health, and add or remove members",
@@ -149,6 +159,7 @@ const struct command command_cluster = {
             "  mark-down         declare an unreachable member dead, so that nothing waits\n"
             "                    for it; remove or replace it later\n"
             "  weight            set a member's relative share of the data, 1 to 1000\n"
+            "  zone              move a member to another zone\n"
             "  replicas          set the number of replicas of each partition, 1 to 7\n"
             "\n"
             "Then review the changes and apply them together:\n"
@@ -161,6 +172,12 @@ const struct command command_cluster = {
             "  abort             undo the running change, which is possible until the new\n"
             "                    replicas have their data; if there is no such change,\n"
             "                    discard the staged changes\n"
+            "\n"
+            "If so many members are gone for good that 'remove' cannot work:\n"
+            "\n"
+            "  remove-lost       list the unreachable members, what may be lost with them,\n"
+            "                    and a DIGEST; with --confirm DIGEST, remove them all. This\n"
+            "                    needs no majority, and cannot be undone.\n"
             "\n"
             "The columns of status:\n"
             "\n"

@@ -17,6 +17,7 @@ struct cluster_call {
     bool json;
     bool is_dead; /* --dead: whoever goes is to be declared dead */
     uint32_t timeout_s;
+    const char *confirmation; /* the value of --confirm, or NULL */
 };
 
 /* cluster_show.c */
@@ -33,11 +34,14 @@ int cluster_join(const struct cluster_call *call);
 int cluster_leave(const struct cluster_call *call);
 int cluster_replace(const struct cluster_call *call);
 int cluster_weight(const struct cluster_call *call);
+int cluster_zone(const struct cluster_call *call);
 int cluster_replicas(const struct cluster_call *call);
 int cluster_mark_down(const struct cluster_call *call);
 int cluster_remove(const struct cluster_call *call);
 int cluster_commit(const struct cluster_call *call);
 int cluster_abort(const struct cluster_call *call);
+/* cluster_remove_lost.c */
+int cluster_remove_lost(const struct cluster_call *call);
 /* cluster_watch.c */
 int cluster_watch(const struct cluster_call *call);
 

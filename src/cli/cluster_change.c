@@ -180,6 +180,22 @@ int cluster_weight(const struct cluster_call *call) {
     return finish(&state, stage(&state, call, &words, what));
 }
 
+int cluster_zone(const struct cluster_call *call) {
+    struct cluster_state state;
+    char what[128];
+    int code;
+    const json_t *member = open_with(&state, call, AMONG_MEMBERS, &code);
+    if (member == NULL) {
+        return finish(&state, code);
+    }
+    struct words words = begin("STAGE");
+    (void)snprintf(what, sizeof(what), "move %.*s to zone %s", SHORT_ID, cluster_text(member, "id"), call->words[1]);
+    say(&words, "ZONE");
+    say(&words, cluster_text(member, "id"));
+    say(&words, call->words[1]);
+    return finish(&state, stage(&state, call, &words, what));
+}
+
 int cluster_replicas(const struct cluster_call *call) {
     struct cluster_state state;
     uint64_t replicas;

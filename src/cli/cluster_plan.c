@@ -137,7 +137,9 @@ static void print_change(const json_t *change) {
         return;
     }
     printf("  %-8s %.*s", kind, SHORT_ID, cluster_text(change, "id"));
-    if (cluster_text(change, "client")[0] != '\0') {
+    if (strcmp(kind, "zone") == 0) {
+        printf("  to %s", cluster_text(change, "zone"));
+    } else if (cluster_text(change, "client")[0] != '\0') {
         printf("  %s, zone %s, weight %" PRIu64, cluster_text(change, "client"), cluster_text(change, "zone"),
                cluster_number(change, "weight"));
     } else if (strcmp(kind, "weight") == 0) {
@@ -235,7 +237,24 @@ static json_t *away_of(const struct planning *planning) {
     return away;
 }
 
+/* During a change not all members vote, so only the commit can find out. */
+static bool lacks_majority(const struct cluster_state *state) {
+    const json_t *members = cluster_list(state, "members");
+    size_t voters = 0;
+    size_t reachable = 0;
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        voters += strcmp(cluster_text(json_array_get(members, i), "state"), "dead") != 0 ? 1 : 0;
+        reachable += cluster_is(json_array_get(members, i), "reachable") ? 1 : 0;
+    }
+    return 2 * reachable <= voters && cluster_is(state->status, "settled");
+}
+
 static void print_away(const struct planning *planning) {
+    if (lacks_majority(&planning->state)) {
+        printf("WARNING: this plan cannot be committed without a majority of the members: start those that are "
+               "unreachable, or run 'gramme cluster remove-lost' if they are gone for good\n");
+        return;
+    }
     json_t *away = away_of(planning);
     size_t index;
     json_t *member;
@@ -331,7 +350,7 @@ static int plan_staged(struct planning *planning) {
     int code = cluster_state_read(state, false);
     if (code == EXIT_CODE_OK && json_array_size(cluster_list(state, "staged")) == 0) {
         command_complain(planning->call->command, "nothing is staged; stage a change with 'gramme cluster join', "
-                                                  "'leave', 'replace', 'weight', 'replicas' or 'remove'");
+                                                  "'leave', 'replace', 'weight', 'zone', 'replicas' or 'remove'");
         return EXIT_CODE_FAILURE;
     }
     code = code == EXIT_CODE_OK ? cluster_read_log(state, &planning->log, &planning->before) : code;

@@ -195,14 +195,14 @@ static bool event_of(const json_t *change, struct membership_event *event) {
     }
     bool is_whole = id_of(change, "id", &event->member.id);
     event->member.weight = (uint32_t)cluster_number(change, "weight");
-    if (strcmp(kind, "join") == 0 || strcmp(kind, "replace") == 0) {
+    if (strcmp(kind, "join") == 0 || strcmp(kind, "replace") == 0 || strcmp(kind, "zone") == 0) {
         event->kind = MEMBERSHIP_JOIN;
         (void)snprintf(event->member.zone, sizeof(event->member.zone), "%s", cluster_text(change, "zone"));
         (void)snprintf(event->member.client_address, sizeof(event->member.client_address), "%s",
                        cluster_text(change, "client"));
         (void)snprintf(event->member.peer_address, sizeof(event->member.peer_address), "%s",
                        cluster_text(change, "peer"));
-        return is_whole && (strcmp(kind, "join") == 0 || id_of(change, "replaces", &event->replaces));
+        return is_whole && (strcmp(kind, "replace") != 0 || id_of(change, "replaces", &event->replaces));
     }
     event->kind = strcmp(kind, "leave") == 0    ? MEMBERSHIP_LEAVE
                   : strcmp(kind, "weight") == 0 ? MEMBERSHIP_WEIGHT

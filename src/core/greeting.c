@@ -10,6 +10,7 @@
 #include "links/progress.h"
 #include "members/council.h"
 #include "members/flush.h"
+#include "members/forced_removal.h"
 #include "members/keyspaces.h"
 #include "members/member_records.h"
 #include "members/roster.h"
@@ -24,6 +25,7 @@
 #include "replica/replica_answers.h"
 #include "shared/shard_state.h"
 #include "wire/moving_message.h"
+#include "wire/removal_message.h"
 
 /* ---- HELLO ---- */
 
@@ -315,6 +317,7 @@ static bool link_greet(struct shard *shard, struct link *link, const struct mess
         due_runs_changed(shard);
     }
     fence_greeted(shard, member, hello->fence, is_new_run);
+    users_greeted(shard, hello->users, is_new_run);
     council_greeted(shard, member, hello, is_new_run);
     records_greeted(shard, member, hello);
     peer_observe_clocks(shard, peer, hello->wall, hello->now);
@@ -418,6 +421,35 @@ static void link_hear_contradiction(struct shard *shard, struct link *link, cons
     peer->knock_at = shard_now(shard);
 }
 
+/* ---- lost members (members/forced_removal.h) ---- */
+
+static const char being_removed[] = "an operator is removing the peer as lost";
+
+static bool link_is_excluded(const struct shard *shard, const struct link *link) {
+    const struct peer *peer = link->lane != NULL ? link->lane->peer : link->knocks;
+    return shard->forced_removal->count > 0 &&
+           ((peer != NULL && forced_removal_excludes(shard, peer->id)) ||
+            (link->awaits_membership && forced_removal_excludes(shard, link->hello.node)));
+}
+
+static void link_expel(struct shard *shard, struct link *link, struct node_id node) {
+    shard_trace_peer(shard, TRACE_REFUSED, shard->self, "the peer is no longer a member");
+    link_wake(shard, link);
+    size_t frame = frame_begin(&link->output, MESSAGE_EXPELLED);
+    write_bytes(&link->output, view_of(node.bytes, sizeof(node.bytes)));
+    frame_end(&link->output, frame);
+    link->is_refused = true;
+}
+
+/* Counts only as the answer to this node's own handshake, and not from a former member. */
+static bool is_expulsion(const struct shard *shard, const struct link *link, const struct frame *frame) {
+    const struct node_id own = ring_member(shard->ring, shard->self)->id;
+    return frame->kind == MESSAGE_EXPELLED && link->has_greeted &&
+           view_equal(frame->body, view_of(own.bytes, sizeof(own.bytes))) &&
+           !(link->is_proved &&
+             (was_removed(shard->ring, link->proved) || ring_was_declared_dead(shard->ring, link->proved)));
+}
+
 /* ---- events ---- */
 
 struct link *shard_link_accept(struct shard *shard, void *handle, struct moment moment) {
@@ -456,12 +488,41 @@ void shard_link_closed(struct shard *shard, struct link *link, struct moment mom
     link_end(shard, link, "closed");
 }
 
+/* False when the link is gone. */
+static bool link_take_first_frame(struct shard *shard, struct link *link, const struct frame *frame) {
+    struct message_hello hello;
+    if (is_expulsion(shard, link, frame)) {
+        shard->forced_removal->is_expelled = true;
+        link_abandon(shard, link, "this node was declared dead");
+        return false;
+    }
+    if (frame->kind != MESSAGE_HELLO || !message_decode_hello(frame->body, &hello)) {
+        link_refuse(shard, link, shard->self, "the connection did not start with a handshake");
+        return false;
+    }
+    if (is_of_this_cluster(shard, &hello) && forced_removal_must_expel(shard, &hello)) {
+        link_expel(shard, link, hello.node);
+        return true;
+    }
+    const char *refusal =
+        forced_removal_excludes(shard, hello.node) ? being_removed : proof_refusal(shard, link, &hello);
+    if (refusal != NULL) {
+        link_refuse(shard, link, shard->self, refusal);
+        return false;
+    }
+    return link_greet(shard, link, &hello);
+}
+
 static bool link_receive(struct shard *shard, struct link *link, const struct frame *frame) {
     if (shard->is_rolled_back) {
         return true;
     }
     if (link->is_refused) {
         return true;
+    }
+    if (link_is_excluded(shard, link)) {
+        link_abandon(shard, link, being_removed);
+        return false;
     }
     if (link->knocker != NULL) {
         return link_hear_knock(shard, link, frame);
@@ -480,17 +541,7 @@ static bool link_receive(struct shard *shard, struct link *link, const struct fr
         return link_take_users(shard, link, frame);
     }
     if (link->state == LINK_GREETING) {
-        struct message_hello hello;
-        if (frame->kind != MESSAGE_HELLO || !message_decode_hello(frame->body, &hello)) {
-            link_refuse(shard, link, shard->self, "the connection did not start with a handshake");
-            return false;
-        }
-        const char *refusal = proof_refusal(shard, link, &hello);
-        if (refusal != NULL) {
-            link_refuse(shard, link, shard->self, refusal);
-            return false;
-        }
-        return link_greet(shard, link, &hello);
+        return link_take_first_frame(shard, link, frame);
     }
     if (frame->kind == MESSAGE_PING || frame->kind == MESSAGE_PONG) {
         return link_take_ping(shard, link, frame);

@@ -20,6 +20,7 @@
 #include "members/data_loss.h"
 #include "members/everyone.h"
 #include "members/flush.h"
+#include "members/forced_removal.h"
 #include "members/keyspaces.h"
 #include "members/member_records.h"
 #include "members/roster.h"
@@ -276,6 +277,8 @@ static void adopt(struct shard *shard, struct ring *ring) {
     detection_adopt(shard);
     due_runs_changed(shard);
     roster_tell_all(shard);
+    forced_removal_adopt(shard);
+    fence_adopt(shard);
     council_adopt(shard);
     users_adopt_ring(shard);
     ring_free(before);
@@ -296,6 +299,7 @@ struct whole {
     struct users users;
     struct witness witness;
     struct data_loss data_loss;
+    struct forced_removal forced_removal;
     struct addresses addresses;
     struct detection detection;
     struct progress progress;
@@ -356,6 +360,7 @@ static struct shard *take_whole(struct arena *permanent) {
     shard->users = &whole->users;
     shard->witness = &whole->witness;
     shard->data_loss = &whole->data_loss;
+    shard->forced_removal = &whole->forced_removal;
     shard->addresses = &whole->addresses;
     shard->detection = &whole->detection;
     shard->progress = &whole->progress;
@@ -501,6 +506,7 @@ static void stored_data_init(struct shard *shard) {
 
 static void catch_up_init(struct shard *shard) {
     data_loss_init(shard);
+    forced_removal_init(shard);
     recovery_init(shard);
     readiness_update(shard);
 }
@@ -666,7 +672,7 @@ const char *shard_peer_address(const struct shard *shard, struct member_index me
 }
 
 enum shard_standing shard_standing(const struct shard *shard) {
-    if (ring_is_excused(shard->ring, shard->self)) {
+    if (ring_is_excused(shard->ring, shard->self) || shard->forced_removal->is_expelled) {
         return SHARD_IS_DEAD;
     }
     return ring_is_present(shard->ring, shard->self) ? SHARD_IS_MEMBER : SHARD_HAS_LEFT;

@@ -17,6 +17,7 @@
 #include "members/data_loss.h"
 #include "members/everyone.h"
 #include "members/flush.h"
+#include "members/forced_removal.h"
 #include "members/keyspaces.h"
 #include "members/member_records.h"
 #include "members/roster.h"
@@ -61,6 +62,7 @@
 #include "wire/fence_message.h"
 #include "wire/missed_message.h"
 #include "wire/publish_message.h"
+#include "wire/removal_message.h"
 #include "wire/stage_message.h"
 #include "wire/witness_message.h"
 
@@ -80,6 +82,7 @@ static uint64_t oldest_label(const struct shard *shard) {
 static void shard_beat(struct shard *shard) {
     roster_beat(shard);
     council_beat(shard);
+    forced_removal_tick(shard);
     stage_beat(shard);
     moves_beat(shard, coordinator_oldest_version(shard));
     data_loss_beat(shard);
@@ -286,6 +289,9 @@ static void receive_of_members(struct shard *shard, const struct source *source,
     case MESSAGE_GOSSIP_WANT:
     case MESSAGE_ADDRESSES:
         records_receive(shard, source, kind, body);
+        break;
+    case MESSAGE_EXCLUSION:
+        forced_removal_receive(shard, source, body);
         break;
     case MESSAGE_STAGE:
     case MESSAGE_SEEKER:
@@ -611,6 +617,9 @@ void shard_storage_written(struct shard *shard, uint64_t token, enum storage_sta
         break;
     case WRITE_ROSTER:
         roster_on_durable(shard, is_durable);
+        break;
+    case WRITE_EXCLUSION:
+        forced_removal_on_durable(shard, token, is_durable);
         break;
     case WRITE_COUNCIL:
         council_on_durable(shard, token, is_durable);

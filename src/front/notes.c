@@ -263,7 +263,8 @@ static const struct command_note table[] = {
     {"gramme.members|log", ENTRIES, FOR_JOINING},
     {"gramme.members|seek", ENTRIES, FOR_JOINING},
     {"gramme.members|change", ONE,
-     "Needs a majority of the members. Prefer `gramme cluster`, which shows a plan before it commits."},
+     "Needs a majority of the members, except with `FORCE`. Prefer `gramme cluster`, which shows a plan before it "
+     "commits."},
     {"gramme.members|stage", ONE, FOR_CLI},
     {"gramme.members|unstage", ONE, FOR_CLI},
     {"gramme.members|commit", ONE, FOR_CLI},

@@ -34,7 +34,11 @@ bool membership_is_marker(enum membership_kind kind) {
 }
 
 bool membership_replaces(const struct membership_event *event) {
-    return event->kind == MEMBERSHIP_JOIN && !id_is_zero(event->replaces);
+    return event->kind == MEMBERSHIP_JOIN && !id_is_zero(event->replaces) && !membership_changes_zone(event);
+}
+
+bool membership_changes_zone(const struct membership_event *event) {
+    return event->kind == MEMBERSHIP_JOIN && node_id_equal(event->replaces, event->member.id);
 }
 
 /* Text that fits its field, is not empty and has no byte that would break a line or a column. */

@@ -74,6 +74,8 @@ bool membership_has_subject(enum membership_kind kind);
 bool membership_is_marker(enum membership_kind kind);
 /* A join that takes another's place. */
 bool membership_replaces(const struct membership_event *event);
+/* A member moves to another zone with a JOIN in which it replaces itself. Every release folds that in the same way. */
+bool membership_changes_zone(const struct membership_event *event);
 
 void membership_init(struct membership *log);
 void membership_release(struct membership *log);

@@ -89,9 +89,14 @@ static void set_present(struct ring *ring, const struct member *member, bool is_
     if (entry == NULL) {
         entry = &ring->members[ring->member_count++];
     }
+    struct member record = *member;
+    if (entry->is_present) {
+        /* A member that changes its zone is shown in the zone of the placement that reads ask. */
+        memcpy(record.zone, entry->member.zone, sizeof(record.zone));
+    }
     entry->is_leaving = is_leaving && !entry->is_present;
     entry->is_present = true;
-    entry->member = *member;
+    entry->member = record;
 }
 
 static void set_placement_present(struct ring *ring, const struct placement *placement) {
@@ -364,6 +369,15 @@ bool ring_is_excused(const struct ring *ring, struct member_index member) {
     return entry_at(ring, member)->is_excused;
 }
 
+bool ring_was_declared_dead(const struct ring *ring, struct node_id node) {
+    for (size_t i = 0; i < ring->fold.excused_count; i++) {
+        if (node_id_equal(ring->fold.excused[i], node)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool ring_is_awaited(const struct ring *ring, struct member_index member) {
     const struct ring_member_entry *entry = entry_at(ring, member);
     return entry->is_present && !entry->is_excused;
@@ -505,6 +519,14 @@ uint64_t ring_placement_mark(const struct ring *ring, struct partition partition
 
 struct digest ring_digest(const struct ring *ring) {
     return ring->digest;
+}
+
+struct digest ring_digest_at(const struct ring *ring, const struct membership *log, uint64_t version) {
+    struct membership prefix = *log;
+    while (membership_lamport(&prefix) > version) {
+        prefix.count--;
+    }
+    return digest_of(&prefix, ring->fold.options);
 }
 
 uint32_t ring_first_owned_count(const struct ring *ring, struct member_index member) {

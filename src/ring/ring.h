@@ -70,6 +70,8 @@ bool ring_is_present(const struct ring *ring, struct member_index member);
 bool ring_is_leaving(const struct ring *ring, struct member_index member);
 /* Declared dead for good: nobody waits for it, and nothing it says counts. */
 bool ring_is_excused(const struct ring *ring, struct member_index member);
+/* Whether the log has ever declared this node dead, even if it has left the ring since. */
+bool ring_was_declared_dead(const struct ring *ring, struct node_id node);
 /* Present, and not excused: fences and moves wait for it. */
 bool ring_is_awaited(const struct ring *ring, struct member_index member);
 /* So many awaited members have a lesser id: what any of them may do, they do first. */
@@ -121,6 +123,8 @@ uint64_t ring_placement_mark(const struct ring *ring, struct partition partition
 /* Digest of the log it was folded from, addresses aside, with its options: equal digests, the same owners everywhere.
  */
 struct digest ring_digest(const struct ring *ring);
+/* The digest that the ring had at an earlier version of its log. */
+struct digest ring_digest_at(const struct ring *ring, const struct membership *log, uint64_t version);
 
 uint32_t ring_first_owned_count(const struct ring *ring, struct member_index member);
 uint32_t ring_replica_owned_count(const struct ring *ring, struct member_index member);

@@ -340,6 +340,8 @@ static void set_sizes(struct shard_options *options, const struct stage *stage) 
     options->long_write_elements = getenv("GRAMME_TINY_TREE_NODES") != NULL ? 32 : 4096;
     size_t heads_bytes = shard_record_bytes(stage) / HEADS_SHARE;
     options->heads_bytes = heads_bytes < HEADS_BYTES_MAX ? heads_bytes : HEADS_BYTES_MAX;
+    /* A node that was declared dead while it was down should find that out before it admits clients. */
+    options->first_knock_ms = WELCOME_AFTER_MS / 4;
     options->scan_records = SCAN_RECORDS;
     options->start_sample_bytes = START_SAMPLE_BYTES / stage->node.shard_count;
     options->budget = budget_for(stage->config->memory_limit_bytes, stage->node.shard_count);
@@ -357,6 +359,7 @@ static void set_losses(struct shard_options *options, const struct stage *stage)
     options->is_refilling = birth->doubts_all;
     options->refill_cause = birth->refill_cause;
     options->had_earlier_store = store_marker_check(stage->config, birth->lineage.store);
+    options->exclusion = buffer_view(&birth->exclusion);
     options->data_loss = buffer_view(&birth->data_loss);
 }
 

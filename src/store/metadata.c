@@ -183,6 +183,8 @@ static bool survey_visit(void *self, struct view key, struct view value) {
         survey->birth.refill_cause = is_older ? REFILL_OLDER_DATA : REFILL_NEW_STORE;
     } else if (view_equal(key, metadata_membership_key(STORAGE_MEMBERSHIP_DATA_LOSS))) {
         buffer_append_view(&survey->birth.data_loss, record);
+    } else if (view_equal(key, metadata_membership_key(STORAGE_MEMBERSHIP_EXCLUSION))) {
+        buffer_append_view(&survey->birth.exclusion, record);
     } else if (view_equal(key, VIEW("unsynced"))) {
         survey_unsynced(survey, record);
     } else if (key.size == METADATA_SHARD_KEY_BYTES &&
@@ -468,6 +470,7 @@ enum leaf_status store_open_metadata(struct leaf_port *port, const struct store_
     buffer_init(&survey.birth.users);
     buffer_init(&survey.birth.users_promise);
     buffer_init(&survey.birth.data_loss);
+    buffer_init(&survey.birth.exclusion);
     enum leaf_status status = survey_and_make(port, &survey, opening);
     leaf_batch_release(&survey.changes);
     if (status == LEAF_DONE) {
@@ -501,6 +504,7 @@ void store_birth_release(struct store_birth *birth) {
     buffer_release(&birth->users);
     buffer_release(&birth->users_promise);
     buffer_release(&birth->data_loss);
+    buffer_release(&birth->exclusion);
 }
 
 enum leaf_status store_mark_clean_stop(struct leaf_port *port, uint64_t stop) {

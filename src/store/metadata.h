@@ -18,6 +18,7 @@
  *      "identity"          whose data this is: format, node, cluster
  *      "membership"        the membership log, as the node's first shard knows it, and more (members/roster.h)
  *      "promise"           what the node promised as an acceptor (members/consensus.h)
+ *      "exclusion"         the members that the last forced removal was about (members/forced_removal.h)
  *      "users"             the table of users, once it was changed (members/users.h)
  *      "users promise"     as "promise", of that table
  *      "rolled back"       present once others have said so of this store (members/witness.h)
@@ -62,8 +63,8 @@ void metadata_horizon_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_i
 void metadata_cause_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index);
 
 static inline struct view metadata_membership_key(enum storage_membership which) {
-    const struct view keys[] = {VIEW("membership"), VIEW("promise"), VIEW("users"), VIEW("users promise"),
-                                VIEW("data loss")};
+    const struct view keys[] = {VIEW("membership"),    VIEW("promise"),   VIEW("users"),
+                                VIEW("users promise"), VIEW("data loss"), VIEW("exclusion")};
     return keys[which];
 }
 

@@ -98,6 +98,7 @@ struct store_birth {
     struct buffer promise;           /* of this node as an acceptor (members/consensus.h); owned */
     struct buffer users;             /* the table of users, with its version (members/users.h); owned */
     struct buffer users_promise;     /* as `promise`, of that table; owned */
+    struct buffer exclusion;         /* members/forced_removal.h; empty: none; owned */
     struct buffer data_loss;         /* the report of lost data (members/data_loss.h); empty: none; owned */
     struct summaries summaries;      /* owned */
 };

@@ -16,6 +16,7 @@ enum members_question {
     MEMBERS_UNSTAGE = 6,
     MEMBERS_COMMIT = 7,
     MEMBERS_ACKNOWLEDGE_LOSS = 8,
+    MEMBERS_FORCE = 9,
 };
 
 /* Who wants to join, and a proof that it has the secret of the cluster that it names. */

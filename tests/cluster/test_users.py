@@ -97,16 +97,6 @@ def test_without_a_majority_nothing_changes():
         assert not any(opens(node, "ann") for node in cluster.nodes)
 
 
-def test_the_first_change_needs_every_member():
-    with Cluster(3, settings=SETTINGS) as cluster:
-        first, _, third = cluster.nodes
-        third.kill()
-        eventually(lambda: "needs every member" in (refusal(first, "ACL", "SETUSER", "ann", "on") or ""), 10, "refused")
-        third.start()
-        cluster.wait_ready()
-        make(first, "ann")
-
-
 def test_users_survive_the_end_of_all_nodes():
     with Cluster(3, settings={**SETTINGS, "user": "cid on >first ~* +@all"}) as cluster:
         assert all(opens(node, "cid", "first") for node in cluster.nodes)

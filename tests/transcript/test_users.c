@@ -28,11 +28,8 @@ static struct rig *with_ann(void) {
     client(rig, "ACL SETUSER ann on");
     says(rig, "B: users: prepare", "C: users: prepare");
     votes(rig, 'B', MESSAGE_CONSENSUS_PROMISE);
-    says_nothing(rig); /* the first one needs everybody */
-    votes(rig, 'C', MESSAGE_CONSENSUS_PROMISE);
     says(rig, "B: users: accept", "C: users: accept");
     votes(rig, 'B', MESSAGE_CONSENSUS_ACCEPTED);
-    votes(rig, 'C', MESSAGE_CONSENSUS_ACCEPTED);
     says(rig, "B: users of version 1", "B: knows users of version 1, for good", "C: users of version 1",
          "C: knows users of version 1, for good");
     return rig;
@@ -45,6 +42,20 @@ static void a_change_is_answered_when_all_in_reach_have_it(void **state) {
     says_nothing(rig);
     knows(rig, 'C', 1);
     says(rig, "client: OK");
+    rig_free(rig);
+}
+
+static void the_first_change_needs_every_member_beside_release_0_2_0(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    peer_dies(rig, 'B');
+    rig->protocols['B' - 'A'] = PROTOCOL_WITH_FLOORS;
+    peer_returns(rig, 'B');
+    pass_ms(rig, 100);
+    peer_dies(rig, 'C');
+    rig_forget(rig);
+    client(rig, "ACL SETUSER ann on");
+    says(rig, "client: -NOREPLICAS the first ACL change needs every member...");
     rig_free(rig);
 }
 
@@ -136,6 +147,7 @@ static void once_there_are_users_he_is_refused(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_change_is_answered_when_all_in_reach_have_it),
+        cmocka_unit_test(the_first_change_needs_every_member_beside_release_0_2_0),
         cmocka_unit_test(later_ones_need_a_majority),
         cmocka_unit_test(who_returns_is_told_before_anything_else),
         cmocka_unit_test(who_does_not_say_that_he_has_it_is_told_again),

@@ -461,7 +461,8 @@ static void peer_look_for(struct shard *shard, struct peer *peer) {
     }
     if (peer->knock_backoff_ms == 0) {
         peer->knock_backoff_ms = KNOCK_LEAST_MS;
-        peer->knock_at = instant_after_ms(now, KNOCK_LEAST_MS);
+        bool is_early = peer->run == 0 && shard->options.first_knock_ms != 0;
+        peer->knock_at = instant_after_ms(now, is_early ? shard->options.first_knock_ms : KNOCK_LEAST_MS);
     }
     if (peer->knock == NULL && now.ns >= peer->knock_at.ns && !shard->is_rolled_back) {
         peer_knock(shard, peer);

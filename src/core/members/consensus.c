@@ -335,9 +335,13 @@ static void take_voters(struct consensus *consensus, const struct member_index *
 
 void consensus_seat(struct consensus *consensus, const struct member_index *voters, uint32_t voter_count,
                     uint32_t quorum) {
-    enum consensus_phase phase = consensus->proposer.phase;
     take_voters(consensus, voters, voter_count);
     consensus->quorum = quorum;
+    consensus_start_over(consensus);
+}
+
+void consensus_start_over(struct consensus *consensus) {
+    enum consensus_phase phase = consensus->proposer.phase;
     if (phase == CONSENSUS_PREPARING || phase == CONSENSUS_ACCEPTING) {
         rest(consensus);
     }

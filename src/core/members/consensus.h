@@ -143,6 +143,8 @@ void consensus_advance(struct consensus *consensus, uint64_t version, const stru
  * two such numbers must have a voter in common. What is being asked is asked anew. */
 void consensus_seat(struct consensus *consensus, const struct member_index *voters, uint32_t voter_count,
                     uint32_t quorum);
+/* Discards the votes for the current proposal, which is tried again under a new ballot. */
+void consensus_start_over(struct consensus *consensus);
 
 /* Proposes a copy of the entry to follow the present version, at most CONSENSUS_ENTRY_BYTES_MOST. It is tried until
  * consensus_withdraw(), after which it may be chosen nevertheless, or consensus_advance(). False, and nothing done,

@@ -1,11 +1,13 @@
 #include "members/council.h"
 
 #include "links/lane.h"
+#include "members/forced_removal.h"
 #include "members/roster.h"
 #include "members/rules.h"
+#include "members/users.h"
 #include "shared/shard_state.h"
 
-enum { ENTRY_EVENTS_MOST = 64, ENTRY_BYTES_MOST = 64 * 1024 };
+enum { ENTRY_EVENTS_MOST = LIMIT_MEMBERS, ENTRY_BYTES_MOST = 64 * 1024 };
 /* A voter waits this long for the outcome of an entry that it has accepted. Voters of higher rank wait longer, so that
  * they do not all propose at once. */
 enum { OUTCOME_MS = 2000, OUTCOME_MS_PER_RANK = 500 };
@@ -106,7 +108,7 @@ void council_log_is_to_be_kept(struct shard *shard) {
 static void try_rejoin(struct shard *shard) {
     struct council *council = shard->council;
     bool is_in_progress = council->is_being_chosen && council->greatest == roster_version(shard);
-    if (paxos_host_try_rejoin(&council->paxos, council->greatest, is_in_progress)) {
+    if (!users_await_first_table(shard) && paxos_host_try_rejoin(&council->paxos, council->greatest, is_in_progress)) {
         paxos_host_store_abstention(&council->paxos, council->paxos.machine.abstain_below);
     }
 }
@@ -204,6 +206,7 @@ static struct view entry_of(struct shard *shard, const struct membership_event *
     membership_init(&log);
     for (size_t index = 0; index < count; index++) {
         struct membership_event event = events[index];
+        rules_complete_event(shard, &event);
         event.lamport = roster_version(shard) + 1;
         event.issuer = ring_member(shard->ring, shard->self)->id;
         if (!membership_has_subject(event.kind)) {
@@ -221,7 +224,7 @@ static struct view entry_of(struct shard *shard, const struct membership_event *
 static const char *begin(struct shard *shard, struct view entry) {
     struct council *council = shard->council;
     const char *problem = NULL;
-    if (council->is_proposing) {
+    if (council->is_proposing || forced_removal_is_pending(shard)) {
         return "the members are voting on another membership change; nothing was done. Retry shortly";
     }
     struct ring *ring = roster_try(shard, entry, &problem);
@@ -244,6 +247,14 @@ static const char *begin(struct shard *shard, struct view entry) {
 
 bool council_propose(struct shard *shard, const struct membership_event *events, size_t count) {
     return begin(shard, entry_of(shard, events, count)) == NULL;
+}
+
+void council_withdraw(struct shard *shard) {
+    if (shard->council->is_proposing) {
+        consensus_withdraw(&shard->council->paxos.machine);
+        answer(shard, OUTCOME_REFUSED,
+               "INDOUBT lost members are being removed; check 'gramme cluster status' before you retry");
+    }
 }
 
 /* Only the proposer learns that its entry was chosen, and it can crash before it has stored or sent the result. The

@@ -59,5 +59,7 @@ bool council_is_agreeing(const struct shard *shard);
 bool council_propose(struct shard *shard, const struct membership_event *events, size_t count);
 /* The same for an operator, whose answer follows, of events as membership_encode() writes them. */
 void council_asked(struct shard *shard, struct view events, uint32_t deadline_ms, const struct origin *origin);
+/* Gives up the entry that this node proposes, if any. */
+void council_withdraw(struct shard *shard);
 
 #endif

@@ -6,6 +6,7 @@
 #include "members/advance.h"
 #include "members/council.h"
 #include "members/data_loss.h"
+#include "members/forced_removal.h"
 #include "members/roster.h"
 #include "members/stage.h"
 #include "members/troubles.h"
@@ -145,7 +146,7 @@ static void add_member(const struct shard *shard, struct buffer *text, struct me
 static const char *change_text(const struct membership_event *event) {
     switch (event->kind) {
     case MEMBERSHIP_JOIN:
-        return membership_replaces(event) ? "replace" : "join";
+        return membership_changes_zone(event) ? "zone" : membership_replaces(event) ? "replace" : "join";
     case MEMBERSHIP_LEAVE:
         return "leave";
     case MEMBERSHIP_WEIGHT:
@@ -335,6 +336,8 @@ void members_asked(struct shard *shard, const struct operation *operation, const
         answer_text(shard, origin, &text);
     } else if (question == MEMBERS_CHANGE) {
         council_asked(shard, read_bytes(&reader, reader_left(&reader)), operation->deadline_ms, origin);
+    } else if (question == MEMBERS_FORCE) {
+        answer_problem(shard, origin, forced_removal_begin(shard, read_bytes(&reader, reader_left(&reader))));
     } else if (question == MEMBERS_STAGE) {
         answer_problem(shard, origin, stage_add(shard, read_bytes(&reader, reader_left(&reader))));
     } else if (question == MEMBERS_UNSTAGE) {

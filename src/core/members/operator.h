@@ -6,6 +6,7 @@
  *      CHANGE events             the next entry (members/council.h): its lamport times and issuers are put in here
  *      STAGE events, UNSTAGE id  prepares changes, or drops what was prepared of a node (zero: all): members/stage.h
  *      COMMIT [digest]           what is staged becomes entries, if the digest, where there is one, is still that of it
+ *      FORCE events              starts to declare members dead without a majority (members/forced_removal.h)
  *      ACKNOWLEDGE_LOSS          ends the report of lost data (members/data_loss.h)
  *      SEEK seeker               what a node that has yet to join needs to know, so that it can start as a member as
  *                                soon as it finds itself in the log

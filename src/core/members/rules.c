@@ -37,15 +37,9 @@ static uint32_t excused_owners(const struct shard *shard, const struct member_in
     return excused;
 }
 
-/* Of no partition as many owners as make a quorum: that would be a loss, or a read of what has long been replaced. */
-static const char *excuse_problem(const struct shard *shard, struct node_id id) {
-    struct member_index member;
-    if (!ring_find_member(shard->ring, id, &member)) {
-        return "no such member";
-    }
-    if (ring_is_excused(shard->ring, member)) {
-        return "that member has already been declared dead";
-    }
+/* Whether the dead replicas of some partition, together with `id`, are a quorum. They may then have the only copies of
+ * a write, or answer a read with data that has long been replaced. */
+static bool dead_are_a_quorum(const struct shard *shard, struct node_id id) {
     uint8_t quorum = least_quorum(shard);
     for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
         struct partition partition = {(uint16_t)index};
@@ -56,12 +50,57 @@ static const char *excuse_problem(const struct shard *shard, struct node_id id) 
         uint32_t other_w = quorum < count ? quorum : count;
         if (excused_owners(shard, ring_preference(shard->ring, partition), owners, id) >= w ||
             (count > 0 && excused_owners(shard, others, count, id) >= other_w)) {
-            return "too many replicas of one partition would be declared dead: they form a quorum of some keyspace, so "
-                   "acknowledged writes could be lost, or the dead nodes could serve stale reads if they are still "
-                   "running";
+            return true;
         }
     }
+    return false;
+}
+
+static const char *excuse_problem(const struct shard *shard, struct node_id id) {
+    struct member_index member;
+    if (!ring_find_member(shard->ring, id, &member)) {
+        return "no such member";
+    }
+    if (ring_is_excused(shard->ring, member)) {
+        return "that member has already been declared dead";
+    }
+    if (dead_are_a_quorum(shard, id)) {
+        return "too many replicas of one partition would be declared dead: they form a quorum of some keyspace, so "
+               "acknowledged writes could be lost. If they are gone for good, run 'gramme cluster remove-lost'";
+    }
     return NULL;
+}
+
+static bool takes_out(const struct membership *asked, struct node_id id) {
+    for (size_t index = 0; index < asked->count; index++) {
+        const struct membership_event *event = &asked->events[index];
+        if ((event->kind == MEMBERSHIP_LEAVE && node_id_equal(event->member.id, id)) ||
+            (membership_replaces(event) && node_id_equal(event->replaces, id))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* After a forced removal so many members can be dead that a move could assign a partition to dead members only. */
+static bool keeps_too_many_dead(const struct shard *shard, const struct membership *asked) {
+    for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
+        struct member_index member = ring_nth_by_id(shard->ring, nth);
+        struct node_id id = ring_member(shard->ring, member)->id;
+        if (ring_is_excused(shard->ring, member) && !takes_out(asked, id)) {
+            return dead_are_a_quorum(shard, id);
+        }
+    }
+    return false;
+}
+
+void rules_complete_event(const struct shard *shard, struct membership_event *event) {
+    struct member_index member;
+    if (membership_changes_zone(event) && ring_find_member(shard->ring, event->member.id, &member)) {
+        struct member record = *ring_member(shard->ring, member);
+        memcpy(record.zone, event->member.zone, sizeof(record.zone));
+        event->member = record;
+    }
 }
 
 static const char *change_problem(const struct shard *shard, const struct membership_event *event) {
@@ -69,6 +108,9 @@ static const char *change_problem(const struct shard *shard, const struct member
     bool is_there = ring_find_member(shard->ring, event->member.id, &member);
     switch (event->kind) {
     case MEMBERSHIP_JOIN:
+        if (membership_changes_zone(event)) {
+            return is_there ? NULL : "no such member";
+        }
         if (membership_replaces(event) && !ring_find_member(shard->ring, event->replaces, &member)) {
             return "the node to be replaced is not a member";
         }
@@ -105,8 +147,14 @@ static const char *move_problem(const struct shard *shard, const struct membersh
     if (!advance_is_over(shard)) {
         return "a membership change is in progress; wait for it to finish, or run 'gramme cluster abort'";
     }
+    if (keeps_too_many_dead(shard, asked)) {
+        return "the dead members must leave the ring first: run 'gramme cluster remove-lost'";
+    }
     for (size_t index = 0; problem == NULL && index < asked->count; index++) {
         problem = change_problem(shard, &asked->events[index]);
+        if (membership_changes_zone(&asked->events[index]) && takes_out(asked, asked->events[index].member.id)) {
+            problem = "a member cannot change its zone while it is removed or replaced";
+        }
     }
     return problem;
 }

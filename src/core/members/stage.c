@@ -91,6 +91,9 @@ static bool is_wanted(const struct shard *shard, const struct membership_event *
     if (event->kind == MEMBERSHIP_REPLICAS) {
         return event->replica_count != ring_configured_replica_count(shard->ring);
     }
+    if (membership_changes_zone(event)) {
+        return is_there && strcmp(event->member.zone, ring_member(shard->ring, member)->zone) != 0;
+    }
     if (event->kind == MEMBERSHIP_JOIN) {
         return !is_there;
     }
@@ -119,12 +122,19 @@ static void look_at_log(struct shard *shard) {
     }
 }
 
-static void drop(struct membership *list, struct node_id id, bool is_excuse_too, bool is_change_too) {
+/* Whether both changes of one member can be staged together. */
+static bool are_compatible(const struct membership_event *a, const struct membership_event *b) {
+    return (a->kind == MEMBERSHIP_EXCUSE) != (b->kind == MEMBERSHIP_EXCUSE) ||
+           (membership_changes_zone(a) && b->kind == MEMBERSHIP_WEIGHT) ||
+           (membership_changes_zone(b) && a->kind == MEMBERSHIP_WEIGHT);
+}
+
+/* Drops the member's changes that `successor` replaces, or all of them if it is NULL. */
+static void drop(struct membership *list, struct node_id id, const struct membership_event *successor) {
     size_t kept = 0;
     for (size_t index = 0; index < list->count; index++) {
         const struct membership_event *event = &list->events[index];
-        bool goes =
-            node_id_equal(event->member.id, id) && (event->kind == MEMBERSHIP_EXCUSE ? is_excuse_too : is_change_too);
+        bool goes = node_id_equal(event->member.id, id) && (successor == NULL || !are_compatible(event, successor));
         if (!goes) {
             list->events[kept++] = *event;
         }
@@ -148,7 +158,7 @@ static bool events_are_changes(const struct membership *events) {
 static const char *add_problem(const struct shard *shard, const struct membership_event *event) {
     struct member_index member;
     bool is_there = ring_find_member(shard->ring, event->member.id, &member);
-    if (event->kind == MEMBERSHIP_JOIN) {
+    if (event->kind == MEMBERSHIP_JOIN && !membership_changes_zone(event)) {
         return is_there ? "a node with that id is already a member" : NULL;
     }
     if (is_wanted(shard, event)) {
@@ -172,9 +182,9 @@ const char *stage_add(struct shard *shard, struct view events) {
         problem = "at most 64 changes can be staged; commit them, or unstage some";
     }
     for (size_t index = 0; problem == NULL && index < asked.count; index++) {
-        const struct membership_event *event = &asked.events[index];
-        bool is_excuse = event->kind == MEMBERSHIP_EXCUSE;
-        drop(&stage->list, event->member.id, is_excuse, !is_excuse);
+        struct membership_event *event = &asked.events[index];
+        rules_complete_event(shard, event);
+        drop(&stage->list, event->member.id, event);
         (void)membership_add(&stage->list, event);
     }
     membership_release(&asked);
@@ -190,7 +200,7 @@ const char *stage_remove(struct shard *shard, struct node_id id) {
     if (id_is_zero(id)) {
         stage->list.count = 0;
     } else {
-        drop(&stage->list, id, true, true);
+        drop(&stage->list, id, NULL);
     }
     if (stage->list.count == before) {
         return id_is_zero(id) ? "nothing is staged" : "nothing is staged for that node";
@@ -400,7 +410,7 @@ static void watch_commit(struct shard *shard) {
         end_commit(shard, OUTCOME_REFUSED, "BUSY another membership change was committed first; review the plan again");
     } else if (is_chosen && stage->step == STAGE_DECLARING_DEAD) {
         stage->declared++;
-        drop(&stage->list, stage->entry[0].member.id, true, false);
+        drop(&stage->list, stage->entry[0].member.id, &stage->entry[0]);
         changed_here(shard);
         next_step(shard);
     } else if (is_chosen) {
@@ -410,7 +420,7 @@ static void watch_commit(struct shard *shard) {
     } else if (shard_now(shard).ns >= stage->until.ns) {
         end_commit(shard, OUTCOME_REFUSED,
                    "INDOUBT a majority of the members did not answer in time; the change may still take effect. Check "
-                   "'gramme cluster status'");
+                   "'gramme cluster status'. If the majority is gone for good, run 'gramme cluster remove-lost'");
     }
 }
 

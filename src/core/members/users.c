@@ -8,6 +8,8 @@
 
 enum { KEPT_FORMAT = 1 };
 
+static void look_at_door(struct shard *shard);
+
 /* ---- the table ---- */
 
 struct view users_table(const struct shard *shard) {
@@ -202,6 +204,8 @@ void users_link_up(struct shard *shard, struct link *link) {
     shard->users->of[lane->peer->member.value] = (struct users_peer){.told_at = shard_now(shard)};
     if (shard->users->version > 0) {
         say_known(shard, lane->peer->member);
+    } else {
+        look_at_door(shard);
     }
 }
 
@@ -213,8 +217,8 @@ const struct message_users_known *users_known_of(const struct shard *shard, stru
 
 /* ---- clients ---- */
 
-/* This node is new, or lost its disk, and let them in by its configuration. Who comes next waits as at any start: the
- * table may be that of a side that is cut off. */
+/* These clients were admitted by a configuration that was already out of date. The next ones wait as at any start,
+ * because the table may come from the minority side of a network partition. */
 void users_send_clients_away(struct shard *shard) {
     struct users *users = shard->users;
     struct message_users_known known = {.version = users->version, .is_new = true};
@@ -235,9 +239,14 @@ static bool is_current(const struct shard *shard) {
     for (; member_set_next(&users->paxos.machine.voters, &voter); voter.value++) {
         bool is_self = member_index_equal(voter, shard->self);
         const struct message_users_known *known = is_self ? &users->told : users_known_of(shard, voter);
-        heard += known != NULL && !known->is_new && known->version <= users->version ? 1 : 0;
+        if (users->version == 0) {
+            /* Nobody reports version 0. A peer with a later table would have sent it before the link came up. */
+            heard += is_self || peer_first_is_reachable(shard, voter) ? 1 : 0;
+        } else {
+            heard += known != NULL && !known->is_new && known->version <= users->version ? 1 : 0;
+        }
     }
-    return heard >= users->paxos.machine.quorum;
+    return heard >= (users->version == 0 ? users->paxos.machine.voter_count / 2 + 1 : users->paxos.machine.quorum);
 }
 
 static void confirm(struct shard *shard) {
@@ -250,6 +259,7 @@ static void confirm(struct shard *shard) {
 
 static void look_at_door(struct shard *shard) {
     struct users *users = shard->users;
+    users->has_heard_majority = users->has_heard_majority || is_current(shard);
     if (!users->is_confirmed && users_whole(shard) == users->version && is_current(shard)) {
         confirm(shard);
     }
@@ -349,7 +359,9 @@ void users_init(struct shard *shard) {
     users->record = blob_copy(&shard->blobs, kept.record);
     shard->options.users = (struct view){0}; /* lent for the start alone */
     shard->options.users_kept = (struct view){0};
-    users->is_open = users->version == 0 || MUTANT(USERS_UNHEARD);
+    bool may_be_revoked =
+        users->version > 0 || (kept.record.size > 0 && shard->options.log_is_kept && lanes_awaited_members(shard) > 2);
+    users->is_open = !may_be_revoked || MUTANT(USERS_UNHEARD);
     users->is_confirmed = users->is_open;
     users->opens_at = instant_after_ms(shard_now(shard), USERS_PATIENCE_MS);
     users->durable = users->version;

@@ -13,14 +13,13 @@
  * of them chooses what follows. So it does not matter when a node hears that the members have changed. When they have,
  * the same table is chosen again with other voters, and the change of the members does not end before.
  *
- * Version 1 needs every member, not a majority. So whoever has version 0, and a store that has forgotten nothing, knows
- * that no user was ever changed; and while there are no users but those of the configuration, all this costs a number
- * in each HELLO.
+ * Version 0 names no voters, so a majority of the membership log's voters chooses version 1. Every member is needed
+ * while a membership change settles, because the voters have just changed, and beside release 0.2.0, which relies on
+ * that.
  *
- * Who is behind gets the table before anything else on a link (core/greeting.c): of its clients' requests none leaves
- * it under the old one. A node that starts with a version above 0 lets no client in until it hears a majority of that
- * table's voters: one of them knows of each later table that was answered. After USERS_PATIENCE_MS it lets them in all
- * the same.
+ * A node that is behind gets the table before anything else on a link (core/greeting.c), so it sends no request under
+ * the old one. A node that restarts with users, stored or configured, admits no client until it hears a majority of the
+ * voters: one of them knows each later table that was acknowledged. After USERS_PATIENCE_MS it admits clients anyway.
  *
  * What holds: tables of one version are equal. Once a change is answered, a node goes by an earlier table only while it
  * hears nobody who has the later one. So a password that was taken away opens
@@ -31,8 +30,8 @@
  *        the next ones wait for a majority.
  *
  * A voter that lost its disk has forgotten what it promised, and votes on nothing that may have been begun before: from
- * the table after the greatest that any member has told it. It finds out by itself: nobody who is not new has missed
- * version 1. */
+ * the table after the greatest that any member has told it. Until a node has a table, it counts as wiped for as long
+ * as it does for the membership log (members/council.h). */
 #ifndef GRAMME_CORE_MEMBERS_USERS_H
 #define GRAMME_CORE_MEMBERS_USERS_H
 
@@ -93,6 +92,8 @@ struct users {
     bool is_open;                     /* to clients */
     bool is_confirmed;                /* a majority was heard since the start, or there was no need */
     struct instant opens_at;
+    bool has_heard_majority; /* since the start */
+    bool is_table_announced; /* a handshake has named a version above 0 */
     struct users_request changes[USERS_CHANGES_MOST];
     uint64_t next_number;
     struct instant unseated_since; /* others should vote; 0: it is well */
@@ -120,6 +121,10 @@ void users_on_promise_durable(struct shard *shard, uint64_t token, bool is_durab
 
 /* Adds this table's message for one that has an earlier version. */
 void users_tell(struct shard *shard, struct buffer *output);
+/* A member's handshake has named its version of the table. */
+void users_greeted(struct shard *shard, uint64_t version, bool is_new_run);
+/* A member has a table, and this node has not stored one yet. A wiped node must go on counting as wiped until then. */
+bool users_await_first_table(const struct shard *shard);
 /* A link is up: tells the other first shard how far this one is. */
 void users_link_up(struct shard *shard, struct link *link);
 

@@ -1,14 +1,18 @@
 /* How the next table of users is chosen, and what becomes of the changes that this node was asked for. */
 #include "base/mutant.h"
 #include "links/lane.h"
+#include "members/council.h"
 #include "members/users.h"
 #include "shared/shard_state.h"
 #include "users/table.h"
 
+enum { PROTOCOL_WITH_FIRST_USERS_BY_MAJORITY = 10 };
+
 static const char too_old[] =
     "ERR a member of the cluster runs a version without users: upgrade all nodes first; nothing was done";
 static const char needs_all[] =
-    "NOREPLICAS the first ACL change needs every member of the cluster, and some are unreachable; nothing was done";
+    "NOREPLICAS the first ACL change needs every member while a node is new or runs release 0.2.0, or a membership "
+    "change is settling, and some are unreachable; nothing was done";
 static const char too_many[] =
     "BUSY too many ACL changes are in progress on this node; nothing was done. Retry shortly";
 
@@ -50,7 +54,13 @@ static const struct paxos_subject table_of_users = {
 
 /* ---- voters ---- */
 
-/* Of version 0: everybody, and all of them. Of a later one: those whom it names, as far as this node's ring knows them.
+/* A wiped node ignores other nodes' proposals of version 1. Its own are safe if every member votes. */
+static bool first_change_needs_all(const struct shard *shard) {
+    return ring_phase(shard->ring) == RING_SETTLING || shard->council->paxos.is_wiped ||
+           !lanes_all_speak(shard, PROTOCOL_WITH_FIRST_USERS_BY_MAJORITY);
+}
+
+/* Of version 0: those of the log. Of a later one: those whom it names, as far as this node's ring knows them.
  * Where more than half of these were declared dead, the rest will do: nobody else could ever tell anything. */
 static uint32_t find_voters(const struct shard *shard, struct member_index voters[LIMIT_MEMBERS],
                             uint32_t *ret_quorum) {
@@ -58,12 +68,14 @@ static uint32_t find_voters(const struct shard *shard, struct member_index voter
     struct users_record record;
     uint32_t count = 0;
     if (users->version == 0) {
+        bool is_unanimous = first_change_needs_all(shard);
         for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
-            if (ring_is_awaited(shard->ring, (struct member_index){index})) {
-                voters[count++] = (struct member_index){index};
+            struct member_index member = {index};
+            if (is_unanimous ? ring_is_awaited(shard->ring, member) : ring_is_voter(shard->ring, member)) {
+                voters[count++] = member;
             }
         }
-        *ret_quorum = count;
+        *ret_quorum = is_unanimous ? count : count / 2 + 1;
         return count;
     }
     bool is_whole = users_record_decode(blob_view(&users->record), &record);
@@ -240,7 +252,7 @@ static bool propose_next(struct shard *shard) {
     }
     if (change->is_offered) {
         end_with(shard, change, OUTCOME_INDOUBT, "");
-    } else if (users->version == 0) {
+    } else if (users->version == 0 && first_change_needs_all(shard)) {
         end_with(shard, change, OUTCOME_REFUSED, needs_all);
     } else {
         end_with(shard, change, OUTCOME_NOQUORUM, "");
@@ -287,13 +299,14 @@ static void advance(struct shard *shard) {
     users_choice_seat(shard);
 }
 
-/* Version 1 needs every member's vote, so a node that does not remember voting for it is new or was wiped. */
 void users_choice_advance(struct shard *shard, uint64_t version_before) {
     struct paxos_host *paxos = &shard->users->paxos;
     look_what_was_chosen(shard);
     if (version_before == 0 && paxos->machine.acceptor.accepted.counter == 0) {
-        paxos->is_wiped = true;
-        users_send_clients_away(shard);
+        paxos->is_wiped = shard->council->paxos.is_wiped;
+        if (paxos->is_wiped || !shard->users->has_heard_majority) {
+            users_send_clients_away(shard);
+        }
     }
     advance(shard);
 }
@@ -368,6 +381,20 @@ void users_on_promise_durable(struct shard *shard, uint64_t token, bool is_durab
     users_choice_settle(shard);
 }
 
+void users_greeted(struct shard *shard, uint64_t version, bool is_new_run) {
+    if (!shard_is_first(shard) || shard->users->version > 0) {
+        return;
+    }
+    shard->users->is_table_announced = shard->users->is_table_announced || version > 0;
+    if (is_new_run) {
+        consensus_start_over(&shard->users->paxos.machine); /* the member may have lost its votes with its disk */
+    }
+}
+
+bool users_await_first_table(const struct shard *shard) {
+    return shard->users->durable == 0 && (shard->users->is_table_announced || shard->users->version > 0);
+}
+
 void users_begin(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     struct users_request change = {
         .origin = *origin,
@@ -378,12 +405,17 @@ void users_begin(struct shard *shard, const struct operation *operation, const s
     } else if (!add_change(shard, operation->value, change)) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, too_many);
     } else {
+        users_choice_seat(shard);
         users_choice_settle(shard);
     }
 }
 
 void users_choice_receive(struct shard *shard, const struct source *source, const struct consensus_word *word) {
     struct users_record record;
+    bool is_request = word->kind == MESSAGE_CONSENSUS_PREPARE || word->kind == MESSAGE_CONSENSUS_ACCEPT;
+    if (is_request && shard->users->version == 0 && shard->council->paxos.is_wiped) {
+        return; /* it may have voted for another version 1 before it lost its disk */
+    }
     if (word->entry.size == 0 || users_record_decode(word->entry, &record)) {
         paxos_host_receive(&shard->users->paxos, source, word);
     }
@@ -412,6 +444,9 @@ void users_choice_beat(struct shard *shard) {
     consensus_tick(&shard->users->paxos.machine, shard_now(shard));
     /* Members do not report whether a change is in progress, so a wiped voter must assume that one is. */
     (void)paxos_host_try_rejoin(&shard->users->paxos, shard->users->version, true);
+    if (!shard->users->paxos.is_wiped && consensus_needs_all(&shard->users->paxos.machine)) {
+        consensus_abstain_no_more(&shard->users->paxos.machine); /* the other voters were declared dead */
+    }
     renew(shard);
     users_choice_settle(shard);
 }

@@ -37,6 +37,12 @@ void fence_init(struct shard *shard) {
     learn_first(shard);
 }
 
+void fence_adopt(struct shard *shard) {
+    if (lanes_awaited_members(shard) < ring_present_count(shard->ring)) {
+        learn_first(shard);
+    }
+}
+
 void fence_greeted(struct shard *shard, struct member_index member, uint64_t number, bool is_new_run) {
     struct fence *fence = shard->fence;
     if (is_new_run) {

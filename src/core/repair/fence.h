@@ -72,6 +72,8 @@ struct fence {
 };
 
 void fence_init(struct shard *shard);
+/* When members are declared dead, those that have already greeted this shard may become a majority. */
+void fence_adopt(struct shard *shard);
 /* `oldest`: no request under way began under an earlier label. */
 void fence_beat(struct shard *shard, uint64_t oldest);
 void fence_receive(struct shard *shard, const struct source *source, struct view body);

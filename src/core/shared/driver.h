@@ -108,6 +108,7 @@ struct shard_options {
     bool is_refilling; /* store_birth.doubts_all: no absence here may be believed until exchange has filled it */
     enum refill_cause refill_cause; /* store_birth.refill_cause */
     bool had_earlier_store;         /* something outside the store says that this node had another one before */
+    struct view exclusion;          /* store_birth.exclusion: lent for shard_new() only */
     struct view data_loss;          /* store_birth.data_loss: lent for shard_new() only */
     /* store_birth.unsynced, lent for shard_new() only. NULL: the last run had the same `keyspaces`. */
     const struct unsynced_keys *unsynced;
@@ -132,6 +133,7 @@ struct shard_options {
     uint32_t long_write_elements; /* a write of more elements runs as a long task (replica/long_tasks.h) */
     uint32_t long_task_rest_ns;   /* between two turns of long tasks; a simulation needs it to put events there */
     uint32_t scan_records;        /* that background work reads at once */
+    uint32_t first_knock_ms; /* until it contacts a member that has not connected since the start; 0: KNOCK_LEAST_MS */
     uint32_t deadline_ms;
     uint32_t max_pipelined;
     uint32_t moved_port_offset; /* front_options */

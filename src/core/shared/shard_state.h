@@ -127,6 +127,7 @@ struct shard {
     struct keyspaces *keyspaces;
     struct users *users;
     struct witness *witness;
+    struct forced_removal *forced_removal;
     struct data_loss *data_loss; /* first shard */
     struct addresses *addresses;
     struct detection *detection;

@@ -47,6 +47,7 @@ enum storage_membership {
     STORAGE_MEMBERSHIP_USERS,
     STORAGE_MEMBERSHIP_USERS_PROMISE,
     STORAGE_MEMBERSHIP_DATA_LOSS, /* members/data_loss.h */
+    STORAGE_MEMBERSHIP_EXCLUSION, /* members/forced_removal.h */
 };
 
 /* Why a store may lack any of its data. The values are stored. */

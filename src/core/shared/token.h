@@ -33,6 +33,7 @@ enum write_owner {
     WRITE_USERS_PROMISE = 11,
     WRITE_REDO = 12,
     WRITE_ATOMIC_BATCH = 13,
+    WRITE_EXCLUSION = 14,
 };
 
 enum { TOKEN_NUMBER_BITS = 56 };

@@ -63,7 +63,8 @@ static void fail(struct words *words, struct view error) {
 static struct view next_word(struct words *words) {
     if (words->next == words->call->count) {
         fail(words, VIEW("ERR too few arguments; expected JOIN id zone weight client-address peer-address, REPLACE "
-                         "old-id followed by JOIN's arguments, LEAVE id, WEIGHT id n, REPLICAS n, DEAD id or ABORT"));
+                         "old-id followed by JOIN's arguments, LEAVE id, WEIGHT id n, ZONE id zone, REPLICAS n, DEAD "
+                         "id or ABORT"));
     }
     return words->failed ? (struct view){0} : words->call->arguments[words->next++];
 }
@@ -114,6 +115,14 @@ static void read_member(struct words *words, struct membership_event *event) {
     read_text(words, event->member.peer_address, sizeof(event->member.peer_address));
 }
 
+/* The first shard replaces the weight and the addresses with the member's own. */
+static void read_zone_change(struct words *words, struct membership_event *event) {
+    event->kind = MEMBERSHIP_JOIN;
+    event->replaces = read_id(words);
+    event->member = (struct member){.id = event->replaces, .weight = 1, .client_address = "-:1", .peer_address = "-:2"};
+    read_text(words, event->member.zone, sizeof(event->member.zone));
+}
+
 static bool view_is(struct view word, const char *text) {
     return view_equal_ignoring_case(word, view_of_string(text));
 }
@@ -133,6 +142,8 @@ static bool read_event(struct words *words, struct membership_event *event) {
         event->kind = MEMBERSHIP_WEIGHT;
         event->member.id = read_id(words);
         event->member.weight = read_weight(words);
+    } else if (view_is(word, "ZONE")) {
+        read_zone_change(words, event);
     } else if (view_is(word, "REPLICAS")) {
         event->kind = MEMBERSHIP_REPLICAS;
         event->replica_count =
@@ -145,8 +156,10 @@ static bool read_event(struct words *words, struct membership_event *event) {
         event->kind = MEMBERSHIP_ABORT;
         return false;
     } else {
-        fail(words,
-             VIEW("ERR unknown membership change; expected JOIN, REPLACE, LEAVE, WEIGHT, REPLICAS, DEAD or ABORT"));
+        fail(
+            words,
+            VIEW(
+                "ERR unknown membership change; expected JOIN, REPLACE, LEAVE, WEIGHT, ZONE, REPLICAS, DEAD or ABORT"));
     }
     return true;
 }
@@ -160,9 +173,9 @@ static void add_event(struct words *words, struct membership *log, struct member
     }
 }
 
-/* The words from the third on, as the value of that question. */
+/* The changes in the arguments, as the value of that question. */
 static void submit_events(struct call *call, enum members_question question, bool is_entry) {
-    struct words words = {.call = call, .next = 2};
+    struct words words = {.call = call, .next = question == MEMBERS_FORCE ? 3 : 2};
     struct membership log;
     bool is_move = false;
     membership_init(&log);
@@ -187,7 +200,7 @@ static void submit_events(struct call *call, enum members_question question, boo
 
 void run_gramme_members_change(struct call *call) {
     if (!call_must_wait_alone(call)) {
-        submit_events(call, MEMBERS_CHANGE, true);
+        submit_events(call, view_is(call->arguments[2], "FORCE") ? MEMBERS_FORCE : MEMBERS_CHANGE, true);
     }
 }
 

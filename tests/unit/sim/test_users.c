@@ -155,25 +155,22 @@ static void a_bad_rule_is_told_and_nothing_changes(void **state) {
     scene_free(scene);
 }
 
-static void the_first_change_needs_everybody_later_ones_a_majority(void **state) {
+static void every_change_needs_a_majority(void **state) {
     (void)state;
     struct scene *scene = scene_new(NODES);
     node_crash(&scene->cluster.nodes[2], 0);
     pass_ms(scene, 2000);
     asks(scene, 0, 0, "ann", "on");
-    assert_int_equal(answers[0], OUTCOME_REFUSED);
-    assert_int_equal(shards_with(scene, "ann"), 0);
-    start(scene, 2);
-    pass_ms(scene, 2000);
-    asks(scene, 0, 1, "ann", "on");
-    pass_ms(scene, 1000);
-    assert_int_equal(answers[1], OUTCOME_DONE);
-    node_crash(&scene->cluster.nodes[2], 0);
+    assert_int_equal(answers[0], UNANSWERED);
+    passes_until_answered(scene, 0);
+    assert_int_equal(answers[0], OUTCOME_DONE);
+    node_crash(&scene->cluster.nodes[1], 0);
+    start(scene, 2); /* it has missed the first table, but forgotten nothing, so it can vote */
     pass_ms(scene, 2000);
     asks(scene, 0, 2, "bob", "on");
     pass_ms(scene, 1000);
     assert_int_equal(answers[2], OUTCOME_DONE);
-    node_crash(&scene->cluster.nodes[1], 0);
+    node_crash(&scene->cluster.nodes[2], 0);
     pass_ms(scene, 2000);
     asks(scene, 0, 3, "cid", "on");
     assert_int_equal(answers[3], OUTCOME_NOQUORUM);
@@ -277,6 +274,33 @@ static void nor_does_it_choose_again_what_it_chose_before(void **state) {
     scene_free(scene);
 }
 
+static void a_wiped_node_does_not_choose_the_first_table_twice(void **state) {
+    (void)state;
+    struct scene *scene = scene_new(NODES);
+    node_crash(&scene->cluster.nodes[1], 0);
+    pass_ms(scene, 2000);
+    asks(scene, 0, 0, "ann", "on");
+    passes_until_answered(scene, 0);
+    assert_int_equal(answers[0], OUTCOME_DONE);
+    node_crash(&scene->cluster.nodes[0], 0);
+    node_crash(&scene->cluster.nodes[2], 0);
+    memory_leaf_wipe(scene->cluster.nodes[2].leaf);
+    start(scene, 1);
+    for (uint64_t token = 1; token <= 4; token++) {
+        start(scene, 2);
+        pass_ms(scene, 3000);
+        asks(scene, 1 + token % 2, token, "bob", "on");
+        pass_ms(scene, 2000);
+        assert_int_equal(shards_with(scene, "bob"), 0);
+        node_crash(&scene->cluster.nodes[2], 0);
+    }
+    start(scene, 0);
+    start(scene, 2);
+    pass_ms(scene, 5000);
+    assert_int_equal(shards_with(scene, "ann"), NODES * SHARDS);
+    scene_free(scene);
+}
+
 static bool has_ended;
 
 static void received(struct sim_session *session, struct view bytes) {
@@ -328,12 +352,13 @@ int main(void) {
         cmocka_unit_test(a_change_is_answered_when_every_shard_goes_by_it),
         cmocka_unit_test(two_nodes_at_once_both_get_theirs),
         cmocka_unit_test(a_bad_rule_is_told_and_nothing_changes),
-        cmocka_unit_test(the_first_change_needs_everybody_later_ones_a_majority),
+        cmocka_unit_test(every_change_needs_a_majority),
         cmocka_unit_test(who_was_away_lets_nobody_in_before_he_knows),
         cmocka_unit_test(alone_it_lets_them_in_after_its_patience),
         cmocka_unit_test(without_users_nobody_waits),
         cmocka_unit_test(a_node_that_lost_its_disk_learns_and_votes_again),
         cmocka_unit_test(nor_does_it_choose_again_what_it_chose_before),
+        cmocka_unit_test(a_wiped_node_does_not_choose_the_first_table_twice),
         cmocka_unit_test(its_clients_until_then_are_sent_away),
         cmocka_unit_test(one_node_is_a_majority_of_itself),
     };

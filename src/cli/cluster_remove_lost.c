@@ -1,0 +1,218 @@
+/* gramme cluster remove-lost: removes all unreachable members, even if they are a majority. The survivors declare them
+ * dead (members/forced_removal.h), and an ordinary change then takes them out of the ring. If the command is
+ * interrupted between the two steps, running it again does the second. */
+#include "cli/cluster_call.h"
+#include "cli/cluster_state.h"
+#include "server/clock.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <time.h>
+
+enum { DIGEST_TEXT_SIZE = 17, POLL_MS = 100, WORDS_MAX = 3 + 2 * LIMIT_MEMBERS };
+
+struct loss {
+    json_t *lost; /* arrays of members, as in the status */
+    json_t *remaining;
+    uint32_t replica_count;
+    uint32_t partitions_by_copies[LIMIT_REPLICAS + 1]; /* by the number of replicas that remain */
+    char digest[DIGEST_TEXT_SIZE];                     /* of the membership log and the lost members */
+};
+
+static bool is_declared_dead(const json_t *member) {
+    return strcmp(cluster_text(member, "state"), "dead") == 0;
+}
+
+static bool is_unreachable(const json_t *member) {
+    return !is_declared_dead(member) && !cluster_is(member, "reachable");
+}
+
+/* ---- the preview ---- */
+
+static void assess(const struct cluster_state *state, const struct ring *ring, struct loss *loss) {
+    const json_t *members = cluster_list(state, "members");
+    bool remains[2 * LIMIT_MEMBERS] = {false};
+    uint64_t digest = ring_digest(ring).low;
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        json_t *member = json_array_get(members, i);
+        struct node_id id;
+        struct member_index index;
+        if (is_declared_dead(member) || is_unreachable(member)) {
+            json_array_append(loss->lost, member);
+            digest = hash64(view_of_string(cluster_text(member, "id")), digest);
+        } else if (node_id_from_text(cluster_text(member, "id"), &id) && ring_find_member(ring, id, &index)) {
+            json_array_append(loss->remaining, member);
+            remains[index.value] = true;
+        }
+    }
+    (void)snprintf(loss->digest, sizeof(loss->digest), "%016" PRIx64, digest);
+    loss->replica_count = ring_replica_count(ring);
+    for (uint32_t partition = 0; partition < ring_partition_count(ring); partition++) {
+        const struct member_index *replicas = ring_preference(ring, (struct partition){(uint16_t)partition});
+        uint32_t copies = 0;
+        for (uint32_t i = 0; i < loss->replica_count; i++) {
+            copies += remains[replicas[i].value] ? 1 : 0;
+        }
+        loss->partitions_by_copies[copies]++;
+    }
+}
+
+static void print_members(const char *heading, const json_t *members) {
+    puts(heading);
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        printf("  %.8s  %s, zone %s\n", cluster_text(member, "id"), cluster_text(member, "client"),
+               cluster_text(member, "zone"));
+    }
+}
+
+static void print_preview(const struct cluster_call *call, const struct loss *loss) {
+    print_members("These members would be removed for good:", loss->lost);
+    print_members("These members would remain, and need disk space for all the data:", loss->remaining);
+    puts("\nWhat may be lost:");
+    if (loss->partitions_by_copies[0] > 0) {
+        printf("  %u partitions have NO replica left. Their keys are lost, unless you restore a backup afterwards.\n",
+               loss->partitions_by_copies[0]);
+    }
+    for (uint32_t copies = 1; copies < loss->replica_count; copies++) {
+        if (loss->partitions_by_copies[copies] > 0) {
+            printf("  %u partitions have %u of %u replicas left.\n", loss->partitions_by_copies[copies], copies,
+                   loss->replica_count);
+        }
+    }
+    printf("  Writes, deletes and changes of users that reached only the removed members are lost, even if they\n"
+           "  were acknowledged. These are the last ones before the failure, and any that the remaining members\n"
+           "  had not caught up on.\n"
+           "\n"
+           "WARNING: make sure that the removed members are switched off. If they are only cut off by the network,\n"
+           "they keep accepting writes until they reach a remaining member, and all those writes are lost.\n"
+           "\n"
+           "Nothing has changed yet. This cannot be undone. To go ahead, run:\n"
+           "  gramme cluster remove-lost --confirm %s %s\n",
+           loss->digest, call->address.text);
+}
+
+static void print_preview_json(const struct loss *loss) {
+    json_t *partitions = json_array();
+    for (uint32_t copies = 0; copies <= loss->replica_count; copies++) {
+        json_array_append_new(partitions, json_integer(loss->partitions_by_copies[copies]));
+    }
+    json_t *preview = json_pack("{s:s, s:O, s:O, s:o}", "digest", loss->digest, "lost", loss->lost, "remaining",
+                                loss->remaining, "partitions-by-replicas-left", partitions);
+    json_dumpf(preview, stdout, JSON_COMPACT);
+    putchar('\n');
+    json_decref(preview);
+}
+
+/* ---- the removal ---- */
+
+/* Writes `change ID` for each member that matches, and returns the number of words. */
+static size_t list_changes(const struct cluster_state *state, bool (*matches)(const json_t *member), struct view change,
+                           struct view *ret_words) {
+    const json_t *members = cluster_list(state, "members");
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(members) && i < LIMIT_MEMBERS; i++) {
+        if (matches(json_array_get(members, i))) {
+            ret_words[count++] = change;
+            ret_words[count++] = view_of_string(cluster_text(json_array_get(members, i), "id"));
+        }
+    }
+    return count;
+}
+
+static bool all_are_declared_dead(const struct cluster_state *state, const json_t *lost) {
+    const json_t *members = cluster_list(state, "members");
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        for (size_t j = 0; !is_declared_dead(member) && j < json_array_size(lost); j++) {
+            if (strcmp(cluster_text(member, "id"), cluster_text(json_array_get(lost, j), "id")) == 0) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+static int declare_dead(struct cluster_state *state, const json_t *lost) {
+    struct view words[WORDS_MAX] = {VIEW("GRAMME.MEMBERS"), VIEW("CHANGE"), VIEW("FORCE")};
+    const size_t count = list_changes(state, is_unreachable, VIEW("DEAD"), words + 3);
+    const int64_t deadline_ms = clock_now_ms() + CLUSTER_COMMIT_TIMEOUT_MS;
+    int code = count > 0 ? cluster_state_ask(state, words, 3 + count, NULL) : EXIT_CODE_OK;
+    while (code == EXIT_CODE_OK && !all_are_declared_dead(state, lost)) {
+        if (clock_now_ms() > deadline_ms) {
+            command_complain(state->command, "the remaining members did not all agree in time, but may still do so: "
+                                             "check 'gramme cluster status', and run 'remove-lost' again");
+            return EXIT_CODE_FAILURE;
+        }
+        (void)nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+        code = cluster_state_read(state, false);
+    }
+    return code;
+}
+
+static int wait_for_change(const struct cluster_call *call, struct cluster_state *state) {
+    int code = cluster_watch(call);
+    return code == EXIT_CODE_OK ? cluster_state_read(state, false) : code;
+}
+
+static int take_out_of_ring(const struct cluster_call *call, struct cluster_state *state) {
+    struct view words[WORDS_MAX] = {VIEW("GRAMME.MEMBERS"), VIEW("CHANGE")};
+    int code = cluster_is(state->status, "settled") ? EXIT_CODE_OK : wait_for_change(call, state);
+    const size_t count = code == EXIT_CODE_OK ? list_changes(state, is_declared_dead, VIEW("LEAVE"), words + 2) : 0;
+    if (count > 0) {
+        code = cluster_state_ask(state, words, 2 + count, NULL);
+        code = code == EXIT_CODE_OK ? wait_for_change(call, state) : code;
+    }
+    return code;
+}
+
+static int remove_members(const struct cluster_call *call, struct cluster_state *state, const struct loss *loss) {
+    if (strcasecmp(call->confirmation, loss->digest) != 0) {
+        command_complain(call->command, "that digest does not match the members that are unreachable now; nothing was "
+                                        "done. Run 'gramme cluster remove-lost' without --confirm to review them");
+        return EXIT_CODE_FAILURE;
+    }
+    int code = declare_dead(state, loss->lost);
+    if (code != EXIT_CODE_OK) {
+        return code;
+    }
+    code = take_out_of_ring(call, state);
+    if (code != EXIT_CODE_OK) {
+        command_complain(call->command, "the lost members were declared dead: run 'remove-lost' again to remove them");
+    } else if (!call->json) {
+        puts("Removed the lost members. Next, add new nodes with 'gramme init --join' and 'gramme cluster join'.");
+    }
+    return code;
+}
+
+int cluster_remove_lost(const struct cluster_call *call) {
+    struct cluster_state state;
+    struct membership log;
+    struct ring *ring = NULL;
+    struct loss loss = {.lost = json_array(), .remaining = json_array()};
+    membership_init(&log);
+    cluster_state_init(&state, call->command, &call->address);
+    int code = cluster_state_read(&state, false);
+    code = code == EXIT_CODE_OK ? cluster_read_log(&state, &log, &ring) : code;
+    if (code == EXIT_CODE_OK) {
+        assess(&state, ring, &loss);
+        if (json_array_size(loss.lost) == 0) {
+            command_complain(call->command, "there is nothing to remove: all members are reachable");
+            code = EXIT_CODE_FAILURE;
+        } else if (call->confirmation != NULL) {
+            code = remove_members(call, &state, &loss);
+        } else if (call->json) {
+            print_preview_json(&loss);
+        } else {
+            print_preview(call, &loss);
+        }
+    }
+    json_decref(loss.lost);
+    json_decref(loss.remaining);
+    ring_free(ring);
+    membership_release(&log);
+    cluster_state_release(&state);
+    return code;
+}
