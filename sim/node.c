@@ -425,6 +425,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .promise = buffer_view(&birth->promise),
         .users_kept = buffer_view(&birth->users),
         .users_promise = buffer_view(&birth->users_promise),
+        .data_loss = buffer_view(&birth->data_loss),
         .exclusion = buffer_view(&birth->exclusion),
         .self = start->self,
         .shard_index = shard->index,

@@ -183,7 +183,7 @@ def test_a_node_moves_to_another_zone_while_clients_write():
 
 
 def test_the_number_of_shards_changes_with_a_restart():
-    with Cluster(4, settings={**SETTINGS, "shards": 3, "answers-for": "cluster"}) as cluster:
+    with Cluster(4, settings={**SETTINGS, "shards": 3}) as cluster:
         *others, away = cluster.nodes
 
         def hints():
@@ -208,7 +208,8 @@ def test_the_number_of_shards_changes_with_a_restart():
         cluster.start()
         assert missing(away, KEYS) == []
         assert insist(away, ("GET", "flushed"), ("SCARD", "set")) == [None, len(KEYS)]
-        eventually(lambda: insist(away, ("DBSIZE",)) == [len(KEYS) + 1], 30, "all keys are counted")
+        eventually(lambda: sum(insist(node, ("DBSIZE",))[0] for node in cluster.nodes) == len(KEYS) + 1, 30,
+                   "all keys are counted")
 
 
 if __name__ == "__main__":
