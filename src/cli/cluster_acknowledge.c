@@ -1,22 +1,20 @@
 /* gramme cluster acknowledge-loss: ends the report that every replica of some partitions lost its data. */
 #include "cli/cluster_call.h"
 #include "cli/cluster_state.h"
-#include "cli/troubles.h"
+#include "cli/findings.h"
 
 #include <stdio.h>
 #include <string.h>
-
-static void note_loss(void *self, const char *who, const char *name) {
-    (void)who;
-    bool *has_loss = self;
-    *has_loss = *has_loss || strcmp(name, "data-lost") == 0;
-}
 
 /* Returns an exit code. Sets `*was_reported` if the node reported a loss. */
 static int acknowledge_at(struct cluster_state *state, bool *was_reported) {
     const struct view words[] = {VIEW("GRAMME.MEMBERS"), VIEW("ACKNOWLEDGE-LOSS")};
     bool has_loss = false;
-    troubles_each(cluster_list(state, "members"), note_loss, &has_loss);
+    size_t index;
+    json_t *finding;
+    json_array_foreach(cluster_list(state, "findings"), index, finding) {
+        has_loss = has_loss || finding_is(finding, FINDING_DATA_LOST);
+    }
     *was_reported = *was_reported || has_loss;
     return has_loss ? cluster_state_ask(state, words, sizeof(words) / sizeof(words[0]), NULL) : EXIT_CODE_OK;
 }

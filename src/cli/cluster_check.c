@@ -1,178 +1,189 @@
+/* `gramme cluster check` merges the findings of all members, so it does not depend on gossip having arrived. It adds
+ * the two things that no single node can see: a client port that does not answer, and members that disagree. */
 #include "cli/cluster_call.h"
 #include "cli/cluster_state.h"
-#include "cli/troubles.h"
+#include "cli/findings.h"
+#include "server/clock.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <time.h>
 
-enum { TRIES = 5, PAUSE_MS = 400, FINDING_SIZE = 1000 };
+enum { RETRY_MS = 2000, PAUSE_MS = 400, KEY_SIZE = 3 * MEMBER_ADDRESS_SIZE };
 
-/* What is wrong, as sentences: an array of strings. */
-struct findings {
-    json_t *list;
-    json_t *notes; /* worth knowing, and nothing to be mended */
+struct check {
+    const struct cluster_call *call;
+    struct cluster_state asked;
+    json_t *findings; /* an object, because several members report the same finding */
 };
 
-/* Several members may tell the same. */
-static void add_once(json_t *list, const char *text) {
+struct key {
+    char text[KEY_SIZE];
+};
+
+static struct key key_of(const char *name, const char *member, const char *peer) {
+    struct key key;
+    (void)snprintf(key.text, sizeof(key.text), "%s %s %s", name, member, peer);
+    return key;
+}
+
+static bool is_unreachable(const struct check *check, const char *member) {
+    return json_object_get(check->findings, key_of(finding_name(FINDING_UNREACHABLE), member, "").text) != NULL;
+}
+
+static void take_finding(struct check *check, json_t *finding) {
+    struct key key =
+        key_of(cluster_text(finding, "name"), cluster_text(finding, "member"), cluster_text(finding, "peer"));
+    if (json_object_get(check->findings, key.text) == NULL) {
+        json_object_set(check->findings, key.text, finding);
+    }
+    json_decref(finding);
+}
+
+static void add_own_finding(struct check *check, const char *name, const char *member, const char *problem) {
+    take_finding(check,
+                 json_pack("{s:s, s:s, s:s, s:s, s:s++}", "name", name, "severity", severity_name(SEVERITY_WARNING),
+                           "member", member, "peer", "", "text", member, " ", problem));
+}
+
+/* A gossiped report of a broken link can be out of date, so check_links() uses each member's own view instead. */
+static void merge(struct check *check, const json_t *status) {
+    json_t *list = findings_of_status(status);
     size_t index;
-    json_t *other;
-    json_array_foreach(list, index, other) {
-        if (strcmp(json_string_value(other), text) == 0) {
-            return;
+    json_t *finding;
+    json_array_foreach(list, index, finding) {
+        bool is_link = finding_is(finding, FINDING_LINK_DOWN) ||
+                       (status != check->asked.status && finding_is(finding, FINDING_UNREACHABLE));
+        if (!is_link) {
+            take_finding(check, json_incref(finding));
         }
     }
-    json_array_append_new(list, json_string(text));
+    json_decref(list);
 }
 
-__attribute__((format(printf, 2, 3))) static void find(struct findings *findings, const char *format, ...) {
-    char text[FINDING_SIZE];
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof(text), format, arguments);
-    va_end(arguments);
-    add_once(findings->list, text);
-}
-
-static void find_trouble(void *self, const char *who, const char *name) {
-    struct findings *findings = self;
-    char text[FINDING_SIZE];
-    (void)snprintf(text, sizeof(text), "%s %s", who, trouble_sentence(name).text);
-    add_once(trouble_is_note(name) ? findings->notes : findings->list, text);
-}
-
-static void compare(struct findings *findings, const json_t *asked, const json_t *other, const char *who,
-                    const char *field) {
-    const json_t *one = json_object_get(asked, field);
-    const json_t *two = json_object_get(other, field);
-    if (one != NULL && two != NULL && !json_equal(one, two)) {
-        char *shown_one = json_dumps(one, JSON_ENCODE_ANY);
-        char *shown_two = json_dumps(two, JSON_ENCODE_ANY);
-        find(findings, "%s disagrees on '%s': it has %s, but the queried node has %s", who, field,
-             shown_two == NULL ? "" : shown_two, shown_one == NULL ? "" : shown_one);
-        free(shown_one);
-        free(shown_two);
+static void check_links(struct check *check, const json_t *status, const char *member) {
+    size_t index;
+    json_t *peer;
+    json_array_foreach(json_object_get(status, "members"), index, peer) {
+        const char *address = cluster_text(peer, "client");
+        if (!cluster_is(peer, "reachable") && strcmp(cluster_text(peer, "state"), "dead") != 0 &&
+            !is_unreachable(check, address)) {
+            take_finding(check, finding_to_json(FINDING_LINK_DOWN, member, address, ""));
+        }
     }
 }
 
-/* One that was declared dead is not expected to answer. */
-static void check_member(const struct cluster_call *call, const json_t *status, const json_t *member,
-                         struct findings *findings) {
+static void compare(struct check *check, const json_t *status, const char *member) {
+    static const char *const fields[] = {"version", "ring", "phase", "settled", "partitions", "replicas"};
+    for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
+        const json_t *expected = json_object_get(check->asked.status, fields[i]);
+        const json_t *found = json_object_get(status, fields[i]);
+        if (expected != NULL && found != NULL && !json_equal(expected, found)) {
+            char values[2][64] = {"", ""};
+            char problem[CLUSTER_PROBLEM_SIZE];
+            (void)json_dumpb(found, values[0], sizeof(values[0]) - 1, JSON_ENCODE_ANY);
+            (void)json_dumpb(expected, values[1], sizeof(values[1]) - 1, JSON_ENCODE_ANY);
+            (void)snprintf(problem, sizeof(problem), "disagrees on '%s': it has %s, but the queried node has %s",
+                           fields[i], values[0], values[1]);
+            add_own_finding(check, "disagrees", member, problem);
+        }
+    }
+}
+
+static void ask_member(struct check *check, const char *member) {
     struct cluster_state state;
     struct address address;
-    const char *who = cluster_text(member, "client");
-    if (strcmp(cluster_text(member, "state"), "dead") == 0) {
-        find(findings, "%s was declared dead but is still in the ring: run 'gramme cluster remove' or 'replace'", who);
+    if (!address_parse(member, &address)) {
+        add_own_finding(check, "no-answer", member, "is not a valid address");
         return;
     }
-    if (!address_parse(who, &address)) {
-        find(findings, "a member has the invalid address '%s'", who);
-        return;
-    }
-    cluster_state_init(&state, call->command, &address);
-    if (cluster_state_read(&state, true) != EXIT_CODE_OK) {
-        find(findings, "%s %s", who, state.problem);
-    } else {
-        static const char *const fields[] = {"version", "ring", "phase", "settled", "partitions", "replicas"};
-        for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
-            compare(findings, status, state.status, who, fields[i]);
-        }
-        size_t at;
-        json_t *seen;
-        json_array_foreach((json_t *)cluster_list(&state, "members"), at, seen) {
-            if (!cluster_is(seen, "reachable") && strcmp(cluster_text(seen, "state"), "dead") != 0) {
-                find(findings, "%s cannot reach %s", who, cluster_text(seen, "client"));
-            }
-        }
-        troubles_each(cluster_list(&state, "members"), find_trouble, findings); /* the node asked may be too old to */
+    cluster_state_init(&state, check->call->command, &address);
+    int code = cluster_state_read(&state, true);
+    if (code == EXIT_CODE_OK) {
+        compare(check, state.status, member);
+        merge(check, state.status);
+        check_links(check, state.status, member);
+    } else if (code != EXIT_CODE_UNREACHABLE || !is_unreachable(check, member)) {
+        add_own_finding(check, "no-answer", member, state.problem);
     }
     cluster_state_release(&state);
 }
 
-static void check_placement(const struct cluster_state *state, struct findings *findings) {
-    size_t in_placement = 0;
-    size_t index;
-    json_t *member;
-    uint64_t violations = cluster_number(state->status, "zone-violations");
-    json_array_foreach((json_t *)cluster_list(state, "members"), index, member) {
-        in_placement += cluster_number(member, "replicas") > 0 ? 1 : 0;
-    }
-    if (in_placement < cluster_number(state->status, "replicas")) {
-        find(findings, "partitions have only %zu of %llu replicas because there are too few members: add a node",
-             in_placement, (unsigned long long)cluster_number(state->status, "replicas"));
-    }
-    if (violations > 0) {
-        find(findings, "%llu partitions have their replicas in fewer zones than they could",
-             (unsigned long long)violations);
-    }
-}
-
-/* An exit code: of the node asked. Others are among the findings. */
-static int check_once(const struct cluster_call *call, struct cluster_state *state, struct findings *findings) {
-    size_t index;
-    json_t *member;
-    json_array_clear(findings->list);
-    json_array_clear(findings->notes);
-    int code = cluster_state_read(state, false);
+/* Returns an exit code, which is a failure only if the queried node does not answer. */
+static int ask_all(struct check *check) {
+    json_object_clear(check->findings);
+    int code = cluster_state_read(&check->asked, false);
     if (code != EXIT_CODE_OK) {
         return code;
     }
-    json_array_foreach((json_t *)cluster_list(state, "members"), index, member) {
-        check_member(call, state->status, member, findings);
+    merge(check, check->asked.status);
+    size_t index;
+    json_t *member;
+    json_array_foreach(cluster_list(&check->asked, "members"), index, member) {
+        if (strcmp(cluster_text(member, "state"), "dead") != 0) {
+            ask_member(check, cluster_text(member, "client"));
+        }
     }
-    check_placement(state, findings);
-    troubles_each(cluster_list(state, "members"), find_trouble, findings);
     return EXIT_CODE_OK;
 }
 
-static void print(const struct cluster_call *call, const struct cluster_state *state, const struct findings *findings) {
-    size_t index;
+/* Returns a new reference to the output of --json. */
+static json_t *summarize(const struct check *check) {
+    const json_t *status = check->asked.status;
+    json_t *problems = json_array();
+    json_t *notes = json_array();
+    json_t *details = json_array();
+    const char *key;
     json_t *finding;
-    size_t members = json_array_size(cluster_list(state, "members"));
-    if (call->json) {
-        json_t *whole =
-            json_pack("{s:b, s:I, s:I, s:s, s:b, s:O}", "ok", json_array_size(findings->list) == 0, "members",
-                      (json_int_t)members, "version", (json_int_t)cluster_number(state->status, "version"), "phase",
-                      cluster_text(state->status, "phase"), "settled", cluster_is(state->status, "settled"), "findings",
-                      findings->list);
-        json_object_set(whole, "notes", findings->notes);
-        json_dumpf(whole, stdout, JSON_COMPACT);
+    json_object_foreach(check->findings, key, finding) {
+        json_array_append_new(finding_is_note(finding) ? notes : problems, json_string(cluster_text(finding, "text")));
+        json_array_append(details, finding);
+    }
+    return json_pack("{s:b, s:I, s:I, s:s, s:b, s:o, s:o, s:o}", "ok", json_array_size(problems) == 0, "members",
+                     (json_int_t)json_array_size(cluster_list(&check->asked, "members")), "version",
+                     (json_int_t)cluster_number(status, "version"), "phase", cluster_text(status, "phase"), "settled",
+                     cluster_is(status, "settled"), "findings", problems, "notes", notes, "details", details);
+}
+
+static void print(const json_t *summary, bool as_json) {
+    if (as_json) {
+        json_dumpf(summary, stdout, JSON_COMPACT);
         putchar('\n');
-        json_decref(whole);
         return;
     }
-    json_array_foreach(findings->list, index, finding) {
-        printf("%s\n", json_string_value(finding));
+    size_t index;
+    json_t *text;
+    json_array_foreach(json_object_get(summary, "findings"), index, text) {
+        printf("%s\n", json_string_value(text));
     }
-    json_array_foreach(findings->notes, index, finding) {
-        printf("note: %s\n", json_string_value(finding));
+    json_array_foreach(json_object_get(summary, "notes"), index, text) {
+        printf("note: %s\n", json_string_value(text));
     }
-    if (json_array_size(findings->list) == 0) {
-        printf("ok: %zu members agree on membership version %llu (phase %s) and can reach each other\n", members,
-               (unsigned long long)cluster_number(state->status, "version"), cluster_text(state->status, "phase"));
+    if (cluster_is(summary, "ok")) {
+        printf("ok: %llu members agree on membership version %llu (phase %s) and can reach each other\n",
+               (unsigned long long)cluster_number(summary, "members"),
+               (unsigned long long)cluster_number(summary, "version"), cluster_text(summary, "phase"));
     }
 }
 
-/* What is on its way from one to the other is no disagreement: asked again for a while. */
+/* A change or a recovery takes a moment to reach every member, so a failed check is repeated before it counts. */
 int cluster_check(const struct cluster_call *call) {
-    struct cluster_state state;
-    struct findings findings = {.list = json_array(), .notes = json_array()};
-    cluster_state_init(&state, call->command, &call->address);
-    int code = EXIT_CODE_OK;
-    for (int try = 0; try < TRIES; try++) {
-        code = check_once(call, &state, &findings);
-        if (code != EXIT_CODE_OK || json_array_size(findings.list) == 0) {
+    struct check check = {.call = call, .findings = json_object()};
+    int64_t deadline_ms = clock_now_ms() + RETRY_MS;
+    int code;
+    cluster_state_init(&check.asked, call->command, &call->address);
+    for (int tries = 1; (code = ask_all(&check)) == EXIT_CODE_OK; tries++) {
+        json_t *summary = summarize(&check);
+        bool is_ok = cluster_is(summary, "ok");
+        if (is_ok || (tries > 1 && clock_now_ms() >= deadline_ms)) {
+            print(summary, call->json);
+            json_decref(summary);
+            code = is_ok ? EXIT_CODE_OK : EXIT_CODE_FAILURE;
             break;
         }
+        json_decref(summary);
         (void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000000L}, NULL);
     }
-    if (code == EXIT_CODE_OK) {
-        print(call, &state, &findings);
-        code = json_array_size(findings.list) == 0 ? EXIT_CODE_OK : EXIT_CODE_FAILURE;
-    }
-    json_decref(findings.list);
-    json_decref(findings.notes);
-    cluster_state_release(&state);
+    json_decref(check.findings);
+    cluster_state_release(&check.asked);
     return code;
 }

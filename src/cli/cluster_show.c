@@ -1,5 +1,6 @@
 #include "cli/cluster_call.h"
 #include "cli/cluster_state.h"
+#include "cli/findings.h"
 #include "cli/information.h"
 #include "cli/troubles.h"
 #include "cli/login.h"
@@ -102,11 +103,7 @@ static void probe(json_t *member) {
     if (!address_parse(cluster_text(member, "client"), &address) ||
         !login_connect(&client, &address, PROBE_TIMEOUT_MS) ||
         !information_ask(&client, "health", PROBE_TIMEOUT_MS, &text)) {
-        json_object_set_new(
-            member, "problem",
-            json_sprintf(
-                "is unreachable: %s; start it, or run 'gramme cluster remove' or 'replace' if it will never come back",
-                client.error));
+        json_object_set_new(member, "problem", json_sprintf("is unreachable: %s", client.error));
     } else {
         bool loads = information_number((const char *)(text.data + text.begin), "gramme_health_loading", 0) != 0;
         json_object_set_new(member, "problem", json_string(loads ? trouble_of_error(VIEW("LOADING")).text : problem));
@@ -125,21 +122,18 @@ static void add_problems(struct cluster_state *state) {
     }
 }
 
-static void print_trouble(void *self, const char *who, const char *name) {
-    (void)self;
-    printf("%s: %s %s\n", trouble_is_note(name) ? "note" : "WARNING", who, trouble_sentence(name).text);
-}
-
-static void print_troubles(const struct cluster_state *state) {
+static void print_findings(const struct cluster_state *state) {
     size_t index;
-    json_t *member;
-    json_array_foreach((json_t *)cluster_list(state, "members"), index, member) {
-        const char *problem = cluster_text(member, "problem");
+    json_t *item;
+    json_array_foreach(cluster_list(state, "findings"), index, item) {
+        printf("%s: %s\n", finding_is_note(item) ? "note" : "WARNING", cluster_text(item, "text"));
+    }
+    json_array_foreach(cluster_list(state, "members"), index, item) {
+        const char *problem = cluster_text(item, "problem");
         if (problem[0] != '\0') {
-            printf("WARNING: %s %s\n", cluster_text(member, "client"), problem);
+            printf("seen from this machine, %s %s\n", cluster_text(item, "client"), problem);
         }
     }
-    troubles_each(cluster_list(state, "members"), print_trouble, NULL);
 }
 
 /* ---- status ---- */
@@ -150,10 +144,6 @@ static void print_head(const struct cluster_state *state) {
            cluster_is(state->status, "settled") ? "" : " (a change is in progress: see 'gramme cluster watch')",
            (unsigned long long)cluster_number(state->status, "partitions"),
            (unsigned long long)cluster_number(state->status, "replicas"), state->address.text);
-    if (cluster_number(state->status, "zone-violations") > 0) {
-        printf("WARNING: %llu partitions have their replicas in fewer zones than they could\n",
-               (unsigned long long)cluster_number(state->status, "zone-violations"));
-    }
 }
 
 static void print_members(const struct cluster_state *state) {
@@ -196,9 +186,7 @@ static void print_waited_for(const struct cluster_state *state) {
     }
     if (id[0] != '\0') {
         printf("the change is waiting for %s %.*s%s\n", address_of(state, id), SHORT_ID, id,
-               is_away
-                   ? ", which is unreachable: start it, or run 'gramme cluster mark-down' if it will never come back"
-                   : "");
+               is_away ? ", which is unreachable: see the warning above" : "");
     }
 }
 
@@ -247,13 +235,14 @@ int cluster_status(const struct cluster_call *call) {
     if (code == EXIT_CODE_OK) {
         add_missing_versions(&state);
         add_problems(&state);
+        json_object_set_new(state.status, "findings", findings_of_status(state.status));
     }
     if (code == EXIT_CODE_OK && call->json) {
         print_json(state.status);
     } else if (code == EXIT_CODE_OK) {
         print_head(&state);
         print_members(&state);
-        print_troubles(&state);
+        print_findings(&state);
         print_prepared(&state);
     }
     if (code == EXIT_CODE_OK && !all_are_alive(&state)) {

@@ -1,35 +1,15 @@
 #include "cli/troubles.h"
 
-#include "cli/cluster_state.h"
 #include "cli/information.h"
 #include "wire/troubles.h"
 
 #include <stdio.h>
 #include <string.h>
 
-static bool is_note(uint32_t nth) {
-    return (TROUBLE_NOTES >> nth & 1) != 0;
-}
-
 struct trouble_sentence trouble_sentence(const char *name) {
     struct trouble_sentence sentence;
-    for (uint32_t nth = 0; nth < TROUBLE_COUNT; nth++) {
-        if (strcmp(trouble_name(nth), name) == 0) {
-            (void)snprintf(sentence.text, sizeof(sentence.text), "%s", trouble_meaning(nth));
-            return sentence;
-        }
-    }
-    (void)snprintf(sentence.text, sizeof(sentence.text),
-                   "reports the problem '%s', which this release does not know: use a gramme as new as the node", name);
+    (void)snprintf(sentence.text, sizeof(sentence.text), "%s", finding_template(finding_kind_of(view_of_string(name))));
     return sentence;
-}
-
-bool trouble_is_note(const char *name) {
-    bool is = false;
-    for (uint32_t nth = 0; nth < TROUBLE_COUNT; nth++) {
-        is = is || (is_note(nth) && strcmp(trouble_name(nth), name) == 0);
-    }
-    return is;
 }
 
 const char *trouble_advice(struct view error) {
@@ -64,29 +44,15 @@ struct trouble_sentence trouble_of_error(struct view error) {
 const char *trouble_in_health(const char *text) {
     for (uint32_t nth = 0; nth < TROUBLE_COUNT; nth++) {
         char name[64];
-        (void)snprintf(name, sizeof(name), "gramme_health_%s", trouble_name(nth));
+        (void)snprintf(name, sizeof(name), "gramme_health_%s", finding_name(nth));
         for (char *at = strchr(name, '-'); at != NULL; at = strchr(at, '-')) {
             *at = '_';
         }
         /* Waiting cannot undo a loss, and the loss does not make it unsafe to stop a node. */
-        bool is_awaited = !is_note(nth) && (TROUBLE_DATA_LOST >> nth & 1) == 0;
+        bool is_awaited = finding_severity(nth) != SEVERITY_NOTE && nth != FINDING_DATA_LOST;
         if (is_awaited && information_number(text, name, 0) != 0) {
-            return trouble_name(nth);
+            return finding_name(nth);
         }
     }
     return NULL;
-}
-
-void troubles_each(const json_t *members, void (*tell)(void *self, const char *who, const char *name), void *self) {
-    size_t index;
-    json_t *member;
-    json_array_foreach((json_t *)members, index, member) {
-        size_t nth;
-        json_t *name;
-        json_array_foreach(json_object_get(member, "troubles"), nth, name) {
-            if (json_string_value(name) != NULL) {
-                tell(self, cluster_text(member, "client"), json_string_value(name));
-            }
-        }
-    }
 }

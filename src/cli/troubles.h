@@ -5,7 +5,6 @@
 
 #include "base/view.h"
 
-#include <jansson.h>
 #include <stdbool.h>
 
 enum { TROUBLE_SENTENCE_SIZE = 640 };
@@ -16,8 +15,6 @@ struct trouble_sentence {
 
 /* Of a name that a node gave (wire/troubles.h), which may be of a later version. */
 struct trouble_sentence trouble_sentence(const char *name);
-/* It is to be known, and no reason to wait or to call it unhealthy. */
-bool trouble_is_note(const char *name);
 
 /* What to do about an error that says who asks is not known well enough: it begins behind the error, with ": ". Empty
  * for others. */
@@ -27,8 +24,5 @@ struct trouble_sentence trouble_of_error(struct view error);
 
 /* The first trouble that a section "health" of INFO tells of, but for notes; NULL when there is none. */
 const char *trouble_in_health(const char *text);
-
-/* Calls `tell` with each of the sentences about the members in the answer of GRAMME.MEMBERS. */
-void troubles_each(const json_t *members, void (*tell)(void *self, const char *who, const char *name), void *self);
 
 #endif

@@ -1,8 +1,12 @@
 #include "core/health.h"
 
+#include "core/figures.h"
 #include "core/shard.h"
 #include "links/lane.h"
+#include "members/advance.h"
 #include "members/data_loss.h"
+#include "members/roster.h"
+#include "members/users.h"
 #include "repair/readiness.h"
 #include "replica/hint_count.h"
 #include "replica/informed.h"
@@ -27,4 +31,62 @@ struct shard_health shard_health(const struct shard *shard) {
 
 uint32_t shard_lost_partitions(const struct shard *shard) {
     return shard->data_loss->partitions_found;
+}
+
+struct vitals_search {
+    struct view names[VITAL_COUNT];
+    uint64_t values[VITAL_COUNT];
+    uint32_t found;
+};
+
+static void take_vital(void *self, struct view name, enum figure_kind kind, uint64_t value) {
+    struct vitals_search *search = self;
+    (void)kind;
+    for (size_t i = 0; i < VITAL_COUNT; i++) {
+        if (view_equal(name, search->names[i])) {
+            search->values[i] = value;
+            search->found++;
+        }
+    }
+}
+
+void shard_vitals(struct shard *shard, uint64_t ret_vitals[VITAL_COUNT]) {
+    struct vitals_search search = {.names = {
+                                       [VITAL_NO_REPLICAS] = VIEW("gramme_error_noreplicas"),
+                                       [VITAL_NO_QUORUM] = VIEW("gramme_error_noquorum"),
+                                       [VITAL_IN_DOUBT] = VIEW("gramme_error_indoubt"),
+                                       [VITAL_REJECTED] = VIEW("gramme_requests_turned_away"),
+                                       [VITAL_TIMED_REQUESTS] = VIEW("gramme_requests_timed"),
+                                       [VITAL_SLOW_REQUESTS] = VIEW("gramme_requests_slow"),
+                                       [VITAL_KEYSPACE_FULL] = VIEW("gramme_cache_full"),
+                                       [VITAL_DAMAGED_RECORDS] = VIEW("gramme_records_damaged"),
+                                       [VITAL_CATCHING_UP] = VIEW("gramme_uninformed_partitions"),
+                                       [VITAL_HINTS] = VIEW("gramme_hints_held"),
+                                       [VITAL_EPOCH_STARTED] = VIEW("gramme_fence_heard"),
+                                       [VITAL_EPOCH_FINISHED] = VIEW("gramme_fence_passed"),
+                                   }};
+    shard_figures(shard, &(struct figure_list){.self = &search, .take = take_vital});
+    ENSURE(search.found == VITAL_COUNT);
+    memcpy(ret_vitals, search.values, sizeof(search.values));
+}
+
+uint64_t shard_change_progress(const struct shard *shard) {
+    if (ring_phase(shard->ring) == RING_REST) {
+        return 0;
+    }
+    uint64_t progress = ring_version(shard->ring) << 32;
+    for (size_t index = 0; index < ring_member_count(shard->ring); index++) {
+        progress += shard->advance->of[index].to_fill + shard->advance->of[index].former;
+    }
+    return progress;
+}
+
+struct cluster_settings shard_cluster_settings(const struct shard *shard) {
+    return (struct cluster_settings){
+        .log = &shard->roster->log,
+        .ring = shard->ring,
+        .keyspaces = shard->options.keyspaces,
+        .users = users_table(shard),
+        .users_version = shard->users->version,
+    };
 }

@@ -1,7 +1,9 @@
-/* What has to be well before another node may be stopped, of one shard: figures that its node adds up. */
+/* What the server needs to know of a shard to judge the node's readiness and health. */
 #ifndef GRAMME_CORE_HEALTH_H
 #define GRAMME_CORE_HEALTH_H
 
+#include "ring/keyspace.h"
+#include "ring/ring.h"
 #include "shared/readiness_state.h"
 
 #include <stdint.h>
@@ -23,5 +25,37 @@ struct shard_health {
 struct shard_health shard_health(const struct shard *shard);
 /* First shard: how many partitions this process found lost on every owner, since the last acknowledgement. */
 uint32_t shard_lost_partitions(const struct shard *shard);
+
+/* The metrics that server/health/trends.h follows. */
+enum vital {
+    VITAL_NO_REPLICAS,
+    VITAL_NO_QUORUM,
+    VITAL_IN_DOUBT,
+    VITAL_REJECTED,
+    VITAL_TIMED_REQUESTS,
+    VITAL_SLOW_REQUESTS,
+    VITAL_KEYSPACE_FULL,
+    VITAL_DAMAGED_RECORDS,
+    VITAL_CATCHING_UP,
+    VITAL_HINTS,
+    VITAL_EPOCH_STARTED,
+    VITAL_EPOCH_FINISHED,
+    VITAL_COUNT,
+};
+
+void shard_vitals(struct shard *shard, uint64_t ret_vitals[VITAL_COUNT]);
+/* First shard: a number that changes whenever a membership change advances on any member; 0 if there is no change. */
+uint64_t shard_change_progress(const struct shard *shard);
+
+/* The settings that belong to the whole cluster. They are borrowed until the shard's next step. */
+struct cluster_settings {
+    const struct membership *log;
+    const struct ring *ring;
+    const struct keyspace_table *keyspaces;
+    struct view users;
+    uint64_t users_version;
+};
+
+struct cluster_settings shard_cluster_settings(const struct shard *shard);
 
 #endif

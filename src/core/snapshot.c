@@ -4,6 +4,7 @@
 #include "front/figures.h"
 #include "links/addresses.h"
 #include "links/detection.h"
+#include "members/findings.h"
 #include "members/operator.h"
 #include "replica/hint_count.h"
 #include "replica/replica.h"
@@ -42,9 +43,19 @@ static void tell_verdicts(const struct shard *shard, struct buffer *text) {
     }
 }
 
+static void write_finding(void *text, const struct finding *finding) {
+    write_u8(text, (uint8_t)finding->kind);
+    write_sized(text, finding->member);
+    write_sized(text, finding->peer);
+}
+
+static void write_findings(const struct shard *shard, struct buffer *text) {
+    findings_each(shard, write_finding, text);
+}
+
 void shard_tell_snapshot(struct shard *shard, struct buffer *text) {
-    static void (*const parts[])(const struct shard *shard, struct buffer *text) = {hint_count_tell, tell_uninformed,
-                                                                                    tell_verdicts, members_describe};
+    static void (*const parts[])(const struct shard *shard, struct buffer *text) = {
+        hint_count_tell, tell_uninformed, tell_verdicts, members_describe, write_findings};
     struct buffer part;
     buffer_init(&part);
     figures_tell(shard->front, &part);
@@ -72,7 +83,7 @@ bool snapshot_read(struct view text, struct snapshot *ret_snapshot) {
     struct reader reader = reader_of(text);
     struct view *const parts[] = {&ret_snapshot->figures,    &ret_snapshot->slow,     &ret_snapshot->hints,
                                   &ret_snapshot->uninformed, &ret_snapshot->verdicts, &ret_snapshot->members,
-                                  &ret_snapshot->keyspaces};
+                                  &ret_snapshot->findings,   &ret_snapshot->keyspaces};
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
         *parts[i] = read_sized(&reader);
     }

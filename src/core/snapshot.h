@@ -8,7 +8,7 @@
 
 struct shard;
 
-/* Parts of what was told; the last three of the first shard alone. */
+/* Parts of what was told; the last four of the first shard alone. */
 struct snapshot {
     struct view figures;    /* for figures_add() */
     struct view slow;       /* entries of the slow log (front/latency.h) */
@@ -16,6 +16,7 @@ struct snapshot {
     struct view uninformed; /* u16 partitions that this shard holds and may lack data of */
     struct view verdicts;   /* for snapshot_next_verdict() */
     struct view members;    /* JSON, as GRAMME.MEMBERS answers */
+    struct view findings;   /* { u8 kind, sized member, sized peer } (wire/finding.h) */
     struct view keyspaces;  /* keyspace_table_encode() */
 };
 

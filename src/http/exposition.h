@@ -19,7 +19,7 @@ struct exposition_label {
 struct exposition_sample {
     struct view name;
     struct view suffix; /* of a histogram: "_bucket" */
-    struct exposition_label labels[2];
+    struct exposition_label labels[4];
     uint64_t value;
     uint32_t decimals; /* the value is so many tenths' powers of it: 1500 with 3 is 1.5 */
 };

@@ -1,7 +1,7 @@
 #include "server/certificates.h"
 
 #include "base/ensure.h"
-#include "base/hash.h"
+#include "server/health/file_stamp.h"
 #include "server/log.h"
 #include "tls/acceptance.h"
 
@@ -9,7 +9,6 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <time.h>
 
 enum { LOOK_EACH_MS = 60 * 1000, WARN_EACH_MS = 24 * 60 * 60 * 1000, WARN_DAYS = 30, DAY_S = 24 * 60 * 60 };
@@ -21,7 +20,8 @@ struct certificates {
     char host[MEMBER_ADDRESS_SIZE]; /* at which clients reach this node */
     pthread_mutex_t mutex;          /* of what follows, up to the figures */
     struct tls_credentials *now;
-    uint64_t files; /* as they were when `now` was read */
+    uint64_t files;          /* as they were when `now` was read */
+    uint64_t rejected_files; /* the stamp of the last files that could not be loaded */
     int64_t looked_ms;
     int64_t warned_ms; /* of their end; 0: never */
     bool did_not_fit;  /* at the last look */
@@ -32,20 +32,8 @@ struct certificates {
 
 /* ---- files ---- */
 
-/* What a file is now, links followed: they are what some replace. */
-static uint64_t look_at_file(const char *path, uint64_t seed) {
-    struct stat about;
-    if (path[0] == '\0' || stat(path, &about) != 0) {
-        return seed;
-    }
-    const uint64_t marks[] = {(uint64_t)about.st_ino, (uint64_t)about.st_size, (uint64_t)about.st_mtim.tv_sec,
-                              (uint64_t)about.st_mtim.tv_nsec};
-    return hash64(view_of(marks, sizeof(marks)), seed);
-}
-
 static uint64_t look_at_files(const struct tls_options *options) {
-    return look_at_file(options->certificate_file,
-                        look_at_file(options->key_file, look_at_file(options->authority_file, 1)));
+    return file_stamp(options->certificate_file, file_stamp(options->key_file, file_stamp(options->authority_file, 1)));
 }
 
 static int64_t seconds_left(const struct tls_credentials *credentials) {
@@ -96,13 +84,16 @@ static bool load(struct certificates *certificates, char ret_problem[TLS_PROBLEM
     tls_credentials_release(certificates->now);
     certificates->now = credentials;
     certificates->files = files;
+    certificates->rejected_files = 0;
     certificates->did_not_fit = false;
     certificates->warned_ms = 0;
     return true;
 }
 
 static bool renew(struct certificates *certificates, char ret_problem[TLS_PROBLEM_SIZE]) {
+    uint64_t files = look_at_files(&certificates->options);
     if (!load(certificates, ret_problem)) {
+        certificates->rejected_files = files;
         return false;
     }
     log_event(CONFIG_LOG_INFO, "certificate-renewed", "file=\"%s\" days_left=%lld",
@@ -210,6 +201,33 @@ bool certificates_look(struct certificates *certificates, int64_t now_ms) {
                      "why=\"%s\" meaning=\"the node keeps using its current certificate\"", problem);
     }
     return is_well;
+}
+
+static void report_expiry(struct health_report *report, enum finding_kind kind, int64_t end) {
+    int64_t seconds = end - (int64_t)time(NULL);
+    if (seconds < (int64_t)WARN_DAYS * DAY_S) {
+        long long days = seconds <= DAY_S ? 1 : (seconds + DAY_S - 1) / DAY_S;
+        char detail[32];
+        (void)snprintf(detail, sizeof(detail), "%lld day%s", days, days == 1 ? "" : "s");
+        health_report_add(report, (struct health_entry){.kind = kind, .detail = view_of_string(detail)});
+    }
+}
+
+void certificates_report(struct certificates *certificates, struct health_report *report) {
+    char problem[TLS_PROBLEM_SIZE];
+    struct tls_credentials *now = certificates_now(certificates);
+    if (would_be_accepted(certificates, NULL, now, problem)) {
+        report_expiry(report, FINDING_CERTIFICATE_EXPIRING, tls_credentials_end(now));
+        report_expiry(report, FINDING_AUTHORITY_EXPIRING, tls_authority_end(now));
+    } else {
+        health_report_add(report, (struct health_entry){.kind = FINDING_CERTIFICATE_INVALID});
+    }
+    tls_credentials_release(now);
+    uint64_t files = look_at_files(&certificates->options);
+    pthread_mutex_lock(&certificates->mutex);
+    health_report_add_if(report, FINDING_CERTIFICATE_REJECTED,
+                         files == certificates->rejected_files && files != certificates->files);
+    pthread_mutex_unlock(&certificates->mutex);
 }
 
 void certificates_count(struct certificates *certificates, int change) {

@@ -8,6 +8,7 @@
 #include "base/figure.h"
 #include "server/config.h"
 #include "tls/credentials.h"
+#include "wire/health_report.h"
 
 struct certificates;
 
@@ -26,6 +27,8 @@ bool certificates_reload(struct certificates *certificates, char ret_problem[TLS
 /* Call it often: looks each minute whether the files were replaced. Certificate and key are replaced one after the
  * other, so what does not fit is no trouble before the next look. False when it is one: that was logged. */
 bool certificates_look(struct certificates *certificates, int64_t now_ms);
+/* Adds the findings about the certificate, its authority and their files. May wait for a disk. */
+void certificates_report(struct certificates *certificates, struct health_report *report);
 
 /* For INFO: connections that speak TLS came (+1) or went (-1); one came to nothing. */
 void certificates_count(struct certificates *certificates, int change);

@@ -4,6 +4,7 @@
 #include "front/text.h"
 #include "ring/database.h"
 #include "server/certificates.h"
+#include "server/health/self_check.h"
 #include "server/memory.h"
 #include "server/node_leaf.h"
 #include "server/probe.h"
@@ -110,6 +111,7 @@ static void list_storage(const struct node *node, const struct figure_list *list
     figure_level(list, VIEW("gramme_storage_buffer_bytes"), FIGURE(node, buffer_bytes));
     figure_level(list, VIEW("gramme_storage_buffer_records"), FIGURE(node, buffer_records));
     figure_level(list, VIEW("gramme_storage_dirty_records"), FIGURE(node, dirty_records));
+    self_check_list(node->self_check, list);
     if (node_leaf_usage(node->leaf, &usage)) {
         figure_level(list, VIEW("gramme_storage_memory_bytes"), usage.memory_bytes);
         figure_level(list, VIEW("gramme_storage_file_bytes"), usage.file_bytes);
@@ -134,7 +136,7 @@ static void describe_troubles(const struct node *node, struct buffer *text) {
     uint64_t troubles = atomic_load_explicit(&node->troubles, memory_order_relaxed);
     for (uint32_t nth = 1; nth < TROUBLE_COUNT; nth++) {
         char name[32];
-        (void)snprintf(name, sizeof(name), "%s", trouble_name(nth));
+        (void)snprintf(name, sizeof(name), "%s", finding_name(nth));
         for (char *at = strchr(name, '-'); at != NULL; at = strchr(at, '-')) {
             *at = '_';
         }

@@ -10,6 +10,7 @@
 #include "server/connection.h"
 #include "server/dial.h"
 #include "server/encryption.h"
+#include "server/health/self_check.h"
 #include "server/information.h"
 #include "server/memory.h"
 #include "server/monitor/watch.h"
@@ -651,6 +652,7 @@ static void on_housekeeping(uv_timer_t *timer) {
         (void)kill(getpid(), SIGTERM); /* server_run() waits for it, and says that it was no clean end */
     }
     look_at_standing(loop);
+    self_check_tick(loop->node->self_check, loop);
     information_publish(loop);
     if (loop->phase == NODE_QUIETENING) {
         connections_drain_on(loop);

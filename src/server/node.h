@@ -15,6 +15,7 @@ struct certificates;
 struct loop;
 struct node_leaf;
 struct password_thread;
+struct self_check;
 struct watch;
 
 /* To the operator of a node whose data is older than other nodes remember (members/witness.h). */
@@ -45,6 +46,7 @@ struct node {
     struct certificates *certificates; /* NULL: this node speaks no TLS */
     struct mail *mail;
     struct password_thread *passwords;
+    struct self_check *self_check;
     struct node_name name;
     struct watch *watch;        /* NULL: nobody watches */
     struct loop *_Atomic loops; /* shard_count of them; NULL before they are made and after they are gone */

@@ -21,8 +21,9 @@ const char *probe_explanation(enum readiness_state state) {
     case READINESS_COMPARING:
         return "may lack recent writes and is comparing its data with the other replicas";
     case READINESS_REFILLING:
-        return "lost its data and is being refilled, which needs every other replica; start any that is down, or run "
-               "'gramme cluster mark-down' if it will never come back";
+        return "lost its data and is being refilled, which needs every other replica; start any that is down, or "
+               "follow "
+               "the advice of 'gramme cluster status' if it will never come back";
     case READINESS_AWAITING_HINTS:
         return "has been refilled and is waiting for other nodes to hand off their hints";
     case READINESS_READY:

@@ -10,6 +10,7 @@
 #include "server/clock.h"
 #include "server/config_users.h"
 #include "server/folder.h"
+#include "server/health/self_check.h"
 #include "server/joining.h"
 #include "server/loading.h"
 #include "server/loop.h"
@@ -565,6 +566,7 @@ static void wait_for_end(struct stage *stage) {
     while (signal_number <= 0 && why == NULL) {
         signal_number = next_signal(stage);
         node_leaf_look(leaf);
+        self_check_poll(stage->node.self_check);
         why = node_leaf_wants_start(leaf);
         if (stage->node.certificates != NULL) {
             (void)certificates_look(stage->node.certificates, clock_now_ms());
@@ -582,6 +584,7 @@ static void wait_for_end(struct stage *stage) {
 static int run_loops(struct stage *stage) {
     struct node *node = &stage->node;
     struct loop *loops = atomic_load(&node->loops);
+    node->self_check = self_check_new(node, buffer_view(&stage->users));
     loops[0].acceptor = acceptor_new(&loops[0], &stage->listening, &stage->early);
     for (uint32_t index = 0; index < node->shard_count; index++) {
         if (!loop_start(&loops[index])) {
@@ -683,6 +686,7 @@ int server_run(struct config *config) {
     int code = run_listening(&stage);
     monitor_end(stage.monitor);
     watch_free(node->watch);
+    self_check_free(node->self_check);
     password_thread_free(node->passwords);
     store_birth_release(&stage.birth);
     buffer_release(&stage.configured_addresses);

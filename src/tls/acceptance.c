@@ -7,6 +7,7 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
+#include <time.h>
 
 static X509 *certificate_of(const struct tls_credentials *credentials) {
     return SSL_CTX_get0_certificate(credentials->contexts[TLS_FOR_CLIENT]);
@@ -19,8 +20,8 @@ static bool refuse(char problem[TLS_PROBLEM_SIZE], const char *text) {
 
 /* ---- authorities ---- */
 
-/* Verifies the certificate and chain of `subject` as a handshake with `verifier` would. Returns an X509_V_ code. */
-static int verify(const struct tls_credentials *subject, const struct tls_credentials *verifier, int purpose) {
+static X509_STORE_CTX *new_check(const struct tls_credentials *subject, const struct tls_credentials *verifier,
+                                 int purpose) {
     STACK_OF(X509) *chain = NULL;
     X509_STORE *authorities = SSL_CTX_get_cert_store(verifier->contexts[TLS_FOR_PEER]);
     X509_STORE_CTX *check = X509_STORE_CTX_new();
@@ -30,6 +31,28 @@ static int verify(const struct tls_credentials *subject, const struct tls_creden
     ENSURE(is_ready);
     X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check),
                                      SSL_CTX_get_security_level(verifier->contexts[TLS_FOR_PEER]));
+    return check;
+}
+
+int64_t tls_authority_end(const struct tls_credentials *credentials) {
+    X509_STORE_CTX *check = new_check(credentials, credentials, X509_PURPOSE_SSL_SERVER);
+    (void)X509_verify_cert(check); /* builds the chain even if it fails */
+    const STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(check);
+    int64_t end = INT64_MAX;
+    for (int i = 1; i < sk_X509_num(chain); i++) {
+        struct tm civil;
+        if (ASN1_TIME_to_tm(X509_get0_notAfter(sk_X509_value(chain, i)), &civil) == 1 && timegm(&civil) < end) {
+            end = timegm(&civil);
+        }
+    }
+    X509_STORE_CTX_free(check);
+    ERR_clear_error();
+    return end;
+}
+
+/* Verifies the certificate and chain of `subject` as a handshake with `verifier` would. Returns an X509_V_ code. */
+static int verify(const struct tls_credentials *subject, const struct tls_credentials *verifier, int purpose) {
+    X509_STORE_CTX *check = new_check(subject, verifier, purpose);
     int result = X509_verify_cert(check) == 1 ? X509_V_OK : X509_STORE_CTX_get_error(check);
     X509_STORE_CTX_free(check);
     ERR_clear_error();

@@ -15,6 +15,9 @@ bool tls_check_successor(const struct tls_credentials *current, const struct tls
 
 /* The certificate leads to an authority in the node's own authority file. */
 bool tls_is_from_own_authority(const struct tls_credentials *credentials);
+/* When the first of the authorities above the certificate expires, in seconds since 1970; INT64_MAX if none is known.
+ */
+int64_t tls_authority_end(const struct tls_credentials *credentials);
 /* The certificate is valid for this host name or IP address. */
 bool tls_covers_host(const struct tls_credentials *credentials, const char *host);
 

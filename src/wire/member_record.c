@@ -52,13 +52,17 @@ void member_record_encode(struct buffer *buffer, const struct member_record *rec
     write_varint(buffer, record->condition.troubles);
     write_u64(buffer, record->condition.secret);
     write_u64(buffer, record->condition.secret_before);
-    if (record->condition.hints != 0 || record->condition.loss.found_ms != 0) {
+    bool has_health = !health_report_is_empty(&record->health);
+    if (has_health || record->condition.hints != 0 || record->condition.loss.found_ms != 0) {
         write_varint(buffer, record->condition.hints);
         loss_report_encode(buffer, record->condition.loss);
     }
+    if (has_health) {
+        health_report_encode(buffer, &record->health);
+    }
 }
 
-static void read_condition(struct reader *reader, struct member_condition *condition) {
+static void read_condition(struct reader *reader, struct member_condition *condition, struct health_report *health) {
     if (reader_left(reader) > 0) {
         condition->troubles = read_varint(reader);
         condition->secret = read_u64(reader);
@@ -69,6 +73,7 @@ static void read_condition(struct reader *reader, struct member_condition *condi
     uint64_t hints = read_varint(&tail);
     if (hints <= UINT32_MAX && loss_report_decode(&tail, &condition->loss)) {
         condition->hints = hints;
+        (void)health_report_decode(&tail, health);
     }
 }
 
@@ -87,7 +92,7 @@ bool member_record_decode(struct view payload, struct member_record *ret_record)
     if (!read_addresses(&reader, &record.addresses) || reader.failed || !is_sane) {
         return false;
     }
-    read_condition(&reader, &record.condition);
+    read_condition(&reader, &record.condition, &record.health);
     if (reader.failed) {
         return false;
     }

@@ -6,6 +6,7 @@
 
 #include "ring/membership.h"
 #include "wire/gossip_message.h"
+#include "wire/health_report.h"
 #include "wire/membership_message.h"
 
 enum addresses_message_kind {
@@ -44,6 +45,7 @@ struct member_record {
     struct message_report report; /* but for what is told within a node only */
     struct member_addresses addresses;
     struct member_condition condition;
+    struct health_report health;
 };
 
 /* Appends it: at most GOSSIP_PAYLOAD_BYTES_MOST. */

@@ -1,32 +1,24 @@
-/* What troubles a member: a bit each, as it tells all others in its record (wire/member_record.h), and the names that
- * people and programs see. Bits are never used again; one that is not known here is passed on, and has no name. */
+/* The findings (wire/finding.h) that a member gossips as single bits, which releases before 0.3.0 can read too. Apart
+ * from notes and lost data, they make it unsafe to stop another node, so `wait-healthy` waits for them to clear. */
 #ifndef GRAMME_WIRE_TROUBLES_H
 #define GRAMME_WIRE_TROUBLES_H
 
-#include <stdint.h>
+#include "wire/finding.h"
 
 enum {
-    TROUBLE_STORAGE_FAILED = 1 << 0,
-    TROUBLE_STORAGE_FULL = 1 << 1,
-    TROUBLE_MEMORY_SHORT = 1 << 2,
-    TROUBLE_DISK_SLOW = 1 << 3,
-    TROUBLE_CLOCK_OFF = 1 << 4,
-    TROUBLE_CLIENTS_FULL = 1 << 5,
-    TROUBLE_BEGAN_EMPTY = 1 << 6, /* its folder was empty, and the others remember one with data */
+    TROUBLE_STORAGE_FAILED = 1 << FINDING_STORAGE_FAILED,
+    TROUBLE_STORAGE_FULL = 1 << FINDING_STORAGE_FULL,
+    TROUBLE_MEMORY_SHORT = 1 << FINDING_MEMORY_SHORT,
+    TROUBLE_DISK_SLOW = 1 << FINDING_DISK_SLOW,
+    TROUBLE_CLOCK_OFF = 1 << FINDING_CLOCK_OFF,
+    TROUBLE_CLIENTS_FULL = 1 << FINDING_CLIENTS_FULL,
+    TROUBLE_BEGAN_EMPTY = 1 << FINDING_BEGAN_EMPTY, /* its folder was empty, and the others remember one with data */
     /* Never told, but found by comparing what members tell. */
-    TROUBLE_OTHER_SECRET = 1 << 7,
+    TROUBLE_OTHER_SECRET = 1 << FINDING_OTHER_SECRET,
     /* About the cluster, so a node shows it only for itself: members/data_loss.h. */
-    TROUBLE_DATA_LOST = 1 << 8,
+    TROUBLE_DATA_LOST = 1 << FINDING_DATA_LOST,
 };
 
-enum { TROUBLE_COUNT = 9 };
-
-/* Those that may be as they should. */
-enum { TROUBLE_NOTES = TROUBLE_BEGAN_EMPTY };
-
-/* Of the n-th bit: "storage-failed"; as short as `clock-off`. */
-const char *trouble_name(uint32_t nth);
-/* What it means, and what to do: a sentence that begins behind the member's address. */
-const char *trouble_meaning(uint32_t nth);
+enum { TROUBLE_COUNT = FINDING_DATA_LOST + 1 };
 
 #endif

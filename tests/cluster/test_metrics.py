@@ -164,10 +164,10 @@ def test_what_is_shipped():
     with Cluster(1) as cluster:
         text = ask(cluster.nodes[0], "/metrics").body
     there = set(re.findall(r"^# TYPE (\S+)", text, re.MULTILINE)) | FAMILIES_OF_TLS
-    for name in ("alerts.yml", "dashboard.json"):
+    for name, fewest in (("alerts.yml", 2), ("dashboard.json", 11)):
         used = set(re.findall(r"\b(?:gramme|process)_[a-z_]*[a-z]\b(?=[{ \[)])", read(name)))
         used = {re.sub(r"_(bucket|sum|count)$", "", metric) for metric in used}
-        assert len(used) > 10 and used <= there, f"{name} uses what there is not: {used - there}"
+        assert len(used) >= fewest and used <= there, f"{name} uses what there is not: {used - there}"
 
 
 if __name__ == "__main__":

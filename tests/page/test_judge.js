@@ -6,6 +6,14 @@ import {History, percentile} from '../../src/server/monitor/page/history.js';
 import {copiesOf, marksOf} from '../../src/server/monitor/page/ring.js';
 
 /**
+ * @param {string} name
+ * @param {string} severity
+ */
+function finding(name, severity, text = name) {
+    return {name, severity, member: '', peer: '', text};
+}
+
+/**
  * A cluster of so many members with N=3 and R=W=2, as the first of them sees it.
  * @param {number} count
  * @param {number[]} missing
@@ -17,45 +25,42 @@ function clusterOf(count, missing = []) {
     return {
         node: {id: 'm0', address: members[0].client, version: '1', uptime_ms: 1, phase: 'running', silent_shards: 0},
         ring: 1,
-        figures: {gramme_members_reachable: count - missing.length, gramme_read_quorum: 2, gramme_write_quorum: 2,
-            gramme_replicas_effective: Math.min(3, count)},
-        cluster: {phase: 'rest', settled: true, partitions: 16, replicas: 3, self: 'm0', members},
+        figures: {},
+        cluster: {phase: 'rest', settled: true, partitions: 16, replicas: 3, self: 'm0', members,
+            findings: missing.map((index) => finding('unreachable', 'warning', `${members[index].client} is unreachable`))},
         verdicts: members.map(({id}, index) => ({id, verdict: missing.includes(index) ? 'dead' : 'alive', since_ms: 9000,
             heard_ms: missing.includes(index) ? 9000 : 10, protocol: 1})),
         hints: /** @type {{for: string, count: number}[]} */ ([]), uninformed: [], commands: [], errors: {}, keyspaces: [],
-        databases: [], troubles: {'disk-slow': {meaning: 'has a slow disk', is_note: false}},
+        databases: [],
     };
 }
 
 const tests = {
     'all is well'() {
         assert.deepEqual(judge(clusterOf(3), 0), {tone: 'well', sentence: 'Clients are served.', advice: []});
-        assert.equal(judge(clusterOf(1), 0).sentence, 'Clients are served.'); // one member can't ask for two
     },
     'degraded is not down'() {
         const state = clusterOf(3, [2]);
-        state.hints = [{for: 'm2', count: 1}, {for: 'm2', count: 2}];
         const {tone, sentence, advice} = judge(state, 0);
         assert.equal(tone, 'degraded');
         assert.equal(sentence, 'Clients are served; one of 3 members is unreachable.');
-        assert.match(advice[0], /^Start 10\.0\.0\.3:7001, or repair the network to it; .*This node holds 3 writes for it/);
+        assert.deepEqual(advice, ['10.0.0.3:7001 is unreachable.']);
         assert.equal(memberState(state, state.cluster.members[2]).word, 'unreachable');
     },
     'too few are left'() {
-        const {tone, sentence, advice} = judge(clusterOf(3, [1, 2]), 0);
-        assert.deepEqual([tone, sentence], ['down', 'Clients are not served.']);
-        assert.match(advice.join(' '), /can reach 1 of 3 members, including itself, but a write needs 2.*10\.0\.0\.2:7001 and/);
         const state = clusterOf(3, [1, 2]);
-        state.figures.gramme_read_quorum = 1;
+        state.cluster.findings.push(finding('no-write-quorum', 'critical'));
         assert.equal(judge(state, 0).sentence, 'Clients can read, but not write.');
+        state.cluster.findings.push(finding('no-read-quorum', 'critical'));
+        assert.deepEqual([judge(state, 0).tone, judge(state, 0).sentence], ['down', 'Clients are not served.']);
     },
-    'a trouble says what to do'() {
+    'the worst finding sets the tone and comes first'() {
         const state = clusterOf(3);
-        state.cluster.members[1].troubles = ['disk-slow', 'of-tomorrow'];
-        const {tone, advice} = judge(state, 0);
-        assert.equal(tone, 'degraded');
-        assert.deepEqual(advice, ['10.0.0.2:7001 has a slow disk.',
-            '10.0.0.2:7001 reports a problem that this version does not know: of-tomorrow.']);
+        for (const [severity, tone] of [['note', 'well'], ['warning', 'degraded'], ['critical', 'down']]) {
+            state.cluster.findings.push(finding('any', severity, `a ${severity}`));
+            assert.equal(judge(state, 0).tone, tone);
+        }
+        assert.deepEqual(judge(state, 0).advice, ['a critical.', 'a warning.', 'Note: a note.']);
     },
     'who does not answer is not said to be down'() {
         const {tone, sentence, advice} = judge(clusterOf(3), 5000);
@@ -78,16 +83,28 @@ const tests = {
         const state = clusterOf(1);
         for (let second = 0; second <= 1200; second += 2) {
             state.commands = /** @type {any} */ ([{name: 'get', calls: second * 10, failed: second, buckets: [0, second * 10]}]);
-            history.add(state, second * 1000);
+            history.add({...state}, second * 1000);
         }
         assert.equal(history.length(), 600000);
         const span = history.span('get', 60000);
         assert.deepEqual([span.calls, span.failed, span.seconds], [600, 60, 60]);
         assert.ok(history.pieces(60).length <= 60);
         assert.ok(history.pieces(60).every(({calls, seconds}) => calls === 10 * seconds));
-        state.commands = [];
-        history.add(state, 1202000);
-        assert.equal(history.length(), 0, 'a node that began anew has no past');
+    },
+    'an outage keeps its place and its length'() {
+        const history = new History();
+        const stateAt = (/** @type {number} */ uptime) => ({...clusterOf(1), node: {...clusterOf(1).node, uptime_ms: uptime * 1000},
+            commands: [{name: 'get', calls: uptime * 10, failed: 0, buckets: [uptime * 10]}]});
+        history.add(stateAt(100), 0);
+        history.add(stateAt(102), 2000);
+        history.add(null, 10000); // no answer
+        history.add(stateAt(112), 12000);
+        history.add(stateAt(114), 14000);
+        history.add(stateAt(1), 16000); // restarted between two polls
+        history.add(stateAt(3), 18000);
+        history.add(stateAt(5), 20000, false); // no quorum
+        assert.deepEqual(history.pieces(1).map(({isOutage, calls, seconds}) => [isOutage ? 'outage' : calls, seconds]),
+            [[20, 2], ['outage', 10], [20, 2], ['outage', 2], [20, 2], ['outage', 2]]);
     },
     'the ring'() {
         const ring = {ring: 1, members: ['a', 'b', 'c'], owners: Array.from({length: 1024}, (_, index) => index < 512 ? [0, 1] : [1, 2])};

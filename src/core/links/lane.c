@@ -495,6 +495,10 @@ bool link_take_ping(struct shard *shard, struct link *link, const struct frame *
             peer_bound_time(shard, link->lane->peer, ping.now, link->probed);
         }
         link->probed = (struct instant){0};
+        if (link->timed_pongs > 0 && --link->timed_pongs == 0) {
+            link->lane->peer->health.round_trips_ns += shard_now(shard).ns - link->timed_at.ns;
+            link->lane->peer->health.round_trips++;
+        }
         link->pings_open -= link->pings_open > 0 ? 1 : 0;
         link->pongs_awaited -= link->pongs_awaited > 0 ? 1 : 0;
     } else if (buffer_size(&link->output) < LINK_OUTPUT_MOST) {
@@ -618,6 +622,10 @@ void link_ping(struct shard *shard, struct link *link) {
     }
     link_say_ping(shard, link, MESSAGE_PING);
     link->pings_open++;
+    if (link->timed_pongs == 0 && !link->lane->is_bulk) { /* on a bulk link, a ping may wait behind megabytes */
+        link->timed_pongs = link->pings_open;
+        link->timed_at = shard_now(shard);
+    }
 }
 
 /* Bytes that wait here have gone to the other end since the last heartbeat. */

@@ -27,6 +27,7 @@
 
 #include "base/figure.h"
 #include "base/list.h"
+#include "links/symptom.h"
 #include "shared/alarm.h"
 #include "shared/driver.h"
 #include "shared/origin.h"
@@ -53,6 +54,14 @@ enum {
 
 struct lane;
 
+/* Measurements for links/link_health.h. */
+struct peer_health {
+    uint64_t round_trips_ns; /* the total time of the pings that were timed since the last check */
+    uint32_t round_trips;
+    uint32_t down_checks; /* consecutive checks that found the peer unreachable */
+    struct symptom slow;
+};
+
 struct peer {
     struct member_index member;
     struct node_id id;
@@ -62,6 +71,7 @@ struct peer {
     uint64_t run;           /* of the peer's process, from its last HELLO */
     uint64_t leaving_run;   /* of the process that said it leaves (links/leaving.h); 0: none did */
     struct release release; /* from its last HELLO */
+    struct peer_health health;
     bool has_wall_offset;
     int64_t wall_offset_ms; /* its civil clock minus ours, transit not taken off */
     bool has_time_offset;
@@ -117,7 +127,9 @@ struct link {
     uint32_t pings_open;   /* sent, and not answered by a pong */
     struct instant probed; /* when the ping was sent that the next pong answers; 0: that is not known */
     struct instant probe_at;
-    uint32_t pongs_awaited; /* since this node said that it leaves */
+    uint32_t pongs_awaited;  /* since this node said that it leaves */
+    struct instant timed_at; /* when the ping that is being timed was sent */
+    uint32_t timed_pongs;    /* pongs until that ping is answered; 0: none is being timed */
     struct instant since;
     struct instant last_heard;
     struct instant last_sent;

@@ -17,6 +17,7 @@ void records_report(struct shard *shard, const struct message_report *report) {
         .report = *report,
         .addresses = addresses_of(shard, shard->self),
         .condition = shard->records->of[shard->self.value].condition,
+        .health = shard->records->health,
     };
     if (!ring_is_awaited(shard->ring, shard->self)) {
         return; /* nobody listens to this one any more */
@@ -91,6 +92,21 @@ struct message_report records_report_of(const struct shard *shard, struct member
         report.filled = 0;
     }
     return report;
+}
+
+void records_set_health(struct shard *shard, const struct health_report *report) {
+    shard->records->health = *report;
+}
+
+struct health_report records_health_of(const struct shard *shard, struct member_index member) {
+    if (member_index_equal(member, shard->self)) {
+        return shard->records->health;
+    }
+    struct gossip_record gossiped;
+    struct member_record record;
+    bool is_known =
+        gossip_record(&shard->records->gossip, member, &gossiped) && member_record_decode(gossiped.payload, &record);
+    return is_known && !is_of_ended_run(shard, member) ? record.health : (struct health_report){0};
 }
 
 void records_greeted(struct shard *shard, struct member_index member, const struct message_hello *hello) {

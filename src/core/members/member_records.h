@@ -41,7 +41,8 @@ struct member_facts {
 struct records {
     struct gossip gossip;
     struct gossip_seat *seats;
-    struct member_facts *of; /* by member */
+    struct member_facts *of;     /* by member */
+    struct health_report health; /* of this node */
     uint64_t rounds;
     uint64_t sent_bytes;
 };
@@ -57,6 +58,10 @@ void records_receive(struct shard *shard, const struct source *source, uint8_t k
 void records_report(struct shard *shard, const struct message_report *report);
 /* First shard: what is known of another, as far as it counts; zeros when nothing is. */
 struct message_report records_report_of(const struct shard *shard, struct member_index member);
+/* First shard: this node's health report, which is gossiped with its next record. */
+void records_set_health(struct shard *shard, const struct health_report *report);
+/* First shard: the latest health report of any member; empty if it has sent none. */
+struct health_report records_health_of(const struct shard *shard, struct member_index member);
 /* The member's shard greeted. */
 void records_greeted(struct shard *shard, struct member_index member, const struct message_hello *hello);
 

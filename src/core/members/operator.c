@@ -7,6 +7,8 @@
 #include "members/council.h"
 #include "members/data_loss.h"
 #include "members/forced_removal.h"
+#include "members/findings.h"
+#include "members/member_records.h"
 #include "members/roster.h"
 #include "members/stage.h"
 #include "members/troubles.h"
@@ -31,17 +33,21 @@ static void add_number(struct buffer *text, const char *name, uint64_t number) {
     buffer_append(text, digits + at, sizeof(digits) - at);
 }
 
-static void add_string(struct buffer *text, const char *name, const char *value) {
+static void add_view(struct buffer *text, const char *name, struct view value) {
     add_text(text, "\"");
     add_text(text, name);
     add_text(text, "\":\"");
-    for (const char *at = value; *at != '\0'; at++) {
-        if (*at == '"' || *at == '\\') {
+    for (size_t i = 0; i < value.size; i++) {
+        if (value.data[i] == '"' || value.data[i] == '\\') {
             buffer_append_byte(text, '\\');
         }
-        buffer_append_byte(text, (uint8_t)*at);
+        buffer_append_byte(text, value.data[i]);
     }
     add_text(text, "\"");
+}
+
+static void add_string(struct buffer *text, const char *name, const char *value) {
+    add_view(text, name, view_of_string(value));
 }
 
 static void add_bool(struct buffer *text, const char *name, bool value) {
@@ -93,12 +99,31 @@ static void add_troubles(struct buffer *text, uint64_t troubles) {
     for (uint32_t nth = 0; nth < TROUBLE_COUNT; nth++) {
         if ((troubles >> nth & 1) != 0) {
             add_text(text, separator);
-            add_text(text, trouble_name(nth));
+            add_text(text, finding_name(nth));
             add_text(text, "\"");
             separator = ",\"";
         }
     }
     add_text(text, "]");
+}
+
+static void add_finding(void *text, const struct finding *finding) {
+    struct view written = buffer_view(text);
+    struct buffer sentence;
+    buffer_init(&sentence);
+    finding_explain(finding, &sentence);
+    add_text(text, written.data[written.size - 1] == '[' ? "{" : ",{");
+    add_string(text, "name", finding_name(finding->kind));
+    add_text(text, ",");
+    add_string(text, "severity", severity_name(finding_severity(finding->kind)));
+    add_text(text, ",");
+    add_view(text, "member", finding->member);
+    add_text(text, ",");
+    add_view(text, "peer", finding->peer);
+    add_text(text, ",");
+    add_view(text, "text", buffer_view(&sentence));
+    add_text(text, "}");
+    buffer_release(&sentence);
 }
 
 static void add_member(const struct shard *shard, struct buffer *text, struct member_index index) {
@@ -137,6 +162,8 @@ static void add_member(const struct shard *shard, struct buffer *text, struct me
     add_number(text, "to-fill", report->to_fill);
     add_text(text, ",");
     add_number(text, "former", report->former);
+    add_text(text, ",");
+    add_number(text, "disk-percent", records_health_of(shard, index).disk_percent);
     add_troubles(text, troubles_of(shard, index));
     add_text(text, "}");
 }
@@ -253,6 +280,8 @@ void members_describe(const struct shard *shard, struct buffer *text) {
         add_text(text, nth == 0 ? "" : ",");
         add_member(shard, text, ring_nth_by_id(shard->ring, nth));
     }
+    add_text(text, "],\"findings\":[");
+    findings_each(shard, add_finding, text);
     add_text(text, "]}");
 }
 
@@ -292,7 +321,9 @@ static void seek(struct shard *shard, struct reader *reader, const struct origin
     }
     buffer_init(&events);
     buffer_init(&text);
-    stage_heard(shard, &seeker.member);
+    if (!node_id_equal(seeker.member.id, MEMBERS_INQUIRY_ID)) {
+        stage_heard(shard, &seeker.member);
+    }
     membership_encode(&events, &shard->roster->log, 0);
     struct members_found found = {
         .shape = ring_options_at_birth(shard->ring),

@@ -20,6 +20,9 @@
 
 struct shard;
 
+/* A SEEK with this id only checks its cluster id and secret, and is not listed as a node that waits to join. */
+#define MEMBERS_INQUIRY_ID ((struct node_id){"only an inquiry"})
+
 /* Appends what STATUS answers. First shard. */
 void members_describe(const struct shard *shard, struct buffer *text);
 

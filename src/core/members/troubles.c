@@ -73,6 +73,10 @@ uint64_t troubles_of(const struct shard *shard, struct member_index member) {
     if (!member_index_equal(member, shard->self) && !peer_is_alive(shard, member)) {
         return 0; /* what it told last may be long over */
     }
+    return troubles_reported(shard, member);
+}
+
+uint64_t troubles_reported(const struct shard *shard, struct member_index member) {
     const struct member_condition *condition = &shard->records->of[member.value].condition;
     bool reports_loss = member_index_equal(member, shard->self) && loss_report_is_open(condition->loss);
     return condition->troubles | (reports_loss ? TROUBLE_DATA_LOST : 0) |

@@ -20,6 +20,8 @@ void troubles_tell(struct shard *shard, uint64_t found);
 void troubles_tell_hints(struct shard *shard, uint64_t hints);
 /* First shard: all of a member, this one included; 0 of one that does not tell. */
 uint64_t troubles_of(const struct shard *shard, struct member_index member);
+/* First shard: the troubles in the member's latest record, even if this node cannot reach the member. */
+uint64_t troubles_reported(const struct shard *shard, struct member_index member);
 /* First shard: of this node. */
 uint64_t troubles_own(const struct shard *shard);
 /* First shard: some other member with TROUBLE_OTHER_SECRET. */

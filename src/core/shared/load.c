@@ -106,6 +106,8 @@ static uint64_t slow_ns(const struct shard *shard) {
 
 void load_measured(struct shard *shard, uint64_t ns) {
     struct load *load = &shard->load;
+    load->timed++;
+    load->very_slow += ns > LOAD_VERY_SLOW_MS * NS_PER_MS ? 1 : 0;
     load->ended++;
     load->asked++;
     load->slow += ns > slow_ns(shard) ? 1 : 0;
@@ -163,6 +165,8 @@ void load_figures(const struct shard *shard, const struct figure_list *list) {
     const struct load *load = &shard->load;
     figure_level(list, VIEW("gramme_requests_now"), load->requests);
     figure_level(list, VIEW("gramme_request_bytes_now"), load->bytes);
+    figure_count(list, VIEW("gramme_requests_timed"), load->timed);
+    figure_count(list, VIEW("gramme_requests_slow"), load->very_slow);
     figure_count(list, VIEW("gramme_requests_turned_away"), load->turned_away);
     figure_count(list, VIEW("gramme_puts_refused_for_memory"), load->refused);
     figure_most(list, VIEW("gramme_background_share"), load->share);

@@ -37,6 +37,7 @@ enum {
     LOAD_BYTES_MOST = 128 * 1024 * 1024, /* of operations under way; one alone may have more */
     LOAD_SHARE_WHOLE = 16,
     LOAD_REST_MOST_MS = 500, /* a step that took very long waited for a disk or a peer */
+    LOAD_VERY_SLOW_MS = 250,
     LOAD_WINDOW_MS = 1000,
     LOAD_USUAL_MS = 10, /* taken for what one in a hundred takes, until it was seen */
 };
@@ -58,6 +59,8 @@ struct load {
     bool disk_is_full;     /* likewise */
     uint64_t turned_away;  /* operations */
     uint64_t refused;      /* other nodes' puts */
+    uint64_t timed;        /* operations whose latency was measured */
+    uint64_t very_slow;    /* timed operations that took over LOAD_VERY_SLOW_MS */
     uint32_t share;        /* of background work, in sixteenths */
     uint32_t ended;        /* operations, in this window */
     uint32_t slow;         /* of these */

@@ -167,7 +167,27 @@ static void write_troubles(const struct node *node, struct buffer *text) {
     family(text, "gramme_trouble", EXPOSITION_GAUGE,
            "1 if the node has this problem; 'gramme cluster check' explains it");
     for (uint32_t nth = 0; nth < TROUBLE_COUNT; nth++) {
-        sample(text, "gramme_trouble", "trouble", view_of_string(trouble_name(nth)), troubles >> nth & 1);
+        sample(text, "gramme_trouble", "trouble", view_of_string(finding_name(nth)), troubles >> nth & 1);
+    }
+}
+
+static void write_findings(struct buffer *text, const struct overview *overview) {
+    struct reader findings = reader_of(overview->of[0].findings);
+    family(text, "gramme_finding", EXPOSITION_GAUGE,
+           "1 for each finding that 'gramme cluster status' shows at this node");
+    while (reader_left(&findings) > 0) {
+        enum finding_kind kind = read_u8(&findings);
+        struct view member = read_sized(&findings);
+        struct view peer = read_sized(&findings);
+        struct exposition_sample finding = {
+            .name = VIEW("gramme_finding"),
+            .labels = {{VIEW("name"), view_of_string(finding_name(kind))},
+                       {VIEW("severity"), view_of_string(severity_name(finding_severity(kind)))},
+                       {VIEW("member"), member},
+                       {VIEW("peer"), peer}},
+            .value = 1,
+        };
+        exposition_sample(text, &finding);
     }
 }
 
@@ -189,4 +209,5 @@ void metrics_write(const struct node *node, const struct overview *overview, str
     write_keys(text, &overview->figures);
     write_members(text, overview);
     write_troubles(node, text);
+    write_findings(text, overview);
 }

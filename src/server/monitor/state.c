@@ -137,9 +137,9 @@ static void write_keyspaces(struct json *json, const struct overview *overview) 
 static void write_troubles(struct json *json) {
     json_begin(json, VIEW("troubles"), '{');
     for (uint32_t nth = 0; nth < TROUBLE_COUNT; nth++) {
-        json_begin(json, view_of_string(trouble_name(nth)), '{');
-        json_text(json, VIEW("meaning"), view_of_string(trouble_meaning(nth)));
-        json_bool(json, VIEW("is_note"), (TROUBLE_NOTES >> nth & 1) != 0);
+        json_begin(json, view_of_string(finding_name(nth)), '{');
+        json_text(json, VIEW("meaning"), view_of_string(finding_template(nth)));
+        json_bool(json, VIEW("is_note"), finding_severity(nth) == SEVERITY_NOTE);
         json_end(json, '}');
     }
     json_end(json, '}');

@@ -1,11 +1,13 @@
-// The last ten minutes, kept here and nowhere else: what a node counts only grows, so what happened in a span of time is
-// the difference of its ends.
+// The last ten minutes, which only the browser keeps. A node reports running totals, so each interval between two polls
+// stores their difference. An interval is an outage if the node did not answer, restarted or had no quorum.
 
 /**
  * @typedef {import('./judge.js').State} State
  * @typedef {{calls: number, failed: number, buckets: number[]}} Count
- * @typedef {{at: number, commands: Map<string, Count>, all: Count}} Sample
- * @typedef {{calls: number, failed: number, seconds: number, percentile: (part: number) => number | null}} Span
+ * @typedef {{at: number, state: State | null, isServing: boolean}} Poll
+ * @typedef {{from: number, to: number, isOutage: boolean, commands: Map<string, Count>}} Interval
+ * @typedef {{calls: number, failed: number, seconds: number, isOutage: boolean,
+ *            percentile: (part: number) => number | null}} Span
  */
 
 export const HISTORY_MS = 10 * 60 * 1000;
@@ -42,80 +44,109 @@ export function percentile(buckets, part) {
 }
 
 /**
- * @param {Count | undefined} before
- * @param {Count | undefined} after
- * @param {number} ms
+ * @param {State} before
+ * @param {State} after
+ * @returns {Map<string, Count>}
+ */
+function commandsBetween(before, after) {
+    const totals = new Map(before.commands.map((command) => [command.name, command]));
+    return new Map(after.commands.map((command) => {
+        const total = totals.get(command.name);
+        const isNewOrReset = total === undefined || total.calls > command.calls;
+        return [command.name, isNewOrReset ? command : {
+            calls: command.calls - total.calls,
+            failed: Math.max(0, command.failed - total.failed),
+            buckets: command.buckets.map((calls, bucket) => Math.max(0, calls - total.buckets[bucket])),
+        }];
+    }));
+}
+
+/**
+ * @param {Interval[]} intervals
+ * @param {string | null} name one command, or null for all
  * @returns {Span}
  */
-function between(before, after, ms) {
-    const buckets = (after?.buckets ?? []).map((count, bucket) => Math.max(0, count - (before?.buckets[bucket] ?? 0)));
+function spanOf(intervals, name) {
+    /** @type {Count} */
+    const sum = {calls: 0, failed: 0, buckets: []};
+    for (const {commands} of intervals) {
+        for (const count of name === null ? commands.values() : [commands.get(name)]) {
+            if (count !== undefined) {
+                add(sum, count);
+            }
+        }
+    }
     return {
-        calls: Math.max(0, (after?.calls ?? 0) - (before?.calls ?? 0)),
-        failed: Math.max(0, (after?.failed ?? 0) - (before?.failed ?? 0)),
-        seconds: ms / 1000,
-        percentile: (part) => percentile(buckets, part),
+        calls: sum.calls,
+        failed: sum.failed,
+        seconds: intervals.reduce((ms, {from, to}) => ms + to - from, 0) / 1000,
+        isOutage: intervals.some(({isOutage}) => isOutage),
+        percentile: (part) => percentile(sum.buckets, part),
     };
 }
 
 export class History {
     constructor() {
-        /** @type {Sample[]} */
-        this.samples = [];
+        /** @type {Interval[]} */
+        this.intervals = [];
+        /** @type {Poll | null} */
+        this.last = null;
     }
 
     /**
-     * @param {State} state
+     * @param {State | null} state null if the node gave no metrics
      * @param {number} now
+     * @param {boolean} isServing
      */
-    add(state, now) {
-        /** @type {Sample} */
-        const sample = {at: now, commands: new Map(), all: {calls: 0, failed: 0, buckets: []}};
-        for (const command of state.commands) {
-            sample.commands.set(command.name, command);
-            add(sample.all, command);
+    add(state, now, isServing = true) {
+        const {last} = this;
+        this.last = {at: now, state, isServing};
+        if (last === null || now <= last.at) {
+            return;
         }
-        const last = this.samples[this.samples.length - 1];
-        if (last !== undefined && sample.all.calls < last.all.calls) {
-            this.samples = []; // the node began anew, or was told to forget
-        }
-        this.samples.push(sample);
-        while (this.samples.length > 1 && this.samples[1].at <= now - HISTORY_MS) {
-            this.samples.shift();
-        }
+        const before = last.state;
+        const hasRunThrough = before !== null && state !== null && state.node.uptime_ms >= before.node.uptime_ms;
+        this.intervals.push({
+            from: Math.max(last.at, now - HISTORY_MS),
+            to: now,
+            isOutage: !(hasRunThrough && isServing && last.isServing),
+            commands: hasRunThrough && now - last.at <= HISTORY_MS ? commandsBetween(before, state) : new Map(),
+        });
+        this.intervals = this.intervals.filter(({to}) => to > now - HISTORY_MS);
     }
 
-    /** @returns {number} how long it reaches back, in ms */
+    /** @returns {number} how far it reaches back, in ms */
     length() {
-        return this.samples.length === 0 ? 0 : this.samples[this.samples.length - 1].at - this.samples[0].at;
+        return this.intervals.reduce((ms, {from, to}) => ms + to - from, 0);
     }
 
     /**
-     * Of one command, or of all together; the last `ms`, or as long as it reaches back.
-     * @param {string | null} name
-     * @param {number} ms
+     * @param {string | null} name one command, or null for all
+     * @param {number} ms how far to look back
      * @returns {Span}
      */
     span(name, ms) {
-        const last = this.samples[this.samples.length - 1];
-        const first = this.samples.find(({at}) => at >= last.at - ms) ?? last;
-        return name === null ? between(first.all, last.all, last.at - first.at)
-            : between(first.commands.get(name), last.commands.get(name), last.at - first.at);
+        const since = (this.last?.at ?? 0) - ms;
+        return spanOf(this.intervals.filter(({to}) => to > since), name);
     }
 
     /**
-     * All commands, in pieces of time, the oldest first. So a page that was opened a minute ago shows that minute.
-     * @param {number} most pieces
+     * Divides the history for a chart, oldest first. Each outage is a piece of its own, so no average hides it.
+     * @param {number} count the number of pieces to aim for
      * @returns {Span[]}
      */
-    pieces(most) {
-        const step = Math.max(2, Math.ceil(this.samples.length / most));
-        /** @type {Span[]} */
-        const pieces = [];
-        for (let end = this.samples.length - 1; end > 0; end -= step) {
-            const before = this.samples[Math.max(0, end - step)];
-            const after = this.samples[end];
-            pieces.unshift(between(before.all, after.all, after.at - before.at));
+    pieces(count) {
+        const pieceMs = this.length() / count;
+        /** @type {Interval[][]} */
+        const groups = [];
+        for (const interval of this.intervals) {
+            const group = groups[groups.length - 1];
+            if (group?.[0].isOutage === interval.isOutage && (interval.isOutage || interval.from - group[0].from < pieceMs)) {
+                group.push(interval);
+            } else {
+                groups.push([interval]);
+            }
         }
-        return pieces;
+        return groups.map((group) => spanOf(group, null));
     }
 }

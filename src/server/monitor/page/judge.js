@@ -1,23 +1,22 @@
-// What the page says first: whether clients are served, and what to do if not. It goes by what one node knows by itself,
-// and says "unknown" of the rest. Degraded is not down: in a store like this something is always missing, and nobody is
-// to be frightened while all is served.
+// Turns the node's findings into the page's headline. The node decides what is wrong (core/members/findings.h); this file
+// adds only what the node cannot report, namely that it does not answer.
 
 /**
  * What /state.json tells (server/monitor/state.h). While the node reads its data there is `node` alone.
  * @typedef {{id: string, address: string, version: string, uptime_ms: number, phase: string, silent_shards: number}} Node
  * @typedef {{id: string, client: string, zone: string, weight: number, state: string, reachable: boolean,
  *            replicas: number, former: number, troubles: string[], 'to-fill': number, 'first-owned': number,
- *            version: string}} Member
+ *            version: string, 'disk-percent': number}} Member
+ * @typedef {{name: string, severity: string, member: string, peer: string, text: string}} Finding
  * @typedef {{phase: string, settled: boolean, partitions: number, replicas: number, self: string, members: Member[],
- *            'waits-for'?: string}} Cluster
+ *            findings: Finding[], 'waits-for'?: string}} Cluster
  * @typedef {{id: string, verdict: string, since_ms: number, heard_ms?: number, protocol: number}} Verdict
  * @typedef {{name: string, calls: number, failed: number, buckets: number[]}} Command
  * @typedef {{prefix: string, read: number, write: number, conflict: string, durability: string}} Keyspace
  * @typedef {{at: number, us: number, client: string, words: string[], more: number}} Slow
  * @typedef {{node: Node, ring: number, figures: Record<string, number>, cluster: Cluster, verdicts: Verdict[],
  *            hints: {for: string, count: number}[], uninformed: number[], commands: Command[],
- *            errors: Record<string, number>, keyspaces: Keyspace[], databases: number[],
- *            troubles: Record<string, {meaning: string, is_note: boolean}>, slow?: Slow[]}} State
+ *            errors: Record<string, number>, keyspaces: Keyspace[], databases: number[], slow?: Slow[]}} State
  *
  * @typedef {'well' | 'degraded' | 'down' | 'unknown'} Tone
  * @typedef {{tone: Tone, sentence: string, advice: string[]}} Judgement
@@ -92,63 +91,34 @@ export function missingMembers(state) {
 }
 
 /**
- * @param {State} state
- * @param {Member[]} missing
- * @returns {string}
+ * @param {Cluster} cluster
+ * @returns {string | null} the headline, if this node lacks a quorum for reads or writes
  */
-function adviceOnMissing(state, missing) {
-    const names = list(missing.map(({client}) => client));
-    const kept = state.hints.filter((hint) => missing.some(({id}) => id === hint.for))
-        .reduce((sum, {count}) => sum + count, 0);
-    const it = missing.length === 1 ? 'it' : 'them';
-    const writes = kept > 0 ? ` This node holds ${counted(kept, 'write', 'writes')} for ${it}.` : '';
-    return `Start ${names}, or repair the network to ${it}; ${missing.length === 1 ? 'it' : 'they'} will catch up ` +
-        `automatically.${writes} If ${missing.length === 1 ? 'it' : 'one'} will never come back, ` +
-        'run “gramme cluster replace”.';
+export function outageOf(cluster) {
+    const [reads, writes] = ['no-read-quorum', 'no-write-quorum'].map((lack) => cluster.findings.every(({name}) => name !== lack));
+    if (reads) {
+        return writes ? null : 'Clients can read, but not write.';
+    }
+    return writes ? 'Clients can write, but not read.' : 'Clients are not served.';
 }
 
 /**
- * @param {State} state
- * @returns {Judgement | null} when too few nodes are in reach
+ * @param {Cluster} cluster
+ * @returns {{tone: Tone, sentence: string}}
  */
-function judgeQuorums(state) {
-    const reach = state.figures.gramme_members_reachable;
-    const copies = state.figures.gramme_replicas_effective; // where there are few members, no more can be asked for
-    const forWrite = Math.min(copies, state.figures.gramme_write_quorum);
-    const forRead = Math.min(copies, state.figures.gramme_read_quorum);
-    const writes = reach >= forWrite;
-    const reads = reach >= forRead;
-    if (writes && reads) {
-        return null;
+function headline(cluster) {
+    const problems = cluster.findings.filter(({severity}) => severity !== 'note');
+    if (problems.length === 0) {
+        return {tone: 'well', sentence: 'Clients are served.'};
     }
-    const sentence = writes ? 'Clients can write, but not read.'
-        : reads ? 'Clients can read, but not write.'
-            : 'Clients are not served.';
-    const needs = writes ? `a read needs ${forRead}` : `a write needs ${forWrite}`;
-    const missing = missingMembers(state);
-    return {
-        tone: 'down',
-        sentence,
-        advice: [`This node can reach ${reach} of ${state.cluster.members.length} members, including itself, but ${needs}.`,
-            ...missing.length > 0 ? [adviceOnMissing(state, missing)] : []],
-    };
-}
-
-/**
- * @param {State} state
- * @returns {{texts: string[], notes: string[]}}
- */
-function troublesOf(state) {
-    /** @type {{texts: string[], notes: string[]}} */
-    const found = {texts: [], notes: []};
-    for (const member of state.cluster.members) {
-        for (const name of member.state === 'dead' ? [] : member.troubles) {
-            const trouble = state.troubles[name];
-            const text = `${member.client} ${trouble?.meaning ?? `reports a problem that this version does not know: ${name}`}.`;
-            (trouble?.is_note ? found.notes : found.texts).push(text);
-        }
+    if (problems.some(({severity}) => severity === 'critical')) {
+        return {tone: 'down', sentence: outageOf(cluster) ?? 'Some clients are affected.'};
     }
-    return found;
+    const missing = problems.filter(({name}) => name === 'unreachable').length;
+    const what = missing === 1 ? `one of ${cluster.members.length} members is unreachable`
+        : missing > 1 ? `${missing} of ${cluster.members.length} members are unreachable`
+            : problems.length === 1 ? 'a problem needs attention' : `${problems.length} problems need attention`;
+    return {tone: 'degraded', sentence: `Clients are served; ${what}.`};
 }
 
 /**
@@ -183,18 +153,10 @@ export function judge(state, silent_ms) {
                 ...others.length > 0 ? [`The other members may still be serving clients: check ${list(others)}.`] : []],
         };
     }
-    const decided = judgePhase(state.node) ?? judgeQuorums(state);
-    if (decided !== null) {
-        return decided;
-    }
-    const missing = missingMembers(state);
-    const {texts, notes} = troublesOf(state);
-    const advice = [...missing.length > 0 ? [adviceOnMissing(state, missing)] : [], ...texts, ...notes];
-    if (missing.length + texts.length === 0) {
-        return {tone: 'well', sentence: 'Clients are served.', advice};
-    }
-    const what = missing.length === 0 ? 'a problem needs attention'
-        : missing.length === 1 ? `one of ${state.cluster.members.length} members is unreachable`
-            : `${missing.length} of ${state.cluster.members.length} members are unreachable`;
-    return {tone: 'degraded', sentence: `Clients are served; ${what}.`, advice};
+    return judgePhase(state.node) ?? {
+        ...headline(state.cluster),
+        advice: ['critical', 'warning', 'note']
+            .flatMap((level) => state.cluster.findings.filter(({severity}) => severity === level))
+            .map(({severity, text}) => severity === 'note' ? `Note: ${text}.` : `${text.replace(/^the /, 'The ')}.`),
+    };
 }

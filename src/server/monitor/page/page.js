@@ -2,18 +2,20 @@
 // names, addresses) becomes text by textContent alone.
 
 import {copiesOf, drawRing, marksOf} from './ring.js';
-import {counted, duration, judge, list, memberState, missingMembers} from './judge.js';
+import {counted, duration, judge, list, memberState, missingMembers, outageOf} from './judge.js';
 import {HISTORY_MS, History} from './history.js';
 
 /**
  * @typedef {import('./judge.js').State} State
  * @typedef {import('./judge.js').Member} Member
  * @typedef {import('./judge.js').Judgement} Judgement
+ * @typedef {import('./history.js').Span} Span
  * @typedef {import('./ring.js').Ring} Ring
  */
 
 const POLL_MS = 2000;
 const PATIENCE_MS = 8000; // a machine that is busy may need long, and is not dead
+const STALL_MS = 3000; // the charts show an answer that takes longer as an outage
 const PIECES = 60; // of the charts
 const COMMANDS_SHOWN = 12;
 const SLOW_SHOWN = 8;
@@ -75,7 +77,11 @@ function fillRows(id, rows) {
             row.append(...cells.map((_, index) => document.createElement(index === 0 ? 'th' : 'td')));
             row.firstElementChild?.setAttribute('scope', 'row');
         }
-        cells.forEach((text, index) => setText(row.children[index], text));
+        const headings = row.closest('table')?.querySelectorAll('thead th');
+        cells.forEach((text, index) => {
+            setText(row.children[index], text);
+            row.children[index].setAttribute('data-label', headings?.[index].textContent ?? ''); // shown on narrow screens
+        });
     });
 }
 
@@ -182,7 +188,8 @@ function memberNotes(state, member) {
             ? `last seen ${duration(verdict.heard_ms)} ago` : '',
         hints > 0 ? `this node holds ${counted(hints, 'write', 'writes')} for it` : '',
         isOtherVersion ? `uses protocol ${verdict.protocol}; this node uses ${own?.protocol ?? 'another'}` : '',
-        ...member.troubles.map((name) => name.replace('-', ' ')),
+        ...new Set(state.cluster.findings.filter((finding) => finding.member === member.client && finding.name !== 'unreachable')
+            .map(({name}) => name.replace(/-/g, ' '))),
     ].filter(Boolean);
 }
 
@@ -190,7 +197,7 @@ function memberNotes(state, member) {
 function makeMember(item) {
     const button = document.createElement('button');
     button.type = 'button';
-    button.append(...['state', 'name', 'place', 'version', 'notes'].map((name) => {
+    button.append(...['state', 'name', 'place', 'version', 'disk', 'notes'].map((name) => {
         const part = document.createElement('span');
         part.className = name;
         return part;
@@ -212,56 +219,73 @@ function showMembers(state) {
         }
         const button = /** @type {HTMLButtonElement} */ (item.firstElementChild);
         const {word, tone} = memberState(state, member);
-        const isTroubled = member.troubles.some((name) => !state.troubles[name]?.is_note);
+        const isTroubled = state.cluster.findings.some((finding) => finding.member === member.client && finding.severity !== 'note');
+        const disk = member.reachable ? member['disk-percent'] : 0;
+        button.style.setProperty('--disk', `${disk}%`);
         button.dataset.id = member.id;
         button.dataset.tone = tone === 'well' && isTroubled ? 'degraded' : tone;
         button.setAttribute('aria-pressed', String(known.chosen === member.id));
         const texts = [word, member.client, `zone ${member.zone} · ${number(member.replicas)} partitions`,
-            `version ${member.version}`, memberNotes(state, member).join(' · ')];
+            `version ${member.version}`, disk > 0 ? `disk ${disk} % full` : '', memberNotes(state, member).join(' · ')];
         texts.forEach((text, index) => setText(button.children[index], text));
     });
 }
 
 /**
  * @param {string} id
- * @param {(number | null)[]} values
+ * @param {Span[]} pieces
+ * @param {(piece: Span) => number | null} valueOf
  * @param {(value: number) => string} write
  * @param {string} what
  */
-function showChart(id, values, write, what) {
+function showChart(id, pieces, valueOf, write, what) {
+    const values = pieces.map((piece) => piece.isOutage ? null : valueOf(piece));
     const most = Math.max(0, ...values.map((value) => value ?? 0));
-    const y = (/** @type {number} */ value) => (19 - 18 * value / (most || 1)).toFixed(2);
-    let line = '';
-    let area = '';
-    values.forEach((value, index) => {
-        if (value !== null) {
-            const isFirst = index === 0 || values[index - 1] === null;
-            line += `${isFirst ? 'M' : 'L'}${index} ${y(value)}H${index + 1}`;
-            area += `M${index} 20V${y(value)}H${index + 1}V20Z`;
+    const paths = {line: '', area: '', outage: ''};
+    let seconds = 0;
+    pieces.forEach((piece, index) => {
+        const value = values[index];
+        const [left, right] = [seconds.toFixed(2), (seconds + piece.seconds).toFixed(2)];
+        seconds += piece.seconds;
+        if (piece.isOutage) {
+            paths.outage += `M${left} 20V0H${right}V20Z`;
+        } else if (value !== null) {
+            const y = (19 - 18 * value / (most || 1)).toFixed(2);
+            paths.line += `${index === 0 || values[index - 1] === null ? 'M' : 'L'}${left} ${y}H${right}`;
+            paths.area += `M${left} 20V${y}H${right}V20Z`;
         }
     });
     const chart = at(id);
-    chart.setAttribute('viewBox', `0 0 ${Math.max(1, values.length)} 20`);
-    chart.querySelector('.line')?.setAttribute('d', line);
-    chart.querySelector('.area')?.setAttribute('d', area);
-    chart.setAttribute('aria-label', `${what} in the last ${duration(history.length())}: at most ${write(most)}`);
-    setText(at(`${id.split('-')[0]}-most`), `${most > 0 ? `at most ${write(most)} ` : ''}in the last ${duration(history.length())}`);
+    chart.setAttribute('viewBox', `0 0 ${Math.max(1, seconds)} 20`);
+    for (const [name, path] of Object.entries(paths)) {
+        chart.querySelector(`.${name}`)?.setAttribute('d', path);
+    }
+    const outageMs = pieces.reduce((ms, piece) => ms + (piece.isOutage ? piece.seconds * 1000 : 0), 0);
+    const caption = `${most > 0 ? `at most ${write(most)} ` : ''}in the last ${duration(history.length())}`;
+    const outage = outageMs > 0 ? `not serving for ${duration(outageMs)}` : '';
+    chart.setAttribute('aria-label', [`${what}: ${caption}`, outage].filter(Boolean).join('; '));
+    setText(at(id.replace('chart', 'most')), caption);
+    setText(at(id.replace('chart', 'outage')), outage);
 }
 
 /** @param {State} state */
 function showFigures(state) {
     const now = history.span(null, 10000);
     const pieces = history.pieces(PIECES);
-    const perSecond = (/** @type {import('./history.js').Span} */ span) => span.seconds > 0 ? span.calls / span.seconds : 0;
-    setText(at('rate'), number(perSecond(now)));
-    setText(at('latency'), time(history.span(null, 60000).percentile(0.99)));
-    showChart('rate-chart', pieces.map(perSecond), number, 'Commands per second');
-    showChart('latency-chart', pieces.map((piece) => piece.percentile(0.99)), time, '99th percentile latency');
+    const perSecond = (/** @type {Span} */ span) => span.seconds > 0 ? span.calls / span.seconds : 0;
+    setText(at('rate'), known.answers ? number(perSecond(now)) : '–');
+    setText(at('latency'), time(known.answers ? history.span(null, 60000).percentile(0.99) : null));
+    showChart('rate-chart', pieces, perSecond, number, 'Commands per second');
+    showChart('latency-chart', pieces, (piece) => piece.percentile(0.99), time, '99th percentile latency');
     const {figures} = state;
     const facts = [
         ['Clients', number(figures.connected_clients)],
         ['Keys counted by this node', number(state.databases.reduce((sum, keys) => sum + keys, 0))],
         ['Memory', `${size(figures.used_memory_rss)} of ${size(figures.maxmemory)}`],
+        ...figures.gramme_disk_size_bytes === undefined ? [] : [
+            ['Data on disk', size(figures.gramme_disk_data_bytes)],
+            ['Free disk space', `${size(figures.gramme_disk_free_bytes)} of ${size(figures.gramme_disk_size_bytes)}`],
+        ],
         ['Uptime', duration(state.node.uptime_ms)],
     ];
     fill(at('facts'), 'div', facts, (row, [name, value]) => {
@@ -345,9 +369,13 @@ async function ask(path) {
 
 /** @returns {Promise<boolean>} false: to ask again is of no use */
 async function poll() {
+    const began = Date.now();
     try {
         const state = /** @type {State | null} */ (await ask('/state.json'));
         if (state === null) {
+            history.add(null, Date.now());
+            known.answers = false;
+            show();
             return true;
         }
         known.state = state;
@@ -355,8 +383,10 @@ async function poll() {
         known.answers = true;
         setText(at('place'), `${state.node.address} · ${state.node.version}`);
         setText(at('clock'), `as of ${new Date().toLocaleTimeString('en-GB')}`);
-        if (state.cluster !== undefined) {
-            history.add(state, Date.now());
+        if (state.cluster === undefined) {
+            history.add(null, Date.now());
+        } else {
+            history.add(state, Date.now(), outageOf(state.cluster) === null && Date.now() - began < STALL_MS);
             known.ring = known.ring?.ring === state.ring ? known.ring : await ask('/ring.json');
         }
     } catch (error) {
@@ -365,6 +395,7 @@ async function poll() {
                 'Reload the page to log in.']});
             return false;
         }
+        history.add(null, Date.now());
         known.answers = false;
     }
     show();

@@ -1,0 +1,45 @@
+#include "links/link_health.h"
+
+#include "front/text.h"
+#include "links/detection.h"
+#include "shared/shard_state.h"
+
+enum { DOWN_CHECKS_MIN = 2, SLOW_MS_MIN = 100, DEADLINE_DIVISOR = 10 };
+
+static void observe(const struct shard *shard, struct peer *peer, uint64_t slow_ms) {
+    struct peer_health *health = &peer->health;
+    if (!peer_first_is_up(shard, peer->member)) {
+        health->slow = (struct symptom){0};
+    } else if (health->round_trips > 0) {
+        (void)symptom_observe(&health->slow, SYMPTOM_SHORT,
+                              health->round_trips_ns / health->round_trips >= slow_ms * NS_PER_MS);
+    }
+    health->round_trips = 0;
+    health->round_trips_ns = 0;
+    health->down_checks = peer_is_alive(shard, peer->member) ? 0 : health->down_checks + 1;
+}
+
+void link_health_check(struct shard *shard, struct health_report *report) {
+    uint64_t slow_ms = shard->options.deadline_ms / DEADLINE_DIVISOR;
+    slow_ms = slow_ms < SLOW_MS_MIN ? SLOW_MS_MIN : slow_ms;
+    struct health_report dead = {0}; /* added last, so that stopped nodes cannot crowd out a broken link */
+    struct buffer limit;
+    buffer_init(&limit);
+    text_append_number(&limit, slow_ms);
+    for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
+        struct peer *peer = &shard->peers[index];
+        if (index == shard->self.value || !ring_is_awaited(shard->ring, peer->member)) {
+            continue;
+        }
+        observe(shard, peer, slow_ms);
+        if (peer->health.down_checks >= DOWN_CHECKS_MIN) {
+            bool is_dead = detection_verdict(shard, peer->member).verdict == VERDICT_DEAD;
+            health_report_add(is_dead ? &dead : report,
+                              (struct health_entry){.kind = FINDING_LINK_DOWN, .peer = peer->id});
+        } else if (peer->health.slow.is_raised) {
+            health_report_add(report, (struct health_entry){FINDING_LINK_SLOW, peer->id, buffer_view(&limit)});
+        }
+    }
+    health_report_add_all(report, &dead);
+    buffer_release(&limit);
+}

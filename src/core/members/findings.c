@@ -1,0 +1,248 @@
+#include "members/findings.h"
+
+#include "front/text.h"
+#include "links/addresses.h"
+#include "links/detection.h"
+#include "members/member_records.h"
+#include "members/rules.h"
+#include "members/troubles.h"
+#include "shared/shard_state.h"
+
+struct survey {
+    const struct shard *shard;
+    void (*visit)(void *context, const struct finding *finding);
+    void *context;
+    struct member_set reachable; /* by this node, which is included */
+    struct member_set running;   /* the reachable members, and those that only other members can reach */
+    struct member_set slow;
+    struct buffer detail; /* of the next finding */
+};
+
+static struct view address_of(const struct survey *survey, struct member_index member) {
+    return view_of_string(addresses_client(survey->shard, member));
+}
+
+static void emit(struct survey *survey, enum finding_kind kind, struct view member, struct view peer) {
+    survey->visit(survey->context, &(struct finding){kind, member, peer, buffer_view(&survey->detail)});
+    buffer_clear(&survey->detail);
+}
+
+static void append_fraction(struct buffer *text, uint64_t part, uint64_t whole) {
+    text_append_number(text, part);
+    buffer_append_view(text, VIEW(" of "));
+    text_append_number(text, whole);
+}
+
+static bool has_entry(const struct health_report *report, enum finding_kind kind, struct node_id peer) {
+    struct reader entries = health_report_entries(report);
+    struct health_entry entry;
+    while (health_report_next(&entries, &entry)) {
+        if (entry.kind == kind && node_id_equal(entry.peer, peer)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void classify(struct survey *survey, struct member_index member) {
+    const struct shard *shard = survey->shard;
+    struct health_report report = records_health_of(shard, member);
+    bool is_reachable = member_index_equal(member, shard->self) || peer_is_alive(shard, member);
+    /* The verdict alone is not enough, because it stays "alive" for a moment after a crash. */
+    bool is_cut_off = detection_verdict(shard, member).verdict == VERDICT_ALIVE &&
+                      has_entry(&report, FINDING_LINK_DOWN, ring_member(shard->ring, shard->self)->id);
+    if (is_reachable) {
+        member_set_add(&survey->reachable, member);
+    }
+    if (is_reachable || is_cut_off) {
+        member_set_add(&survey->running, member);
+    }
+    if (has_entry(&report, FINDING_NODE_SLOW, (struct node_id){{0}})) {
+        member_set_add(&survey->slow, member);
+    }
+}
+
+/* ---- quorums and placement ---- */
+
+static uint32_t effective(const struct survey *survey, uint32_t quorum) {
+    uint32_t replicas = ring_replica_count(survey->shard->ring);
+    return quorum < replicas ? quorum : replicas;
+}
+
+static bool check_quorum(struct survey *survey, enum finding_kind kind, uint32_t quorum) {
+    uint32_t reachable = member_set_count(&survey->reachable);
+    if (reachable >= effective(survey, quorum)) {
+        return true;
+    }
+    append_fraction(&survey->detail, reachable, ring_present_count(survey->shard->ring));
+    buffer_append_view(&survey->detail, VIEW(" members, including itself, but needs "));
+    text_append_number(&survey->detail, effective(survey, quorum));
+    emit(survey, kind, address_of(survey, survey->shard->self), VIEW(""));
+    return false;
+}
+
+/* The replicas that the most demanding keyspace needs. Fallback nodes can stand in for a write, but they have nothing
+ * to answer a read of an older key with. */
+static uint32_t replicas_needed(const struct survey *survey) {
+    const struct keyspace_table *table = survey->shard->options.keyspaces;
+    uint32_t needed = 0;
+    for (size_t i = 0; i < table->count; i++) {
+        const struct keyspace *keyspace = &table->keyspaces[i];
+        bool has_fallbacks = member_set_count(&survey->reachable) >= keyspace->write_quorum;
+        uint32_t for_writes = has_fallbacks ? keyspace->primary_write_quorum : keyspace->write_quorum;
+        needed = keyspace->read_quorum > needed ? keyspace->read_quorum : needed;
+        needed = for_writes > needed ? for_writes : needed;
+    }
+    return effective(survey, needed);
+}
+
+static void check_quorums(struct survey *survey) {
+    const struct ring *ring = survey->shard->ring;
+    const struct keyspace *standard = &survey->shard->options.keyspaces->keyspaces[0];
+    bool can_write = check_quorum(survey, FINDING_NO_WRITE_QUORUM, standard->write_quorum);
+    bool can_read = check_quorum(survey, FINDING_NO_READ_QUORUM, standard->read_quorum);
+    if (!can_write || !can_read || member_set_count(&survey->reachable) == ring_present_count(ring)) {
+        return;
+    }
+    uint32_t needed = replicas_needed(survey);
+    uint32_t unavailable = 0;
+    for (uint32_t index = 0; index < ring_partition_count(ring); index++) {
+        const struct member_index *replicas = ring_preference(ring, (struct partition){(uint16_t)index});
+        uint32_t reachable = 0;
+        for (uint32_t place = 0; place < ring_replica_count(ring); place++) {
+            reachable += member_set_has(&survey->reachable, replicas[place]) ? 1 : 0;
+        }
+        unavailable += reachable < needed ? 1 : 0;
+    }
+    if (unavailable > 0) {
+        append_fraction(&survey->detail, unavailable, ring_partition_count(ring));
+        emit(survey, FINDING_PARTITIONS_UNAVAILABLE, address_of(survey, survey->shard->self), VIEW(""));
+    }
+}
+
+static void check_placement(struct survey *survey) {
+    const struct ring *ring = survey->shard->ring;
+    if (ring_replica_count(ring) < ring_configured_replica_count(ring)) {
+        append_fraction(&survey->detail, ring_replica_count(ring), ring_configured_replica_count(ring));
+        emit(survey, FINDING_TOO_FEW_MEMBERS, VIEW(""), VIEW(""));
+    }
+    if (ring_zone_violation_count(ring) > 0) {
+        text_append_number(&survey->detail, ring_zone_violation_count(ring));
+        emit(survey, FINDING_ZONES_SHARED, VIEW(""), VIEW(""));
+    }
+}
+
+/* ---- members ---- */
+
+/* Whether the cluster would agree to declare the member dead, and could then finish a membership change. */
+static bool can_declare_dead(const struct survey *survey, struct member_index member) {
+    const struct shard *shard = survey->shard;
+    if (member_set_count(&survey->running) + 1 < lanes_awaited_members(shard)) {
+        return false;
+    }
+    uint32_t voters = 0;
+    for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
+        voters += ring_is_voter(shard->ring, (struct member_index){index}) ? 1 : 0;
+    }
+    bool has_majority = voters > 2 || !ring_is_voter(shard->ring, member);
+    struct membership_event event = {.kind = MEMBERSHIP_EXCUSE, .member = *ring_member(shard->ring, member)};
+    return has_majority && rules_problem(shard, &(struct membership){.events = &event, .count = 1}) == NULL;
+}
+
+static void report_unreachable(struct survey *survey, struct member_index member) {
+    if (can_declare_dead(survey, member)) {
+        bool is_changing = ring_phase(survey->shard->ring) != RING_REST;
+        buffer_append_view(&survey->detail, is_changing ? VIEW("mark-down ") : VIEW("remove "));
+        buffer_append_view(&survey->detail, address_of(survey, member));
+    } else {
+        buffer_append_view(&survey->detail, VIEW("remove-lost"));
+    }
+    emit(survey, FINDING_UNREACHABLE, address_of(survey, member), VIEW(""));
+}
+
+/* Every link of a stopped or slow node looks bad, and listing them would hide the cause. */
+static bool is_side_effect(const struct survey *survey, enum finding_kind kind, struct member_index member,
+                           struct member_index peer) {
+    bool has_slow_end = member_set_has(&survey->slow, member) || member_set_has(&survey->slow, peer);
+    return !member_set_has(&survey->running, peer) || (kind == FINDING_LINK_SLOW && has_slow_end);
+}
+
+static void report_running(struct survey *survey, struct member_index member) {
+    uint64_t troubles = troubles_reported(survey->shard, member);
+    for (uint32_t bit = 0; bit < TROUBLE_COUNT; bit++) {
+        if ((troubles >> bit & 1) != 0) {
+            emit(survey, bit, bit == FINDING_DATA_LOST ? VIEW("") : address_of(survey, member), VIEW(""));
+        }
+    }
+    struct health_report report = records_health_of(survey->shard, member);
+    struct reader entries = health_report_entries(&report);
+    struct health_entry entry;
+    while (health_report_next(&entries, &entry)) {
+        struct member_index peer;
+        bool has_peer = ring_find_member(survey->shard->ring, entry.peer, &peer);
+        bool is_link = entry.kind == FINDING_LINK_DOWN || entry.kind == FINDING_LINK_SLOW;
+        if (!is_link || (has_peer && !is_side_effect(survey, entry.kind, member, peer))) {
+            buffer_append_view(&survey->detail, entry.detail);
+            emit(survey, entry.kind, address_of(survey, member), has_peer ? address_of(survey, peer) : VIEW(""));
+        }
+    }
+}
+
+/* Members are compared with the one that has the lowest id, so that every node names the same pairs. */
+static void compare_settings(struct survey *survey, enum finding_kind kind) {
+    const struct ring *ring = survey->shard->ring;
+    struct member_index first = {0};
+    uint64_t first_hash = 0;
+    for (size_t nth = 0; nth < ring_present_count(ring); nth++) {
+        struct member_index member = ring_nth_by_id(ring, nth);
+        struct health_report report = records_health_of(survey->shard, member);
+        uint64_t hash = kind == FINDING_USERS_DIFFER ? report.users_hash : report.settings_hash;
+        if (hash == 0 || !member_set_has(&survey->running, member)) {
+            continue;
+        }
+        if (first_hash == 0) {
+            first = member;
+            first_hash = hash;
+        } else if (hash != first_hash) {
+            emit(survey, kind, address_of(survey, member), address_of(survey, first));
+        }
+    }
+}
+
+static void compare_releases(struct survey *survey) {
+    struct release own = release_of_this_build();
+    for (struct member_index member = {0}; member_set_next(&survey->reachable, &member); member.value++) {
+        struct release other = peer_release(survey->shard, member);
+        if (!view_equal(view_of_string(own.text), view_of_string(other.text))) {
+            emit(survey, FINDING_VERSIONS_DIFFER, VIEW(""), VIEW(""));
+            return;
+        }
+    }
+}
+
+void findings_each(const struct shard *shard, void (*visit)(void *context, const struct finding *finding),
+                   void *context) {
+    struct survey survey = {.shard = shard, .visit = visit, .context = context};
+    buffer_init(&survey.detail);
+    for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
+        if (ring_is_awaited(shard->ring, (struct member_index){index})) {
+            classify(&survey, (struct member_index){index});
+        }
+    }
+    check_quorums(&survey);
+    for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
+        struct member_index member = ring_nth_by_id(shard->ring, nth);
+        if (ring_is_excused(shard->ring, member)) {
+            emit(&survey, FINDING_DECLARED_DEAD, address_of(&survey, member), VIEW(""));
+        } else if (member_set_has(&survey.running, member)) {
+            report_running(&survey, member);
+        } else {
+            report_unreachable(&survey, member);
+        }
+    }
+    check_placement(&survey);
+    compare_settings(&survey, FINDING_SETTINGS_DIFFER);
+    compare_settings(&survey, FINDING_USERS_DIFFER);
+    compare_releases(&survey);
+    buffer_release(&survey.detail);
+}

@@ -1,0 +1,170 @@
+#include "server/health/config_watch.h"
+
+#include "base/ensure.h"
+#include "server/config_users.h"
+#include "server/health/file_stamp.h"
+#include "server/health/ignored_settings.h"
+#include "server/log.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+/* The file as it was read after a change. */
+struct edition {
+    bool is_valid;
+    struct config config;
+    struct buffer users;
+    struct health_report report; /* what is wrong regardless of the cluster's state */
+};
+
+struct config_watch {
+    const struct config *running;
+    struct view running_users;
+    bool has_file; /* a pipe cannot be read twice */
+    uint64_t stamp;
+
+    pthread_mutex_t mutex;    /* guards the fields below */
+    struct edition *edited;   /* NULL until the file changes */
+    uint64_t checked_version; /* of the cluster's settings when `report` was made; 0: it must be made again */
+    struct health_report report;
+};
+
+static void edition_free(struct edition *edition) {
+    if (edition != NULL) {
+        config_release(&edition->config);
+        buffer_release(&edition->users);
+        free(edition);
+    }
+}
+
+struct config_watch *config_watch_new(const struct config *running, struct view users) {
+    struct config_watch *watch = calloc(1, sizeof(*watch));
+    struct stat about;
+    ENSURE(watch != NULL);
+    watch->running = running;
+    watch->running_users = users;
+    watch->has_file = stat(running->path, &about) == 0 && S_ISREG(about.st_mode);
+    watch->stamp = file_stamp(running->path, 0);
+    pthread_mutex_init(&watch->mutex, NULL);
+    return watch;
+}
+
+void config_watch_free(struct config_watch *watch) {
+    edition_free(watch->edited);
+    pthread_mutex_destroy(&watch->mutex);
+    free(watch);
+}
+
+static void add_setting(void *list, struct view name, struct view value) {
+    /* The first two act only during a start. The others belong to the cluster, so a restart would not apply them. */
+    static const char *const skipped[] = {"empty-folder",        "accept-older-data",    "read-quorum", "write-quorum",
+                                          "primary-read-quorum", "primary-write-quorum", "conflict",    "durability"};
+    for (size_t i = 0; i < sizeof(skipped) / sizeof(skipped[0]); i++) {
+        if (view_equal(name, view_of_string(skipped[i]))) {
+            return;
+        }
+    }
+    write_sized(list, name);
+    write_sized(list, value);
+}
+
+static void list_restart_settings(const struct config *config, struct buffer *list) {
+    const struct member *self = &config->members[config->self];
+    const struct token_secrets *secrets = &config->secrets;
+    add_setting(list, VIEW("member"), view_of_string(self->client_address));
+    add_setting(list, VIEW("member"), view_of_string(self->peer_address));
+    add_setting(list, VIEW("cluster-secret"), view_of(&secrets->current, sizeof(secrets->current)));
+    add_setting(list, VIEW("previous-cluster-secret"), view_of(&secrets->previous, sizeof(secrets->previous)));
+    /* Other defaults derive from the memory limit, so it must be compared before them. */
+    add_setting(list, VIEW("memory-limit"), view_of(&config->memory_limit_bytes, sizeof(config->memory_limit_bytes)));
+    config_describe(config, false, add_setting, list);
+}
+
+static void check_restart_settings(const struct config *running, struct edition *edition) {
+    struct buffer before;
+    struct buffer after;
+    buffer_init(&before);
+    buffer_init(&after);
+    list_restart_settings(running, &before);
+    list_restart_settings(&edition->config, &after);
+    struct reader used = reader_of(buffer_view(&before));
+    struct reader edited = reader_of(buffer_view(&after));
+    while (reader_left(&used) > 0) {
+        struct view name = read_sized(&used);
+        (void)read_sized(&edited);
+        if (!view_equal(read_sized(&used), read_sized(&edited))) {
+            health_report_add(&edition->report, (struct health_entry){.kind = FINDING_RESTART_NEEDED, .detail = name});
+            break;
+        }
+    }
+    buffer_release(&before);
+    buffer_release(&after);
+}
+
+/* Fails where the node's next start would. */
+static bool load(const struct config *running, struct config *config, struct config_error *ret_error) {
+    if (!config_load(running->path, config, ret_error) ||
+        !config_take_shape(config, config_ring_options(running), ret_error)) {
+        return false;
+    }
+    if (!node_id_equal(config->node, running->node) ||
+        memcmp(&config->secrets.cluster, &running->secrets.cluster, sizeof(config->secrets.cluster)) != 0) {
+        *ret_error = (struct config_error){"node-id or cluster-id no longer matches the data folder; change it back"};
+        return false;
+    }
+    return true;
+}
+
+static struct edition *read_edition(const struct config *running) {
+    struct edition *edition = calloc(1, sizeof(*edition));
+    struct config_error error;
+    ENSURE(edition != NULL);
+    edition->is_valid = load(running, &edition->config, &error);
+    if (edition->is_valid) {
+        config_users(&edition->config, &edition->users);
+        check_restart_settings(running, edition);
+    } else {
+        log_event(CONFIG_LOG_WARNING, "config-invalid", "why=\"%s\"", error.text);
+        health_report_add(&edition->report, (struct health_entry){.kind = FINDING_CONFIG_INVALID});
+    }
+    return edition;
+}
+
+void config_watch_poll(struct config_watch *watch) {
+    uint64_t stamp = file_stamp(watch->running->path, 0);
+    if (!watch->has_file || stamp == watch->stamp) {
+        return;
+    }
+    watch->stamp = stamp;
+    struct edition *edition = read_edition(watch->running);
+    pthread_mutex_lock(&watch->mutex);
+    edition_free(watch->edited);
+    watch->edited = edition;
+    watch->checked_version = 0;
+    pthread_mutex_unlock(&watch->mutex);
+}
+
+static struct health_report make_report(const struct config_watch *watch, const struct cluster_settings *cluster) {
+    const struct edition *edited = watch->edited;
+    struct health_report report = edited != NULL ? edited->report : (struct health_report){0};
+    if (edited == NULL || edited->is_valid) {
+        const struct config *config = edited != NULL ? &edited->config : watch->running;
+        ignored_settings_check(config, edited != NULL ? buffer_view(&edited->users) : watch->running_users, cluster,
+                               &report);
+        health_report_add_if(&report, FINDING_ACCEPTS_OLDER_DATA, config->accepts_older_data);
+    }
+    return report;
+}
+
+void config_watch_check(struct config_watch *watch, const struct cluster_settings *cluster,
+                        struct health_report *report) {
+    uint64_t version = ring_version(cluster->ring) + cluster->keyspaces->version + cluster->users_version;
+    pthread_mutex_lock(&watch->mutex);
+    if (version != watch->checked_version) {
+        watch->checked_version = version;
+        watch->report = make_report(watch, cluster);
+    }
+    health_report_add_all(report, &watch->report);
+    pthread_mutex_unlock(&watch->mutex);
+}

@@ -1,0 +1,22 @@
+/* Follows a running node's configuration file, to report edits that have no effect or would break the next start. It
+ * never applies a setting. */
+#ifndef GRAMME_SERVER_HEALTH_CONFIG_WATCH_H
+#define GRAMME_SERVER_HEALTH_CONFIG_WATCH_H
+
+#include "core/health.h"
+#include "server/config.h"
+#include "wire/health_report.h"
+
+struct config_watch;
+
+/* Borrows `running` and its table of `users` for the life of the watch. */
+struct config_watch *config_watch_new(const struct config *running, struct view users);
+void config_watch_free(struct config_watch *watch);
+
+/* Reads the file again if it has changed. This hashes passwords, so it must not run on a shard's thread. */
+void config_watch_poll(struct config_watch *watch);
+/* May run at the same time as config_watch_poll(). */
+void config_watch_check(struct config_watch *watch, const struct cluster_settings *cluster,
+                        struct health_report *report);
+
+#endif

@@ -1,0 +1,15 @@
+/* Members, keyspaces and users are read from the configuration only when a cluster is created. Afterwards they are
+ * changed by command. This module finds the settings that contradict what the cluster now uses. What was added by
+ * command, and is simply absent from the configuration, is no contradiction. */
+#ifndef GRAMME_SERVER_HEALTH_IGNORED_SETTINGS_H
+#define GRAMME_SERVER_HEALTH_IGNORED_SETTINGS_H
+
+#include "core/health.h"
+#include "server/config.h"
+#include "wire/health_report.h"
+
+/* `users` is the table that config_users() makes of `config`. Reports the first case of each kind. */
+void ignored_settings_check(const struct config *config, struct view users, const struct cluster_settings *cluster,
+                            struct health_report *report);
+
+#endif

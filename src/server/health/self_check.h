@@ -1,0 +1,23 @@
+/* Makes this node's health report (wire/health_report.h) once a second. Nothing in the report affects the readiness
+ * probe or `wait-healthy`, because a rolling restart is how an operator fixes many of the findings. */
+#ifndef GRAMME_SERVER_HEALTH_SELF_CHECK_H
+#define GRAMME_SERVER_HEALTH_SELF_CHECK_H
+
+#include "base/figure.h"
+
+struct loop;
+struct node;
+struct self_check;
+
+/* Borrows the node, and the table of its configured `users`. The node's store must be open. */
+struct self_check *self_check_new(struct node *node, struct view users);
+void self_check_free(struct self_check *check); /* accepts NULL */
+
+/* The checks that may wait for a disk. Call several times a second, from the main thread. */
+void self_check_poll(struct self_check *check);
+/* Call on every loop's thread, each HOUSEKEEPING_MS. */
+void self_check_tick(struct self_check *check, struct loop *loop);
+/* Lists the use of the disk. Any thread may call it. */
+void self_check_list(struct self_check *check, const struct figure_list *list);
+
+#endif
