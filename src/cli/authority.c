@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <openssl/err.h>
 #include <openssl/pem.h>
 #include <stdio.h>
 #include <strings.h>
@@ -81,23 +82,28 @@ static bool append_if_intermediate(X509 *authority, const char *path, struct cer
     return is_written || certificate_fail(ret_error, "cannot write %s: %s", path, strerror(errno));
 }
 
-bool authority_issue(const char *folder, const struct certificate_order *order, const char *to, const char *name,
-                     struct issued *ret, struct certificate_error *ret_error) {
-    struct issued paths;
-    struct certificate authority;
-    struct certificate made = {0};
-    if (!find_authority(folder, &paths, ret_error)) {
+static bool read_authority(const char *folder, struct issued *paths, struct certificate *ret_authority,
+                           struct certificate_error *ret_error) {
+    if (!find_authority(folder, paths, ret_error)) {
         return false;
     }
-    if (access(paths.certificate, F_OK) != 0 && errno == ENOENT) {
+    if (access(paths->certificate, F_OK) != 0 && errno == ENOENT) {
         return certificate_fail(
             ret_error,
             "there is no certificate authority in %s: create one with 'gramme cert ca', or give --authority DIR",
             folder);
     }
+    return certificate_read_authority(paths->certificate, paths->key, ret_authority, ret_error);
+}
+
+bool authority_issue(const char *folder, const struct certificate_order *order, const char *to, const char *name,
+                     struct issued *ret, struct certificate_error *ret_error) {
+    struct issued paths;
+    struct certificate authority;
+    struct certificate made = {0};
     if (!make_path(ret->certificate, to, name, ".crt", ret_error) ||
         !make_path(ret->key, to, name, ".key", ret_error) || !make_path(ret->authority, to, "ca", ".crt", ret_error) ||
-        !certificate_read_authority(paths.certificate, paths.key, &authority, ret_error)) {
+        !read_authority(folder, &paths, &authority, ret_error)) {
         return false;
     }
     bool is_written = certificate_make(order, &authority, &made, ret_error) && make_folder(to, ret_error) &&
@@ -107,6 +113,46 @@ bool authority_issue(const char *folder, const struct certificate_order *order, 
     certificate_release(&authority);
     certificate_release(&made);
     return is_written;
+}
+
+bool authority_find_trusted(const struct config *config, char ret_path[CONFIG_PATH_SIZE]) {
+    memcpy(ret_path, config->tls.authority, CONFIG_PATH_SIZE);
+    if (ret_path[0] != '\0' && access(ret_path, R_OK) != 0) {
+        const char *slash = strrchr(config->path, '/');
+        (void)snprintf(ret_path, CONFIG_PATH_SIZE, "%.*sca.crt", slash == NULL ? 0 : (int)(slash + 1 - config->path),
+                       config->path);
+    }
+    if (access(ret_path, R_OK) != 0) {
+        ret_path[0] = '\0';
+    }
+    return ret_path[0] != '\0';
+}
+
+bool authority_check_trusted(const char *folder, const char *trusted, struct certificate_error *ret_error) {
+    struct issued paths;
+    struct certificate authority = {0};
+    if (!read_authority(folder, &paths, &authority, ret_error)) {
+        return false;
+    }
+    X509_STORE *store = X509_STORE_new();
+    X509_STORE_CTX *check = X509_STORE_CTX_new();
+    bool is_trusted = store != NULL && check != NULL && X509_STORE_load_file(store, trusted) == 1 &&
+                      X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN) == 1 &&
+                      X509_STORE_CTX_init(check, store, authority.x509, NULL) == 1 && X509_verify_cert(check) == 1;
+    X509_STORE_CTX_free(check);
+    X509_STORE_free(store);
+    ERR_clear_error();
+    certificate_release(&authority);
+    return is_trusted ||
+           certificate_fail(ret_error,
+                            "the authority in %s is not trusted by %s: give the cluster's authority with --authority "
+                            "DIR, or, to change authorities, first append %s to that file on every node",
+                            folder, trusted, paths.certificate);
+}
+
+bool authority_copy_trusted(const char *trusted, const char *to, struct certificate_error *ret_error) {
+    char path[CONFIG_PATH_SIZE];
+    return make_path(path, to, "ca", ".crt", ret_error) && copy_unless_there(trusted, path, ret_error);
 }
 
 /* --- Nodes ------------------------------------------------------------------------------------------------------- */

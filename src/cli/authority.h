@@ -28,6 +28,14 @@ struct issued {
 bool authority_issue(const char *folder, const struct certificate_order *order, const char *to, const char *name,
                      struct issued *ret, struct certificate_error *ret_error);
 
+/* Finds the file with the authorities that a node trusts. A configuration that was copied from another machine may have
+ * it next to itself as ca.crt. False, with an empty path, if there is no readable one. */
+bool authority_find_trusted(const struct config *config, char ret_path[CONFIG_PATH_SIZE]);
+/* Whether a node with the file `trusted` would accept the certificates that the authority in `folder` signs. */
+bool authority_check_trusted(const char *folder, const char *trusted, struct certificate_error *ret_error);
+/* Copies the file `trusted` to `to`/ca.crt, unless that exists. */
+bool authority_copy_trusted(const char *trusted, const char *to, struct certificate_error *ret_error);
+
 /* The names by which others may reach a node. */
 struct node_hosts {
     char host[AUTHORITY_HOSTS_MOST][MEMBER_ADDRESS_SIZE];

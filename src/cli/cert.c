@@ -1,6 +1,7 @@
 #include "cli/authority.h"
 #include "cli/cert_show.h"
 #include "cli/certificate_access.h"
+#include "cli/cluster_inquiry.h"
 #include "cli/command.h"
 #include "cli/options.h"
 #include "tls/acceptance.h"
@@ -40,7 +41,14 @@ static int issue(const struct cert_call *call, struct certificate_order *order, 
                  struct issued *ret) {
     struct certificate_error error;
     order->days = call->days != 0 ? call->days : CERTIFICATE_DAYS;
-    return authority_issue(call->authority, order, to, name, ret, &error) ? EXIT_CODE_OK : complain(call, &error);
+    if (!authority_issue(call->authority, order, to, name, ret, &error)) {
+        return complain(call, &error);
+    }
+    if (!authority_check_trusted(call->authority, ret->authority, &error)) {
+        command_complain(call->command, "warning: the existing %s is from another authority than the one in %s",
+                         ret->authority, call->authority);
+    }
+    return EXIT_CODE_OK;
 }
 
 /* The folder of a file; "." when its path has none. */
@@ -100,6 +108,53 @@ static void copy_current_access(const struct cert_call *call, const struct confi
     }
 }
 
+/* Returns an exit code. Unless `is_required`, an authority that the node does not trust is only a warning. */
+static int check_authority(const struct cert_call *call, const struct config *config, bool is_required) {
+    char trusted[CONFIG_PATH_SIZE];
+    struct certificate_error error;
+    if (!authority_find_trusted(config, trusted) || authority_check_trusted(call->authority, trusted, &error)) {
+        return EXIT_CODE_OK;
+    }
+    command_complain(call->command, "%s%s", is_required ? "" : "warning: ", error.text);
+    return is_required ? EXIT_CODE_FAILURE : EXIT_CODE_OK;
+}
+
+/* The certificate contains both ids. Only the node's own socket is asked, because a node that is not set up yet may
+ * share its address with an unrelated one. */
+static int check_node(const struct cert_call *call, const struct config *config) {
+    struct inquiry inquiry = cluster_inquire_at(config, config->unix_socket);
+    struct member_index member;
+    bool is_stranger = inquiry.result == INQUIRY_ACCEPTED && !ring_find_member(inquiry.ring, config->node, &member);
+    ring_free(inquiry.ring);
+    if (inquiry.result == INQUIRY_OTHER_CLUSTER) {
+        command_complain(call->command, "the node at %s has a different cluster-id than %s: correct the file",
+                         config->unix_socket, config->path);
+        return EXIT_CODE_CONFIGURATION;
+    }
+    if (is_stranger) {
+        command_complain(call->command, "warning: no member of the running cluster has the node-id in %s",
+                         config->path);
+    }
+    return check_authority(call, config, config->tls.peers != CONFIG_PEERS_PLAIN);
+}
+
+static int check_client(const struct cert_call *call, const char *path) {
+    struct config config;
+    struct config_error error;
+    if (!config_load(path, &config, &error)) {
+        fprintf(stderr, "%s\n", error.text);
+        return EXIT_CODE_CONFIGURATION;
+    }
+    if (config.tls.naming != CONFIG_NAMING_URI) {
+        command_complain(call->command,
+                         "warning: %s lacks 'tls-auth-clients-user uri', so the certificate will not log the user in",
+                         path);
+    }
+    int code = check_authority(call, &config, true);
+    config_release(&config);
+    return code;
+}
+
 static int run_node(const struct cert_call *call) {
     const char *path = call->options[CONFIG].value;
     struct config config;
@@ -123,7 +178,9 @@ static int run_node(const struct cert_call *call) {
     }
     authority_order_node(&config, &hosts, &order);
     folder_of(path, folder);
-    int code = issue(call, &order, call->options[TO].value != NULL ? call->options[TO].value : folder, "node", &issued);
+    const char *to = call->options[TO].value != NULL ? call->options[TO].value : folder;
+    int code = check_node(call, &config);
+    code = code == EXIT_CODE_OK ? issue(call, &order, to, "node", &issued) : code;
     if (code == EXIT_CODE_OK) {
         printf("created %s and %s for %s, valid for", issued.certificate, issued.key, order.name);
         for (size_t i = 0; i < hosts.count; i++) {
@@ -147,7 +204,9 @@ static int run_client(const struct cert_call *call) {
                                    user, CERTIFICATE_NAME_MOST);
     }
     (void)snprintf(order.name, sizeof(order.name), "%s", user);
-    int code = issue(call, &order, call->options[TO].value != NULL ? call->options[TO].value : ".", user, &issued);
+    const char *to = call->options[TO].value != NULL ? call->options[TO].value : ".";
+    int code = call->options[CONFIG].value != NULL ? check_client(call, call->options[CONFIG].value) : EXIT_CODE_OK;
+    code = code == EXIT_CODE_OK ? issue(call, &order, to, user, &issued) : code;
     if (code == EXIT_CODE_OK) {
         printf("created %s and %s for the user %s\n", issued.certificate, issued.key, user);
     }
@@ -178,7 +237,7 @@ static const struct subcommand subcommands[] = {
      .word = "USER",
      .words_most = 1,
      .run = run_client,
-     .options = 1 << AUTHORITY | 1 << DAYS | 1 << TO},
+     .options = 1 << AUTHORITY | 1 << DAYS | 1 << CONFIG | 1 << TO},
     {.name = "show", .word = "FILE", .words_most = WORDS_MOST, .run = run_show},
 };
 
@@ -246,7 +305,7 @@ const struct command command_cert = {
     .name = "cert",
     .arguments = "ca [--authority DIR] [--days N]\n"
                  "       gramme cert node --config FILE [--names HOST,...] [--to DIR] [--authority DIR] [--days N]\n"
-                 "       gramme cert client USER [--to DIR] [--authority DIR] [--days N]\n"
+                 "       gramme cert client USER [--config FILE] [--to DIR] [--authority DIR] [--days N]\n"
                  "       gramme cert show FILE...",
     .summary = "create or show TLS certificates",
     .help = "  ca      create a certificate authority, which signs the other certificates:\n"
@@ -261,7 +320,8 @@ const struct command command_cert = {
             "\n"
             "  --authority DIR   the folder of the certificate authority (default: ca); keep\n"
             "                    its key off the nodes\n"
-            "  --config FILE     the node's configuration\n"
+            "  --config FILE     the node's configuration (for 'client', that of any node);\n"
+            "                    an authority that the node would reject is refused\n"
             "  --names HOST,...  other host names or addresses by which clients reach the\n"
             "                    node\n"
             "  --to DIR          write the new files and a copy of ca.crt to DIR, which is\n"

@@ -204,6 +204,9 @@ static int run_init(const struct command *command, int argc, char **argv) {
                                    "--data cannot be used with --service, which keeps its data in " SERVICE_DATA
                                    ": mount a disk there");
     }
+    if (options[AUTHORITY].value != NULL && options[JOIN].value == NULL) {
+        command_complain(command, "warning: --authority has no effect without --join; this creates a new cluster");
+    }
     struct new_nodes *nodes = calloc(1, sizeof(*nodes));
     if (nodes == NULL) {
         return EXIT_CODE_FAILURE;
@@ -249,7 +252,9 @@ const struct command command_init = {
             "                   P+1000, the port for cluster-aware clients at P+5000, and the\n"
             "                   peer port at P+10000.\n"
             "  --join FILE      create a node that will join an existing cluster; FILE is the\n"
-            "                   configuration of one of its members\n"
+            "                   configuration of one of its members. Its id, secret and\n"
+            "                   keyspaces, the authority and ADDRESS are checked against the\n"
+            "                   running cluster.\n"
             "  --zone Z         the node's zone (default: its host); a key's replicas are\n"
             "                   placed in different zones where possible\n"
             "  --data DIR       an empty folder for the data, such as a dedicated disk\n"

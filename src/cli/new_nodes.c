@@ -5,6 +5,7 @@
 #include "cli/authority.h"
 #include "cli/command.h"
 #include "cli/dev_cluster.h"
+#include "cli/join_check.h"
 #include "cli/ports.h"
 #include "cli/random_id.h"
 #include "cli/service.h"
@@ -19,7 +20,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-__attribute__((format(printf, 3, 4))) static int fail(struct new_nodes *nodes, int code, const char *format, ...) {
+int new_nodes_fail(struct new_nodes *nodes, int code, const char *format, ...) {
     va_list arguments;
     va_start(arguments, format);
     (void)vsnprintf(nodes->error, sizeof(nodes->error), format, arguments);
@@ -69,6 +70,8 @@ static const char *const shared_settings[] = {
     "primary-write-quorum",
     "conflict",
     "durability",
+    "maxmemory",
+    "maxmemory-policy",
     "keyspace",
     "moved-port-offset",
     "answers-for",
@@ -138,7 +141,7 @@ static int write_joined(struct new_nodes *nodes, FILE *to) {
     struct config_error error;
     struct buffer text;
     if (!config_load(nodes->member, &member, &error)) {
-        return fail(nodes, EXIT_CODE_CONFIGURATION, "%s", error.text);
+        return new_nodes_fail(nodes, EXIT_CODE_CONFIGURATION, "%s", error.text);
     }
     char cluster[NODE_ID_TEXT_SIZE];
     struct node_id id;
@@ -153,14 +156,14 @@ static int write_joined(struct new_nodes *nodes, FILE *to) {
     nodes->is_insecure = nodes->is_insecure || member.insecure_bind;
     buffer_release(&text);
     config_release(&member);
-    return is_read ? EXIT_CODE_OK : fail(nodes, EXIT_CODE_CONFIGURATION, "cannot read %s", nodes->member);
+    return is_read ? EXIT_CODE_OK : new_nodes_fail(nodes, EXIT_CODE_CONFIGURATION, "cannot read %s", nodes->member);
 }
 
 static int write_founded(struct new_nodes *nodes, FILE *to) {
     char cluster[NODE_ID_TEXT_SIZE];
     char secret[NODE_ID_TEXT_SIZE];
     if (!draw_id(cluster) || !draw_id(secret)) {
-        return fail(nodes, EXIT_CODE_FAILURE, "cannot get random numbers: %s", strerror(errno));
+        return new_nodes_fail(nodes, EXIT_CODE_FAILURE, "cannot get random numbers: %s", strerror(errno));
     }
     (void)fprintf(to, "cluster-id %s\ncluster-secret %s\n", cluster, secret);
     (void)fprintf(to, "answers-for cluster\nmoved-port-offset %d\n", DEV_MOVED_PORT_STEP);
@@ -233,8 +236,8 @@ static int check_text(struct new_nodes *nodes, const char *text) {
         return EXIT_CODE_OK;
     }
     const char *sentence = strstr(error.text, ": ");
-    return fail(nodes, EXIT_CODE_USAGE, "these options give an invalid configuration: %s",
-                sentence == NULL ? error.text : sentence + 2);
+    return new_nodes_fail(nodes, EXIT_CODE_USAGE, "these options give an invalid configuration: %s",
+                          sentence == NULL ? error.text : sentence + 2);
 }
 
 /* --- Folders ----------------------------------------------------------------------------------------------------- */
@@ -263,8 +266,8 @@ static int name_folders(struct new_nodes *nodes, const char *folder) {
                    ? snprintf(absolute, sizeof(absolute), "%s", folder)
                    : snprintf(absolute, sizeof(absolute), "%s/%s", strcmp(here, "/") == 0 ? "" : here, folder);
     if (size <= 0 || size > CONFIG_PATH_SIZE - 64 || strpbrk(absolute, "\"'\\\n\r\t") != NULL) {
-        return fail(nodes, EXIT_CODE_USAGE,
-                    "the path %s is too long, or contains a quote, backslash, tab or line break", folder);
+        return new_nodes_fail(nodes, EXIT_CODE_USAGE,
+                              "the path %s is too long, or contains a quote, backslash, tab or line break", folder);
     }
     while (size > 1 && absolute[size - 1] == '/') {
         absolute[--size] = '\0';
@@ -277,8 +280,8 @@ static int name_folders(struct new_nodes *nodes, const char *folder) {
         (void)snprintf(node->config_path, sizeof(node->config_path), "%.*s/gramme.conf", PATH_MAX - 16, node->folder);
         (void)snprintf(path, sizeof(path), "%s%s", node->staged, node->config_path);
         if (access(path, F_OK) == 0) {
-            return fail(nodes, EXIT_CODE_FAILURE, "%.4000s already exists and will not be overwritten%s", path,
-                        node->is_here && nodes->is_service ? "" : ": choose another --folder");
+            return new_nodes_fail(nodes, EXIT_CODE_FAILURE, "%.4000s already exists and will not be overwritten%s",
+                                  path, node->is_here && nodes->is_service ? "" : ": choose another --folder");
         }
     }
     return EXIT_CODE_OK;
@@ -297,16 +300,18 @@ static int certify(struct new_nodes *nodes, const struct new_node *node, const c
     ENSURE(is_legal); /* check_text() has seen to it */
     authority_order_node(&config, &hosts, &order);
     config_release(&config);
-    return authority_issue(nodes->authority, &order, folder, "node", &issued, &error)
+    /* While an authority is being replaced, the members trust two of them, and so must the new node. */
+    return (nodes->trusted[0] == '\0' || authority_copy_trusted(nodes->trusted, folder, &error)) &&
+                   authority_issue(nodes->authority, &order, folder, "node", &issued, &error)
                ? EXIT_CODE_OK
-               : fail(nodes, EXIT_CODE_FAILURE, "%s", error.text);
+               : new_nodes_fail(nodes, EXIT_CODE_FAILURE, "%s", error.text);
 }
 
 static int look_at(struct new_nodes *nodes, const struct new_node *node, const char *text) {
     char data[PATH_MAX];
     name_data(nodes, node, data);
     if (node->staged[0] == '\0' && folder_has_entries(data)) {
-        return fail(nodes, EXIT_CODE_FAILURE, "%s is not empty: a new node needs an empty data folder", data);
+        return new_nodes_fail(nodes, EXIT_CODE_FAILURE, "%s is not empty: a new node needs an empty data folder", data);
     }
     return check_text(nodes, text);
 }
@@ -323,14 +328,15 @@ static int make_data(struct new_nodes *nodes, const struct new_node *node) {
     (void)snprintf(marker_path, sizeof(marker_path), "%s/%s", data, CONFIG_NEW_NODE_FILE);
     return folder_make(data) && folder_write_file(marker_path, view_of_string(marker))
                ? EXIT_CODE_OK
-               : fail(nodes, EXIT_CODE_FAILURE, "cannot create %.4000s: %s", data, strerror(errno));
+               : new_nodes_fail(nodes, EXIT_CODE_FAILURE, "cannot create %.4000s: %s", data, strerror(errno));
 }
 
 static int make_folder(struct new_nodes *nodes, const struct new_node *node, const char *text) {
     char path[2 * PATH_MAX];
     (void)snprintf(path, sizeof(path), "%s%s", node->staged, node->config_path);
     if (!folder_make_parent(path)) {
-        return fail(nodes, EXIT_CODE_FAILURE, "cannot create the folder for %.4000s: %s", path, strerror(errno));
+        return new_nodes_fail(nodes, EXIT_CODE_FAILURE, "cannot create the folder for %.4000s: %s", path,
+                              strerror(errno));
     }
     int code = make_data(nodes, node);
     code = code == EXIT_CODE_OK && nodes->speaks_tls ? certify(nodes, node, text) : code;
@@ -339,11 +345,11 @@ static int make_folder(struct new_nodes *nodes, const struct new_node *node, con
     }
     /* Last: with it the node is complete. */
     if (!folder_write_file(path, view_of_string(text)) || !folder_sync_parent(path)) {
-        return fail(nodes, EXIT_CODE_FAILURE, "cannot write %.4000s: %s", path, strerror(errno));
+        return new_nodes_fail(nodes, EXIT_CODE_FAILURE, "cannot write %.4000s: %s", path, strerror(errno));
     }
     if (nodes->is_service && !service_take_folders(node->staged)) {
-        return fail(nodes, EXIT_CODE_FAILURE, "cannot make %.4000s accessible to the user " SERVICE_USER ": %s", path,
-                    strerror(errno));
+        return new_nodes_fail(nodes, EXIT_CODE_FAILURE,
+                              "cannot make %.4000s accessible to the user " SERVICE_USER ": %s", path, strerror(errno));
     }
     return EXIT_CODE_OK;
 }
@@ -353,10 +359,10 @@ static int write_shared(struct new_nodes *nodes, char **ret_text) {
     size_t size;
     FILE *file = open_memstream(ret_text, &size);
     if (file == NULL) {
-        return fail(nodes, EXIT_CODE_FAILURE, "out of memory");
+        return new_nodes_fail(nodes, EXIT_CODE_FAILURE, "out of memory");
     }
     int code = nodes->member != NULL ? write_joined(nodes, file) : write_founded(nodes, file);
-    return fclose(file) == 0 ? code : fail(nodes, EXIT_CODE_FAILURE, "out of memory");
+    return fclose(file) == 0 ? code : new_nodes_fail(nodes, EXIT_CODE_FAILURE, "out of memory");
 }
 
 /* --- The authority ----------------------------------------------------------------------------------------------- */
@@ -382,10 +388,11 @@ static int find_authority(struct new_nodes *nodes) {
                        nodes->folder);
         nodes->authority = has_key(nodes->authority_path) ? nodes->authority_path : NULL;
     }
-    return nodes->authority != NULL ? EXIT_CODE_OK
-                                    : fail(nodes, EXIT_CODE_USAGE,
-                                           "the cluster uses TLS, so the new node needs a certificate: give the folder "
-                                           "that has ca.crt and ca.key with --authority DIR");
+    return nodes->authority != NULL
+               ? EXIT_CODE_OK
+               : new_nodes_fail(nodes, EXIT_CODE_USAGE,
+                                "the cluster uses TLS, so the new node needs a certificate: give the folder "
+                                "that has ca.crt and ca.key with --authority DIR");
 }
 
 /* Its key goes to no node. */
@@ -396,10 +403,11 @@ static int found_authority(struct new_nodes *nodes) {
     (void)snprintf(nodes->authority_path, sizeof(nodes->authority_path), "%.4000s/" AUTHORITY_FOLDER, nodes->folder);
     nodes->authority = nodes->authority_path;
     if (!folder_make(nodes->folder) || !folder_write_file(path, view_of_string(nodes->password))) {
-        return fail(nodes, EXIT_CODE_FAILURE, "cannot write %s: %s", path, strerror(errno));
+        return new_nodes_fail(nodes, EXIT_CODE_FAILURE, "cannot write %s: %s", path, strerror(errno));
     }
-    return authority_found(nodes->authority, AUTHORITY_DAYS, &error) ? EXIT_CODE_OK
-                                                                     : fail(nodes, EXIT_CODE_FAILURE, "%s", error.text);
+    return authority_found(nodes->authority, AUTHORITY_DAYS, &error)
+               ? EXIT_CODE_OK
+               : new_nodes_fail(nodes, EXIT_CODE_FAILURE, "%s", error.text);
 }
 
 /* --- The whole --------------------------------------------------------------------------------------------------- */
@@ -437,12 +445,13 @@ static int begin(struct new_nodes *nodes) {
         is_drawn = is_drawn && draw_id(nodes->nodes[i].id);
         nodes->nodes[i].http_port = choose_http_port(nodes, &nodes->nodes[i]);
     }
-    return is_drawn ? EXIT_CODE_OK : fail(nodes, EXIT_CODE_FAILURE, "cannot get random numbers: %s", strerror(errno));
+    return is_drawn ? EXIT_CODE_OK
+                    : new_nodes_fail(nodes, EXIT_CODE_FAILURE, "cannot get random numbers: %s", strerror(errno));
 }
 
 static int look_at_or_make(struct new_nodes *nodes, const struct new_node *node, const char *shared, bool is_made) {
     char *text = config_text(nodes, node, shared);
-    int code = text == NULL ? fail(nodes, EXIT_CODE_FAILURE, "out of memory")
+    int code = text == NULL ? new_nodes_fail(nodes, EXIT_CODE_FAILURE, "out of memory")
                : is_made    ? make_folder(nodes, node, text)
                             : look_at(nodes, node, text);
     free(text);
@@ -452,16 +461,17 @@ static int look_at_or_make(struct new_nodes *nodes, const struct new_node *node,
 /* The service runs one node on a machine, as a user of its own. */
 static int look_at_service(struct new_nodes *nodes) {
     if (!service_is_installed()) {
-        return fail(nodes, EXIT_CODE_FAILURE,
-                    "the user '" SERVICE_USER "' does not exist: install the package first, which creates it");
+        return new_nodes_fail(nodes, EXIT_CODE_FAILURE,
+                              "the user '" SERVICE_USER
+                              "' does not exist: install the package first, which creates it");
     }
     for (size_t i = 0; i < nodes->count; i++) {
         for (size_t other = 0; other < i; other++) {
             if ((nodes->nodes[i].is_here && nodes->nodes[other].is_here) ||
                 have_one_host(&nodes->nodes[i], &nodes->nodes[other])) {
-                return fail(nodes, EXIT_CODE_USAGE,
-                            "%s and %s are the same machine, but the service runs only one node per machine",
-                            nodes->nodes[other].address, nodes->nodes[i].address);
+                return new_nodes_fail(nodes, EXIT_CODE_USAGE,
+                                      "%s and %s are the same machine, but the service runs only one node per machine",
+                                      nodes->nodes[other].address, nodes->nodes[i].address);
             }
         }
     }
@@ -480,6 +490,7 @@ int new_nodes_make(struct new_nodes *nodes, const char *folder) {
     if (code == EXIT_CODE_OK && nodes->speaks_tls) {
         code = nodes->member != NULL ? find_authority(nodes) : found_authority(nodes);
     }
+    code = code == EXIT_CODE_OK && nodes->member != NULL ? join_check(nodes) : code;
     for (size_t i = 0; code == EXIT_CODE_OK && i < nodes->count; i++) {
         code = look_at_or_make(nodes, &nodes->nodes[i], shared, true);
     }

@@ -37,6 +37,7 @@ struct new_nodes {
     bool speaks_tls;       /* as wished; then as it became */
     char folder[PATH_MAX]; /* of them all */
     char authority_path[PATH_MAX];
+    char trusted[CONFIG_PATH_SIZE];   /* the file with the authorities that the members trust; may be empty */
     char password[NODE_ID_TEXT_SIZE]; /* of a new cluster's `default` */
     size_t count;
     struct new_node nodes[NEW_NODES_MOST];
@@ -48,5 +49,7 @@ bool new_nodes_add(struct new_nodes *nodes, const char *address, uint16_t usual_
 /* Draws their ids, and makes the folders. Nothing is overwritten, and nothing made of what a node would refuse. Returns
  * an exit code. */
 int new_nodes_make(struct new_nodes *nodes, const char *folder);
+/* Stores the message in `nodes->error`, and returns `code`. */
+__attribute__((format(printf, 3, 4))) int new_nodes_fail(struct new_nodes *nodes, int code, const char *format, ...);
 
 #endif

@@ -28,15 +28,15 @@ static const struct member *self_of(const struct joining *joining) {
 
 /* ---- asking ---- */
 
-static bool ask(struct joining *joining, struct client *client, const struct resp_reply **ret_reply) {
-    const struct member *self = self_of(joining);
-    struct members_seeker seeker = {.cluster = joining->config->secrets.cluster, .member = *self};
+bool joining_seek(struct client *client, const struct token_secrets *secrets, const struct member *self,
+                  const struct resp_reply **ret_reply) {
+    struct members_seeker seeker = {.cluster = secrets->cluster, .member = *self};
     char cluster[NODE_ID_TEXT_SIZE];
     char proof[NODE_ID_TEXT_SIZE];
     char id[NODE_ID_TEXT_SIZE];
     char weight[16];
     struct node_id bytes;
-    members_prove(&joining->config->secrets.current, &seeker, seeker.proof);
+    members_prove(&secrets->current, &seeker, seeker.proof);
     memcpy(bytes.bytes, seeker.cluster.bytes, sizeof(bytes.bytes));
     node_id_to_text(bytes, cluster);
     memcpy(bytes.bytes, seeker.proof, sizeof(bytes.bytes));
@@ -150,7 +150,8 @@ static bool try_seed(struct joining *joining, const char *seed, enum joining_end
     client_init(&client);
     client.login = &joining->login;
     (void)config_split_address(seed, host, &port); /* the configuration's reader has seen to it */
-    if (!client_connect(&client, host, port, TIMEOUT_MS) || !ask(joining, &client, &reply)) {
+    if (!client_connect(&client, host, port, TIMEOUT_MS) ||
+        !joining_seek(&client, &joining->config->secrets, self_of(joining), &reply)) {
         memcpy(joining->problem, client.error, sizeof(joining->problem));
     } else if (reply->kind == RESP_REPLY_BULK) {
         is_over = take(joining, reply->text, ret_end);

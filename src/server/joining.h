@@ -9,9 +9,14 @@
 #ifndef GRAMME_SERVER_JOINING_H
 #define GRAMME_SERVER_JOINING_H
 
+#include "server/client.h"
 #include "server/config.h"
 
 #include <signal.h>
+
+/* Sends GRAMME.MEMBERS SEEK for the node `self`, and returns as client_ask() does. */
+bool joining_seek(struct client *client, const struct token_secrets *secrets, const struct member *self,
+                  const struct resp_reply **ret_reply);
 
 enum joining_end {
     JOINING_IS_MEMBER, /* the log is a log that has this node, and the configuration has the cluster's shape */

@@ -5,6 +5,7 @@
  *      enospc       what is written to files finds no space
  *      tables N     what is written to RocksDB's tables fails with errno N; the journal works
  *      full         it says that it has no room
+ *      tight        it says that 1 GiB of its 10 GiB is free
  *      slow         fsync and fdatasync take 50 ms longer
  *      crawl        ... and half a second
  *
@@ -118,6 +119,9 @@ int statvfs(const char *path, struct statvfs *disk) {
     int status = REAL(statvfs)(path, disk);
     if (status == 0 && disk_is("full")) {
         disk->f_bavail = 0;
+    } else if (status == 0 && disk_is("tight")) {
+        disk->f_bavail = disk->f_bfree = (1UL << 30) / disk->f_frsize;
+        disk->f_blocks = 10 * disk->f_bfree;
     }
     return status;
 }

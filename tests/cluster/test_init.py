@@ -2,6 +2,7 @@
 """From nothing to a cluster by what `gramme init` and `gramme cert` make and say: what it prints is typed as it is."""
 
 import os
+import pathlib
 import re
 import shlex
 import socket
@@ -117,6 +118,42 @@ def test_a_cluster_that_other_machines_may_reach():
         desk.start(printed)
         let_in(desk, printed)
         assert "4 members agree" in desk.run("cluster", "check", "--config", "fourth/gramme.conf")
+
+
+def test_new_files_are_checked_against_the_cluster():
+    with Desk() as desk:
+        taken, free = addresses(2)
+        printed = desk.run("init", taken, "--tls")
+        member = pathlib.Path(desk.path("gramme", "gramme.conf"))
+        member.write_text(member.read_text() + "shards 1\nmaxmemory 100mb\n")
+        offline = subprocess.run([BINARY, "init", taken, "--join", member, "--folder", desk.path("offline")],
+                                 capture_output=True, text=True, timeout=60, check=True).stderr
+        assert "no member answers" in offline and "can only replace that member" in offline, offline
+        desk.start(printed)
+        desk.run("cluster", "wait-healthy", "--config", member)
+
+        def join(address, config, *options, code):
+            return desk.run("init", address, "--join", config, "--folder", "new", *options, code=code)
+        desk.run("cert", "ca", "--authority", "other")
+        assert "is not trusted by" in join(free, member, "--authority", "other", code=1)
+        for words in (["node"], ["client", "bob"]):
+            assert "is not trusted by" in desk.run("cert", *words, "--config", member, "--authority", "other", "--to", "new", code=1)
+        assert "already running at" in join(taken, member, code=1)
+        assert "already uses" in join(f"127.0.0.1:{int(taken.split(':')[1]) + 10000}", member, code=1)
+        stale = member.with_name("stale.conf")
+        for name, value, word in (("maxmemory", "1gb", "keyspaces"), ("cluster-secret", "1" * 32, "cluster-secret"),
+                                  ("cluster-id", "1" * 32, "cluster-id")):
+            stale.write_text(re.sub(f"(?m)^{name} .*", f"{name} {value}", member.read_text()))
+            assert word in join(free, stale, code=3)
+        assert "different cluster-id" in desk.run("cert", "node", "--config", stale, "--to", "new", code=3)
+        assert not os.path.exists(desk.path("new"))
+        assert "waiting to join" not in desk.run("cluster", "status", "--config", member)
+
+        trusted = member.with_name("ca.crt")
+        trusted.write_text(trusted.read_text() + pathlib.Path(desk.path("other", "ca.crt")).read_text())
+        join(free, member, "--authority", "other", code=0)
+        assert pathlib.Path(desk.path("new", "ca.crt")).read_text() == trusted.read_text()
+        assert "maxmemory 100mb" in pathlib.Path(desk.path("new", "gramme.conf")).read_text()
 
 
 def test_nothing_is_overwritten_and_secrets_stay_secret():

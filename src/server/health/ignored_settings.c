@@ -59,7 +59,11 @@ static bool check_member(const struct member *configured, bool is_founder, const
 
 static void check_members(const struct config *config, const struct cluster_settings *cluster,
                           struct health_report *report) {
-    bool is_founder = config->seed_count == 0 && is_set(config, "member");
+    if (!is_set(config, "member")) { /* the other members were derived from a DNS name */
+        (void)check_member(&config->members[config->self], false, cluster, report);
+        return;
+    }
+    bool is_founder = config->seed_count == 0;
     for (size_t i = 0; i < config->member_count; i++) {
         if (!check_member(&config->members[i], is_founder, cluster, report)) {
             return;
