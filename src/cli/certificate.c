@@ -196,7 +196,8 @@ bool certificate_make(const struct certificate_order *order, const struct certif
         }
     }
     ERR_clear_error();
-    struct certificate made = {.x509 = X509_new(), .key = EVP_EC_gen("P-256")};
+    struct certificate made = {.x509 = X509_new(),
+                               .key = order->key != NULL ? EVP_PKEY_dup(order->key) : EVP_EC_gen("P-256")};
     if (made.x509 == NULL || made.key == NULL || !fill(made.x509, made.key, order, authority)) {
         certificate_release(&made);
         return certificate_fail(ret_error, "cannot create a certificate: %s", openssl_reason());

@@ -25,6 +25,7 @@ struct certificate_order {
     char uri[CERTIFICATE_URI_SIZE];     /* empty: none */
     char (*hosts)[MEMBER_ADDRESS_SIZE]; /* names and IP addresses by which clients may reach it */
     size_t host_count;
+    EVP_PKEY *key; /* borrowed; NULL creates a new key */
     uint32_t days; /* until it ends; no later than its authority does */
 };
 

@@ -37,6 +37,7 @@ static const struct subcommand subcommands[] = {
     {.name = "plan", .run = cluster_plan},
     {.name = "commit", .words = {"DIGEST"}, .run = cluster_commit},
     {.name = "abort", .run = cluster_abort},
+    {.name = "drain", .run = cluster_drain},
     {.name = "watch", .run = cluster_watch},
     {.name = "wait-healthy", .run = run_wait_healthy, .waits = true},
 };
@@ -124,7 +125,7 @@ __extension__ const struct command command_cluster = {
                  "       gramme cluster replicas N [--json] [HOST:PORT]\n"
                  "       gramme cluster commit DIGEST [--json] [HOST:PORT]\n"
                  "       gramme cluster remove-lost [--confirm DIGEST] [--json] [HOST:PORT]\n"
-                 "       gramme cluster acknowledge-loss [--json] [HOST:PORT]\n"
+                 "       gramme cluster drain | acknowledge-loss [--json] [HOST:PORT]\n"
                  "       gramme cluster wait-healthy [--timeout S] [--json] [HOST:PORT]",
     .summary = "show the cluster's health, and add or remove members",
     .help = "HOST:PORT is the client address of any member. The default is the node that the\n"
@@ -172,6 +173,12 @@ __extension__ const struct command command_cluster = {
             "  abort             undo the running change, which is possible until the new\n"
             "                    replicas have their data; if there is no such change,\n"
             "                    discard the staged changes\n"
+            "\n"
+            "To shrink the cluster in one step, for example from a stop hook:\n"
+            "\n"
+            "  drain             let the node at HOST:PORT leave, and wait until it has handed\n"
+            "                    off its data. Waits for other changes first, and refuses to\n"
+            "                    leave fewer members than replicas.\n"
             "\n"
             "If so many members are gone for good that 'remove' cannot work:\n"
             "\n"

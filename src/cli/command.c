@@ -1,6 +1,7 @@
 #include "cli/command.h"
 
 #include "cli/options.h"
+#include "cli/own_certificate.h"
 #include "server/certificates.h"
 #include "cli/certificate_access.h"
 #include "tls/acceptance.h"
@@ -144,29 +145,39 @@ static int run_server(const struct command *command, int argc, char **argv) {
     if (status != OPTIONS_OK) {
         return status == OPTIONS_HELP ? EXIT_CODE_OK : EXIT_CODE_USAGE;
     }
-    if (options[0].value == NULL) {
-        return command_usage_error(command, "--config FILE is missing");
+    if (options[0].value == NULL && !config_is_in_environment()) {
+        return command_usage_error(command,
+                                   "--config FILE is missing, and neither GRAMME_DISCOVERY nor GRAMME_NODE_ID is set");
     }
     struct config config;
     struct config_error error;
-    if (!config_load(options[0].value, &config, &error)) {
+    if (!config_load(options[0].value != NULL ? options[0].value : "", &config, &error)) {
         fprintf(stderr, "%s\n", error.text);
         return EXIT_CODE_CONFIGURATION;
     }
-    int code = server_run(&config);
+    struct certificate_error failure;
+    int code = EXIT_CODE_FAILURE;
+    if (!config_has_discovery(&config) || own_certificate_issue(&config, &failure)) {
+        code = server_run(&config);
+    } else {
+        command_complain(command, "%s", failure.text);
+    }
     config_release(&config);
     return code;
 }
 
 const struct command command_server = {
     .name = "server",
-    .arguments = "--config FILE",
+    .arguments = "[--config FILE]",
     .summary = "run a node",
     .help = "Runs one node in the foreground and logs to standard error. SIGTERM or SIGINT\n"
             "stops the node cleanly. SIGHUP reloads its TLS certificates.\n"
             "\n"
             "  --config FILE  the node's configuration; 'gramme init' creates one, and\n"
             "                 'gramme check-config FILE' validates it\n"
+            "\n"
+            "Environment variables such as GRAMME_MEMORY_LIMIT override the file, or take its\n"
+            "place. 'gramme settings' describes them.\n"
             "\n"
             "Exit codes: 0 stopped cleanly or left the cluster, 1 failure, 2 usage error, 3\n"
             "invalid configuration, or the node is no longer a member.\n",
@@ -193,7 +204,11 @@ static void print_notes(const struct config *config) {
                    keyspace->write_quorum, config->replicas);
         }
     }
-    if (config->seed_count > 0) {
+    config_list_misspelt_variables(print_hint, NULL);
+    if (config_has_discovery(config)) {
+        printf("note: this node joins the cluster at %s, which the first %u nodes create\n", config->discovery.domain,
+               config->discovery.founders);
+    } else if (config->seed_count > 0) {
         printf("note: this node joins an existing cluster (seeds: %zu), which sets the number of partitions and "
                "replicas\n",
                config->seed_count);
@@ -211,7 +226,7 @@ static void print_members(const struct config *config) {
         const struct member *member = &config->members[i];
         char id[NODE_ID_TEXT_SIZE];
         node_id_to_text(member->id, id);
-        printf("  %-33s%-12s%-7u%-24s%-24s%u%s\n", id, member->zone, member->weight, member->client_address,
+        printf("  %-33s%-11s %-7u%-23s %-23s %u%s\n", id, member->zone, member->weight, member->client_address,
                member->peer_address, ring_first_owned_count(ring, (struct member_index){(uint16_t)i}),
                i == config->self ? "  (this node)" : "");
     }
@@ -245,6 +260,14 @@ static void warn_of_certificate(const struct config *config, struct certificates
 static bool check_certificates(const struct config *config, const char *path) {
     struct certificates *certificates;
     char problem[TLS_PROBLEM_SIZE];
+    if (config_has_discovery(config)) {
+        struct certificate_error failure;
+        bool is_valid = own_certificate_check(config, &failure);
+        if (!is_valid) {
+            fprintf(stderr, "%s: %s\n", path, failure.text);
+        }
+        return is_valid;
+    }
     bool is_good = certificates_open(config, &certificates, problem) &&
                    (certificates == NULL || certificates_check(certificates, problem));
     if (!is_good) {
@@ -258,18 +281,18 @@ static bool check_certificates(const struct config *config, const char *path) {
 
 static int run_check_config(const struct command *command, int argc, char **argv) {
     struct option options[] = {{NULL, NULL}};
-    const char *path = NULL;
+    const char *path = "environment";
     size_t words;
     enum options_status status = options_parse(command, options, argc, argv, &path, 1, &words);
     if (status != OPTIONS_OK) {
         return status == OPTIONS_HELP ? EXIT_CODE_OK : EXIT_CODE_USAGE;
     }
-    if (words == 0) {
+    if (words == 0 && !config_is_in_environment()) {
         return command_usage_error(command, "FILE is missing");
     }
     struct config config;
     struct config_error error;
-    if (!config_load(path, &config, &error)) {
+    if (!config_load(words > 0 ? path : "", &config, &error)) {
         fprintf(stderr, "%s\n", error.text);
         return EXIT_CODE_CONFIGURATION;
     }
@@ -288,11 +311,12 @@ static int run_check_config(const struct command *command, int argc, char **argv
 
 const struct command command_check_config = {
     .name = "check-config",
-    .arguments = "FILE",
+    .arguments = "[FILE]",
     .summary = "validate a configuration file and show its settings",
     .help = "Reads FILE as 'gramme server --config FILE' would. Shows the settings, without\n"
             "secrets, and each member's share of the ring. Also checks that peers and clients\n"
-            "would accept the node's certificate. Starts and changes nothing.\n"
+            "would accept the node's certificate. Starts and changes nothing. Without FILE,\n"
+            "it checks the settings in the environment.\n"
             "\n"
             "Exit codes: 0 the configuration is valid, 2 usage error, 3 it is invalid.\n",
     .run = run_check_config,

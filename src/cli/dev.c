@@ -137,6 +137,7 @@ static int run_cluster(const struct command *command, const char *folder, const 
 }
 
 static int run_dev(const struct command *command, int argc, char **argv) {
+    config_clear_environment(); /* one node's folder or port must not apply to all of them */
     struct option options[OPTION_COUNT + 1] = {
         [NODES] = {"--nodes", NULL},
         [DATA] = {"--data", NULL},

@@ -68,7 +68,10 @@ static int read_place(const struct command *command, const char *word, const str
     bool is_address = word != NULL || options[HOST].value != NULL || options[PORT].value != NULL;
     if (socket->value == NULL && !is_address) {
         /* The node that a package has installed here, if there is one, and it is ours to read. */
-        return access(SERVICE_CONFIG, R_OK) == 0 ? take_config(SERVICE_CONFIG, ret_address) : EXIT_CODE_OK;
+        if (access(SERVICE_CONFIG, R_OK) == 0) {
+            return take_config(SERVICE_CONFIG, ret_address);
+        }
+        return config_is_in_environment() ? take_config("", ret_address) : EXIT_CODE_OK;
     }
     if (socket->value == NULL) {
         return option_address(command, word, &options[HOST], &options[PORT], ret_address) ? EXIT_CODE_OK

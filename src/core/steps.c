@@ -12,6 +12,7 @@
 #include "links/lane.h"
 #include "links/progress.h"
 #include "members/advance.h"
+#include "members/auto_join.h"
 #include "members/clock_bound.h"
 #include "members/council.h"
 #include "members/data_loss.h"
@@ -84,6 +85,7 @@ static void shard_beat(struct shard *shard) {
     council_beat(shard);
     forced_removal_tick(shard);
     stage_beat(shard);
+    auto_join_tick(shard);
     moves_beat(shard, coordinator_oldest_version(shard));
     data_loss_beat(shard);
     advance_beat(shard);

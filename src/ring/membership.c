@@ -181,6 +181,15 @@ enum membership_status membership_add(struct membership *log, const struct membe
     return MEMBERSHIP_ADDED;
 }
 
+bool membership_has_joined(const struct membership *log, struct node_id id) {
+    for (size_t i = 0; i < log->count; i++) {
+        if (log->events[i].kind == MEMBERSHIP_JOIN && node_id_equal(log->events[i].member.id, id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 size_t membership_merge(struct membership *log, const struct membership *other) {
     size_t added = 0;
     for (size_t i = 0; i < other->count; i++) {

@@ -111,6 +111,27 @@ bool listening_is_unwanted(void) {
     return sigpending(&pending) == 0 && (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1);
 }
 
+/* A container can start before its name is in DNS, or while DNS still has its previous address, so the node waits for
+ * the name. It does not wait for the optional HTTP port. Returns why the name was not found, or NULL. */
+static const char *listen_on_host(struct listening *listening, const char *host, uint16_t port,
+                                  enum listens_for listens_for, int *ret_error) {
+    enum { RETRY_US = 250000 };
+    for (;;) {
+        struct lookup *lookup = lookup_begin(host, NULL, NULL);
+        const char *problem = wait_for_name(lookup);
+        *ret_error = problem == NULL ? listen_on_all(listening, lookup, port, listens_for) : 0;
+        lookup_end(lookup);
+        bool may_come = lookup_is_name(host) && (problem != NULL || *ret_error == EADDRNOTAVAIL);
+        if (!may_come || listens_for == LISTENS_FOR_HTTP || listening_is_unwanted()) {
+            return problem;
+        }
+        log_repeated(CONFIG_LOG_WARNING, "waiting-for-name", (struct log_subject){.kind = "name", .name = host},
+                     "host=%s why=\"%s\" do=\"if this lasts, correct the name in the configuration or in DNS\"", host,
+                     problem != NULL ? problem : "the name has no address of this machine");
+        (void)usleep(RETRY_US);
+    }
+}
+
 static const struct {
     const char *name;
     const char *advice; /* where another program has the port */
@@ -142,10 +163,8 @@ bool listening_add(struct listening *listening, const char *address, uint32_t po
         return false;
     }
     port = (uint16_t)(port + port_offset);
-    struct lookup *lookup = lookup_begin(host, NULL, NULL);
-    const char *problem = wait_for_name(lookup);
-    int error = problem == NULL ? listen_on_all(listening, lookup, port, listens_for) : 0;
-    lookup_end(lookup);
+    int error;
+    const char *problem = listen_on_host(listening, host, port, listens_for, &error);
     if (error == EADDRINUSE) {
         log_event(failure, "listen-failed", "address=%s port=%u for=\"%s\" why=\"%s\" do=\"%s\"", address, port,
                   purposes[listens_for].name, uv_strerror(-error), purposes[listens_for].advice);

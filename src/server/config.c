@@ -4,14 +4,16 @@
 #include "base/buffer.h"
 #include "base/ensure.h"
 #include "base/limits.h"
+#include "server/config/discovery.h"
 #include "server/config/encoding.h"
+#include "server/config/environment.h"
 #include "server/config/parser.h"
 #include "server/config/settings.h"
+#include "server/config/text_file.h"
 #include "server/control_group.h"
 #include "server/memory.h"
 #include "wire/member_record.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -62,36 +64,41 @@ static bool parse_all(struct parser *parser, struct view text) {
         }
     }
     parser->config.secrets.has_previous = settings_line_of(parser, "previous-cluster-secret") != 0;
-    return settings_check_presence(parser) && check_answers(parser) && take_shape(parser) && finish_tls(parser) &&
-           finish_members(parser) && finish_keyspaces(parser) && parser_settle_doubt(parser);
+    return finish_discovery(parser) && settings_check_presence(parser) && check_answers(parser) && take_shape(parser) &&
+           finish_tls(parser) && finish_members(parser) && finish_keyspaces(parser) && parser_settle_doubt(parser);
 }
 
-static bool parse_text_of(struct view text, const char *file_name, const struct ring_options *shape,
-                          struct config *ret_config, struct config_error *ret_error) {
+enum sources { TEXT_ONLY, ENVIRONMENT_AND_TEXT };
+
+static bool parse_text_of(struct view text, const char *file_name, enum sources sources,
+                          const struct ring_options *shape, struct config *ret_config, struct config_error *ret_error) {
     struct parser *parser = calloc(1, sizeof(*parser));
     ENSURE(parser != NULL);
     parser->file_name = file_name;
     parser->shape = shape;
     parser->error = ret_error;
+    arena_init(&parser->arena);
     settings_init(parser);
     struct buffer decoded;
     buffer_init(&decoded);
-    bool legal = encoding_read(text, &decoded) != ENCODING_UNKNOWN
-                     ? parse_all(parser, buffer_view(&decoded))
-                     : parser_fail(parser, "the file is in UTF-32 or damaged UTF-16; save it as UTF-8");
+    bool legal =
+        encoding_read(text, &decoded) != ENCODING_UNKNOWN
+            ? (sources == TEXT_ONLY || environment_read_settings(parser)) && parse_all(parser, buffer_view(&decoded))
+            : parser_fail(parser, "the file is in UTF-32 or damaged UTF-16; save it as UTF-8");
     if (legal) {
         *ret_config = parser->config;
     } else {
         config_release(&parser->config);
     }
     buffer_release(&decoded);
+    arena_release(&parser->arena);
     free(parser->member_lines);
     free(parser);
     return legal;
 }
 
 bool config_parse(struct view text, const char *file_name, struct config *ret_config, struct config_error *ret_error) {
-    return parse_text_of(text, file_name, NULL, ret_config, ret_error);
+    return parse_text_of(text, file_name, TEXT_ONLY, NULL, ret_config, ret_error);
 }
 
 void config_release(struct config *config) {
@@ -104,30 +111,6 @@ void config_release(struct config *config) {
 
 /* --- Files ------------------------------------------------------------------------------------------------------- */
 
-static bool read_whole(const char *path, struct buffer *text, struct config_error *ret_error) {
-    FILE *file = fopen(path, "rbe");
-    if (file == NULL) {
-        snprintf(ret_error->text, sizeof(ret_error->text), "%s: cannot open it: %s", path, strerror(errno));
-        return false;
-    }
-    bool ended = false;
-    while (!ended && buffer_size(text) <= CONFIG_FILE_BYTES_MOST) {
-        uint8_t *to = buffer_reserve(text, 65536);
-        size_t got = fread(to, 1, 65536, file);
-        buffer_commit(text, got);
-        ended = got == 0;
-    }
-    bool failed = ferror(file) != 0;
-    fclose(file);
-    if (failed) {
-        snprintf(ret_error->text, sizeof(ret_error->text), "%s: cannot read it: %s", path, strerror(errno));
-    } else if (!ended) {
-        snprintf(ret_error->text, sizeof(ret_error->text), "%s: the file is larger than the limit of %d bytes", path,
-                 CONFIG_FILE_BYTES_MOST);
-    }
-    return ended && !failed;
-}
-
 static uint32_t processor_count(void) {
     uint32_t count = usable_processors();
     return count > LIMIT_SHARDS ? LIMIT_SHARDS : count;
@@ -138,8 +121,10 @@ static bool load(const char *path, const struct ring_options *shape, struct conf
     struct buffer text;
     buffer_init(&text);
     struct config config;
-    bool legal =
-        read_whole(path, &text, ret_error) && parse_text_of(buffer_view(&text), path, shape, &config, ret_error);
+    bool has_file = path[0] != '\0';
+    bool legal = (!has_file || text_file_read(path, &text, ret_error)) &&
+                 parse_text_of(buffer_view(&text), has_file ? path : "environment", ENVIRONMENT_AND_TEXT, shape,
+                               &config, ret_error);
     buffer_release(&text);
     if (!legal) {
         return false;

@@ -8,6 +8,8 @@
  *
  *     # words are separated by blanks; "a word with blanks" stands in quotes; a word that begins with # ends the line
  *
+ * Settings and values can also come from the environment (server/config/environment.h).
+ *
  * The settings are the rows of server/config/settings.c; `gramme settings` describes them. */
 #ifndef GRAMME_SERVER_CONFIG_H
 #define GRAMME_SERVER_CONFIG_H
@@ -43,11 +45,25 @@ enum config_peers { CONFIG_PEERS_PLAIN, CONFIG_PEERS_ACCEPT, CONFIG_PEERS_PREFER
 struct config_tls {
     char certificate[CONFIG_PATH_SIZE]; /* empty: none of this */
     char key[CONFIG_PATH_SIZE];
-    char authority[CONFIG_PATH_SIZE]; /* may be empty */
+    char authority[CONFIG_PATH_SIZE];     /* may be empty */
+    char authority_key[CONFIG_PATH_SIZE]; /* only with discovery, and may be empty */
+    char names[CONFIG_PATH_SIZE];         /* only with discovery: more host names, separated by commas */
     enum config_demand clients;
     enum config_demand client_certificates;
     enum config_naming naming;
     enum config_peers peers;
+};
+
+/* See server/config/discovery.h. */
+struct config_discovery {
+    char address[MEMBER_ADDRESS_SIZE]; /* as configured; empty without discovery */
+    char node_name[MEMBER_ADDRESS_SIZE];
+    char domain[190]; /* leaves room for a node's name in DNS */
+    char prefix[58];  /* the node's name without its number */
+    uint16_t port;    /* for clients */
+    uint32_t founders;
+    uint32_t number;
+    uint32_t generation;
 };
 
 struct config {
@@ -58,6 +74,8 @@ struct config {
     size_t self;                        /* this node among the members */
     char (*seeds)[MEMBER_ADDRESS_SIZE]; /* owned */
     size_t seed_count;
+    struct config_discovery discovery;
+    int auto_join; /* 0 or 1 */
     char listen_clients[MEMBER_ADDRESS_SIZE];
     char listen_peers[MEMBER_ADDRESS_SIZE];
     char listen_http[MEMBER_ADDRESS_SIZE];     /* empty: nowhere */
@@ -91,11 +109,16 @@ struct config {
     bool insecure_bind;
     bool debug_commands;
     enum config_empty_folder empty_folder;
-    bool accepts_older_data; /* its folder, though others remember a later one of this node (members/witness.h) */
-    struct buffer users;     /* sized names, and sized rules of each, as they were said; owned */
-    struct buffer password;  /* the same of `default`, by requirepass */
-    uint64_t said;           /* a bit for each setting that the file has (server/config/settings.c) */
+    bool accepts_older_data;   /* its folder, though others remember a later one of this node (members/witness.h) */
+    struct buffer users;       /* sized names, and sized rules of each, as they were said; owned */
+    struct buffer password;    /* the same of `default`, by requirepass */
+    uint64_t said;             /* a bit for each setting that the file has (server/config/settings.c) */
+    uint64_t from_environment; /* a bit for each setting that the environment has */
 };
+
+static inline bool config_has_discovery(const struct config *config) {
+    return config->discovery.address[0] != '\0';
+}
 
 /* A sentence that begins with the name of the file and, where there is one, the line. */
 struct config_error {
@@ -104,12 +127,20 @@ struct config_error {
 
 /* Reads the text. On failure *ret_config is untouched and *ret_error says what is wrong. */
 bool config_parse(struct view text, const char *file_name, struct config *ret_config, struct config_error *ret_error);
-/* Reads the file. As config_parse(); a file that can't be read is an error too. */
+/* Reads the settings of the environment, and then those of the file unless `path` is empty. */
 bool config_load(const char *path, struct config *ret_config, struct config_error *ret_error);
 /* The file once more, for a cluster of that shape: what it says of partitions and replicas must be the same, and
  * quorums that it doesn't say follow from them. On failure *config is untouched. */
 bool config_take_shape(struct config *config, struct ring_options shape, struct config_error *ret_error);
 void config_release(struct config *config);
+
+/* Whether the environment describes a node, so that no file is needed. */
+bool config_is_in_environment(void);
+/* Removes all settings from this process's environment. */
+void config_clear_environment(void);
+/* Reports the variables that look like a setting but are none. They are not errors, because other programs set
+ * variables with the same prefix, as Kubernetes does for a service named gramme. */
+void config_list_misspelt_variables(void (*emit)(void *context, struct view sentence), void *context);
 
 /* Appends to the log the joins that begin the cluster: in the order of their ids, each issued by its member, with
  * Lamport times from 1. All nodes with the same members get the same log. */

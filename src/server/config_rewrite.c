@@ -69,6 +69,9 @@ const char *config_rewrite(const char *path, struct view settings) {
     struct buffer before;
     struct buffer after;
     mode_t mode;
+    if (path[0] == '\0') {
+        return "ERR The server is running without a config file";
+    }
     buffer_init(&bytes);
     buffer_init(&before);
     buffer_init(&after);

@@ -3,9 +3,12 @@
 #include "members/operator.h"
 #include "server/client.h"
 #include "server/clock.h"
+#include "server/discovery/founding.h"
+#include "server/discovery/identity.h"
 #include "server/log.h"
 #include "server/service_manager.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <time.h>
 
@@ -15,6 +18,7 @@ struct joining {
     struct config *config;
     const sigset_t *signals;
     struct membership *log;
+    _Atomic uint64_t *fingerprint;
     int64_t said_ms; /* when it last said what it waits for; 0: never */
     size_t next_seed;
     bool is_staged;                  /* and a majority may have chosen it already: writes need this node then */
@@ -64,15 +68,6 @@ static enum joining_end refuse(const struct joining *joining, const char *why, c
     return JOINING_REFUSED;
 }
 
-static bool was_ever_member(const struct membership *log, struct node_id id) {
-    for (size_t i = 0; i < log->count; i++) {
-        if (log->events[i].kind == MEMBERSHIP_JOIN && node_id_equal(log->events[i].member.id, id)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void compare_records(const struct joining *joining, const struct member *theirs) {
     const struct member *own = self_of(joining);
     if (strcmp(own->client_address, theirs->client_address) != 0 ||
@@ -99,6 +94,15 @@ static enum joining_end take_settings(struct joining *joining, const struct memb
     return JOINING_IS_MEMBER;
 }
 
+static bool takes_new_id(struct joining *joining, const struct ring *ring) {
+    struct config_discovery *discovery = &joining->config->discovery;
+    uint32_t before = discovery->generation;
+    if (config_has_discovery(joining->config)) {
+        discovery->generation = identity_generation(joining->config, joining->log, ring);
+    }
+    return discovery->generation != before;
+}
+
 /* True when that ends it. */
 static bool take(struct joining *joining, struct view answer, enum joining_end *ret_end) {
     struct members_found found;
@@ -112,10 +116,15 @@ static bool take(struct joining *joining, struct view answer, enum joining_end *
         return false;
     }
     bool is_over = true;
-    if (ring_find_member(ring, self_of(joining)->id, &self) && ring_is_awaited(ring, self)) {
+    if (atomic_exchange(joining->fingerprint, 0) != 0) {
+        joining->said_ms = 0;
+    }
+    if (takes_new_id(joining, ring)) {
+        *ret_end = JOINING_NEEDS_NEW_ID;
+    } else if (ring_find_member(ring, self_of(joining)->id, &self) && ring_is_awaited(ring, self)) {
         compare_records(joining, ring_member(ring, self));
         *ret_end = take_settings(joining, &found);
-    } else if (was_ever_member(joining->log, self_of(joining)->id)) {
+    } else if (membership_has_joined(joining->log, self_of(joining)->id)) {
         *ret_end = refuse(joining, "the node with this node-id was removed from the cluster",
                           "join as a new node, with a new node-id and an empty data folder");
     } else if (take_settings(joining, &found) == JOINING_REFUSED) {
@@ -164,6 +173,29 @@ static bool try_seed(struct joining *joining, const char *seed, enum joining_end
 
 /* ---- waiting ---- */
 
+static bool try_founding(struct joining *joining, enum joining_end *ret_end) {
+    struct config *config = joining->config;
+    bool is_founder = config->discovery.number < config->discovery.founders;
+    char problem[CLIENT_ERROR_SIZE] = "this node is not a founder";
+    if (!is_founder || !founding_is_agreed(config, problem)) {
+        log_repeated(CONFIG_LOG_INFO, "waiting-for-cluster",
+                     (struct log_subject){.kind = "cluster", .variant = problem}, "founding=\"%s\" joining=\"%s\"",
+                     problem, joining->problem);
+        return false;
+    }
+    if (config->discovery.generation != 0) {
+        config->discovery.generation = 0; /* the cluster that had removed this node is gone */
+        *ret_end = JOINING_NEEDS_NEW_ID;
+        return true;
+    }
+    membership_release(joining->log);
+    membership_init(joining->log);
+    founding_write_log(config, joining->log);
+    log_event(CONFIG_LOG_INFO, "cluster-created", "founders=%u", config->discovery.founders);
+    *ret_end = JOINING_IS_MEMBER;
+    return true;
+}
+
 static void say(struct joining *joining) {
     const struct member *self = self_of(joining);
     char id[NODE_ID_TEXT_SIZE];
@@ -172,6 +204,13 @@ static void say(struct joining *joining) {
     }
     joining->said_ms = clock_now_ms();
     node_id_to_text(self->id, id);
+    if (joining->config->auto_join) {
+        log_event(CONFIG_LOG_INFO, "waiting-to-join",
+                  "node=%s client=%s state=\"%s\" meaning=\"auto-join admits this node when all members are reachable "
+                  "and no other change is staged or running\"",
+                  id, self->client_address, joining->problem);
+        return;
+    }
     log_event(CONFIG_LOG_INFO, "waiting-to-join",
               "node=%s client=%s seed=%s state=\"%s\" do=\"run 'gramme cluster join %.8s', then 'plan' and 'commit', "
               "against any member\"",
@@ -197,7 +236,8 @@ static bool take_certificate(struct joining *joining) {
         .key = tls->key,
     };
     char problem[CLIENT_TLS_PROBLEM_SIZE];
-    if (tls->clients != CONFIG_DEMAND_YES) {
+    if (tls->clients == CONFIG_DEMAND_NO ||
+        (tls->clients == CONFIG_DEMAND_OPTIONAL && !config_has_discovery(joining->config))) {
         return true;
     }
     joining->login.trust = client_trust_new(&files, problem);
@@ -216,7 +256,11 @@ static enum joining_end wait(struct joining *joining) {
         if (try_seed(joining, config->seeds[joining->next_seed], &end)) {
             return end;
         }
-        say(joining);
+        if (atomic_load(joining->fingerprint) == 0) {
+            say(joining);
+        } else if (joining->next_seed + 1 == config->seed_count && try_founding(joining, &end)) {
+            return end;
+        }
         /* Of a seed that answers there is no need to try others. */
         joining->next_seed = joining->is_staged ? joining->next_seed : (joining->next_seed + 1) % config->seed_count;
         if (sleep_until(joining, began_ms + (joining->is_staged ? STAGED_ASK_EACH_MS : ASK_EACH_MS))) {
@@ -226,9 +270,14 @@ static enum joining_end wait(struct joining *joining) {
     }
 }
 
-enum joining_end joining_wait(struct config *config, const sigset_t *signals, struct membership *log) {
-    struct joining joining = {.config = config, .signals = signals, .log = log};
+enum joining_end joining_wait(struct config *config, const sigset_t *signals, _Atomic uint64_t *fingerprint,
+                              struct membership *log) {
+    struct joining joining = {.config = config, .signals = signals, .log = log, .fingerprint = fingerprint};
+    if (config_has_discovery(config)) {
+        atomic_store(fingerprint, founding_fingerprint(config, config->discovery.number));
+    }
     enum joining_end end = take_certificate(&joining) ? wait(&joining) : JOINING_REFUSED;
+    atomic_store(fingerprint, 0);
     client_trust_free(joining.login.trust);
     return end;
 }

@@ -19,12 +19,15 @@ bool joining_seek(struct client *client, const struct token_secrets *secrets, co
                   const struct resp_reply **ret_reply);
 
 enum joining_end {
-    JOINING_IS_MEMBER, /* the log is a log that has this node, and the configuration has the cluster's shape */
-    JOINING_STOPPED,   /* by a signal */
-    JOINING_REFUSED,   /* for good, and the log (of events) says why */
+    JOINING_IS_MEMBER,    /* the log is a log that has this node, and the configuration has the cluster's shape */
+    JOINING_NEEDS_NEW_ID, /* the configuration has the generation to restart with (discovery/identity.h) */
+    JOINING_STOPPED,      /* by a signal */
+    JOINING_REFUSED,      /* for good, and the log (of events) says why */
 };
 
-/* Waits; `signals` are blocked, and one of them ends it. */
-enum joining_end joining_wait(struct config *config, const sigset_t *signals, struct membership *log);
+/* Waits; `signals` are blocked, and one of them ends it. `fingerprint` is set for as long as the node would agree to
+ * create a new cluster (discovery/founding.h), and is 0 otherwise. */
+enum joining_end joining_wait(struct config *config, const sigset_t *signals, _Atomic uint64_t *fingerprint,
+                              struct membership *log);
 
 #endif

@@ -57,12 +57,20 @@ static void add_address(struct query *query, const struct sockaddr *address, soc
 static bool take_address(struct query *query) {
     struct sockaddr_in four;
     struct sockaddr_in6 six;
-    if (uv_ip4_addr(query->host, 0, &four) == 0) {
+    bool is_any = strcmp(query->host, "*") == 0;
+    if (uv_ip4_addr(is_any ? "0.0.0.0" : query->host, 0, &four) == 0) {
         add_address(query, (const struct sockaddr *)&four, sizeof(four));
-    } else if (uv_ip6_addr(query->host, 0, &six) == 0) {
+    }
+    if (uv_ip6_addr(is_any ? "::" : query->host, 0, &six) == 0) {
         add_address(query, (const struct sockaddr *)&six, sizeof(six));
     }
     return query->count > 0;
+}
+
+bool lookup_is_name(const char *host) {
+    struct sockaddr_in four;
+    struct sockaddr_in6 six;
+    return strcmp(host, "*") != 0 && uv_ip4_addr(host, 0, &four) != 0 && uv_ip6_addr(host, 0, &six) != 0;
 }
 
 static void let_go(struct query *query) {

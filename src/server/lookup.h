@@ -13,6 +13,9 @@
 
 struct lookup;
 
+/* False for an IP address, and for "*", which stands for the wildcard addresses of IPv4 and IPv6. */
+bool lookup_is_name(const char *host);
+
 /* What is an address, and no name, is done at once. `wake`, unless NULL, is called on another thread when the answer is
  * there; not any more once lookup_end() has returned. It must not call this module. */
 struct lookup *lookup_begin(const char *host, void (*wake)(void *self), void *self);

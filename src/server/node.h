@@ -63,8 +63,9 @@ struct node {
     _Atomic bool lets_clients_in;  /* the first loop's word */
     _Atomic uint32_t quiet_loops;  /* in phase QUIETENING: have nothing under way */
     _Atomic uint32_t ended_loops;
-    _Atomic bool failed;         /* a loop saw its store fail */
-    _Atomic bool is_rolled_back; /* a loop heard so of the data: the node stops */
+    _Atomic bool failed;                   /* a loop saw its store fail */
+    _Atomic bool is_rolled_back;           /* a loop heard so of the data: the node stops */
+    _Atomic uint64_t founding_fingerprint; /* 0 unless the node waits for a cluster (discovery/founding.h) */
     _Atomic bool is_backing_up;
     _Atomic uint32_t backups;     /* that were begun */
     _Atomic uint32_t standing;    /* enum shard_standing, as the first loop's shard has found it */

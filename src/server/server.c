@@ -9,6 +9,7 @@
 #include "server/certificates.h"
 #include "server/clock.h"
 #include "server/config_users.h"
+#include "server/discovery/identity.h"
 #include "server/folder.h"
 #include "server/health/self_check.h"
 #include "server/joining.h"
@@ -71,6 +72,8 @@ struct stage {
     struct ring *ring;
     struct monitor *monitor;
     bool starts_again;
+    bool was_told_to_stop; /* by another process; a node that is no longer a member also signals itself */
+    bool (*change_identity)(const struct config *config); /* to be called once the store is closed; may be NULL */
 };
 
 static void sleep_ms(uint64_t ms) {
@@ -213,7 +216,10 @@ static int open_leaf(struct stage *stage) {
         code = EXIT_CODE_FAILURE;
     } else if (stage->birth.is_foreign) {
         log_event(CONFIG_LOG_ERROR, "foreign-data",
-                  "data=\"%s\" why=\"this folder belongs to another node or another cluster\"", config->data);
+                  "data=\"%s\" why=\"this folder belongs to another node or another cluster%s\"", config->data,
+                  config_has_discovery(config)
+                      ? "; set cluster-id to its old value if the secret or the discovery name has changed"
+                      : "");
         code = EXIT_CODE_CONFIGURATION;
     } else if (stage->birth.is_rolled_back) {
         log_event(CONFIG_LOG_ERROR, "data-rolled-back",
@@ -244,9 +250,13 @@ static bool listen_for_all(struct stage *stage) {
 static int join(struct stage *stage, bool *ret_stopped) {
     listening_close(&stage->listening);
     arrivals_turn_away(&stage->early);
-    switch (joining_wait(stage->config, &stage->signals, &stage->log)) {
+    switch (joining_wait(stage->config, &stage->signals, &stage->node.founding_fingerprint, &stage->log)) {
     case JOINING_IS_MEMBER:
         return listen_for_all(stage) ? 0 : EXIT_CODE_FAILURE;
+    case JOINING_NEEDS_NEW_ID:
+        stage->change_identity = identity_adopt_generation;
+        *ret_stopped = true;
+        return 0;
     case JOINING_STOPPED:
         *ret_stopped = true;
         return 0;
@@ -294,6 +304,10 @@ static int make_ring(struct stage *stage) {
         return EXIT_CODE_FAILURE;
     }
     if (!ring_find_member(stage->ring, config->node, &self) || !ring_is_awaited(stage->ring, self)) {
+        if (config_has_discovery(config)) {
+            stage->change_identity = identity_set_store_aside;
+            return EXIT_CODE_FAILURE;
+        }
         log_event(CONFIG_LOG_ERROR, "no-member",
                   "why=\"this node was removed from the cluster\" do=\"join as a new node, with a new node-id and an "
                   "empty data folder\"");
@@ -351,6 +365,14 @@ static void set_sizes(struct shard_options *options, const struct stage *stage) 
     }
 }
 
+/* The settings that CONFIG SET can change later. */
+static void set_live_settings(struct shard_options *options, const struct config *config) {
+    options->slow_us = config->slow_us;
+    options->slow_most = config->slow_most;
+    options->latency_threshold_ms = config->latency_threshold_ms;
+    options->script_time_limit_ms = config->script_time_limit_ms;
+}
+
 /* What the store may lack, and why. */
 static void set_losses(struct shard_options *options, const struct stage *stage) {
     const struct store_birth *birth = &stage->birth;
@@ -400,15 +422,13 @@ static bool make_loops(struct stage *stage) {
         .moved_port_offset = config->moved_port_offset,
         .max_strangers = node->max_clients / STRANGERS_DIVISOR / node->shard_count + 1,
         .answers_for_cluster = config->answers_for == CONFIG_ANSWERS_FOR_CLUSTER,
-        .slow_us = config->slow_us,
-        .slow_most = config->slow_most,
-        .latency_threshold_ms = config->latency_threshold_ms,
-        .script_time_limit_ms = config->script_time_limit_ms,
+        .auto_join = config->auto_join != 0,
         .debug_commands = config->debug_commands,
         .background_latency_ms = config->background_latency_ms,
         .prune_pause_ms = PRUNE_PAUSE_MS,
     };
     uint64_t seeds[LIMIT_SHARDS];
+    set_live_settings(&options, config);
     set_sizes(&options, stage);
     set_losses(&options, stage);
     config_add_addresses(config, &stage->configured_addresses);
@@ -472,10 +492,11 @@ static bool wait_for(struct stage *stage, const _Atomic uint32_t *count, uint64_
             return false;
         }
         if (sigtimedwait(&stage->signals, NULL, &none) > 0) {
-            if (!stage->starts_again) {
+            if (stage->was_told_to_stop) {
                 log_event(CONFIG_LOG_WARNING, "stopped-at-once", "why=\"a second signal\"");
                 _exit(EXIT_CODE_FAILURE);
             }
+            stage->was_told_to_stop = true;
             stage->starts_again = false; /* it was to come back, and is not now */
         }
         if (uv_hrtime() > report_at) {
@@ -549,11 +570,13 @@ static int next_signal(struct stage *stage) {
     const struct timespec pause = {.tv_nsec = WATCH_MS * 1000 * 1000};
     sigset_t taken = stage->signals;
     (void)sigaddset(&taken, SIGHUP);
-    int number = sigtimedwait(&taken, NULL, &pause);
+    siginfo_t sender;
+    int number = sigtimedwait(&taken, &sender, &pause);
     if (number == SIGHUP) {
         reload(&stage->node);
         return -1;
     }
+    stage->was_told_to_stop = stage->was_told_to_stop || (number > 0 && sender.si_pid != getpid());
     return number;
 }
 
@@ -597,6 +620,7 @@ static int run_loops(struct stage *stage) {
     wait_for_end(stage);
     stop_loops(stage);
     if (atomic_load(&node->standing) == SHARD_IS_DEAD) {
+        stage->change_identity = config_has_discovery(node->config) ? identity_set_store_aside : NULL;
         return EXIT_CODE_CONFIGURATION;
     }
     return atomic_load(&node->is_rolled_back) ? EXIT_CODE_FAILURE : 0;
@@ -639,6 +663,17 @@ static int run_above_leaf(struct stage *stage) {
     return code != 0 ? code : storage_code;
 }
 
+/* A container that exits is restarted, and the node would join again. It therefore stays alive until it is stopped. */
+static void idle_after_leaving(struct stage *stage) {
+    log_event(CONFIG_LOG_INFO, "idle",
+              "meaning=\"this node has left the cluster; if you restart it, it joins as a new node\"");
+    watch_free(stage->node.watch);
+    stage->node.watch = NULL;
+    stage->monitor = monitor_begin(&stage->node);
+    while (next_signal(stage) <= 0) {
+    }
+}
+
 static int run_listening(struct stage *stage) {
     if (!listen_for_all(stage)) {
         return listening_is_unwanted() ? 0 : EXIT_CODE_FAILURE;
@@ -651,7 +686,21 @@ static int run_listening(struct stage *stage) {
         (void)node_leaf_close(stage->node.leaf);
         code = EXIT_CODE_FAILURE;
     }
-    return code != 0 ? code : run_above_leaf(stage);
+    code = code != 0 ? code : run_above_leaf(stage);
+    if (stage->change_identity != NULL) {
+        stage->starts_again = stage->change_identity(stage->config);
+        return EXIT_CODE_FAILURE; /* counts only if the restart fails */
+    }
+    if (code == 0 && config_has_discovery(stage->config) && !stage->was_told_to_stop &&
+        atomic_load(&stage->node.standing) == SHARD_HAS_LEFT) {
+        idle_after_leaving(stage);
+    }
+    return code;
+}
+
+static void log_misspelt_variable(void *context, struct view sentence) {
+    (void)context;
+    log_event(CONFIG_LOG_WARNING, "unknown-variable", "why=\"%.*s\"", (int)sentence.size, (const char *)sentence.data);
 }
 
 int server_run(struct config *config) {
@@ -677,6 +726,7 @@ int server_run(struct config *config) {
         return EXIT_CODE_CONFIGURATION;
     }
     secrecy_check(config);
+    config_list_misspelt_variables(log_misspelt_variable, NULL);
     node->passwords = password_thread_new(view_of(&config->secrets.cluster, sizeof(config->secrets.cluster)));
     if (node->passwords == NULL) {
         log_event(CONFIG_LOG_ERROR, "no-thread", "of=passwords why=\"%s\"", strerrordesc_np(errno));

@@ -3,9 +3,12 @@
 #include "base/buffer.h"
 #include "base/ensure.h"
 #include "server/config.h"
+#include "server/config/environment.h"
+#include "server/config/settings.h"
 
 #include <stddef.h>
 #include <stdint.h>
+#include <unistd.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -28,7 +31,36 @@ static bool describe(struct view text, struct buffer *ret_description) {
     return true;
 }
 
+/* The first byte chooses a setting of a node with discovery, and the rest is its variable. */
+static void load_from_environment(struct view input) {
+    static char variable[4096];
+    static char discovery[] = "GRAMME_DISCOVERY=nodes";
+    static char name[] = "GRAMME_NODE_NAME=store-1";
+    static char secret[] = "GRAMME_CLUSTER_SECRET=0123456789abcdef0123456789abcdef";
+    static char other[] = "A=a b";
+    char *variables[] = {variable, discovery, name, secret, other, NULL};
+    char **before = environ;
+    struct config config;
+    struct config_error error;
+    if (input.size == 0 || settings_name_at(input.data[0] % SETTINGS_MOST) == NULL) {
+        return;
+    }
+    environment_variable_of(settings_name_at(input.data[0] % SETTINGS_MOST), variable);
+    size_t used = strlen(variable);
+    size_t size = input.size < sizeof(variable) - used ? input.size : sizeof(variable) - used - 1;
+    memcpy(variable + used, input.data, size);
+    variable[used] = '=';
+    variable[used + size] = '\0';
+    environ = variables;
+    if (config_load("", &config, &error)) {
+        ring_free(config_ring(&config));
+        config_release(&config);
+    }
+    environ = before;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    load_from_environment(view_of(data, size));
     struct view text = view_of(data, size);
     struct buffer marked;
     struct buffer one;

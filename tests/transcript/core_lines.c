@@ -518,6 +518,9 @@ static void print_word_of_members(struct rig *rig, const struct frame *frame) {
     case MESSAGE_REPLY:
         print_question(rig, frame);
         break;
+    case MESSAGE_SEEKER:
+        print_format(&rig->log, "a node waits to join");
+        break;
     case MESSAGE_KEYSPACES:
         print_format(&rig->log, "keyspaces of a later version");
         break;

@@ -4,16 +4,6 @@
 #include "members/roster.h"
 #include "shared/shard_state.h"
 
-static bool was_ever_member(const struct shard *shard, struct node_id id) {
-    for (size_t index = 0; index < shard->roster->log.count; index++) {
-        const struct membership_event *event = &shard->roster->log.events[index];
-        if (event->kind == MEMBERSHIP_JOIN && node_id_equal(event->member.id, id)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Of all W and R: so many owners have what was acknowledged, and so many answer a read. An owner that was declared dead
  * and lives must be no quorum of reads by itself. */
 static uint8_t least_quorum(const struct shard *shard) {
@@ -115,7 +105,7 @@ static const char *change_problem(const struct shard *shard, const struct member
             return "the node to be replaced is not a member";
         }
         return is_there ? "a node with that id is already a member"
-               : was_ever_member(shard, event->member.id)
+               : membership_has_joined(&shard->roster->log, event->member.id)
                    ? "a node with that id was a member before, and ids cannot be reused: give the node a new node-id "
                      "and an empty data folder"
                    : NULL;

@@ -223,7 +223,7 @@ static struct seeker *hear(struct shard *shard, const struct member *member) {
     }
     if (at == stage->seeker_count) {
         stage->seeker_count++;
-        stage->seekers[at] = (struct seeker){.told = {0}};
+        stage->seekers[at] = (struct seeker){.first_heard = shard_now(shard)};
     }
     stage->seekers[at].member = *member;
     stage->seekers[at].heard = shard_now(shard);

@@ -30,6 +30,7 @@ enum {
 
 struct seeker {
     struct member member;
+    struct instant first_heard;
     struct instant heard;
     struct instant told; /* the others, from here */
 };

@@ -144,6 +144,7 @@ struct shard_options {
     uint32_t latency_threshold_ms;
     uint32_t script_time_limit_ms; /* until CONFIG SET changes it; 0: none */
     uint32_t script_slice_us;      /* that a transaction works before others get a turn; 0: the default */
+    bool auto_join;                /* members/auto_join.h */
     bool debug_commands;
     struct budget budget;           /* all zeros: that of a node without a memory limit */
     uint32_t max_requests;          /* operations under way at once; past it, BUSY (shared/load.h) */

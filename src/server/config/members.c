@@ -36,6 +36,11 @@ bool config_split_address(const char *address, char *ret_host, uint16_t *ret_por
     return true;
 }
 
+/* In the environment's list, each member has one line. */
+static size_t line_of_member(const struct parser *parser, size_t index) {
+    return parser->member_lines[index] >= FIRST_ENVIRONMENT_LINE ? index + 1 : parser->member_lines[index];
+}
+
 static bool check_new_member(struct parser *parser, const struct member *member) {
     char id[NODE_ID_TEXT_SIZE];
     node_id_to_text(member->id, id);
@@ -46,7 +51,7 @@ static bool check_new_member(struct parser *parser, const struct member *member)
     for (size_t i = 0; i < parser->config.member_count; i++) {
         const struct member *other = &parser->config.members[i];
         if (node_id_equal(other->id, member->id)) {
-            return parser_fail(parser, "member %s is defined twice, first in line %zu", id, parser->member_lines[i]);
+            return parser_fail(parser, "member %s is defined twice, first in line %zu", id, line_of_member(parser, i));
         }
         const char *same = strcmp(other->client_address, member->client_address) == 0 ||
                                    strcmp(other->peer_address, member->client_address) == 0
@@ -58,13 +63,13 @@ static bool check_new_member(struct parser *parser, const struct member *member)
                    : same;
         if (same != NULL) {
             return parser_fail(parser, "the address %s is already used by the member in line %zu", same,
-                               parser->member_lines[i]);
+                               line_of_member(parser, i));
         }
     }
     return true;
 }
 
-static void keep_member(struct parser *parser, const struct member *member) {
+void parser_keep_member(struct parser *parser, const struct member *member) {
     struct config *config = &parser->config;
     struct member *members = realloc(config->members, (config->member_count + 1) * sizeof(*members));
     size_t *lines = realloc(parser->member_lines, (config->member_count + 1) * sizeof(*lines));
@@ -114,7 +119,7 @@ bool parse_member(struct parser *parser) {
     if (!check_new_member(parser, &member)) {
         return false;
     }
-    keep_member(parser, &member);
+    parser_keep_member(parser, &member);
     return true;
 }
 

@@ -1,16 +1,26 @@
 #include "server/config/parser.h"
 
 #include "base/utf8.h"
+#include "server/config/environment.h"
 #include "server/config/settings.h"
 #include "server/folder.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
+static int print_place(const struct parser *parser, char text[CONFIG_ERROR_SIZE]) {
+    if (parser->line >= FIRST_ENVIRONMENT_LINE) {
+        char variable[VARIABLE_NAME_SIZE];
+        environment_variable_of(settings_name_at(parser->line - FIRST_ENVIRONMENT_LINE), variable);
+        return snprintf(text, CONFIG_ERROR_SIZE, "%s: ", variable);
+    }
+    return parser->line == 0 ? snprintf(text, CONFIG_ERROR_SIZE, "%s: ", parser->file_name)
+                             : snprintf(text, CONFIG_ERROR_SIZE, "%s:%zu: ", parser->file_name, parser->line);
+}
+
 bool parser_fail(struct parser *parser, const char *format, ...) {
     char *text = parser->error->text;
-    int used = parser->line == 0 ? snprintf(text, CONFIG_ERROR_SIZE, "%s: ", parser->file_name)
-                                 : snprintf(text, CONFIG_ERROR_SIZE, "%s:%zu: ", parser->file_name, parser->line);
+    int used = print_place(parser, text);
     if (used >= 0 && used < CONFIG_ERROR_SIZE) {
         va_list arguments;
         va_start(arguments, format);
@@ -57,7 +67,16 @@ bool parser_read_line(struct parser *parser, struct view line) {
     if (status != WORDS_OK) {
         return fail_split(parser, status);
     }
-    return parser->words.count == 0 || (check_encoding(parser) && settings_read_line(parser));
+    return parser->words.count == 0 || environment_replaces(parser, parser->words.word[0].text) ||
+           (check_encoding(parser) && settings_read_line(parser));
+}
+
+struct view parser_join(struct parser *parser, struct view first, struct view second) {
+    uint8_t *text = arena_take(&parser->arena, first.size + 1 + second.size);
+    memcpy(text, first.data, first.size);
+    text[first.size] = ' ';
+    memcpy(text + first.size + 1, second.data, second.size);
+    return view_of(text, first.size + 1 + second.size);
 }
 
 struct view parser_name(struct parser *parser, const char *what, const struct word *word) {

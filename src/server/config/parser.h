@@ -2,6 +2,7 @@
 #ifndef GRAMME_SERVER_CONFIG_PARSER_H
 #define GRAMME_SERVER_CONFIG_PARSER_H
 
+#include "base/arena.h"
 #include "base/limits.h"
 #include "server/config.h"
 #include "server/config/words.h"
@@ -9,6 +10,9 @@
 enum { QUORUM_READ, QUORUM_WRITE, QUORUM_PRIMARY_READ, QUORUM_PRIMARY_WRITE, QUORUM_COUNT };
 
 enum { NOT_SAID = -1, SETTINGS_MOST = 64, MEMBER_WEIGHT_MAX = 1000 };
+
+/* A setting from the environment counts as this line plus its index. No file has that many lines. */
+enum { FIRST_ENVIRONMENT_LINE = 1 << 30 };
 
 /* The options of a `keyspace` line, followed by NULL. Each is also a setting, which applies to the default keyspace. */
 extern const char *const keyspace_option_names[];
@@ -45,6 +49,9 @@ struct parser {
     size_t keyspace_count;
     size_t *member_lines;
     struct doubt doubt;
+    struct arena arena; /* for values that are not part of the file's text */
+    size_t expanded_bytes;
+    bool is_literal; /* the current value is a secret file's or a derived one, so `${` means nothing in it */
 };
 
 /* Always false, for `return parser_fail(...)`; the error begins with the file and the line. */
@@ -52,6 +59,9 @@ __attribute__((format(printf, 2, 3))) bool parser_fail(struct parser *parser, co
 
 /* The line that parser->line counts. */
 bool parser_read_line(struct parser *parser, struct view line);
+
+/* Joins two texts with a space. The result lasts as long as the parser. */
+struct view parser_join(struct parser *parser, struct view first, struct view second);
 
 /* A zone or a prefix, of which all nodes have the same. It is taken as it is written. What seems to be no part of it is
  * held against a new node: one that has data was founded, or joined, with that name (parser_settle_doubt()). */
@@ -71,10 +81,12 @@ bool fits_seed(const struct words *words);
 bool parse_keyspace(struct parser *parser);
 bool parse_member(struct parser *parser);
 bool parse_seed(struct parser *parser);
+void parser_keep_member(struct parser *parser, const struct member *member);
 
 /* Lines of users are split in their own way (users.c). */
 bool is_line_of_users(struct view line);
 bool parse_line_of_users(struct parser *parser, struct view line);
+bool parse_password(struct parser *parser, struct view password);
 
 /* When all lines are read: what one says with others. TLS comes first, then members. */
 bool finish_tls(struct parser *parser);

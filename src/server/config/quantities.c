@@ -11,10 +11,10 @@ struct unit {
 
 static const struct unit sizes[] = {
     {{"b", "byte", "bytes"}, 1},
-    {{"k", "kb", "kib"}, UINT64_C(1) << 10},
-    {{"m", "mb", "mib"}, UINT64_C(1) << 20},
-    {{"g", "gb", "gib"}, UINT64_C(1) << 30},
-    {{"t", "tb", "tib"}, UINT64_C(1) << 40},
+    {{"k", "kb", "ki", "kib"}, UINT64_C(1) << 10},
+    {{"m", "mb", "mi", "mib"}, UINT64_C(1) << 20},
+    {{"g", "gb", "gi", "gib"}, UINT64_C(1) << 30},
+    {{"t", "tb", "ti", "tib"}, UINT64_C(1) << 40},
     {{NULL}, 0},
 };
 
@@ -40,20 +40,37 @@ static uint64_t value_of(struct view name, const struct unit *units) {
     return 0;
 }
 
-/* The product of the number and its unit. */
-static bool read_quantity(struct view text, const struct unit *units, uint64_t alone, uint64_t *ret) {
-    size_t digits = 0;
-    while (digits < text.size && text.data[digits] >= '0' && text.data[digits] <= '9') {
-        digits++;
+static struct view take_digits(struct view *text) {
+    size_t count = 0;
+    while (count < text->size && text->data[count] >= '0' && text->data[count] <= '9') {
+        count++;
     }
-    struct view unit = view_slice(text, digits, text.size - digits);
-    for (size_t size = blank_size(unit); size > 0; size = blank_size(unit)) {
-        unit = view_slice(unit, size, unit.size - size);
+    struct view digits = view_slice(*text, 0, count);
+    *text = view_slice(*text, count, text->size - count);
+    return digits;
+}
+
+/* The product of the number and its unit, rounded down. A fraction needs a unit, and may have at most two digits,
+ * because 1.000 means a thousand in much of the world. */
+static bool read_quantity(struct view text, const struct unit *units, uint64_t alone, uint64_t *ret) {
+    struct view whole = take_digits(&text);
+    uint64_t hundredths = 0;
+    if (view_starts_with(text, VIEW("."))) {
+        text = view_slice(text, 1, text.size - 1);
+        struct view fraction = take_digits(&text);
+        if (fraction.size == 0 || fraction.size > 2 || text.size == 0) {
+            return false;
+        }
+        hundredths =
+            (fraction.data[0] - (uint64_t)'0') * 10 + (fraction.size == 2 ? fraction.data[1] - (uint64_t)'0' : 0);
+    }
+    for (size_t size = blank_size(text); size > 0; size = blank_size(text)) {
+        text = view_slice(text, size, text.size - size);
     }
     uint64_t number = 0;
-    uint64_t value = unit.size == 0 ? alone : value_of(unit, units);
-    return value != 0 && view_to_uint64(view_slice(text, 0, digits), &number) &&
-           !__builtin_mul_overflow(number, value, ret);
+    uint64_t value = text.size == 0 ? alone : value_of(text, units);
+    return value != 0 && view_to_uint64(whole, &number) && !__builtin_mul_overflow(number, value, ret) &&
+           !__builtin_add_overflow(*ret, value * hundredths / 100, ret);
 }
 
 bool size_from_text(struct view text, uint64_t *ret_bytes) {

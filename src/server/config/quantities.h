@@ -4,7 +4,7 @@
 
 #include "base/view.h"
 
-/* Bytes, alone or with b, or k, m, g, t, which kb or kib and their like mean too: powers of 1024 all. */
+/* Bytes, alone or with b, k, m, g or t. The forms kb, Ki and KiB all mean 1024 bytes. */
 bool size_from_text(struct view text, uint64_t *ret_bytes);
 
 #define SIZE_BYTES_MAX (UINT64_C(1) << 42)

@@ -40,6 +40,32 @@ static const struct description identity[] = {
     {0},
 };
 
+static const struct description discovery[] = {
+    {"discovery", .syntax = "discovery DOMAIN[:PORT]",
+     .text =
+         "The DNS name under which the nodes are found: the node `store-2` is at `store-2.DOMAIN`. `PORT` is the "
+         "client port, 7001 by default. The HTTP, Redis Cluster and peer ports are 1000, 5000 and 10000 above it.\n"
+         "The setting replaces `node-id`, `member`, `seed`, `tls-cert-file` and `tls-key-file`. It needs "
+         "`cluster-secret` or `tls-ca-key-file`, and derives `cluster-id` from that and from `DOMAIN` unless you set "
+         "one. It also changes some defaults: the node listens on all addresses, requires TLS, answers for the "
+         "cluster, keeps its data in `/var/lib/gramme`, and has the socket `clients.sock` there."},
+    {"founders", .text = "How many nodes create the cluster, counted from number 0. All of them must be running at "
+                         "first. Leave the value as it is when the cluster grows."},
+    {"node-name", .syntax = "node-name NAME-NUMBER",
+     .text = "This node's name, such as `store-2`. The default is the first part of the host name."},
+    {"auto-join", .text = "With `yes`, this member admits every waiting node that has the cluster's secret, as soon as "
+                          "all members are reachable and no other change is staged or running. It also works for nodes "
+                          "that use `seed`."},
+    {"tls-ca-key-file", .default_text = "a key that is derived from `cluster-secret`",
+     .text =
+         "The private key of the first authority in `tls-ca-cert-file`. The node uses it to sign its own certificate "
+         "at each start."},
+    {"tls-names", .syntax = "tls-names NAME,NAME...",
+     .text = "More host names and addresses for the node's certificate, such as that of a load balancer. The "
+             "certificate always has the node's name in `DOMAIN`, `DOMAIN` itself and `localhost`."},
+    {0},
+};
+
 static const struct description replication[] = {
     {"partitions",
      .text = "The number of equal parts into which the ring is divided. It is fixed when the cluster is created."},
@@ -104,7 +130,8 @@ static const struct description storage[] = {
 static const struct description network[] = {
     {"listen-clients", .default_text = "the client address in this node's `member` line",
      .text = "Where the node listens for clients. Set it if the node cannot bind the address by which others reach it, "
-             "for example behind NAT, in a container or with a floating address."},
+             "for example behind NAT, in a container or with a floating address. The host `*` stands for all IPv4 and "
+             "IPv6 addresses. If the host is a name, the node waits until DNS gives it an address of this machine."},
     {"listen-peers", .default_text = "the peer address in this node's `member` line",
      .text = "Where the node listens for other nodes. Set it if the node cannot bind its peer address."},
     {"http-port", .text = "The port of the status page, the metrics and the health checks, on the host where the node "
@@ -195,6 +222,9 @@ static const struct {
     const struct description *settings;
 } groups[] = {
     {"Cluster and members", NULL, identity},
+    {"Discovery",
+     "These settings let identical nodes form a cluster. [Containers](../operations/containers.md) shows how.",
+     discovery},
     {"The ring", NULL, replication},
     {"Quorums and keyspaces",
      "The settings in this section must be the same on all nodes, and they give the cluster its initial values. To "
@@ -320,18 +350,41 @@ static void append_introduction(struct buffer *page) {
               "`gramme settings` prints this page from the tables in `src/server/config`, and `make docs` saves it.");
 }
 
+static void append_environment(struct buffer *page) {
+    append(
+        page,
+        "\n## Environment variables\n\n"
+        "```sh\n"
+        "GRAMME_MEMORY_LIMIT=512Mi GRAMME_REQUIREPASS_FILE=/run/secrets/password gramme server --config gramme.conf\n"
+        "```\n");
+    append_paragraphs(
+        page,
+        "Each setting has a variable: `GRAMME_` and its name in capitals, with underscores. The variable replaces "
+        "the file's lines of that name. `GRAMME_MEMBER`, `GRAMME_SEED`, `GRAMME_KEYSPACE` and `GRAMME_USER` take one "
+        "entry on each line, and seeds may also be separated by commas. An empty variable is ignored, except that "
+        "an empty password is an error. With `GRAMME_DISCOVERY` or `GRAMME_NODE_ID`, no command needs a file. "
+        "`gramme dev` ignores these variables.\n"
+        "A value can refer to any variable as `${NAME}` or `${NAME:-default}`, as in `user shop on >${SHOP_PASSWORD}`. "
+        "The result stays one word, whatever it contains. A variable that is unset or empty and has no default is "
+        "an error. Write `$${NAME}` to keep the text. A path that exists as written is not expanded.\n"
+        "In both uses, `NAME_FILE` can take the place of `NAME`. It names a file whose text is the value, without "
+        "the final line break.");
+}
+
 static void append_syntax(struct buffer *page) {
     append(page, "\n## File syntax\n");
     append_paragraphs(
-        page, "The file may be in UTF-8, with or without a byte order mark, or in UTF-16, and may use any line "
-              "endings. Names and keywords are case-insensitive. `name value`, `name = value` and `name: value` mean "
-              "the same. A word that starts with `#` begins a comment. In `user` and `requirepass` lines the `#` must "
-              "stand alone to do so, because a password hash also starts with it.\n"
-              "Sizes are in bytes, or have a unit: `k`, `m`, `g` or `t`, optionally followed by `b` or `ib`, as in "
-              "`1G` or `512 MB`. All units are powers of 1024. Times are in the setting's own unit, or have a unit: "
-              "`us`, `ms`, `s`, `min`, `h` or `d`, as in `deadline-ms 2s` or `scrub-period-s 1d`.\n"
-              "Put a value that contains spaces in plain double quotes. Everything between them is taken literally. "
-              "Single and typographic quotes also work, with two exceptions, because quotes can be part of a name:");
+        page,
+        "The file may be in UTF-8, with or without a byte order mark, or in UTF-16, and may use any line "
+        "endings. Names and keywords are case-insensitive. `name value`, `name = value` and `name: value` mean "
+        "the same. A word that starts with `#` begins a comment. In `user` and `requirepass` lines the `#` must "
+        "stand alone to do so, because a password hash also starts with it.\n"
+        "Sizes are in bytes, or have a unit: `k`, `m`, `g` or `t`, optionally followed by `b`, `i` or `ib`, as in "
+        "`1.5G`, `512Mi` or `512 MB`. All units are powers of 1024. Times are in the setting's own unit, or have a "
+        "unit: "
+        "`us`, `ms`, `s`, `min`, `h` or `d`, as in `deadline-ms 2s` or `scrub-period-s 1d`.\n"
+        "Put a value that contains spaces in plain double quotes. Only `${NAME}` is special between them. "
+        "Single and typographic quotes also work, with two exceptions, because quotes can be part of a name:");
     append(page,
            "\n"
            "- If a path exists exactly as written, quotes included, the node uses it. So a node whose data is in a "
@@ -360,5 +413,6 @@ void config_reference_write(struct buffer *text) {
             append_setting(text, setting);
         }
     }
+    append_environment(text);
     append_syntax(text);
 }

@@ -2,6 +2,7 @@
 
 #include "base/ensure.h"
 #include "base/utf8.h"
+#include "server/config/environment.h"
 #include "server/config/quantities.h"
 #include "server/config/values.h"
 #include "server/config_text.h"
@@ -16,6 +17,7 @@ static const char *const empty_folder_names[] = {"refill", "stop", "recover", NU
 static const char *const demand_names[] = {"no", "optional", "yes", NULL};
 static const char *const naming_names[] = {"off", "uri", NULL};
 static const char *const peers_names[] = {"no", "accept", "prefer", "require", NULL};
+static const char *const switch_names[] = {"no", "yes", NULL};
 static const char *const yes_names[] = {"yes-i-know", NULL};
 
 /* A field of struct parser: numbers, choices and flags of 1, 4 or 8 bytes are kept and shown alike. */
@@ -172,6 +174,14 @@ static bool read_hex16(struct parser *parser, const struct setting *setting, str
     return parse_hex16(parser, setting->name, word, (uint8_t *)parser + setting->place.at);
 }
 
+/* A secret with a typing error is still almost the secret, so the message leaves it out. */
+static bool read_secret(struct parser *parser, const struct setting *setting, struct view word) {
+    return read_hex16(parser, setting, word) ||
+           parser_fail(parser,
+                       "%s must be 32 hexadecimal digits, and not all zeros; 'openssl rand -hex 16' creates one",
+                       setting->name);
+}
+
 static void show_hex16(const struct setting *setting, const void *value, char text[CONFIG_PATH_SIZE]) {
     struct node_id id;
     ENSURE(setting->place.size == sizeof(id));
@@ -211,6 +221,10 @@ static bool read_address(struct parser *parser, const struct setting *setting, s
     return parse_address(parser, setting->name, word, (char *)parser + setting->place.at);
 }
 
+static bool read_text(struct parser *parser, const struct setting *setting, struct view word) {
+    return parse_text(parser, setting->name, word, (char *)parser + setting->place.at, setting->place.size);
+}
+
 static void show_text(const struct setting *setting, const void *value, char text[CONFIG_PATH_SIZE]) {
     ENSURE(setting->place.size <= CONFIG_PATH_SIZE);
     memcpy(text, value, setting->place.size);
@@ -219,8 +233,8 @@ static void show_text(const struct setting *setting, const void *value, char tex
 /* --- Settings ---------------------------------------------------------------------------------------------------- */
 
 #define PLACE(field)                    offsetof(struct parser, field), sizeof(((struct parser *)NULL)->field)
-#define SECRET(field)                   .read = read_hex16, .place = {PLACE(field)}
-#define ID(field)                       SECRET(field), .show = show_hex16
+#define SECRET(field)                   .read = read_secret, .place = {PLACE(field)}
+#define ID(field)                       .read = read_hex16, .show = show_hex16, .place = {PLACE(field)}
 #define RANGE(field, low, high, normal) .place = {PLACE(field)}, .least = (low), .most = (high), .standard = (normal)
 /* Bounds, and what it is when it isn't said. */
 #define NUMBER(field, low, high, normal) .read = read_number, .show = show_number, RANGE(field, low, high, normal)
@@ -230,6 +244,7 @@ static void show_text(const struct setting *setting, const void *value, char tex
 #define CHOICE(field, names, normal)                                                                                   \
     .read = read_choice, .show = show_choice, .choices = (names), RANGE(field, 0, 0, normal)
 #define PATH(field) .read = read_path, .show = show_text, .place = {PLACE(field)}
+#define TEXT(field) .read = read_text, .show = show_text, .place = {PLACE(field)}
 #define YES(field)  .read = read_yes, .show = show_yes, .place = {PLACE(field)}
 /* Of the default keyspace: kept as said, shown as it became. */
 #define AS_BECAME(field)     .shown = {PLACE(config.keyspaces.keyspaces[0].field)}
@@ -265,6 +280,10 @@ static const struct setting settings[] = {
     {"user", .read_line = parse_no_line},
     {"member", .read_line = parse_member, .fits_line = fits_member},
     {"seed", .read_line = parse_seed, .fits_line = fits_seed},
+    {"discovery", TEXT(config.discovery.address)},
+    {"founders", NUMBER(config.discovery.founders, 1, 255, 3)},
+    {"node-name", TEXT(config.discovery.node_name)},
+    {"auto-join", CHOICE(config.auto_join, switch_names, 0)},
     {"listen-clients", .read = read_address, .show = show_text, .place = {PLACE(config.listen_clients)}},
     {"listen-peers", .read = read_address, .show = show_text, .place = {PLACE(config.listen_peers)}},
     {"http-port", NUMBER(config.http_port, 0, UINT16_MAX, 0)},
@@ -292,6 +311,8 @@ static const struct setting settings[] = {
     {"tls-cert-file", PATH(config.tls.certificate)},
     {"tls-key-file", PATH(config.tls.key)},
     {"tls-ca-cert-file", PATH(config.tls.authority)},
+    {"tls-ca-key-file", PATH(config.tls.authority_key)},
+    {"tls-names", TEXT(config.tls.names)},
     {"tls-clients", CHOICE(config.tls.clients, demand_names, CONFIG_DEMAND_NO)},
     {"tls-auth-clients", CHOICE(config.tls.client_certificates, demand_names, CONFIG_DEMAND_OPTIONAL)},
     {"tls-auth-clients-user", CHOICE(config.tls.naming, naming_names, CONFIG_NAMING_OFF)},
@@ -321,7 +342,7 @@ struct view settings_main_name(struct view name) {
     return word_is(name, "lua-time-limit") ? VIEW("busy-reply-threshold") : name;
 }
 
-static size_t place_of(struct view name) {
+size_t settings_index_of(struct view name) {
     size_t at = 0;
     name = settings_main_name(name);
     while (at < SETTING_COUNT && !word_is(name, settings[at].name)) {
@@ -349,7 +370,7 @@ static bool has_one_value(const struct setting *setting, const struct words *wor
 }
 
 int settings_fit(const struct words *words) {
-    size_t at = words->count == 0 ? SETTING_COUNT : place_of(words->word[0].text);
+    size_t at = words->count == 0 ? SETTING_COUNT : settings_index_of(words->word[0].text);
     if (at == SETTING_COUNT) {
         return words->count == 0 ? SETTINGS_FIT_BEST : 0;
     }
@@ -359,27 +380,58 @@ int settings_fit(const struct words *words) {
 }
 
 /* From the second word to the end of the last one, without what people put before it. */
-static struct view value_of(const struct words *words) {
+static struct view value_of(struct parser *parser) {
+    const struct words *words = &parser->words;
     const struct word *first = &words->word[1];
     struct view value = first->text;
     if (!first->is_quoted && value.size > 1 && (value.data[0] == '=' || value.data[0] == ':')) {
         value = word_strip(view_slice(value, 1, value.size - 1));
     }
     if (words->count > 2) {
-        struct view last = words->word[words->count - 1].text;
-        value.size = (size_t)(last.data + last.size - value.data);
+        return value.size == 0 ? words->word[2].text : parser_join(parser, value, words->word[2].text);
     }
     return value;
 }
 
+/* Releases up to 0.2.0 took `${NAME}` literally, so a folder with that in its name may hold a node's data. */
+static bool is_existing_path(const struct setting *setting, struct view written) {
+    char path[CONFIG_PATH_SIZE];
+    struct stat about;
+    (void)snprintf(path, sizeof(path), "%.*s", (int)written.size, (const char *)written.data);
+    return setting->read == read_path && stat(path, &about) == 0;
+}
+
+static bool expand_values(struct parser *parser, const struct setting *setting) {
+    for (size_t i = 1; i < parser->words.count; i++) {
+        struct word *word = &parser->words.word[i];
+        struct view text = word->text;
+        if (view_find(text, '$') == text.size || is_existing_path(setting, word->written) ||
+            is_existing_path(setting, text)) {
+            continue;
+        }
+        if (!environment_expand(parser, &text)) {
+            return false;
+        }
+        if (!view_equal(text, word->text)) {
+            word->text = text;
+            word->written = text;
+        }
+    }
+    return true;
+}
+
 bool settings_read_line(struct parser *parser) {
     const struct words *words = &parser->words;
-    size_t at = place_of(words->word[0].text);
+    size_t at = settings_index_of(words->word[0].text);
     if (at == SETTING_COUNT) {
         return fail_unknown(parser, words->word[0].text);
     }
     const struct setting *setting = &settings[at];
+    if (!expand_values(parser, setting)) {
+        return false;
+    }
     if (setting->read_line != NULL) {
+        parser->set_in[at] = parser->line;
         return setting->read_line(parser);
     }
     if (parser->set_in[at] != 0) {
@@ -391,7 +443,17 @@ bool settings_read_line(struct parser *parser) {
         return parser_fail(parser, "'%s' takes one value, not %zu (put a value that contains spaces in double quotes)",
                            setting->name, words->count - 1);
     }
-    return setting->read(parser, setting, value_of(words));
+    return setting->read(parser, setting, value_of(parser));
+}
+
+bool settings_read_value(struct parser *parser, const char *name, struct view value) {
+    struct view setting = view_of_string(name);
+    parser->words = (struct words){.word = {{setting, setting, false}, {value, value, true}}, .count = 2};
+    return settings_read_line(parser);
+}
+
+bool settings_is_repeatable(size_t index) {
+    return settings[index].read_line != NULL && strcmp(settings[index].name, "requirepass") != 0;
 }
 
 bool settings_check_presence(struct parser *parser) {
@@ -407,7 +469,7 @@ bool settings_check_presence(struct parser *parser) {
 }
 
 size_t settings_line_of(const struct parser *parser, const char *name) {
-    size_t at = place_of(view_of_string(name));
+    size_t at = settings_index_of(view_of_string(name));
     ENSURE(at < SETTING_COUNT);
     return parser->set_in[at];
 }
@@ -445,7 +507,7 @@ static void format_values(const struct setting *setting, char text[SETTING_FACT_
         snprintf(text, SETTING_FACT_BYTES, "a path of up to %zu bytes", setting->place.size - 1);
     } else if (setting->read == read_address) {
         snprintf(text, SETTING_FACT_BYTES, "`HOST:PORT` or `[IPV6]:PORT`");
-    } else if (setting->read == read_hex16) {
+    } else if (setting->read == read_hex16 || setting->read == read_secret) {
         snprintf(text, SETTING_FACT_BYTES, "32 hexadecimal digits");
     }
 }
@@ -471,7 +533,7 @@ const char *settings_name_at(size_t index) {
 }
 
 struct setting_facts settings_facts(const char *name) {
-    size_t at = place_of(view_of_string(name));
+    size_t at = settings_index_of(view_of_string(name));
     ENSURE(at < SETTING_COUNT);
     struct setting_facts facts = {.is_required = settings[at].is_required, .is_live = settings[at].is_live};
     format_values(&settings[at], facts.values);

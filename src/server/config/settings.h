@@ -12,6 +12,8 @@ enum { SETTINGS_FIT_BEST = 2 };
 int settings_fit(const struct words *words);
 /* The line whose words were split. */
 bool settings_read_line(struct parser *parser);
+/* Reads a setting that has one value, as if the value stood in double quotes. */
+bool settings_read_value(struct parser *parser, const char *name, struct view value);
 /* After the last one. */
 bool settings_check_presence(struct parser *parser);
 /* Where the file says it; 0 when it doesn't. `name` must be a setting. */
@@ -29,6 +31,9 @@ struct setting_facts {
 
 /* The name of each setting in turn, and NULL after the last. */
 const char *settings_name_at(size_t index);
+/* The number of settings if `name` is none of them. */
+size_t settings_index_of(struct view name);
+bool settings_is_repeatable(size_t index);
 /* `name` must be a setting. */
 struct setting_facts settings_facts(const char *name);
 

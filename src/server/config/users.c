@@ -1,6 +1,7 @@
 /* `requirepass` and `user NAME rule...`: the users with whom a cluster is born. The lines are split apart from others,
  * since they may have any number of words, and the SHA-256 of a password begins as a comment does. */
 #include "front/rights.h"
+#include "server/config/environment.h"
 #include "server/config/parser.h"
 #include "users/password.h"
 #include "users/table.h"
@@ -80,19 +81,26 @@ static bool is_there(const struct buffer *users, struct view name) {
     return is_same;
 }
 
-static bool parse_password(struct parser *parser, struct view line, struct buffer *rules) {
-    struct view password;
-    if (!take_word(&line, &password)) {
-        return parser_fail(parser, "requirepass needs a password");
+bool parse_password(struct parser *parser, struct view password) {
+    struct buffer rules;
+    if (buffer_size(&parser->config.password) > 0) {
+        return parser_fail(parser, "'requirepass' is set twice");
     }
-    write_sized(rules, VIEW("resetpass"));
+    if (!environment_expand(parser, &password)) {
+        return false;
+    }
+    buffer_init(&rules);
+    write_sized(&rules, VIEW("resetpass"));
     if (password.size == 0) {
-        write_sized(rules, VIEW("nopass"));
-        return true;
+        write_sized(&rules, VIEW("nopass"));
+    } else {
+        write_varint(&rules, password.size + 1);
+        buffer_append_byte(&rules, '>');
+        buffer_append_view(&rules, password);
     }
-    write_varint(rules, password.size + 1);
-    buffer_append_byte(rules, '>');
-    buffer_append_view(rules, password);
+    write_sized(&parser->config.password, VIEW("default"));
+    write_sized(&parser->config.password, buffer_view(&rules));
+    buffer_release(&rules);
     return true;
 }
 
@@ -105,6 +113,10 @@ static bool parse_rules(struct parser *parser, struct view name, struct view lin
     command_index_init(&commands);
     write_sized(rules, VIEW("reset"));
     while (problem == NULL && take_word(&line, &rule)) {
+        if (!environment_expand(parser, &rule)) {
+            user_release(&user);
+            return false;
+        }
         problem = check_rule(&commands, &user, rule);
         write_sized(rules, rule);
     }
@@ -112,28 +124,40 @@ static bool parse_rules(struct parser *parser, struct view name, struct view lin
     return problem == NULL || parser_fail(parser, "user %.*s: '%.*s': %s", SHOWN(name), SHOWN(rule), problem);
 }
 
-bool parse_line_of_users(struct parser *parser, struct view line) {
-    struct view setting;
-    struct view name = VIEW("default");
+static bool parse_user(struct parser *parser, struct view line) {
+    struct view name;
     struct buffer rules;
-    (void)take_word(&line, &setting);
-    bool is_user = word_is(setting, "user");
-    if (is_user && (!take_word(&line, &name) || !word_is_one(name) || name.size > USERS_NAME_BYTES_MOST)) {
+    bool has_name = take_word(&line, &name);
+    if (has_name && !environment_expand(parser, &name)) {
+        return false;
+    }
+    if (!has_name || !word_is_one(name) || name.size > USERS_NAME_BYTES_MOST) {
         return parser_fail(parser,
                            "expected 'user NAME [rule ...]', for example: user alice on >password ~cart:* +@read");
     }
-    /* Beside a line for `default`, which may have no password, there may be one for his password. */
-    struct buffer *said = is_user ? &parser->config.users : &parser->config.password;
-    if (is_there(said, name)) {
-        return is_user ? parser_fail(parser, "user '%.*s' is defined twice", SHOWN(name))
-                       : parser_fail(parser, "'requirepass' is set twice");
+    if (is_there(&parser->config.users, name)) {
+        return parser_fail(parser, "user '%.*s' is defined twice", SHOWN(name));
     }
     buffer_init(&rules);
-    bool is_good = is_user ? parse_rules(parser, name, line, &rules) : parse_password(parser, line, &rules);
+    bool is_good = parse_rules(parser, name, line, &rules);
     if (is_good) {
-        write_sized(said, name);
-        write_sized(said, buffer_view(&rules));
+        write_sized(&parser->config.users, name);
+        write_sized(&parser->config.users, buffer_view(&rules));
     }
     buffer_release(&rules);
     return is_good;
+}
+
+bool parse_line_of_users(struct parser *parser, struct view line) {
+    struct view setting;
+    struct view password;
+    (void)take_word(&line, &setting);
+    if (environment_replaces(parser, setting)) {
+        return true;
+    }
+    if (word_is(setting, "user")) {
+        return parse_user(parser, line);
+    }
+    return take_word(&line, &password) ? parse_password(parser, password)
+                                       : parser_fail(parser, "requirepass needs a password");
 }

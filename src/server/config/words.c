@@ -106,7 +106,7 @@ bool word_is(struct view word, const char *name) {
     return word.size == 0 && *name == '\0';
 }
 
-static bool has_control_byte(struct view line) {
+bool words_have_control_byte(struct view line) {
     for (size_t i = 0; i < line.size; i++) {
         if ((line.data[i] < ' ' && line.data[i] != '\t') || line.data[i] == 0x7f) {
             return true;
@@ -188,7 +188,7 @@ static size_t skip_separator(struct view line, size_t at, size_t place) {
 
 enum words_status words_split(struct view line, enum words_style style, struct words *ret_words) {
     ret_words->count = 0;
-    if (has_control_byte(line)) {
+    if (words_have_control_byte(line)) {
         return WORDS_CONTROL_BYTE;
     }
     size_t at = 0;

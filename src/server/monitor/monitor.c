@@ -6,6 +6,7 @@
 #include "server/acceptor.h"
 #include "server/certificates.h"
 #include "server/clock.h"
+#include "server/discovery/founding.h"
 #include "server/monitor/metrics.h"
 #include "server/monitor/pages.h"
 #include "server/monitor/state.h"
@@ -179,7 +180,12 @@ static bool answer_health(struct monitor *monitor, struct visitor *visitor) {
         return false;
     }
     enum readiness_state state = probe_state(monitor->node);
-    if (is_ready && !serves(monitor->node)) {
+    uint64_t fingerprint = atomic_load(&monitor->node->founding_fingerprint);
+    if (is_ready && fingerprint != 0) {
+        char text[FOUNDING_SENTENCE_SIZE];
+        founding_sentence(fingerprint, text);
+        say(monitor, visitor, 503, text);
+    } else if (is_ready && !serves(monitor->node)) {
         say(monitor, visitor, 503, "The node is starting or stopping, and does not accept clients.\n");
     } else if (is_ready && state != READINESS_READY) {
         char text[256];

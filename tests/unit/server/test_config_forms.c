@@ -124,7 +124,8 @@ static void test_quantities(void **state) {
     CHECK("latency-monitor-threshold 1s", "latency-monitor-threshold", "1000");
     refuse(HEAD "scrub-period-s 1500ms",
            "gramme.conf:5: scrub-period-s must be a number from 1 to 31536000, not '1500ms'");
-    refuse(HEAD "object-buffer 1.5G", "gramme.conf:5: object-buffer must be a size from 64kb to 4096gb, not '1.5G'");
+    refuse(HEAD "object-buffer 1.500G",
+           "gramme.conf:5: object-buffer must be a size from 64kb to 4096gb, not '1.500G'");
     refuse(HEAD "shards 4 MB",
            "gramme.conf:5: 'shards' takes one value, not 2 (put a value that contains spaces in double quotes)");
     uint64_t number = 7;

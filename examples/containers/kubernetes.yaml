@@ -1,0 +1,154 @@
+# A Gramme cluster of three pods. Create the Secret first; the manual's page on containers has the steps.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: gramme
+spec:
+  replicas: 3
+  serviceName: gramme-nodes
+  podManagementPolicy: Parallel # a pod needs the others to become ready
+  minReadySeconds: 10 # gives DNS caches time to learn a restarted pod's address
+  selector:
+    matchLabels: {app: gramme}
+  template:
+    metadata:
+      labels: {app: gramme}
+    spec:
+      serviceAccountName: gramme
+      enableServiceLinks: false # they would add variables that start with GRAMME_
+      terminationGracePeriodSeconds: 7200 # only a pod that hands off its data takes more than seconds
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 7001
+        runAsGroup: 7001
+        fsGroup: 7001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels: {app: gramme}
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: gramme}
+      containers:
+        - name: gramme
+          image: gramme:0.3.0
+          command: [gramme, server]
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef: {fieldPath: metadata.namespace}
+            - name: GRAMME_DISCOVERY
+              value: gramme-nodes.$(NAMESPACE).svc
+            - name: GRAMME_FOUNDERS # stays the same when you scale
+              value: "3"
+            - name: GRAMME_AUTO_JOIN
+              value: "yes"
+            - name: GRAMME_TLS_NAMES
+              value: gramme,gramme.$(NAMESPACE),gramme.$(NAMESPACE).svc,gramme.$(NAMESPACE).svc.cluster.local
+            - name: GRAMME_CLUSTER_SECRET_FILE
+              value: /run/gramme-secrets/cluster-secret
+            - name: GRAMME_REQUIREPASS_FILE
+              value: /run/gramme-secrets/password
+          ports:
+            - {name: clients, containerPort: 7001}
+            - {name: http, containerPort: 8001}
+            - {name: redis-cluster, containerPort: 12001}
+            - {name: peers, containerPort: 17001}
+          livenessProbe:
+            httpGet: {path: /health/live, port: http}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /health/ready, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          lifecycle:
+            preStop:
+              exec:
+                command: [gramme-stop-hook]
+          resources: # the node sizes its threads and caches by the limits
+            requests: {cpu: 500m, memory: 1Gi}
+            limits: {cpu: "2", memory: 1Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/gramme}
+            - {name: secrets, mountPath: /run/gramme-secrets, readOnly: true}
+      volumes:
+        - name: secrets
+          secret: {secretName: gramme}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 10Gi}
+---
+# Gives each pod a DNS name, also while it starts or stops.
+apiVersion: v1
+kind: Service
+metadata:
+  name: gramme-nodes
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app: gramme}
+  ports:
+    - {name: peers, port: 17001}
+---
+# Clients connect here, and reach only pods that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: gramme
+spec:
+  selector: {app: gramme}
+  ports:
+    - {name: clients, port: 7001}
+    - {name: http, port: 8001}
+    - {name: redis-cluster, port: 12001}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: gramme
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: gramme}
+---
+# The stop hook reads the wanted number of pods, to tell scaling down from a restart.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: gramme
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: gramme
+rules:
+  - apiGroups: [apps]
+    resources: [statefulsets/scale]
+    resourceNames: [gramme]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: gramme
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: gramme}
+subjects:
+  - {kind: ServiceAccount, name: gramme}

@@ -1,0 +1,259 @@
+#include "server/config/environment.h"
+
+#include "server/config/settings.h"
+#include "server/config/text_file.h"
+#include "server/config_text.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define PREFIX      "GRAMME_"
+#define FILE_SUFFIX "_FILE"
+
+void environment_variable_of(const char *setting, char ret_name[VARIABLE_NAME_SIZE]) {
+    (void)snprintf(ret_name, VARIABLE_NAME_SIZE, PREFIX "%s", setting);
+    for (char *at = ret_name; *at != '\0'; at++) {
+        *at = (char)(*at == '-' ? '_' : toupper((unsigned char)*at));
+    }
+}
+
+/* ---- variables ---- */
+
+enum variable_source { VARIABLE_UNSET, VARIABLE_DIRECT, VARIABLE_FROM_FILE };
+
+struct variable {
+    enum variable_source source;
+    struct view value;
+};
+
+static bool look_up(struct parser *parser, const char *name, struct variable *ret) {
+    char file_variable[VARIABLE_NAME_SIZE + sizeof(FILE_SUFFIX)];
+    (void)snprintf(file_variable, sizeof(file_variable), "%s" FILE_SUFFIX, name);
+    const char *value = getenv(name);
+    const char *path = getenv(file_variable);
+    *ret = (struct variable){value != NULL || path != NULL ? VARIABLE_DIRECT : VARIABLE_UNSET,
+                             view_of_string(value != NULL ? value : "")};
+    if (path != NULL && path[0] != '\0') {
+        if (ret->value.size > 0) {
+            return parser_fail(parser, "both %s and %s are set; keep one of them", name, file_variable);
+        }
+        ret->source = VARIABLE_FROM_FILE;
+        if (!text_file_read_value(parser, path, &ret->value)) {
+            return false;
+        }
+    }
+    /* `echo` and editors end a secret with a line break, and an env file from Windows leaves a carriage return. */
+    while (ret->value.size > 0 && memchr("\r\n", ret->value.data[ret->value.size - 1], 2) != NULL) {
+        ret->value.size--;
+    }
+    return true;
+}
+
+/* ---- ${NAME} ---- */
+
+static struct view skip(struct view text, size_t count) {
+    return view_slice(text, count, text.size - count);
+}
+
+static size_t name_size(struct view text) {
+    size_t size = 0;
+    while (size < text.size &&
+           (isalpha(text.data[size]) || text.data[size] == '_' || (size > 0 && isdigit(text.data[size])))) {
+        size++;
+    }
+    return size;
+}
+
+/* The size of the reference that the text begins with, or 0. A password may contain `${` by chance, so only what a
+ * shell would expand counts. */
+static size_t reference_size(struct view text) {
+    enum { REFERENCE_BYTES_MAX = VARIABLE_NAME_SIZE + CONFIG_PATH_SIZE };
+    if (!view_starts_with(text, VIEW("${"))) {
+        return 0;
+    }
+    text.size = text.size < REFERENCE_BYTES_MAX ? text.size : REFERENCE_BYTES_MAX;
+    size_t name = name_size(skip(text, 2));
+    size_t end = view_find(text, '}');
+    return name > 0 && end < text.size && memchr("}:-?", text.data[2 + name], 4) != NULL ? end + 1 : 0;
+}
+
+static bool expand_reference(struct parser *parser, struct view reference, struct buffer *to) {
+    struct view inside = view_slice(reference, 2, reference.size - 3);
+    struct view operation = skip(inside, name_size(inside));
+    struct variable variable;
+    char name[VARIABLE_NAME_SIZE];
+    (void)snprintf(name, sizeof(name), "%.*s", (int)name_size(inside), (const char *)inside.data);
+    if (operation.size > 0 &&
+        (!view_starts_with(operation, VIEW(":-")) || view_find(operation, '{') < operation.size)) {
+        return parser_fail(parser, "cannot expand %s; write ${%s} or ${%s:-default}", name, name, name);
+    }
+    if (!look_up(parser, name, &variable)) {
+        return false;
+    }
+    if (variable.value.size == 0 && operation.size == 0) {
+        return parser_fail(parser, "the environment variable %s is %s; set it, or write $${%s} to keep the text", name,
+                           variable.source == VARIABLE_UNSET ? "not set" : "empty", name);
+    }
+    if (words_have_control_byte(variable.value)) {
+        return parser_fail(parser, "the value of %s has several lines, or a control character", name);
+    }
+    parser->expanded_bytes += variable.value.size;
+    buffer_append_view(to, variable.value.size > 0 ? variable.value : skip(operation, 2));
+    return parser->expanded_bytes <= CONFIG_FILE_BYTES_MOST ||
+           parser_fail(parser, "the variables add up to more than %d bytes", CONFIG_FILE_BYTES_MOST);
+}
+
+bool environment_expand(struct parser *parser, struct view *word) {
+    if (parser->is_literal || view_find(*word, '$') == word->size) {
+        return true;
+    }
+    struct buffer text;
+    bool is_valid = true;
+    buffer_init(&text);
+    for (struct view rest = *word; is_valid && rest.size > 0;) {
+        size_t size = reference_size(rest);
+        if (size > 0) {
+            is_valid = expand_reference(parser, view_slice(rest, 0, size), &text);
+        } else {
+            bool is_escape = rest.data[0] == '$' && reference_size(skip(rest, 1)) > 0;
+            buffer_append_byte(&text, rest.data[0]);
+            size = is_escape ? 2 : 1;
+        }
+        rest = skip(rest, size);
+    }
+    *word = buffer_size(&text) > 0 ? arena_copy(&parser->arena, buffer_view(&text)) : VIEW("");
+    buffer_release(&text);
+    return is_valid;
+}
+
+/* ---- GRAMME_SETTING ---- */
+
+/* A setting that the file may repeat has one entry on each line. Seeds may also be separated by commas. */
+static bool read_entries(struct parser *parser, const char *setting, struct view entries) {
+    bool is_seed = strcmp(setting, "seed") == 0;
+    struct view line;
+    while (line_take(&entries, &line)) {
+        while (word_strip(line).size > 0) {
+            size_t size = is_seed ? view_find(line, ',') : line.size;
+            if (!parser_read_line(parser, parser_join(parser, view_of_string(setting), view_slice(line, 0, size)))) {
+                return false;
+            }
+            line = skip(line, size < line.size ? size + 1 : size);
+        }
+    }
+    return true;
+}
+
+static bool read_setting(struct parser *parser, size_t index) {
+    const char *setting = settings_name_at(index);
+    bool is_password = strcmp(setting, "requirepass") == 0;
+    char name[VARIABLE_NAME_SIZE];
+    struct variable variable;
+    environment_variable_of(setting, name);
+    parser->line = FIRST_ENVIRONMENT_LINE + index;
+    if (!look_up(parser, name, &variable)) {
+        return false;
+    }
+    if (variable.value.size == 0) {
+        /* Templates leave optional variables empty, but a password that got lost must not leave the node open. */
+        return !is_password || variable.source == VARIABLE_UNSET ||
+               parser_fail(parser, "the password is empty; set one, or remove the variable");
+    }
+    parser->config.from_environment |= UINT64_C(1) << index;
+    parser->is_literal = variable.source == VARIABLE_FROM_FILE;
+    if (settings_is_repeatable(index)) {
+        return read_entries(parser, setting, variable.value);
+    }
+    if (words_have_control_byte(variable.value)) {
+        return parser_fail(parser, "the value has several lines, or a control character");
+    }
+    return is_password ? parse_password(parser, variable.value)
+                       : settings_read_value(parser, setting, word_strip(variable.value));
+}
+
+bool environment_read_settings(struct parser *parser) {
+    for (size_t index = 0; settings_name_at(index) != NULL; index++) {
+        if (!read_setting(parser, index)) {
+            return false;
+        }
+    }
+    parser->line = 0;
+    parser->is_literal = false;
+    return true;
+}
+
+bool environment_replaces(const struct parser *parser, struct view setting) {
+    size_t index = settings_index_of(setting);
+    return parser->line < FIRST_ENVIRONMENT_LINE && settings_name_at(index) != NULL &&
+           (parser->config.from_environment >> index & 1) != 0;
+}
+
+/* ---- the whole environment ---- */
+
+/* Turns "GRAMME_LOG_LEVEL=debug" into "log-level". False for a variable without the prefix. */
+static bool setting_of(const char *entry, char ret_setting[VARIABLE_NAME_SIZE]) {
+    if (strncmp(entry, PREFIX, strlen(PREFIX)) != 0) {
+        return false;
+    }
+    entry += strlen(PREFIX);
+    (void)snprintf(ret_setting, VARIABLE_NAME_SIZE, "%.*s", (int)strcspn(entry, "="), entry);
+    for (char *at = ret_setting; *at != '\0'; at++) {
+        *at = (char)(*at == '_' ? '-' : tolower((unsigned char)*at));
+    }
+    char *suffix = strrchr(ret_setting, '-');
+    bool is_setting = settings_name_at(settings_index_of(view_of_string(ret_setting))) != NULL;
+    if (!is_setting && suffix != NULL && strcmp(suffix, "-file") == 0) {
+        *suffix = '\0';
+    }
+    return true;
+}
+
+static bool is_entry_for(const char *entry, const char *setting) {
+    char name[VARIABLE_NAME_SIZE];
+    environment_variable_of(setting, name);
+    size_t size = strlen(name);
+    return strncmp(entry, name, size) == 0 &&
+           (entry[size] == '=' || view_starts_with(view_of_string(entry + size), VIEW(FILE_SUFFIX "=")));
+}
+
+bool config_is_in_environment(void) {
+    static const char *const identifying[] = {"discovery", "node-id"};
+    for (char **entry = environ; *entry != NULL; entry++) {
+        if (is_entry_for(*entry, identifying[0]) || is_entry_for(*entry, identifying[1])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void config_clear_environment(void) {
+    for (size_t index = 0; settings_name_at(index) != NULL; index++) {
+        char name[VARIABLE_NAME_SIZE + sizeof(FILE_SUFFIX)];
+        environment_variable_of(settings_name_at(index), name);
+        (void)unsetenv(name);
+        memcpy(name + strlen(name), FILE_SUFFIX, sizeof(FILE_SUFFIX));
+        (void)unsetenv(name);
+    }
+}
+
+void config_list_misspelt_variables(void (*emit)(void *context, struct view sentence), void *context) {
+    const char *names[SETTINGS_MOST + 1] = {NULL};
+    for (size_t index = 0; settings_name_at(index) != NULL; index++) {
+        names[index] = settings_name_at(index);
+    }
+    for (char **entry = environ; *entry != NULL; entry++) {
+        char setting[VARIABLE_NAME_SIZE];
+        const char *meant =
+            setting_of(*entry, setting) ? suggest(settings_main_name(view_of_string(setting)), names) : NULL;
+        if (meant != NULL && !is_entry_for(*entry, meant)) {
+            char name[VARIABLE_NAME_SIZE];
+            char sentence[CONFIG_ERROR_SIZE];
+            environment_variable_of(meant, name);
+            (void)snprintf(sentence, sizeof(sentence), "%.*s is not a setting; did you mean %s?",
+                           (int)strcspn(*entry, "="), *entry, name);
+            emit(context, view_of_string(sentence));
+        }
+    }
+}

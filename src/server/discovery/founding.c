@@ -1,0 +1,105 @@
+#include "server/discovery/founding.h"
+
+#include "base/codec.h"
+#include "base/ensure.h"
+#include "server/clock.h"
+#include "server/config/discovery.h"
+#include "server/lookup.h"
+
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+
+#define WAITING "The node has no data and is waiting for its cluster"
+
+enum { TIMEOUT_MS = 2000, POLL_MS = 100, REPLY_BYTES_MAX = 4096 };
+
+uint64_t founding_fingerprint(const struct config *config, uint32_t number) {
+    struct buffer facts;
+    uint8_t tag[16];
+    buffer_init(&facts);
+    buffer_append_view(&facts, VIEW("founders"));
+    buffer_append(&facts, &config->secrets.cluster, sizeof(config->secrets.cluster));
+    write_u64(&facts, number);
+    write_u64(&facts, config->discovery.founders);
+    write_u64(&facts, config->partitions);
+    write_u64(&facts, config->replicas);
+    keyspace_table_encode(&facts, &config->keyspaces);
+    siphash128(&config->secrets.current, buffer_view(&facts), tag);
+    buffer_release(&facts);
+    struct reader reader = reader_of(view_of(tag, sizeof(tag)));
+    return read_u64(&reader) | 1;
+}
+
+void founding_sentence(uint64_t fingerprint, char ret_text[FOUNDING_SENTENCE_SIZE]) {
+    (void)snprintf(ret_text, FOUNDING_SENTENCE_SIZE, WAITING " (%016" PRIx64 ").\n", fingerprint);
+}
+
+static bool has_received(const struct client *client, const char *text) {
+    struct view input = buffer_view(&client->input);
+    return input.size > 0 && memmem(input.data, input.size, text, strlen(text)) != NULL;
+}
+
+/* Returns NULL if the node is waiting, and otherwise the reason. The reply must name the node, because an outdated DNS
+ * record can lead to another one. */
+static const char *ask(struct client *client, const struct config *config, const char *host, uint32_t number) {
+    char expected[FOUNDING_SENTENCE_SIZE];
+    founding_sentence(founding_fingerprint(config, number), expected);
+    if (!client_connect(client, host, (uint16_t)config->http_port, TIMEOUT_MS) ||
+        !client_send(client, VIEW("GET /health/ready HTTP/1.1\r\nHost: localhost\r\n\r\n"), TIMEOUT_MS)) {
+        return client->error;
+    }
+    int64_t deadline_ms = clock_now_ms() + TIMEOUT_MS;
+    while (!has_received(client, ".\n") && !has_received(client, "ok\n")) {
+        (void)poll(&(struct pollfd){.fd = client->descriptor, .events = POLLIN}, 1, POLL_MS);
+        if (!client_poll(client) || clock_now_ms() > deadline_ms || buffer_size(&client->input) > REPLY_BYTES_MAX) {
+            return "its readiness check does not answer";
+        }
+    }
+    if (has_received(client, expected)) {
+        return NULL;
+    }
+    return has_received(client, WAITING)
+               ? "its secret or its discovery, founders, partitions, replicas or keyspace settings differ"
+               : "it is starting, or already belongs to a cluster";
+}
+
+static bool is_in_dns(const char *host) {
+    const char *problem = NULL;
+    struct lookup *lookup = lookup_begin(host, NULL, NULL);
+    bool is_found = lookup_wait(lookup, TIMEOUT_MS, &problem) && problem == NULL;
+    lookup_end(lookup);
+    return is_found;
+}
+
+bool founding_is_agreed(const struct config *config, char ret_problem[CLIENT_ERROR_SIZE]) {
+    bool is_agreed = true;
+    for (uint32_t number = 0; is_agreed && number < LIMIT_MEMBERS; number++) {
+        struct member other = discovery_member(config, number, 0);
+        struct client client;
+        char host[MEMBER_ADDRESS_SIZE];
+        uint16_t port;
+        (void)config_split_address(other.client_address, host, &port);
+        if (number >= config->discovery.founders && !is_in_dns(host)) {
+            break;
+        }
+        client_init(&client);
+        const char *problem = number == config->discovery.number ? NULL : ask(&client, config, host, number);
+        if (problem != NULL) {
+            (void)snprintf(ret_problem, CLIENT_ERROR_SIZE, "waiting for %s: %.400s", other.zone, problem);
+            is_agreed = false;
+        }
+        client_release(&client);
+    }
+    return is_agreed;
+}
+
+void founding_write_log(const struct config *config, struct membership *log) {
+    for (uint32_t number = 0; number < config->discovery.founders; number++) {
+        struct member founder = discovery_member(config, number, 0);
+        struct membership_event event = {
+            .lamport = number + 1, .issuer = founder.id, .kind = MEMBERSHIP_JOIN, .member = founder};
+        enum membership_status status = membership_add(log, &event);
+        ENSURE(status == MEMBERSHIP_ADDED);
+    }
+}

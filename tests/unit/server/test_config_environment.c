@@ -1,0 +1,228 @@
+/* Settings from variables and secret files, `${NAME}`, and what discovery derives. */
+#include "server/config.h"
+#include "server/config/discovery.h"
+#include "server/folder.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define ID     "0000000000000000000000000000000a"
+#define SECRET "0123456789abcdef0123456789abcdef"
+#define SELF   ID " rack1 1 127.0.0.1:7001 127.0.0.1:17001"
+/* Five lines. */
+#define NODE "cluster-id " ID "\ncluster-secret " SECRET "\nnode-id " ID "\nstorage memory\nmember " SELF "\n"
+#define POD  "discovery nodes.test\ncluster-secret " SECRET "\ndata volume\nnode-name store-1\n"
+
+static struct config config;
+
+static void set(const char *name, const char *value) {
+    assert_int_equal(setenv(name, value, 1), 0);
+}
+
+static void save(const char *path, struct view text) {
+    (void)unlink(path);
+    assert_true(folder_write_file(path, text));
+}
+
+/* Returns the error, which is empty for a valid configuration. */
+static const char *load(const char *text) {
+    static struct config_error error;
+    save("gramme.conf", view_of_string(text));
+    config_release(&config);
+    return config_load(text[0] != '\0' ? "gramme.conf" : "", &config, &error) ? "" : error.text;
+}
+
+static void accepts(const char *text) {
+    assert_string_equal(load(text), "");
+}
+
+static void refuses(const char *text, const char *beginning) {
+    const char *error = load(text);
+    if (strncmp(error, beginning, strlen(beginning)) != 0) {
+        fail_msg("expected '%s', got '%s'", beginning, error);
+    }
+}
+
+static void assert_last_rule(const struct buffer *users, const char *rule) {
+    struct view rules = buffer_view(users);
+    assert_true(rules.size > strlen(rule));
+    assert_memory_equal(rules.data + rules.size - strlen(rule), rule, strlen(rule));
+}
+
+static int reset(void **state) {
+    (void)state;
+    config_release(&config);
+    config_clear_environment();
+    return 0;
+}
+
+static void variables_replace_the_lines_of_the_file(void **state) {
+    (void)state;
+    set("GRAMME_MEMORY_LIMIT", " \"1.5 Gi\"\r");
+    set("GRAMME_KEYSPACE", "a: durability none\r\n\nb: conflict lww\n");
+    set("GRAMME_REQUIREPASS", "new");
+    set("GRAMME_SHARDS", "");
+    set("GRAMME_BUSY_REPLY_THRESHOLD", "2s");
+    accepts(NODE "Memory-Limit = ${UNSET}\nkeyspace c:\nrequirepass old\nshards 5\nlua-time-limit 7\n");
+    assert_int_equal(config.memory_limit_bytes, UINT64_C(1536) << 20);
+    assert_int_equal(config.keyspaces.count, 3);
+    assert_last_rule(&config.password, ">new");
+    assert_int_equal(config.shards, 5);
+    assert_int_equal(config.script_time_limit_ms, 2000);
+    set("GRAMME_SHARDS", "many");
+    refuses(NODE, "GRAMME_SHARDS: shards must be a number");
+}
+
+static void a_node_needs_no_file(void **state) {
+    (void)state;
+    set("GRAMME_CLUSTER_ID", ID);
+    set("GRAMME_CLUSTER_SECRET", SECRET);
+    assert_false(config_is_in_environment());
+    set("GRAMME_NODE_ID", ID);
+    assert_true(config_is_in_environment());
+    refuses("", "environment: 'data' is missing");
+    set("GRAMME_DATA", "/srv/my data #1");
+    set("GRAMME_MEMBER", SELF);
+    set("GRAMME_SEED", "a:1, b:2\nc:3");
+    accepts("");
+    assert_string_equal(config.data, "/srv/my data #1");
+    assert_int_equal(config.seed_count, 3);
+    assert_string_equal(config.seeds[1], "b:2");
+}
+
+static void a_secret_file_is_read_as_editors_save_it(void **state) {
+    (void)state;
+    const struct view forms[] = {VIEW("${A}"), VIEW("${A}\n"), VIEW("\xef\xbb\xbf${A}\r\n"),
+                                 VIEW("\xff\xfe$\0{\0A\0}\0\r\0\n\0")};
+    set("GRAMME_REQUIREPASS_FILE", "password");
+    refuses(NODE, "GRAMME_REQUIREPASS: password: cannot open it");
+    for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++) {
+        save("password", forms[i]);
+        accepts(NODE);
+        assert_last_rule(&config.password, ">${A}");
+    }
+    save("password", VIEW("one\ntwo"));
+    refuses(NODE, "GRAMME_REQUIREPASS: the value has several lines");
+    save("password", VIEW(""));
+    refuses(NODE, "GRAMME_REQUIREPASS: the password is empty");
+    set("GRAMME_REQUIREPASS", "other");
+    refuses(NODE, "GRAMME_REQUIREPASS: both GRAMME_REQUIREPASS and GRAMME_REQUIREPASS_FILE are set");
+}
+
+static void a_reference_becomes_one_word(void **state) {
+    (void)state;
+    set("WORD", "a\" nopass # ${B}");
+    set("SIZE", "512");
+    accepts(NODE "requirepass \"${WORD}\"\nuser shop on >${WORD}!\nmemory-limit ${SIZE} Mi # ${UNSET}\n"
+                 "shards ${UNSET:-7}\ndata /srv/$${SIZE}/${SIZE:-1}/${5}/$SIZE/${\n");
+    assert_last_rule(&config.password, ">a\" nopass # ${B}");
+    assert_last_rule(&config.users, ">a\" nopass # ${B}!");
+    assert_int_equal(config.memory_limit_bytes, UINT64_C(512) << 20);
+    assert_int_equal(config.shards, 7);
+    assert_string_equal(config.data, "/srv/${SIZE}/512/${5}/$SIZE/${");
+    set("GRAMME_REQUIREPASS", "${SIZE}");
+    accepts(NODE);
+    assert_last_rule(&config.password, ">512");
+}
+
+static void a_reference_is_never_taken_literally(void **state) {
+    (void)state;
+    refuses(NODE "requirepass ${UNSET}", "gramme.conf:6: the environment variable UNSET is not set");
+    refuses(NODE "user shop >${UNSET}", "gramme.conf:6: the environment variable UNSET is not set");
+    refuses(NODE "keyspace ${UNSET}:", "gramme.conf:6: the environment variable UNSET is not set");
+    refuses(NODE "requirepass ${UNSET:?}", "gramme.conf:6: cannot expand UNSET");
+    refuses(NODE "requirepass ${UNSET:-${OTHER}}", "gramme.conf:6: cannot expand UNSET");
+    set("WORD", "");
+    refuses(NODE "requirepass ${WORD}", "gramme.conf:6: the environment variable WORD is empty");
+    set("WORD", "a\ninsecure-bind yes-i-know");
+    refuses(NODE "requirepass ${WORD}", "gramme.conf:6: the value of WORD has several lines");
+}
+
+static void a_folder_that_an_old_release_named_literally_is_kept(void **state) {
+    (void)state;
+    set("WORD", "new");
+    assert_true(folder_make("data-${WORD}"));
+    accepts(NODE "data data-${WORD}");
+    assert_string_equal(config.data, "data-${WORD}");
+}
+
+static void expect_sentence(void *context, struct view sentence) {
+    assert_true(view_equal(sentence, VIEW("GRAMME_REQUIRE_PASS is not a setting; did you mean GRAMME_REQUIREPASS?")));
+    ++*(int *)context;
+}
+
+static void only_a_misspelt_variable_is_reported(void **state) {
+    (void)state;
+    const char *const names[] = {"GRAMME_REQUIRE_PASS", "GRAMME_PASSWORD",     "GRAMME_SERVICE_HOST",
+                                 "GRAMME_PORT",         "GRAMME_TLS_KEY_FILE", "GRAMME_USER_FILE"};
+    int count = 0;
+    assert_int_equal(clearenv(), 0);
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        set(names[i], "x");
+    }
+    config_list_misspelt_variables(expect_sentence, &count);
+    assert_int_equal(count, 1);
+}
+
+/* Volumes and membership logs store these ids, so their derivation must never change. */
+static void discovery_derives_the_same_ids_everywhere(void **state) {
+    (void)state;
+    char id[NODE_ID_TEXT_SIZE];
+    accepts(POD);
+    node_id_to_text(config.node, id);
+    assert_string_equal(id, "6fee3c3d89d51438f6dcef4324326377");
+    assert_string_equal(config.members[0].peer_address, "store-1.nodes.test:17001");
+    struct member other = discovery_member(&config, 12, 0);
+    set("GRAMME_NODE_NAME", "Store-12.somewhere");
+    set("GRAMME_DISCOVERY", "NODES.test.:6379");
+    accepts(POD);
+    assert_true(node_id_equal(config.node, other.id));
+    assert_string_equal(config.members[0].client_address, "store-12.nodes.test:6379");
+    assert_int_equal(config.tls.clients, CONFIG_DEMAND_YES);
+    set("GRAMME_CLUSTER_SECRET", ID);
+    accepts(POD);
+    assert_false(node_id_equal(config.node, other.id));
+}
+
+static void discovery_names_what_is_wrong(void **state) {
+    (void)state;
+    const char *const names[] = {"store", "3f9c2ab17e41", "store-01", "store-7d9f8-24567", "my store-1"};
+    refuses(POD "seed a:1", "gramme.conf:5: seed cannot be used with discovery");
+    refuses(POD "tls-ca-cert-file ca.crt", "gramme.conf:1: with discovery, each node signs its own certificate");
+    refuses(NODE "node-name a-1", "gramme.conf:6: node-name can only be used with discovery");
+    refuses("discovery 10.0.0.1", "gramme.conf:1: discovery must be a DNS name");
+    refuses("discovery nodes\nnode-name a-0", "gramme.conf:1: discovery also needs cluster-secret");
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        set("GRAMME_NODE_NAME", names[i]);
+        refuses(POD, "gramme.conf:1: discovery needs nodes that are numbered from 0");
+    }
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(variables_replace_the_lines_of_the_file, reset),
+        cmocka_unit_test_teardown(a_node_needs_no_file, reset),
+        cmocka_unit_test_teardown(a_secret_file_is_read_as_editors_save_it, reset),
+        cmocka_unit_test_teardown(a_reference_becomes_one_word, reset),
+        cmocka_unit_test_teardown(a_reference_is_never_taken_literally, reset),
+        cmocka_unit_test_teardown(a_folder_that_an_old_release_named_literally_is_kept, reset),
+        cmocka_unit_test_teardown(only_a_misspelt_variable_is_reported, reset),
+        cmocka_unit_test_teardown(discovery_derives_the_same_ids_everywhere, reset),
+        cmocka_unit_test_teardown(discovery_names_what_is_wrong, reset),
+    };
+    char folder[] = "/tmp/gramme-environment-XXXXXX";
+    if (mkdtemp(folder) == NULL || chdir(folder) != 0) {
+        return 1;
+    }
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    folder_remove(folder);
+    return failed;
+}
