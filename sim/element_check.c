@@ -24,7 +24,7 @@ struct check {
 };
 
 /* A wrong result of a read. */
-struct finding {
+struct element_finding {
     const char *promise;
     const char *what;
     uint32_t element;
@@ -32,7 +32,8 @@ struct finding {
     enum excuse excuse;
 };
 
-static bool accept(struct check *check, const struct key_record *key, struct op_record *read, struct finding finding) {
+static bool accept(struct check *check, const struct key_record *key, struct op_record *read,
+                   struct element_finding finding) {
     if (excuse_grant(check->history, finding.excuse, read)) {
         return true;
     }
@@ -51,8 +52,8 @@ static bool holds_sums(const struct key_record *key, uint32_t element) {
 /* The writes that the read may show must come to the shown value at least. */
 static bool check_shown(struct check *check, const struct key_facts *facts, struct op_record *read,
                         struct sighted_element shown) {
-    struct finding finding = {"G6", "it shows a value that was replaced, has expired, or was never written",
-                              shown.element, shown.value, EXCUSE_NONE};
+    struct element_finding finding = {"G6", "it shows a value that was replaced, has expired, or was never written",
+                                      shown.element, shown.value, EXCUSE_NONE};
     uint64_t explained = 0;
     for (int is_lenient = 0; is_lenient < 2 && explained < shown.value; is_lenient++) {
         for (size_t index = facts->write_count; explained < shown.value && index-- > 0;) {
@@ -78,7 +79,8 @@ static bool check_shown(struct check *check, const struct key_facts *facts, stru
 /* A sum must include the increments that the read must show. */
 static bool check_sum(struct check *check, const struct key_facts *facts, struct op_record *read,
                       struct sighted_element shown) {
-    struct finding finding = {"G1", "a sum lacks an acknowledged increment", shown.element, shown.value, EXCUSE_NONE};
+    struct element_finding finding = {"G1", "a sum lacks an acknowledged increment", shown.element, shown.value,
+                                      EXCUSE_NONE};
     uint64_t owed = 0;
     uint64_t owed_without_excuse = 0;
     for (const struct element_write_facts *write = facts->writes; write < facts->writes + facts->write_count; write++) {
@@ -108,8 +110,9 @@ static bool check_sighting(struct check *check, const struct key_facts *facts, c
         bool was_asked = sighting->element == ALL_ELEMENTS || sighting->element == element;
         if (was_asked && rules_must_show(facts, write, read) && sighting_find(sighting, element) == NULL) {
             holds = accept(check, facts->key, read,
-                           (struct finding){"G1", "an acknowledged element is missing, and nothing removed it", element,
-                                            write->operation->value_id, rules_excuse_absence(facts, write, read)});
+                           (struct element_finding){"G1", "an acknowledged element is missing, and nothing removed it",
+                                                    element, write->operation->value_id,
+                                                    rules_excuse_absence(facts, write, read)});
         }
     }
     return holds;
@@ -195,9 +198,9 @@ static bool check_snapshot(struct check *check, uint32_t index) {
         struct op_record *writer = &history->operations[at];
         if (is_torn && writer->key_count > 1 && !writer->is_half_done) {
             enum excuse excuse = excuse_for_torn(history, read, writer, evidence);
-            holds =
-                accept(check, &history->keys[read->key], read,
-                       (struct finding){"G21", "it shows only a part of a transaction", 0, writer->value_id, excuse});
+            holds = accept(
+                check, &history->keys[read->key], read,
+                (struct element_finding){"G21", "it shows only a part of a transaction", 0, writer->value_id, excuse});
         }
     }
     return holds;
