@@ -12,7 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { PATH_SIZE = CONFIG_PATH_SIZE + 1024, LINE_SIZE = 256 };
+enum { PATH_SIZE = CONFIG_PATH_SIZE + 1024, LINE_SIZE = 256 + 2 * MEMBER_ADDRESS_SIZE };
 
 struct backup {
     uv_work_t work;
@@ -68,6 +68,12 @@ static void describe(struct backup *backup, time_t began) {
     append_line(text, "partitions %u", ring_partition_count(backup->ring));
     append_line(text, "replicas %u", ring_configured_replica_count(backup->ring));
     append_line(text, "records-about %llu", (unsigned long long)usage.objects_about);
+    for (size_t i = 0; i < ring_present_count(backup->ring); i++) {
+        const struct member *member = ring_member(backup->ring, ring_nth_by_id(backup->ring, i));
+        node_id_to_text(member->id, id);
+        append_line(text, "member %s %s %u %s %s", id, member->zone, member->weight, member->client_address,
+                    member->peer_address);
+    }
 }
 
 /* ---- on a thread of its own ---- */

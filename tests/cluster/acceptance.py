@@ -27,6 +27,7 @@ import time
 
 from all_killed import all_killed
 from backlog import backlog
+from backup_and_flush import backup_and_flush
 from bank import bank
 from counters import counters
 from growing import growing
@@ -463,7 +464,7 @@ RUNS = {"availability": availability_under_faults, "deletes": deletes, "stopped_
         "ring_changes": ring_changes, "moves_killed": moves_killed,
         "counters": counters_under_faults, "backlog": long_queue, "all_killed": all_killed_at_once,
         "bank": bank_under_faults, "bullmq": bullmq, "sidekiq": sidekiq, "rq": rq, "celery": celery,
-        "consumer_group": consumer_group}
+        "consumer_group": consumer_group, "backup_and_flush": backup_and_flush}
 
 
 def main():

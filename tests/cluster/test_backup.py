@@ -374,7 +374,7 @@ def test_a_restore_names_the_nodes_and_partitions_that_it_lacks():
         assert code == 1 and "partitions-short-of-copies" in missing, missing
 
 
-def test_a_restore_names_the_users_and_keyspaces_that_it_leaves_out():
+def test_a_restore_adds_missing_users_and_keyspaces_and_names_those_that_differ():
     changes = [encode("ACL", "SETUSER", "alice", "on", ">secret", "~cart:*", "+get"),
                encode("GRAMME.KEYSPACE", "SET", "cart:", "conflict", "lww"),
                encode("CONFIG", "SET", "maxmemory", "1mb", "maxmemory-policy", "allkeys-lru")]
@@ -382,13 +382,16 @@ def test_a_restore_names_the_users_and_keyspaces_that_it_leaves_out():
         for change in changes:
             Data.say(old.nodes[0], [change])
         paths = back_up(old, folder)
-        code, missing = findings(new, paths)
-        assert code == 1 and missing["users"] == ["alice"], missing
-        default, cart = sorted(missing["keyspaces"])
-        assert default.endswith("maxmemory 1048576 maxmemory-policy allkeys-lru") and cart.startswith("'cart:'"), missing
-        for change in changes:
-            Data.say(new.nodes[0], [change])
-        assert findings(new, paths) == (0, {})
+
+        def settings(cluster):
+            users, keyspaces = replies(cluster.nodes[0], [encode("ACL", "LIST"), encode("GRAMME.KEYSPACES")])
+            return users, keyspaces[1:]
+
+        assert findings(new, paths) == (0, {}) and settings(new) == settings(old)
+        Data.say(new.nodes[0], [encode("ACL", "SETUSER", "alice", "+set"),
+                                encode("GRAMME.KEYSPACE", "SET", "cart:", "conflict", "siblings")])
+        assert findings(new, paths) == (1, {"users": ["alice"], "keyspaces": ["cart:"]})
+        assert findings(new, paths, "--settings") == (0, {}) and settings(new) == settings(old)
 
 
 def test_flushed_keys_that_a_backup_still_holds_are_not_restored():
@@ -499,7 +502,7 @@ def test_what_a_restore_refuses():
             context = connection.command("GRAMME.GET", "a")[0]
         (path,) = back_up(old, folder)
         done = gramme("restore", path, "--into", address(old))
-        assert done.returncode == 1 and "the cluster that it came from" in done.stderr, done
+        assert done.returncode == 0 and "1 already existed" in done.stdout, done
         assert gramme("restore", folder, "--into", address(new)).returncode == 1
         assert gramme("restore", path).returncode == 2
         shutil.copytree(path, path + "-cut")
@@ -514,8 +517,7 @@ def test_what_a_restore_refuses():
                 assert refused(connection, "GRAMME.RESTORE", "k", garbage).startswith("ERR the payload is not a valid")
             assert connection.command("FLUSHALL") == "OK"
             done = gramme("restore", path, "--into", address(new))
-            assert done.returncode == 1 and "predates this cluster's last flush" in done.stderr, done
-            assert connection.command("GET", "a") is None
+            assert done.returncode == 0 and connection.command("GET", "a") == b"b", done
         with Cluster(1, settings={"replicas": 1}) as third, third.nodes[0].connect() as connection:
             assert gramme("restore", path, "--into", address(third)).returncode == 0
             assert connection.command("GET", "a") == b"b"

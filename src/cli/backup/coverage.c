@@ -1,4 +1,4 @@
-#include "cli/backup_coverage.h"
+#include "cli/backup/coverage.h"
 
 #include "base/heap.h"
 #include "members/roster.h"

@@ -1,8 +1,9 @@
-#include "cli/restore.h"
+#include "cli/restore/sender.h"
 
 #include "base/codec.h"
 #include "cli/information.h"
 #include "cli/login.h"
+#include "cli/remote/reply.h"
 #include "server/clock.h"
 #include "wire/resp_writer.h"
 
@@ -13,14 +14,15 @@ enum {
     ASK_MS = 10000,
     WINDOW_REQUESTS = 256,
     WINDOW_BYTES = 4 * 1024 * 1024,
-    PATIENCE_MS = 60000, /* with a cluster that takes nothing */
     PAUSE_FIRST_MS = 20,
     PAUSE_MOST_MS = 1000,
 };
 
-void restore_init(struct restore *restore, const struct address *address, struct restore_report *report) {
+void restore_init(struct restore *restore, const struct address *address, struct restore_report *report,
+                  uint32_t timeout_s) {
     memset(restore, 0, sizeof(*restore));
     restore->report = report;
+    restore->patience_ms = (int64_t)timeout_s * 1000;
     client_init(&restore->client);
     buffer_init(&restore->batch);
     buffer_init(&restore->left);
@@ -64,6 +66,12 @@ bool restore_ask(struct restore *restore, const struct view *words, size_t count
         leave_node(restore);
     }
     return false;
+}
+
+uint64_t restore_ask_info(struct restore *restore, const char *name) {
+    const struct view words[] = {VIEW("INFO"), VIEW("all")};
+    const struct resp_reply *info;
+    return restore_ask(restore, words, 2, &info) ? text_number(reply_info(info, name)) : 0;
 }
 
 static bool learn_members(struct restore *restore) {
@@ -158,9 +166,6 @@ static bool receive_batch(struct restore *restore, bool is_sent) {
         is_any = true;
         if (is_error) {
             restore_fail_key(restore, key, reply->text);
-        } else {
-            restore->done++;
-            restore->bytes += key.size + object.size;
         }
     }
     if (!is_sent) {
@@ -177,12 +182,12 @@ static void pause_ms(int64_t ms) {
 }
 
 bool restore_flush(struct restore *restore) {
-    int64_t patient_until_ms = clock_now_ms() + PATIENCE_MS;
+    int64_t patient_until_ms = clock_now_ms() + restore->patience_ms;
     int64_t wait_ms = PAUSE_FIRST_MS;
     while (restore->count > 0) {
         bool is_any = connect_somewhere(restore) && receive_batch(restore, send_batch(restore));
         if (is_any) {
-            patient_until_ms = clock_now_ms() + PATIENCE_MS;
+            patient_until_ms = clock_now_ms() + restore->patience_ms;
             wait_ms = PAUSE_FIRST_MS;
         } else if (clock_now_ms() > patient_until_ms) {
             return false;

@@ -3,7 +3,7 @@
 #ifndef GRAMME_CLI_RESTORE_PAGES_H
 #define GRAMME_CLI_RESTORE_PAGES_H
 
-#include "cli/backup_reader.h"
+#include "cli/backup/reader.h"
 #include "orset/page_walk.h"
 
 struct restore_pages {

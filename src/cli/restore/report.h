@@ -36,7 +36,9 @@ json_t *finding_key(struct view stored);
 bool restore_report_is_complete(const struct restore_report *report);
 /* Prints a line for each finding, with its first few items, on standard error. */
 void restore_report_print(const struct restore_report *report, const struct command *command);
-/* Prints the members "missing" and "notes" of a JSON object on standard output, each after a comma. */
-void restore_report_print_json(const struct restore_report *report);
+/* Takes the object, adds "missing" and "notes" to it, and prints it on standard output. */
+void restore_report_print_json(const struct restore_report *report, json_t *result);
+/* For a path, or a message with one. Text that is not UTF-8 is escaped. */
+json_t *report_string(const char *text);
 
 #endif

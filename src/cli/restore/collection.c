@@ -1,10 +1,11 @@
-#include "cli/restore_collection.h"
+#include "cli/restore/collection.h"
 
 #include "base/heap.h"
-#include "cli/restore_pages.h"
+#include "cli/restore/pages.h"
 #include "orset/merge.h"
 #include "orset/upkeep.h"
 #include "server/node.h"
+#include "types/orset_source.h"
 #include "types/stream_groups.h"
 
 enum { STEP_BYTES = 512 * 1024, NODE_BYTES = 4096 };
@@ -30,9 +31,12 @@ struct restore_collection {
 
     /* What the first pass has found. */
     uint64_t count;
+    struct collection_facts facts;
     uint32_t steps;
     uint64_t actor; /* of the new dots; 0: the elements keep theirs */
 
+    struct hybrid_time renewed_at; /* 0: the elements keep their times */
+    struct part_env memory_env;    /* for a collection without stored nodes */
     uint32_t step;
     uint64_t digest; /* of the elements so far */
     uint64_t dots;   /* given out so far */
@@ -155,6 +159,18 @@ static uint32_t plain_versions(const struct piece_entry *entry, struct arena *ar
     return has_total ? 1 : count;
 }
 
+static uint32_t renewed_version(const struct restore_collection *collection, const struct piece_entry *entry,
+                                struct arena *arena, struct version *ret_version) {
+    enum value_type kind = element_key_kind(entry->key);
+    struct shown_element shown;
+    if (kind != collection->facts.kind || !cell_show(entry->cell, kind, element_key_name(entry->key), arena, &shown)) {
+        return 0;
+    }
+    *ret_version = (struct version){
+        .time = collection->renewed_at, .born = hybrid_time_wall(collection->renewed_at), .bytes = shown.bytes};
+    return 1;
+}
+
 /* A consumer group's cursor names dots, so it must change when they do. */
 static struct view renumbered_bytes(struct restore_collection *collection, struct view key, struct view bytes) {
     if (element_key_kind(key) != VALUE_ENTRY || !stream_name_has_tag(element_key_name(key), STREAM_RECORD_CURSOR) ||
@@ -177,7 +193,9 @@ static struct piece take_elements(struct restore_collection *collection, const s
         for (uint64_t at = 0; at < step->pieces[i].count; at++) {
             const struct piece_entry *entry = &step->pieces[i].entries[at];
             struct version *versions = ARENA_ARRAY(arena, struct version, entry->cell.count);
-            const struct cell cell = {versions, plain_versions(entry, arena, versions)};
+            const struct cell cell = {versions, collection->renewed_at.value != 0
+                                                    ? renewed_version(collection, entry, arena, versions)
+                                                    : plain_versions(entry, arena, versions)};
             for (uint32_t v = 0; v < cell.count; v++) {
                 uint64_t seed = hash64(entry->key, collection->digest) + versions[v].time.value;
                 collection->digest = hash64(versions[v].bytes, seed);
@@ -215,21 +233,53 @@ static bool context_names_all(const struct restore_collection *collection, const
     return collection->sources != NULL;
 }
 
+struct element_counts {
+    struct orset_header header;
+    uint64_t stream_entries;
+};
+
+static void count_elements(struct element_counts *counts, struct piece elements) {
+    for (uint64_t i = 0; i < elements.count; i++) {
+        struct view key = elements.entries[i].key;
+        counts->header.counts[element_key_kind(key) - KIND_FIRST]++;
+        counts->stream_entries += element_key_kind(key) == VALUE_ENTRY && stream_name_is_entry(element_key_name(key));
+    }
+}
+
+/* Elements that have outlived a TTL, or were added after a flush had removed it, never expire. */
+static struct collection_facts facts_of(const struct restore_collection *collection,
+                                        const struct element_counts *counts) {
+    const struct registers *registers = &counts->header.state.registers;
+    struct collection_facts facts = {.kind = orset_header_kind(&counts->header), .added = registers->added};
+    if (facts.kind != VALUE_TOMBSTONE) {
+        facts.length =
+            facts.kind == VALUE_ENTRY ? counts->stream_entries : counts->header.counts[facts.kind - KIND_FIRST];
+    }
+    if (!registers_ttl_is_due(registers, collection->now) &&
+        registers->ttl.stamp.value > collection->key->flushed_until.value) {
+        facts.expires_at = registers->ttl.at;
+    }
+    return facts;
+}
+
 /* Returns false if a copy was damaged. It has then been repaired. */
 static bool survey(struct restore_collection *collection) {
     struct update step;
+    struct element_counts counts = {0};
     enum step_status status;
     start_pass(collection);
-    collection->count = 0;
     collection->steps = 0;
     do {
         status = read_step(collection, &step);
         if (status == STEP_DAMAGED) {
             return false;
         }
-        collection->count += take_elements(collection, &step).count;
+        count_elements(&counts, take_elements(collection, &step));
         collection->steps++;
     } while (status != STEP_LAST);
+    counts.header.state.registers = step.state.registers;
+    collection->count = orset_header_count(&counts.header);
+    collection->facts = facts_of(collection, &counts);
     collection->actor = collection->steps == 1 && context_names_all(collection, &step) ? 0 : collection->digest | 1;
     start_pass(collection);
     return true;
@@ -261,7 +311,8 @@ struct restore_collection *restore_collection_open(struct backup_reader *reader,
 struct restore_collection *restore_collection_open_pages(struct backup_reader *reader, const struct backup_key *root,
                                                          struct page_place orphan, struct wall_time now) {
     struct restore_collection *collection = heap_take_zeroed(sizeof(*collection));
-    *collection = (struct restore_collection){.pages = {.reader = reader, .root = root, .orphan = orphan}, .now = now};
+    *collection = (struct restore_collection){
+        .key = root, .pages = {.reader = reader, .root = root, .orphan = orphan}, .now = now};
     (void)survey(collection);
     return collection;
 }
@@ -280,6 +331,27 @@ uint64_t restore_collection_count(const struct restore_collection *collection) {
 
 uint32_t restore_collection_steps(const struct restore_collection *collection) {
     return collection->steps;
+}
+
+struct collection_facts restore_collection_facts(const struct restore_collection *collection) {
+    return collection->facts;
+}
+
+void restore_collection_renew(struct restore_collection *collection, uint64_t actor, struct hybrid_time time) {
+    start_pass(collection);
+    collection->step = 0;
+    collection->actor = actor;
+    collection->renewed_at = time;
+}
+
+static struct registers renewed_registers(const struct restore_collection *collection) {
+    const struct hybrid_time time = collection->renewed_at;
+    const struct wall_time expires_at = collection->facts.expires_at;
+    return (struct registers){.greatest = time,
+                              .added = time,
+                              .added_kind = collection->facts.kind,
+                              .ttl = expires_at.ms != 0 ? (struct ttl){time, expires_at, expires_at}
+                                                        : (struct ttl){.at = {0}}};
 }
 
 /* The steps of a paged list overlap, so each element from a page is a piece of its own. */
@@ -313,7 +385,9 @@ bool restore_collection_next(struct restore_collection *collection, struct updat
     uint64_t first_dot = collection->dots + 1;
     struct piece elements = take_elements(collection, &step);
     struct update *update = &collection->latest;
-    *update = (struct update){.state = {.registers = step.state.registers}};
+    bool is_renewed = collection->renewed_at.value != 0;
+    *update =
+        (struct update){.state = {.registers = is_renewed ? renewed_registers(collection) : step.state.registers}};
     update->state.registers.closed = (struct dot_set){0}; /* the new replicas do not have those writes yet */
     if (collection->actor != 0) {
         add_renumbered(collection, elements, first_dot);
@@ -323,16 +397,24 @@ bool restore_collection_next(struct restore_collection *collection, struct updat
         update_add_piece(update, elements, &collection->scratch);
     }
     *ret_update = *update;
-    return !is_last || collection->actor == 0 || collection->actor == (collection->digest | 1);
+    return !is_last || is_renewed || collection->actor == 0 || collection->actor == (collection->digest | 1);
+}
+
+static struct orset *open_latest(struct restore_collection *collection) {
+    const struct object nothing = object_empty();
+    collection->memory_env =
+        (struct part_env){.limits = {NODE_BYTES, NODE_BYTES, NODE_BYTES}, .step_bytes = SIZE_MAX / 2};
+    struct orset *set = part_open(&nothing, &collection->memory_env, &collection->scratch);
+    (void)orset_merge(set, &collection->latest, (struct view){0});
+    return set;
 }
 
 bool restore_collection_expand(struct restore_collection *collection, struct object *ret_object) {
-    if (collection->steps != 1) {
-        return false;
-    }
-    struct part_env env = {.limits = {NODE_BYTES, NODE_BYTES, NODE_BYTES}, .step_bytes = SIZE_MAX / 2};
-    const struct object nothing = object_empty();
-    struct orset *set = part_open(&nothing, &env, &collection->scratch);
-    (void)orset_merge(set, &collection->latest, (struct view){0});
-    return part_expand(set, collection->now, SIZE_MAX, ret_object);
+    return collection->steps == 1 && part_expand(open_latest(collection), collection->now, SIZE_MAX, ret_object);
+}
+
+struct collection *restore_collection_elements(struct restore_collection *collection) {
+    struct orset *set = collection->sources != NULL ? collection->merged : open_latest(collection);
+    (void)orset_prepare(set, collection->now);
+    return collection_open(orset_source_of(set), collection->now, &collection->scratch);
 }

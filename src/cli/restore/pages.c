@@ -1,4 +1,4 @@
-#include "cli/restore_pages.h"
+#include "cli/restore/pages.h"
 
 static bool is_converted(const struct backup_key *root) {
     for (uint32_t i = 0; i < root->copy_count; i++) {

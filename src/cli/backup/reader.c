@@ -1,19 +1,23 @@
-#include "cli/backup_reader.h"
+#include "cli/backup/reader.h"
 
 #include "base/arena.h"
+#include "cli/remote/reply.h"
 #include "replica/hint_record.h"
 #include "replica/tree_nodes.h"
+#include "rocksdb/cursor.h"
 #include "rocksdb/rocksdb_leaf.h"
+#include "rocksdb/small_file.h"
 #include "server/backup.h"
 #include "store/metadata.h"
 #include "store/object_buffer.h"
 #include "store/seal.h"
+#include "store/snapshot_page.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 
-enum { PATH_SIZE = 2048, MANIFEST_BYTES_MOST = 16 * 1024, RUN_RECORDS = 512, RUN_BYTES = 4 * 1024 * 1024 };
+enum { PATH_SIZE = 2048, RUN_RECORDS = 512, RUN_BYTES = 4 * 1024 * 1024 };
 
 /* The records of one family of one backup, in order, some at a time. */
 struct stream {
@@ -50,55 +54,45 @@ struct backup_reader {
 
 /* ---- manifests ---- */
 
-/* The whole manifest as text; false, with a sentence, when there is none. */
-static bool read_manifest(const char *folder, char text[MANIFEST_BYTES_MOST], char ret_error[BACKUP_ERROR_SIZE]) {
-    char path[PATH_SIZE];
-    snprintf(path, sizeof(path), "%s/" BACKUP_MANIFEST, folder);
-    FILE *file = fopen(path, "re");
-    if (file == NULL) {
+static bool read_manifest(struct backup_folder *folder, char ret_error[BACKUP_ERROR_SIZE]) {
+    int error = small_file_read(folder->path, BACKUP_MANIFEST, &folder->manifest);
+    if (error != 0) {
         snprintf(ret_error, BACKUP_ERROR_SIZE, "%.500s is not a backup: cannot read its " BACKUP_MANIFEST ": %s",
-                 folder, strerrordesc_np(errno));
+                 folder->path, strerrordesc_np(error));
         return false;
     }
-    size_t size = fread(text, 1, MANIFEST_BYTES_MOST - 1, file);
-    fclose(file);
-    text[size] = '\0';
-    if (!view_starts_with(view_of(text, size), VIEW(BACKUP_FORMAT "\n")) &&
-        !view_starts_with(view_of(text, size), VIEW(BACKUP_FORMAT_WITH_TREES "\n"))) {
-        snprintf(ret_error, BACKUP_ERROR_SIZE, "%.500s has a backup format that this release cannot read", folder);
+    if (!view_starts_with(buffer_view(&folder->manifest), VIEW(BACKUP_FORMAT "\n")) &&
+        !view_starts_with(buffer_view(&folder->manifest), VIEW(BACKUP_FORMAT_WITH_TREES "\n"))) {
+        snprintf(ret_error, BACKUP_ERROR_SIZE,
+                 "%.500s has a backup format that this release cannot read, or its manifest is damaged", folder->path);
         return false;
     }
     return true;
 }
 
-/* Returns what follows the label, or "" if no line begins with it. The label begins with a newline. */
-static const char *manifest_value(const char *text, const char *label) {
-    const char *line = strstr(text, label);
-    return line == NULL ? "" : line + strlen(label);
-}
-
-static bool manifest_id(const char *text, const char *label, struct node_id *ret_id) {
+static bool manifest_id(struct view manifest, const char *name, struct node_id *ret_id) {
+    struct view value = manifest_value(manifest, name);
     char word[NODE_ID_TEXT_SIZE];
-    snprintf(word, sizeof(word), "%.*s", NODE_ID_TEXT_SIZE - 1, manifest_value(text, label));
+    snprintf(word, sizeof(word), "%.*s", (int)value.size, (const char *)value.data);
     return node_id_from_text(word, ret_id);
 }
 
 static bool check_manifest(struct backup_reader *reader, struct backup_folder *backup, bool is_first,
                            char ret_error[BACKUP_ERROR_SIZE]) {
     const char *folder = backup->path;
-    char text[MANIFEST_BYTES_MOST];
     struct cluster_id cluster;
     struct node_id id;
-    if (!read_manifest(folder, text, ret_error)) {
+    if (!read_manifest(backup, ret_error)) {
         return false;
     }
-    if (!manifest_id(text, "\ncluster-id ", &id)) {
+    struct view text = buffer_view(&backup->manifest);
+    if (!manifest_id(text, "cluster-id", &id)) {
         snprintf(ret_error, BACKUP_ERROR_SIZE, "%.500s: its manifest has no valid cluster-id", folder);
         return false;
     }
     memcpy(cluster.bytes, id.bytes, sizeof(id.bytes));
-    (void)manifest_id(text, "\nnode-id ", &backup->node); /* without it, the folder counts for no member */
-    backup->members = strtoul(manifest_value(text, "\nmembers "), NULL, 10);
+    (void)manifest_id(text, "node-id", &backup->node); /* without it, the folder counts for no member */
+    backup->members = manifest_number(text, "members");
     if (!is_first && memcmp(&cluster, &reader->cluster, sizeof(cluster)) != 0) {
         snprintf(ret_error, BACKUP_ERROR_SIZE, "%.500s comes from a different cluster than the folders before it",
                  folder);
@@ -166,6 +160,30 @@ static void report_folder(struct backup_reader *reader, const struct backup *bac
                              backup->folder.path, problem);
 }
 
+static void read_attachments(struct backup_reader *reader, struct backup *backup) {
+    static const char *const names[] = {BACKUP_SETTINGS, BACKUP_USERS};
+    struct backup_folder *folder = &backup->folder;
+    struct buffer contents = {0};
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        char problem[64];
+        if (attachment_read(folder->path, buffer_view(&folder->manifest), names[i], &contents) == ATTACHMENT_DAMAGED) {
+            snprintf(problem, sizeof(problem), "its %s is missing or has changed", names[i]);
+            report_folder(reader, backup, problem);
+        } else if (strcmp(names[i], BACKUP_USERS) == 0) {
+            buffer_swap(&contents, &folder->users);
+        }
+    }
+    buffer_release(&contents);
+}
+
+void backup_allow_many_files(void) {
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+        limit.rlim_cur = limit.rlim_max;
+        (void)setrlimit(RLIMIT_NOFILE, &limit);
+    }
+}
+
 static bool backup_open(struct backup_reader *reader, struct backup *backup, char ret_error[BACKUP_ERROR_SIZE]) {
     const char *folder = backup->folder.path;
     char path[PATH_SIZE];
@@ -186,6 +204,7 @@ static bool backup_open(struct backup_reader *reader, struct backup *backup, cha
     if (!store_read_metadata(backup->port, &backup->folder.metadata)) {
         report_folder(reader, backup, "its members, users and keyspaces cannot be read");
     }
+    read_attachments(reader, backup);
     (void)floors_raise(&reader->flushes, &backup->folder.metadata.flush_floor);
     stream_open(&backup->streams[0], backup, LEAF_OBJECTS);
     stream_open(&backup->streams[1], backup, LEAF_HINTS);
@@ -195,6 +214,8 @@ static bool backup_open(struct backup_reader *reader, struct backup *backup, cha
 }
 
 static void backup_close(struct backup *backup) {
+    buffer_release(&backup->folder.manifest);
+    buffer_release(&backup->folder.users);
     if (backup->leaf != NULL) {
         store_birth_release(&backup->folder.metadata);
         stream_close(&backup->streams[0]);
@@ -213,6 +234,7 @@ struct backup_reader *backup_reader_open(const char *const *folders, size_t coun
     arena_init(&reader->arena);
     buffer_init(&reader->key);
     reader->report = report;
+    backup_allow_many_files();
     size_t readable = 0;
     bool is_good = true;
     for (size_t i = 0; is_good && i < count; i++) {
@@ -425,8 +447,25 @@ const struct keyspace_table *backup_reader_keyspaces(const struct backup_reader 
     return newest;
 }
 
-struct cluster_id backup_reader_cluster(const struct backup_reader *reader) {
-    return reader->cluster;
+static bool add_to_digest(void *digest, struct view key, struct view value) {
+    *(uint64_t *)digest += snapshot_record_digest(key, value);
+    return true;
+}
+
+void backup_reader_check_digests(struct backup_reader *reader) {
+    for (size_t i = 0; i < reader->count; i++) {
+        const struct backup *backup = &reader->backups[i];
+        struct view expected = manifest_value(buffer_view(&backup->folder.manifest), "records-digest");
+        bool is_read = backup->folder.is_readable;
+        uint64_t digest = 0;
+        for (unsigned family = 0; is_read && family < LEAF_FAMILY_COUNT; family++) {
+            is_read = backup->port->operations->scan(backup->port, (enum leaf_family)family, VIEW(""), AFTER_ALL_KEYS,
+                                                     add_to_digest, &digest) == LEAF_DONE;
+        }
+        if (backup->folder.is_readable && (!is_read || (expected.size > 0 && digest != text_number(expected)))) {
+            report_folder(reader, backup, "its records are not those that were backed up");
+        }
+    }
 }
 
 struct backup_reading backup_reader_figures(const struct backup_reader *reader) {

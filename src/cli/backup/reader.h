@@ -4,7 +4,8 @@
 #define GRAMME_CLI_BACKUP_READER_H
 
 #include "base/identity.h"
-#include "cli/restore_report.h"
+#include "cli/backup/manifest.h"
+#include "cli/restore/report.h"
 #include "store/store.h"
 #include "version/object.h"
 
@@ -18,12 +19,17 @@ struct backup_reader *backup_reader_open(const char *const *folders, size_t coun
                                          char ret_error[BACKUP_ERROR_SIZE]);
 void backup_reader_close(struct backup_reader *reader);
 
-struct cluster_id backup_reader_cluster(const struct backup_reader *reader);
+/* Raises this process's limit on open files as far as it may, because it opens the tables of all nodes at once. */
+void backup_allow_many_files(void);
+/* Reads every record of every folder, and reports a folder whose records are not those that its manifest describes. */
+void backup_reader_check_digests(struct backup_reader *reader);
 
 struct backup_folder {
     const char *path;
     struct node_id node;
     size_t members; /* of the cluster, according to the manifest */
+    struct buffer manifest;
+    struct buffer users; /* what ACL LIST showed; empty unless the backup was collected */
     bool is_readable;
     struct store_birth metadata; /* empty if it cannot be read */
 };
@@ -41,7 +47,7 @@ struct backup_key {
     struct view name;
     struct partition partition;
     struct object object; /* the values of the intact copies, merged; absent if there are none, or all were flushed */
-    /* The intact copies, if any of them has a collection part (cli/restore_collection.h). */
+    /* The intact copies, if any of them has a collection part (cli/restore/collection.h). */
     const struct backup_copy *copies;
     uint32_t copy_count;
     struct hybrid_time flushed_until;

@@ -7,8 +7,8 @@
 #ifndef GRAMME_CLI_BACKUP_COVERAGE_H
 #define GRAMME_CLI_BACKUP_COVERAGE_H
 
-#include "cli/backup_reader.h"
-#include "cli/restore_report.h"
+#include "cli/backup/reader.h"
+#include "cli/restore/report.h"
 
 struct backup_coverage;
 

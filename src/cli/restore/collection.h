@@ -10,7 +10,7 @@
 #ifndef GRAMME_CLI_RESTORE_COLLECTION_H
 #define GRAMME_CLI_RESTORE_COLLECTION_H
 
-#include "cli/backup_reader.h"
+#include "cli/backup/reader.h"
 #include "orset/part.h"
 #include "ring/page.h"
 
@@ -19,7 +19,7 @@ struct restore_collection;
 /* Reads the key's parts once. A copy with a damaged or missing node loses that range, and is reported. */
 struct restore_collection *restore_collection_open(struct backup_reader *reader, const struct backup_key *key,
                                                    struct wall_time now);
-/* Reads a collection in a format of release 0.2.0 once (cli/restore_pages.h). */
+/* Reads a collection in a format of release 0.2.0 once (cli/restore/pages.h). */
 struct restore_collection *restore_collection_open_pages(struct backup_reader *reader, const struct backup_key *root,
                                                          struct page_place orphan, struct wall_time now);
 void restore_collection_close(struct restore_collection *collection);
@@ -27,10 +27,23 @@ void restore_collection_close(struct restore_collection *collection);
 /* The elements that are neither deleted nor expired. */
 uint64_t restore_collection_count(const struct restore_collection *collection);
 uint32_t restore_collection_steps(const struct restore_collection *collection);
+
+struct collection_facts {
+    enum value_type kind; /* the key's type; TOMBSTONE if it has no elements */
+    uint64_t length;      /* as HLEN, XLEN and their like give it */
+    struct hybrid_time added;
+    struct wall_time expires_at;
+};
+
+struct collection_facts restore_collection_facts(const struct restore_collection *collection);
+/* Starts again at the first step. The steps then have only what clients see, as new writes of that actor and time. */
+void restore_collection_renew(struct restore_collection *collection, uint64_t actor, struct hybrid_time time);
 /* The next step, which is valid until the next call. False if a record that the first pass read has become unreadable.
  */
 bool restore_collection_next(struct restore_collection *collection, struct update *ret_update);
 /* After the only step of a small collection: its elements as the values of an object. */
 bool restore_collection_expand(struct restore_collection *collection, struct object *ret_object);
+/* After the only step of a small collection: its elements as commands read them. */
+struct collection *restore_collection_elements(struct restore_collection *collection);
 
 #endif

@@ -1,4 +1,4 @@
-#include "cli/restore_report.h"
+#include "cli/restore/report.h"
 
 #include "base/buffer.h"
 #include "ring/database.h"
@@ -42,6 +42,11 @@ static json_t *escaped_string(const char *prefix, struct view bytes, size_t byte
     return string;
 }
 
+json_t *report_string(const char *text) {
+    json_t *string = json_string(text);
+    return string != NULL ? string : escaped_string("", view_of_string(text), MESSAGE_SIZE);
+}
+
 json_t *finding_text(struct view bytes) {
     return escaped_string("", bytes, TEXT_BYTES_MAX);
 }
@@ -62,10 +67,7 @@ json_t *restore_report_add(struct restore_report *report, enum finding_weight we
     va_start(arguments, format);
     (void)vsnprintf(message, sizeof(message), format, arguments);
     va_end(arguments);
-    /* A message can contain a path, which need not be UTF-8. */
-    json_t *text = json_string(message);
-    text = text != NULL ? text : escaped_string("", view_of_string(message), MESSAGE_SIZE);
-    json_t *finding = json_pack("{s:s, s:o}", "kind", kind, "message", text);
+    json_t *finding = json_pack("{s:s, s:o}", "kind", kind, "message", report_string(message));
     ENSURE(finding != NULL);
     json_array_append_new(weight == FINDING_MISSING ? report->missing : report->notes, finding);
     return finding;
@@ -122,9 +124,10 @@ void restore_report_print(const struct restore_report *report, const struct comm
     print_findings(report->missing, "missing", command);
 }
 
-void restore_report_print_json(const struct restore_report *report) {
-    printf(",\"missing\":");
-    (void)json_dumpf(report->missing, stdout, JSON_COMPACT);
-    printf(",\"notes\":");
-    (void)json_dumpf(report->notes, stdout, JSON_COMPACT);
+void restore_report_print_json(const struct restore_report *report, json_t *result) {
+    json_object_set(result, "missing", report->missing);
+    json_object_set(result, "notes", report->notes);
+    (void)json_dumpf(result, stdout, JSON_COMPACT | JSON_REAL_PRECISION(9));
+    putchar('\n');
+    json_decref(result);
 }

@@ -1,10 +1,10 @@
 /* Sends objects to a cluster: many at once, answered in order, sent again while nodes are busy or out of reach. What is
  * sent twice is there once (coordinator/apply.c), so nothing is lost by sending again. */
-#ifndef GRAMME_CLI_RESTORE_H
-#define GRAMME_CLI_RESTORE_H
+#ifndef GRAMME_CLI_RESTORE_SENDER_H
+#define GRAMME_CLI_RESTORE_SENDER_H
 
 #include "cli/address.h"
-#include "cli/restore_report.h"
+#include "cli/restore/report.h"
 #include "server/client.h"
 
 enum { RESTORE_WHY_SIZE = 256 };
@@ -19,16 +19,16 @@ struct restore {
     uint32_t count;      /* in the batch */
     struct buffer left;  /* of the batch, to be sent again */
     struct buffer requests;
-    uint64_t done;
+    int64_t patience_ms; /* with a cluster that takes nothing */
     uint64_t again;
     uint64_t failed;
-    uint64_t bytes;
     char why[RESTORE_WHY_SIZE]; /* of the first failure */
     struct restore_report *report;
     json_t *refused; /* the finding that names the failed keys; NULL until there is one */
 };
 
-void restore_init(struct restore *restore, const struct address *address, struct restore_report *report);
+void restore_init(struct restore *restore, const struct address *address, struct restore_report *report,
+                  uint32_t timeout_s);
 void restore_release(struct restore *restore);
 /* Learns the members, and the cluster's id as text; false, with client.error. */
 bool restore_begin(struct restore *restore, char ret_cluster[64]);
@@ -39,5 +39,7 @@ void restore_fail_key(struct restore *restore, struct view key, struct view why)
 bool restore_flush(struct restore *restore);
 /* Asks any node, the next one should this one be gone. */
 bool restore_ask(struct restore *restore, const struct view *words, size_t count, const struct resp_reply **ret_reply);
+/* A number in INFO, or 0 if it cannot be read. */
+uint64_t restore_ask_info(struct restore *restore, const char *name);
 
 #endif

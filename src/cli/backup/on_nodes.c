@@ -1,6 +1,6 @@
-/* `gramme backup`: asks nodes to copy their stores, and tells what they wrote where. */
-#include "cli/address.h"
-#include "cli/command.h"
+/* `gramme backup` without --to: each node writes a checkpoint on its own machine. */
+#include "cli/backup/actions.h"
+#include "cli/backup/manifest.h"
 #include "cli/information.h"
 #include "cli/login.h"
 #include "cli/troubles.h"
@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ASK_MS = 5000, TIMEOUT_S = 600, TIMEOUT_S_MOST = 86400, PATH_SIZE = 2048, FIELD_SIZE = 64 };
+enum { ASK_MS = 5000, PATH_SIZE = 2048, FIELD_SIZE = 64 };
 
 /* To the installed service all else looks so. */
 #define READ_ONLY_ADVICE                                                                                               \
@@ -34,7 +34,6 @@ struct copy {
 struct copies {
     struct copy *items;
     size_t count;
-    uint32_t timeout_s;
 };
 
 static struct copy *copies_add(struct copies *copies, const struct address *address) {
@@ -49,16 +48,9 @@ static struct copy *copies_add(struct copies *copies, const struct address *addr
     return copy;
 }
 
-/* The word behind `name ` in a manifest. */
 static void take_field(struct view manifest, const char *name, char field[FIELD_SIZE]) {
-    size_t size = strlen(name);
-    for (size_t at = 0; at + size < manifest.size;) {
-        struct view line = view_slice(manifest, at, view_find(view_slice(manifest, at, manifest.size - at), '\n'));
-        if (line.size > size && memcmp(line.data, name, size) == 0 && line.data[size] == ' ') {
-            snprintf(field, FIELD_SIZE, "%.*s", (int)(line.size - size - 1), (const char *)line.data + size + 1);
-        }
-        at += line.size + 1;
-    }
+    struct view value = manifest_value(manifest, name);
+    snprintf(field, FIELD_SIZE, "%.*s", (int)value.size, (const char *)value.data);
 }
 
 static void copy_ask(struct copy *copy) {
@@ -153,13 +145,13 @@ static int print_copies(const struct command *command, const struct copies *copi
     return made == copies->count ? EXIT_CODE_OK : EXIT_CODE_FAILURE;
 }
 
-static int back_up(const struct command *command, const struct address *address, const char *folder, bool of_cluster,
-                   uint32_t timeout_s, bool json) {
-    struct copies copies = {.timeout_s = timeout_s};
-    if (!of_cluster) {
-        snprintf(copies_add(&copies, address)->path, PATH_SIZE, "%s", folder);
-    } else if (!find_members(command, address, folder, &copies)) {
-        return EXIT_CODE_UNREACHABLE;
+void backup_on_nodes(struct job *job, const struct backup_options *options) {
+    struct copies copies = {0};
+    if (!options->is_of_cluster) {
+        snprintf(copies_add(&copies, &options->address)->path, PATH_SIZE, "%s", options->folder);
+    } else if (!find_members(job->command, &options->address, options->folder, &copies)) {
+        job->exit_code = EXIT_CODE_UNREACHABLE;
+        return;
     }
     /* All at once: the closer together they are made, the less changed between them. */
     for (size_t i = 0; i < copies.count; i++) {
@@ -168,66 +160,9 @@ static int back_up(const struct command *command, const struct address *address,
     bool is_reached = false;
     for (size_t i = 0; i < copies.count; i++) {
         is_reached = is_reached || copies.items[i].is_asked;
-        copy_await(&copies.items[i], timeout_s);
+        copy_await(&copies.items[i], job->timeout_s);
     }
-    int code = print_copies(command, &copies, json);
+    int code = print_copies(job->command, &copies, options->json);
     free(copies.items);
-    return is_reached ? code : EXIT_CODE_UNREACHABLE;
+    job->exit_code = is_reached ? code : EXIT_CODE_UNREACHABLE;
 }
-
-static int run_backup(const struct command *command, int argc, char **argv) {
-    struct option options[] = {{"--timeout", NULL}, LOGIN_OPTIONS, {NULL, NULL}};
-    const char *words[2];
-    size_t count;
-    login_take_flag(&argc, argv);
-    bool json = options_take_flag(&argc, argv, "--json");
-    bool of_cluster = options_take_flag(&argc, argv, "--cluster");
-    enum options_status parsed = options_parse(command, options, argc, argv, words, 2, &count);
-    if (parsed != OPTIONS_OK) {
-        return parsed == OPTIONS_HELP ? EXIT_CODE_OK : EXIT_CODE_USAGE;
-    }
-    struct address address = {.text = ""};
-    uint32_t timeout_s = TIMEOUT_S;
-    int code = count == 0 ? EXIT_CODE_OK : login_read(command, count == 2 ? words[0] : NULL, &options[1], &address);
-    if (code != EXIT_CODE_OK) {
-        return code;
-    }
-    if (address.text[0] == '\0') {
-        return command_usage_error(command, "HOST:PORT or FOLDER is missing");
-    }
-    const char *folder = words[count - 1];
-    if (folder[0] != '/' || strlen(folder) > PATH_SIZE / 2) {
-        return command_usage_error(
-            command,
-            "FOLDER must be an absolute path of at most %d bytes, because the node writes it on its own machine",
-            PATH_SIZE / 2);
-    }
-    if (!option_number(command, &options[0], 1, TIMEOUT_S_MOST, &timeout_s)) {
-        return EXIT_CODE_USAGE;
-    }
-    return back_up(command, &address, folder, of_cluster, timeout_s, json);
-}
-
-const struct command command_backup = {
-    .name = "backup",
-    .arguments = "[--cluster] [--timeout S] [--json] [HOST:PORT] FOLDER",
-    .summary = "back up one node or the whole cluster while it runs",
-    .help = "Tells the node to write a consistent copy of its data to FOLDER, a new folder on\n"
-            "the node's own machine. The copy holds every write that the node acknowledged\n"
-            "before the backup began, except in keyspaces with durability 'none'. On the same\n"
-            "file system as the data, the copy uses hard links and takes almost no space. An\n"
-            "interrupted backup is left as FOLDER.partial-*.\n"
-            "\n"
-            "A node's backup holds only the partitions that the node stores. To back up all\n"
-            "data, use --cluster and keep the folders of all nodes. 'gramme restore' loads\n"
-            "them into a new cluster.\n"
-            "\n"
-            "  HOST:PORT    the node; optional if the package runs a node on this machine\n"
-            "  --cluster    back up all members at the same time, each to FOLDER/NODE-ID on\n"
-            "               its own machine\n"
-            "  --timeout S  seconds to wait for each node (default: 600)\n"
-            "  --json       print the result as JSON\n" LOGIN_HELP "\n"
-            "Exit codes: 0 all backups were made, 1 at least one failed, 2 usage error, 4 no\n"
-            "node is reachable.\n",
-    .run = run_backup,
-};

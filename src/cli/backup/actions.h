@@ -1,0 +1,28 @@
+/* What `gramme backup` can do. Each action reports to the user, and leaves its exit code in the job. */
+#ifndef GRAMME_CLI_BACKUP_ACTIONS_H
+#define GRAMME_CLI_BACKUP_ACTIONS_H
+
+#include "cli/address.h"
+#include "cli/remote/job.h"
+
+struct backup_options {
+    struct address address;
+    const char *folder;
+    uint32_t keep; /* 0: all */
+    bool is_full;
+    bool is_of_cluster;
+    bool json;
+};
+
+/* Copies all members into a repository on this machine. */
+void backup_collect(struct job *job, const struct backup_options *options);
+/* Has each node write a checkpoint on its own machine. */
+void backup_on_nodes(struct job *job, const struct backup_options *options);
+void backup_list(struct job *job, const char *folder, bool json);
+void backup_verify(struct job *job, const char *const *arguments, size_t count, bool json);
+
+static inline double mebibytes(uint64_t bytes) {
+    return (double)bytes / (1024 * 1024);
+}
+
+#endif

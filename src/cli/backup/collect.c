@@ -1,0 +1,244 @@
+/* `gramme backup --to`. */
+#include "cli/backup/actions.h"
+#include "cli/backup/coverage.h"
+#include "cli/backup/node_copy.h"
+#include "cli/backup/repository.h"
+#include "cli/login.h"
+#include "cli/remote/remote.h"
+#include "cli/troubles.h"
+#include "rocksdb/small_file.h"
+#include "server/backup.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+struct collector {
+    struct job *job;
+    const struct backup_options *options;
+    struct arena arena;
+    struct view cluster_id;
+    struct node_copy *copies;
+    size_t count;
+    struct repository repository;
+    struct restore_report report;
+    json_t *removed;
+};
+
+static void add_members(struct collector *collector, char *text, struct view asked_node) {
+    for (const char *line; (line = information_next_member(&text)) != NULL;) {
+        struct node_copy copy = {.node = information_field(line, "id"), .timeout_s = collector->job->timeout_s};
+        struct node_id id;
+        if (node_id_from_text(copy.node.text, &id) &&
+            address_parse(information_field(line, "address").text, &copy.address)) {
+            copy.route =
+                view_equal(asked_node, view_of_string(copy.node.text)) ? collector->options->address : copy.address;
+            collector->copies = arena_grow(&collector->arena, collector->copies, collector->count, sizeof(copy));
+            collector->copies[collector->count++] = copy;
+        }
+    }
+}
+
+static bool find_members(struct collector *collector) {
+    const struct address *address = &collector->options->address;
+    struct job *job = collector->job;
+    const struct resp_reply *ids;
+    struct buffer members = {0};
+    struct client client;
+    client_init(&client);
+    if (!login_connect(&client, address, REMOTE_CONNECT_MS) ||
+        !information_ask(&client, "members", REMOTE_REPLY_MS, &members) ||
+        !client_ask(&client, WORDS(VIEW("CONFIG"), VIEW("GET"), VIEW("*-id")), REMOTE_REPLY_MS, &ids)) {
+        job_fail(job, "%s", client.error);
+        job->exit_code = EXIT_CODE_UNREACHABLE;
+    } else if (reply_is_error(ids)) {
+        job_fail(job, "%s %s", address->text, trouble_of_error(ids->text).text);
+    } else {
+        collector->cluster_id = arena_copy(&collector->arena, reply_field(ids, "cluster-id")->text);
+        add_members(collector, (char *)members.data + members.begin, reply_field(ids, "node-id")->text);
+    }
+    buffer_release(&members);
+    client_release(&client);
+    return collector->count > 0 ||
+           job_fail(job, "%s reports no members; check that it is a Gramme node", address->text);
+}
+
+/* With two clusters in one repository, --keep would remove the backups of one for those of the other. */
+static bool check_cluster(struct collector *collector) {
+    const struct repository *repository = &collector->repository;
+    struct node_folders folders = {0};
+    struct buffer manifest = {0};
+    for (size_t i = repository->count; i > 0 && folders.count == 0; i--) {
+        node_folders_of_backup(&folders, repository->backups[i - 1].path);
+    }
+    bool is_same = folders.count == 0;
+    for (size_t i = 0; i < folders.count && !is_same; i++) {
+        buffer_clear(&manifest);
+        (void)small_file_read(folders.paths[i], BACKUP_MANIFEST, &manifest);
+        is_same = view_equal(manifest_value(buffer_view(&manifest), "cluster-id"), collector->cluster_id);
+    }
+    buffer_release(&manifest);
+    arena_release(&folders.arena);
+    return is_same ||
+           job_fail(collector->job, "%s has the backups of another cluster; choose another folder", repository->path);
+}
+
+static void find_previous(const struct repository *repository, struct node_copy *copy) {
+    for (size_t i = repository->count; i > 0; i--) {
+        const struct backup_path folder = backup_path(repository->backups[i - 1].path, copy->node.text);
+        if (access(backup_path(folder.text, BACKUP_MANIFEST).text, F_OK) == 0) {
+            copy->previous = folder;
+            return;
+        }
+    }
+}
+
+static uint64_t copied_bytes(const struct collector *collector) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < collector->count; i++) {
+        bytes += collector->copies[i].copied_bytes;
+    }
+    return bytes;
+}
+
+static void copy_nodes(struct collector *collector, const struct stored_backup *backup) {
+    enum { POLL_MS = 20 };
+    pthread_barrier_t start;
+    pthread_barrier_init(&start, NULL, (unsigned)collector->count);
+    for (size_t i = 0; i < collector->count; i++) {
+        struct node_copy *copy = &collector->copies[i];
+        copy->folder = backup_path(backup->path, copy->node.text);
+        copy->start = &start;
+        if (!collector->options->is_full) {
+            find_previous(&collector->repository, copy);
+        }
+        int error = pthread_create(&copy->thread, NULL, node_copy_run, copy);
+        ENSURE(error == 0);
+    }
+    for (size_t i = 0; i < collector->count; i++) {
+        while (pthread_tryjoin_np(collector->copies[i].thread, NULL) != 0) {
+            if (isatty(STDERR_FILENO) != 0) {
+                job_progress(collector->job, "%.1f MiB copied", mebibytes(copied_bytes(collector)));
+            }
+            job_sleep(collector->job, POLL_MS);
+        }
+    }
+    pthread_barrier_destroy(&start);
+}
+
+/* Opens the backup as a restore would. It stays partial if it has nothing to restore. */
+static enum backup_state judge(struct collector *collector, const struct stored_backup *backup) {
+    char error[BACKUP_ERROR_SIZE] = "no node could be copied";
+    struct node_folders folders = {0};
+    enum backup_state state = BACKUP_PARTIAL;
+    node_folders_of_backup(&folders, backup->path);
+    struct backup_reader *reader =
+        folders.count > 0 ? backup_reader_open(folders.paths, folders.count, &collector->report, error) : NULL;
+    if (reader != NULL) {
+        backup_coverage_free(backup_coverage_new(reader, &collector->report));
+        backup_reader_close(reader);
+        state = restore_report_is_complete(&collector->report) ? BACKUP_COMPLETE : BACKUP_INCOMPLETE;
+    } else {
+        (void)restore_report_add(&collector->report, FINDING_MISSING, "nodes", "%s", error);
+    }
+    arena_release(&folders.arena);
+    return state;
+}
+
+static void remove_old_backups(struct collector *collector) {
+    struct repository *repository = &collector->repository;
+    uint32_t kept = 0;
+    for (size_t i = repository->count; i > 0; i--) {
+        struct stored_backup *backup = &repository->backups[i - 1];
+        const char *path = backup->path;
+        if (kept < collector->options->keep) {
+            kept += backup->state == BACKUP_COMPLETE ? 1 : 0;
+        } else if (backup->state != BACKUP_PARTIAL && repository_remove(repository, backup, collector->job)) {
+            json_array_append_new(collector->removed, report_string(path));
+        }
+    }
+}
+
+static void print_nodes(struct collector *collector) {
+    for (size_t i = 0; i < collector->count; i++) {
+        const struct node_copy *copy = &collector->copies[i];
+        if (copy->error[0] != '\0') {
+            command_complain(collector->job->command, "the backup of %s failed: %s", copy->address.text, copy->error);
+        } else if (!collector->options->json) {
+            job_print(collector->job, "%-21s  %" PRIu64 " records, %.1f MiB copied", copy->address.text,
+                      copy->totals.records, mebibytes(copy->copied_bytes));
+        }
+        if (copy->previous_is_damaged) {
+            (void)restore_report_add(
+                &collector->report, FINDING_NOTE, "previous-backup-damaged",
+                "%s cannot be read, so that node was copied in full; check the earlier backups with --verify",
+                copy->previous.text);
+        }
+    }
+}
+
+static json_t *describe(const struct collector *collector, const struct stored_backup *backup) {
+    json_t *nodes = json_array();
+    for (size_t i = 0; i < collector->count; i++) {
+        const struct node_copy *copy = &collector->copies[i];
+        json_array_append_new(nodes,
+                              json_pack("{s:o, s:s, s:b, s:I, s:I, s:o}", "address", report_string(copy->address.text),
+                                        "node", copy->node.text, "made", copy->error[0] == '\0', "records",
+                                        (json_int_t)copy->totals.records, "copied_bytes",
+                                        (json_int_t)copy->copied_bytes, "why", report_string(copy->error)));
+    }
+    return json_pack("{s:b, s:o, s:I, s:o, s:O}", "complete", backup->state == BACKUP_COMPLETE, "path",
+                     backup->state == BACKUP_PARTIAL ? json_null() : report_string(backup->path), "copied_bytes",
+                     (json_int_t)copied_bytes(collector), "backups", nodes, "removed", collector->removed);
+}
+
+static void print_result(struct collector *collector, const struct stored_backup *backup) {
+    struct job *job = collector->job;
+    print_nodes(collector);
+    restore_report_print(&collector->report, job->command);
+    if (collector->options->json) {
+        restore_report_print_json(&collector->report, describe(collector, backup));
+    } else if (backup->state == BACKUP_COMPLETE) {
+        for (size_t i = 0; i < json_array_size(collector->removed); i++) {
+            job_print(job, "removed %s", json_string_value(json_array_get(collector->removed, i)));
+        }
+        job_print(job, "complete: %s", backup->path);
+    }
+    if (backup->state == BACKUP_INCOMPLETE) {
+        job_fail(job, "the backup is incomplete; what could be copied is in %s", backup->path);
+    } else if (backup->state == BACKUP_PARTIAL) {
+        job_fail(job, "no backup was made");
+    }
+}
+
+static void make_backup(struct collector *collector) {
+    struct repository *repository = &collector->repository;
+    struct stored_backup *backup = repository_add(repository, collector->job);
+    if (backup == NULL) {
+        return;
+    }
+    copy_nodes(collector, backup);
+    enum backup_state state = judge(collector, backup);
+    if (state == BACKUP_PARTIAL) {
+        (void)repository_remove(repository, backup, collector->job);
+    } else if (repository_set_state(repository, backup, state, collector->job) && state == BACKUP_COMPLETE &&
+               collector->options->keep > 0) {
+        remove_old_backups(collector);
+    }
+    print_result(collector, backup);
+}
+
+void backup_collect(struct job *job, const struct backup_options *options) {
+    struct collector collector = {.job = job, .options = options, .removed = json_array()};
+    restore_report_init(&collector.report);
+    backup_allow_many_files();
+    if (find_members(&collector)) {
+        if (repository_lock(&collector.repository, options->folder, job) && check_cluster(&collector)) {
+            make_backup(&collector);
+        }
+        repository_release(&collector.repository);
+    }
+    json_decref(collector.removed);
+    restore_report_release(&collector.report);
+    arena_release(&collector.arena);
+}

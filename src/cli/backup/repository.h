@@ -1,0 +1,55 @@
+/* A *repository* is the folder in which `gramme backup --to` keeps the backups of one cluster. Each backup is a folder
+ * that is named after its time, and contains a folder for each node. A suffix gives its state:
+ *
+ *      TIME.partial --synced, and has every acknowledged write--> TIME            --removal--> TIME.partial
+ *                   --synced, but too many nodes are missing----> TIME.incomplete --removal--> TIME.partial
+ *
+ * Invariant: files are written or deleted only under a name that ends in .partial, and only with the lock. */
+#ifndef GRAMME_CLI_BACKUP_REPOSITORY_H
+#define GRAMME_CLI_BACKUP_REPOSITORY_H
+
+#include "base/arena.h"
+#include "cli/backup/manifest.h"
+#include "cli/remote/job.h"
+
+enum backup_state { BACKUP_COMPLETE, BACKUP_INCOMPLETE, BACKUP_PARTIAL };
+
+struct stored_backup {
+    const char *path;
+    int64_t time_s;
+    enum backup_state state;
+};
+
+struct repository {
+    const char *path;
+    int lock;
+    struct stored_backup *backups; /* oldest first */
+    size_t count;
+    struct arena arena;
+};
+
+/* Both fail the job on an error. Call repository_release() in either case. */
+bool repository_read(struct repository *repository, const char *path, struct job *job);
+/* Also creates the folder, and removes partial backups. */
+bool repository_lock(struct repository *repository, const char *path, struct job *job);
+void repository_release(struct repository *repository);
+
+/* Adds an empty, partial backup after all others. Returns NULL on an error. */
+struct stored_backup *repository_add(struct repository *repository, struct job *job);
+bool repository_set_state(struct repository *repository, struct stored_backup *backup, enum backup_state state,
+                          struct job *job);
+bool repository_remove(struct repository *repository, struct stored_backup *backup, struct job *job);
+
+/* Starts as zero. The caller releases the arena. */
+struct node_folders {
+    const char **paths;
+    size_t count;
+    const char *chosen; /* the backup that was taken from a repository, or NULL */
+    struct arena arena;
+};
+
+void node_folders_of_backup(struct node_folders *folders, const char *backup);
+/* Each argument is a node's folder, a backup, or a repository, which stands for its newest complete backup. */
+bool node_folders_find(struct node_folders *folders, const char *const *arguments, size_t count, struct job *job);
+
+#endif

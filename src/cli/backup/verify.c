@@ -1,0 +1,73 @@
+/* `gramme backup --verify` reads everything that a restore would. Unlike a restore, it fails for any damage, even if
+ * other replicas make up for it. */
+#include "cli/backup/actions.h"
+#include "cli/backup/coverage.h"
+#include "cli/backup/repository.h"
+#include "cli/restore/shown_key.h"
+#include "server/clock.h"
+
+#include <inttypes.h>
+#include <unistd.h>
+
+static uint64_t count_live_keys(struct job *job, struct backup_reader *reader, struct restore_report *report) {
+    struct backup_coverage *coverage = backup_coverage_new(reader, report);
+    const struct wall_time now = {unix_time_ms()};
+    bool shows_progress = isatty(STDERR_FILENO) != 0;
+    struct arena arena = {0};
+    uint64_t count = 0;
+    for (struct backup_key key; backup_reader_next(reader, &key); arena_reset(&arena)) {
+        backup_coverage_check_key(coverage, &key);
+        struct shown_key shown = shown_key_open(reader, &key, now, &arena);
+        count += shown.collection != NULL || shown.value != NULL ? 1 : 0;
+        shown_key_close(&shown);
+        if (shows_progress) {
+            job_progress(job, "%" PRIu64 " keys verified", count);
+        }
+    }
+    arena_release(&arena);
+    backup_coverage_free(coverage);
+    return count;
+}
+
+static void verify(struct job *job, struct backup_reader *reader, struct restore_report *report, const char *path,
+                   bool json) {
+    backup_reader_check_digests(reader);
+    uint64_t keys = count_live_keys(job, reader, report);
+    struct backup_reading read = backup_reader_figures(reader);
+    if (read.damaged > 0) {
+        (void)restore_report_add(report, FINDING_MISSING, "damaged-records", "%" PRIu64 " record%s cannot be read",
+                                 read.damaged, plural(read.damaged));
+    }
+    bool is_complete = restore_report_is_complete(report);
+    size_t nodes = backup_reader_count(reader);
+    if (json) {
+        restore_report_print_json(report, json_pack("{s:b, s:o, s:I, s:I, s:I}", "complete", is_complete, "path",
+                                                    report_string(path), "nodes", (json_int_t)nodes, "keys",
+                                                    (json_int_t)keys, "damaged", (json_int_t)read.damaged));
+    } else {
+        job_print(job, "%s: %" PRIu64 " key%s from %zu node%s%s", path, keys, plural(keys), nodes, plural(nodes),
+                  is_complete ? "; complete and intact" : "");
+    }
+    restore_report_print(report, job->command);
+    if (!is_complete) {
+        job_fail(job, "the backup is damaged or incomplete; take a new one");
+    }
+}
+
+void backup_verify(struct job *job, const char *const *arguments, size_t count, bool json) {
+    char error[BACKUP_ERROR_SIZE];
+    struct node_folders folders = {0};
+    struct restore_report report;
+    restore_report_init(&report);
+    if (node_folders_find(&folders, arguments, count, job)) {
+        struct backup_reader *reader = backup_reader_open(folders.paths, folders.count, &report, error);
+        if (reader == NULL) {
+            job_fail(job, "%s", error);
+        } else {
+            verify(job, reader, &report, folders.chosen != NULL ? folders.chosen : arguments[0], json);
+            backup_reader_close(reader);
+        }
+    }
+    restore_report_release(&report);
+    arena_release(&folders.arena);
+}

@@ -1,0 +1,274 @@
+/* Writes the keys of a backup as new versions, while clients use the cluster.
+ *
+ * Invariant: without --replace, a key is written only if its coordinator finds it missing, and then as a whole. So a
+ * restore can be repeated, and never adds to a counter or a list. */
+#include "cli/random_number.h"
+#include "cli/remote/topology.h"
+#include "cli/restore/pages.h"
+#include "cli/restore/run.h"
+#include "cli/restore/shown_key.h"
+#include "cli/restore/staging.h"
+#include "ring/database.h"
+#include "server/clock.h"
+#include "types/redis_payload.h"
+#include "version/object_codec.h"
+#include "version/shown.h"
+
+enum { BATCH_KEYS = 512, BATCH_VALUES = 8192, BATCH_BYTES = 2 * 1024 * 1024, SMALL_COLLECTION_ELEMENTS = 4096 };
+
+/* The keys of its requests are stored names. */
+struct batch {
+    struct pipeline pipeline;
+    uint32_t values[BATCH_KEYS]; /* of each request */
+    uint64_t value_count;
+};
+
+struct rewriter {
+    struct restore_run *run;
+    struct remote remote;
+    struct staging staging;
+    struct batch batches[DATABASE_COUNT];
+    uint64_t actor;
+    struct arena arena; /* of one key */
+    struct buffer payload;
+    json_t *unconverted; /* the finding; NULL until there is one */
+};
+
+/* ---- batches ---- */
+
+static void take_reply(struct rewriter *rewriter, struct view key, const struct resp_reply *reply, uint64_t values) {
+    struct restore_run *run = rewriter->run;
+    if (view_equal(reply->text, VIEW("OK"))) {
+        run->restored++;
+        run->values += values;
+    } else if (reply_is_error(reply) && !reply_has_code(reply, "BUSYKEY")) {
+        restore_fail_key(&run->sender, key, reply->text);
+    } else if (job_ok(&run->job)) {
+        run->kept++;
+    }
+}
+
+static void send_batch(struct rewriter *rewriter, struct batch *batch) {
+    struct pipeline *pipeline = &batch->pipeline;
+    (void)remote_run(&rewriter->remote, pipeline);
+    for (size_t i = 0; i < pipeline->count; i++) {
+        take_reply(rewriter, pipeline->requests[i].key, pipeline->requests[i].reply, batch->values[i]);
+    }
+    pipeline_clear(pipeline);
+    batch->value_count = 0;
+}
+
+static struct batch *batch_of(struct rewriter *rewriter, struct view key) {
+    return &rewriter->batches[database_of_key(key)];
+}
+
+static void add_request(struct rewriter *rewriter, struct view key, uint32_t values, const struct view *words,
+                        size_t count) {
+    struct batch *batch = batch_of(rewriter, key);
+    struct pipeline *pipeline = &batch->pipeline;
+    batch->values[pipeline->count] = values;
+    batch->value_count += values;
+    pipeline->database = database_of_key(key);
+    pipeline_request(pipeline, REQUEST_WRITE, arena_copy(&pipeline->arena, key));
+    pipeline_command(pipeline, words, count);
+    if (pipeline->count == BATCH_KEYS || batch->value_count >= BATCH_VALUES ||
+        buffer_size(&pipeline->commands) >= BATCH_BYTES) {
+        send_batch(rewriter, batch);
+    }
+}
+
+static const struct resp_reply *ask(struct rewriter *rewriter, struct view key, const struct view *words,
+                                    size_t count) {
+    return remote_ask(&rewriter->remote, NULL, database_of_key(key), words, count);
+}
+
+/* ---- strings ---- */
+
+static struct view encode_strings(struct rewriter *rewriter, struct value *values, uint32_t count,
+                                  struct hybrid_time time) {
+    const struct dot last = {rewriter->actor += 2, count};
+    for (uint32_t i = 0; i < count; i++) {
+        values[i] = (struct value){
+            .dot = {last.actor, i + 1},
+            .time = time,
+            .expiry = {values[i].expiry.at, {values[i].expiry.at.ms != 0 ? time.value : 0}},
+            .type = VALUE_STRING,
+            .format = VALUE_FORMAT,
+            .hash = hash128(values[i].bytes),
+            .bytes = values[i].bytes,
+        };
+    }
+    buffer_clear(&rewriter->payload);
+    object_encode(&rewriter->payload,
+                  &(struct object){.context = {.vector = &last, .vector_count = 1, .greatest = time},
+                                   .values = values,
+                                   .value_count = count});
+    return buffer_view(&rewriter->payload);
+}
+
+/* For siblings that do not fit into one command. The shown one goes first, and the others get an earlier time. */
+static void write_one_by_one(struct rewriter *rewriter, struct view key, struct value *values, uint32_t count) {
+    const struct hybrid_time time = rewriter->staging.time;
+    struct view object = encode_strings(rewriter, &values[count - 1], 1, time);
+    const struct resp_reply *reply =
+        ask(rewriter, key, WORDS(VIEW("GRAMME.RESTORE"), database_strip(key), object, VIEW("NX")));
+    for (uint32_t i = 0; i + 1 < count && view_equal(reply->text, VIEW("OK")); i++) {
+        object = encode_strings(rewriter, &values[i], 1, (struct hybrid_time){time.value - 1});
+        reply = ask(rewriter, key, WORDS(VIEW("GRAMME.RESTORE"), database_strip(key), object));
+    }
+    take_reply(rewriter, key, reply, count);
+}
+
+static void write_string(struct rewriter *rewriter, struct view key, const struct shown_key *shown,
+                         struct wall_time now) {
+    const struct object siblings = object_siblings(&shown->values, now, &rewriter->arena);
+    struct value *values = ARENA_ARRAY(&rewriter->arena, struct value, siblings.value_count + 1);
+    const struct view name = database_strip(key);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < siblings.value_count; i++) {
+        if (!view_equal(siblings.values[i].bytes, shown->value->bytes)) {
+            values[count++] = siblings.values[i];
+        }
+    }
+    values[count++] = *shown->value; /* the last one gets the latest time */
+    if (rewriter->staging.replaces && count == 1) {
+        uint64_t expires_at_ms = shown->value->expiry.at.ms;
+        const struct view words[] = {VIEW("SET"), name, shown->value->bytes, VIEW("PXAT"),
+                                     pipeline_number(&batch_of(rewriter, key)->pipeline, expires_at_ms)};
+        add_request(rewriter, key, 1, words, expires_at_ms != 0 ? 5 : 3);
+        return;
+    }
+    if (rewriter->staging.replaces &&
+        !remote_expect(&rewriter->remote, ask(rewriter, key, WORDS(VIEW("DEL"), name)), "DEL")) {
+        return;
+    }
+    struct view object = encode_strings(rewriter, values, count, rewriter->staging.time);
+    if (object.size <= LIMIT_RESTORED_BYTES && count <= LIMIT_SIBLINGS) {
+        add_request(rewriter, key, count, WORDS(VIEW("GRAMME.RESTORE"), name, object, VIEW("NX")));
+    } else {
+        write_one_by_one(rewriter, key, values, count);
+    }
+}
+
+/* ---- collections ---- */
+
+static void dump(struct rewriter *rewriter, struct collection *elements) {
+    buffer_clear(&rewriter->payload);
+    redis_payload_write(&rewriter->payload, &(struct redis_value){.collection = elements, .keeps_statistics = true});
+}
+
+static void write_dump(struct rewriter *rewriter, struct view key, uint32_t elements, struct wall_time expires_at) {
+    const struct view words[] = {VIEW("RESTORE"),
+                                 database_strip(key),
+                                 pipeline_number(&batch_of(rewriter, key)->pipeline, expires_at.ms),
+                                 buffer_view(&rewriter->payload),
+                                 VIEW("ABSTTL"),
+                                 VIEW("REPLACE")};
+    add_request(rewriter, key, elements, words, rewriter->staging.replaces ? 6 : 5);
+}
+
+static void write_collection(struct rewriter *rewriter, struct view key, struct restore_collection *collection) {
+    struct restore_run *run = rewriter->run;
+    struct update step;
+    if (restore_collection_steps(collection) == 1 &&
+        restore_collection_count(collection) <= SMALL_COLLECTION_ELEMENTS &&
+        restore_collection_next(collection, &step)) {
+        struct collection *elements = restore_collection_elements(collection);
+        dump(rewriter, elements);
+        if (buffer_size(&rewriter->payload) <= BATCH_BYTES) {
+            write_dump(rewriter, key, elements->count, restore_collection_facts(collection).expires_at);
+            return;
+        }
+    }
+    switch (staging_restore(&rewriter->staging, key, collection)) {
+    case STAGING_RESTORED:
+        run->restored++;
+        run->values += restore_collection_count(collection);
+        break;
+    case STAGING_KEPT:
+        run->kept++;
+        break;
+    case STAGING_EXPIRED:
+        run->left_out++;
+        break;
+    case STAGING_FAILED:
+        if (job_ok(&run->job)) {
+            restore_fail_key(&run->sender, key, view_of_string(rewriter->staging.error));
+        }
+        break;
+    }
+}
+
+/* ---- all keys ---- */
+
+/* Only a merge in the cluster can add such elements to the rest of their collection. */
+static bool has_unconverted_elements(struct rewriter *rewriter, const struct backup_key *key,
+                                     const struct shown_key *shown) {
+    if (page_is(key->name)) {
+        return restore_pages_is_orphan(rewriter->run->reader, key, &rewriter->arena);
+    }
+    return shown->collection != NULL && object_has_element_counters(&shown->values);
+}
+
+static void write_key(struct rewriter *rewriter, const struct backup_key *key) {
+    struct restore_run *run = rewriter->run;
+    const struct wall_time now = {unix_time_ms()};
+    arena_reset(&rewriter->arena);
+    struct shown_key shown = shown_key_open(run->reader, key, now, &rewriter->arena);
+    if (has_unconverted_elements(rewriter, key, &shown)) {
+        if (rewriter->unconverted == NULL) {
+            rewriter->unconverted = restore_report_add(&run->report, FINDING_MISSING, "unconverted-keys",
+                                                       "these keys have stray pages or counters from release 0.2.0, "
+                                                       "which only a restore into a new cluster brings back");
+        }
+        finding_add_item(rewriter->unconverted, finding_key(key->name));
+    }
+    if (shown.collection != NULL) {
+        write_collection(rewriter, key->name, shown.collection);
+    } else if (shown.value == NULL) {
+        run->left_out += restore_is_key(key) ? 1 : 0;
+    } else if (value_is_element(shown.value)) {
+        struct collection *elements = collection_of(&shown.values, value_kind(shown.value), now, &rewriter->arena);
+        dump(rewriter, elements);
+        write_dump(rewriter, key->name, elements->count, shown.value->expiry.at);
+    } else {
+        write_string(rewriter, key->name, &shown, now);
+    }
+    shown_key_close(&shown);
+}
+
+/* The time must be later than the last flush, which can be ahead of the wall clock after a restart. It must also be
+ * earlier than every client's write that overlaps one of the restore, so writes in flight get a moment to finish. */
+static bool choose_time(struct rewriter *rewriter, uint64_t flushed_ms) {
+    enum { IN_FLIGHT_MS = 250 };
+    struct remote *remote = &rewriter->remote;
+    const struct resp_reply *time = remote_ask(remote, NULL, 0, WORDS(VIEW("TIME")));
+    if (!remote_expect(remote, time, "TIME")) {
+        return false;
+    }
+    uint64_t now_ms = text_number(reply_item(time, 0)->text) * 1000 + text_number(reply_item(time, 1)->text) / 1000;
+    uint64_t start_ms = now_ms > flushed_ms + 1 ? now_ms : flushed_ms + 2;
+    rewriter->staging.time = hybrid_time_of_wall((struct wall_time){start_ms});
+    job_sleep(remote->job, (int64_t)(start_ms - now_ms) + IN_FLIGHT_MS);
+    return true;
+}
+
+bool restore_by_rewriting(struct restore_run *run, uint64_t flushed_ms) {
+    struct rewriter rewriter = {.run = run, .actor = random_number()};
+    rewriter.staging = (struct staging){.remote = &rewriter.remote, .replaces = run->options.replaces};
+    if (remote_open_gramme(&rewriter.remote, &run->job, &run->options.address) && choose_time(&rewriter, flushed_ms)) {
+        staging_clean_up(&rewriter.remote);
+    }
+    for (struct backup_key key; job_ok(&run->job) && restore_next_key(run, &key);) {
+        write_key(&rewriter, &key);
+    }
+    for (size_t i = 0; i < DATABASE_COUNT; i++) {
+        send_batch(&rewriter, &rewriter.batches[i]);
+        pipeline_release(&rewriter.batches[i].pipeline);
+    }
+    run->sender.again += rewriter.remote.writes_in_doubt;
+    remote_close(&rewriter.remote);
+    arena_release(&rewriter.arena);
+    buffer_release(&rewriter.payload);
+    return job_ok(&run->job);
+}

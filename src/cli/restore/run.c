@@ -1,0 +1,183 @@
+#include "cli/restore/run.h"
+
+#include "cli/backup/repository.h"
+#include "cli/remote/remote.h"
+#include "cli/restore/settings.h"
+#include "ring/database.h"
+#include "ring/page.h"
+#include "server/clock.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+static bool is_filtered(const struct restore_options *options) {
+    return options->prefix.size > 0 || options->database != ALL_DATABASES;
+}
+
+static bool selects(const struct restore_options *options, struct view stored) {
+    struct view key = page_owner(stored);
+    return (options->database == ALL_DATABASES || options->database == database_of_key(key)) &&
+           view_starts_with(database_strip(key), options->prefix);
+}
+
+bool restore_is_key(const struct backup_key *key) {
+    return !page_is(key->name) && (key->copy_count > 0 || !object_is_absent(&key->object));
+}
+
+void restore_show_progress(struct restore_run *run) {
+    if (run->shows_progress) {
+        job_progress(&run->job, "%" PRIu64 " keys read, %" PRIu64 " restored", run->keys, run->restored);
+    }
+}
+
+bool restore_next_key(struct restore_run *run, struct backup_key *ret_key) {
+    while (backup_reader_next(run->reader, ret_key)) {
+        restore_show_progress(run);
+        if (selects(&run->options, ret_key->name)) {
+            backup_coverage_check_key(run->coverage, ret_key);
+            run->keys += restore_is_key(ret_key) ? 1 : 0;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- the result ---- */
+
+static void print_json(struct restore_run *run, bool is_complete, double seconds) {
+    const struct backup_reading read = backup_reader_figures(run->reader);
+    const struct {
+        const char *name;
+        uint64_t value;
+    } counts[] = {
+        {"records", read.records},
+        {"damaged", read.damaged},
+        {"keys", run->keys},
+        {"restored", run->restored},
+        {"kept", run->kept},
+        {"values", run->values},
+        {"left_out", run->left_out},
+        {"failed", run->sender.failed},
+        {"sent_again", run->sender.again},
+        {"verified", run->verified},
+        {"verified_of", run->verified_of},
+    };
+    json_t *result = json_pack("{s:b}", "complete", is_complete);
+    for (size_t i = 0; i < sizeof(counts) / sizeof(counts[0]); i++) {
+        json_object_set_new(result, counts[i].name, json_integer((json_int_t)counts[i].value));
+    }
+    json_object_set_new(result, "seconds", json_real(seconds));
+    json_object_set_new(result, "why", json_string(run->sender.why));
+    restore_report_print_json(&run->report, result);
+}
+
+static void print_text(struct restore_run *run, double seconds) {
+    const struct backup_reading read = backup_reader_figures(run->reader);
+    job_print(&run->job,
+              "%" PRIu64 " records read, %" PRIu64 " damaged; %" PRIu64 " keys found: %" PRIu64
+              " restored with %" PRIu64 " values, %" PRIu64 " skipped as deleted or expired",
+              read.records, read.damaged, run->keys, run->restored, run->values, run->left_out);
+    if (run->kept > 0) {
+        printf("%" PRIu64 " already existed in the cluster and stayed unchanged; --replace overwrites such keys\n",
+               run->kept);
+    }
+    printf("%" PRIu64 " retried, %" PRIu64 " failed, in %.1f s", run->sender.again, run->sender.failed, seconds);
+    if (run->verified_of > 0) {
+        printf("; %" PRIu64 " of %" PRIu64 " sampled keys read back correctly", run->verified, run->verified_of);
+    }
+    job_print(&run->job, "%s", "");
+}
+
+static void print_result(struct restore_run *run, bool is_sent, double seconds) {
+    bool is_stored = is_sent && run->sender.failed == 0 && run->verified == run->verified_of;
+    bool is_complete = is_stored && restore_report_is_complete(&run->report);
+    if (run->options.json) {
+        print_json(run, is_complete, seconds);
+    } else {
+        print_text(run, seconds);
+    }
+    restore_report_print(&run->report, run->job.command);
+    if (!is_stored) {
+        run->job.exit_code = EXIT_CODE_FAILURE;
+    } else if (!is_complete && !run->options.accepts_missing) {
+        job_fail(&run->job, "the restore is incomplete: supply what is missing and run it again, or accept the result "
+                            "with --accept-missing");
+    }
+}
+
+/* ---- the steps ---- */
+
+static bool write_keys(struct restore_run *run, bool is_same_cluster) {
+    uint64_t flushed_ms = restore_ask_info(&run->sender, "gramme_flush_floor_ms");
+    bool rewrites = is_same_cluster || flushed_ms != 0 || run->options.replaces;
+    run->coverage = backup_coverage_new(run->reader, &run->report);
+    bool is_sent = rewrites ? restore_by_rewriting(run, flushed_ms) : restore_by_merging(run);
+    backup_coverage_free(run->coverage);
+    if (!is_sent) {
+        (void)restore_report_add(&run->report, FINDING_MISSING, "interrupted",
+                                 "the cluster stopped accepting keys%s%s. It is safe to run the restore again",
+                                 rewrites ? "" : ": ", rewrites ? "" : run->sender.client.error);
+    } else if (run->keys == run->left_out && is_filtered(&run->options)) {
+        (void)restore_report_add(&run->report, FINDING_MISSING, "no-keys",
+                                 "the backup has no live key that matches; --prefix is not a pattern, and a key that "
+                                 "was already deleted needs an earlier backup");
+    } else if (run->keys == run->left_out) {
+        (void)restore_report_add(&run->report, FINDING_NOTE, "no-keys",
+                                 "the backup has no keys; if it was taken after a flush, name an earlier one");
+    }
+    return is_sent;
+}
+
+static enum settings_mode settings_mode(const struct restore_options *options, bool is_same_cluster) {
+    if (options->sets_settings) {
+        return SETTINGS_OVERWRITE;
+    }
+    if (is_filtered(options)) {
+        return SETTINGS_IGNORE;
+    }
+    return is_same_cluster ? SETTINGS_COMPARE : SETTINGS_ADD;
+}
+
+static void restore_from_reader(struct restore_run *run) {
+    int64_t began_ms = clock_now_ms();
+    char cluster[64];
+    if (!restore_begin(&run->sender, cluster)) {
+        job_fail(&run->job, "%s", run->sender.client.error);
+        run->job.exit_code = EXIT_CODE_UNREACHABLE;
+        return;
+    }
+    struct view manifest = buffer_view(&backup_reader_folder(run->reader, 0)->manifest);
+    bool is_same_cluster = view_equal_ignoring_case(manifest_value(manifest, "cluster-id"), view_of_string(cluster));
+    struct restore_settings settings = {
+        .sender = &run->sender, .reader = run->reader, .mode = settings_mode(&run->options, is_same_cluster)};
+    restore_settings_before_keys(&settings);
+    bool is_sent = write_keys(run, is_same_cluster);
+    if (is_sent) {
+        restore_settings_after_keys(&settings);
+    }
+    print_result(run, is_sent, (double)(clock_now_ms() - began_ms) / 1000);
+}
+
+void restore_run(struct restore_run *run, const char *const *arguments, size_t count) {
+    char error[BACKUP_ERROR_SIZE] = "";
+    struct node_folders folders = {0};
+    restore_report_init(&run->report);
+    if (node_folders_find(&folders, arguments, count, &run->job)) {
+        run->reader = backup_reader_open(folders.paths, folders.count, &run->report, error);
+    }
+    if (run->reader == NULL) {
+        job_fail(&run->job, "%s", error);
+    } else {
+        if (folders.chosen != NULL) {
+            command_complain(run->job.command, "using the newest complete backup, %s", folders.chosen);
+        }
+        run->shows_progress = isatty(STDERR_FILENO) != 0 || !run->options.json;
+        restore_init(&run->sender, &run->options.address, &run->report, run->job.timeout_s);
+        restore_from_reader(run);
+        restore_release(&run->sender);
+        backup_reader_close(run->reader);
+    }
+    restore_report_release(&run->report);
+    arena_release(&folders.arena);
+}

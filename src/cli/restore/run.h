@@ -1,0 +1,53 @@
+/* One run of `gramme restore`. It writes the keys in one of two ways, which docs/internals/storage.md compares. */
+#ifndef GRAMME_CLI_RESTORE_RUN_H
+#define GRAMME_CLI_RESTORE_RUN_H
+
+#include "cli/backup/coverage.h"
+#include "cli/remote/job.h"
+#include "cli/restore/sender.h"
+
+#define ALL_DATABASES UINT32_MAX
+
+struct restore_options {
+    struct address address;
+    struct view prefix;
+    uint32_t database; /* or ALL_DATABASES */
+    bool replaces;
+    bool sets_settings;
+    bool accepts_missing;
+    bool json;
+};
+
+struct restore_run {
+    struct job job;
+    struct restore_options options;
+    struct backup_reader *reader;
+    struct backup_coverage *coverage;
+    struct restore_report report;
+    struct restore sender;
+    bool shows_progress;
+
+    uint64_t keys;     /* that the options select */
+    uint64_t left_out; /* deleted or expired in the backup */
+    uint64_t restored;
+    uint64_t kept; /* because the cluster has them */
+    uint64_t values;
+    uint64_t verified;
+    uint64_t verified_of;
+};
+
+/* `job` and `options` must be set. Reports to the user, and leaves the exit code in the job. */
+void restore_run(struct restore_run *run, const char *const *arguments, size_t count);
+
+/* The next key that the options select, or one of its pages. */
+bool restore_next_key(struct restore_run *run, struct backup_key *ret_key);
+void restore_show_progress(struct restore_run *run);
+/* Whether the record counts among `keys`. */
+bool restore_is_key(const struct backup_key *key);
+
+/* Both return false if the cluster stopped answering. The first merges the keys with their original versions into a
+ * cluster that has never seen those. The second writes them as new versions, which no earlier DEL or flush covers. */
+bool restore_by_merging(struct restore_run *run);
+bool restore_by_rewriting(struct restore_run *run, uint64_t flushed_ms);
+
+#endif

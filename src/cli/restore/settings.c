@@ -1,0 +1,261 @@
+#include "cli/restore/settings.h"
+
+#include "cli/login.h"
+#include "cli/remote/remote.h"
+#include "members/users.h"
+#include "users/table.h"
+#include "wire/users_message.h"
+
+#include <poll.h>
+#include <stdio.h>
+
+/* Returns an empty list if the cluster refuses, so that everything which cannot be checked is reported. */
+static const struct resp_reply *ask_for_list(struct restore *restore, const struct view *words, size_t count) {
+    static const struct resp_reply empty = {.kind = RESP_REPLY_ARRAY};
+    const struct resp_reply *reply = NULL;
+    return restore_ask(restore, words, count, &reply) && reply->kind == RESP_REPLY_ARRAY ? reply : &empty;
+}
+
+/* Sends a command that starts with `head` and continues with the words of `rest`. Reports a refusal as `kind`. */
+static void change(struct restore *sender, const char *kind, struct view rest, const struct view *head, size_t count) {
+    enum { ATTEMPTS = 20, PAUSE_MS = 500 };
+    const struct resp_reply *reply = &reply_null;
+    struct buffer words = {0};
+    bool is_answered = false;
+    buffer_append(&words, head, count * sizeof(*head));
+    for (; rest.size > 0; count++) {
+        struct view word = text_split(&rest, ' ');
+        buffer_append(&words, &word, sizeof(word));
+    }
+    for (int i = 0; i < ATTEMPTS; i++, (void)poll(NULL, 0, PAUSE_MS)) {
+        is_answered = restore_ask(sender, (const void *)words.data, count, &reply);
+        if (!is_answered || !reply_has_code(reply, "BUSY INDOUBT NOREPLICAS NOQUORUM")) {
+            break;
+        }
+    }
+    if (!is_answered || reply_is_error(reply)) {
+        finding_add_item(restore_report_add(sender->report, FINDING_MISSING, kind,
+                                            "one of the %s could not be set (%s)", kind,
+                                            is_answered ? quote(reply->text).text : sender->client.error),
+                         finding_text(head[2]));
+    }
+    buffer_release(&words);
+}
+
+/* What a configuration file had set is only worth a note, because the new cluster has its own file. */
+static json_t *report_differences(const struct restore_settings *settings, const char *kind, bool was_set_by_command) {
+    bool is_missing = was_set_by_command && settings->mode == SETTINGS_ADD;
+    return restore_report_add(
+        settings->sender->report, is_missing ? FINDING_MISSING : FINDING_NOTE, kind,
+        "these %s of the backup are missing or different in the cluster; --settings restores them", kind);
+}
+
+/* ---- users ---- */
+
+/* Returns whether the users were changed by command. Otherwise only a collected backup has them. */
+static bool find_newest_users(const struct backup_reader *reader, struct view *ret_table) {
+    uint64_t version = 0;
+    for (size_t i = 0; i < backup_reader_count(reader); i++) {
+        const struct backup_folder *folder = backup_reader_folder(reader, i);
+        struct users_kept kept;
+        struct users_record record;
+        if (users_kept_read(buffer_view(&folder->metadata.users), &kept) && kept.version > version &&
+            users_record_decode(kept.record, &record) && users_table_is_valid(record.table)) {
+            version = kept.version;
+            *ret_table = users_all(record.table);
+        } else if (ret_table->size == 0 && users_table_is_valid(buffer_view(&folder->users))) {
+            *ret_table = buffer_view(&folder->users);
+        }
+    }
+    return version > 0;
+}
+
+/* Takes the next word that is not a password hash. Hashes are salted, so equal passwords have different ones. */
+static struct view next_rule(struct view *line) {
+    while (line->size > 0) {
+        struct view word = text_split(line, ' ');
+        if (word.size > 0 && word.data[0] != '#') {
+            return word;
+        }
+    }
+    return VIEW("");
+}
+
+static bool have_same_rules(struct view one, struct view other) {
+    struct view rule;
+    do {
+        rule = next_rule(&one);
+        if (!view_equal(rule, next_rule(&other))) {
+            return false;
+        }
+    } while (rule.size > 0);
+    return true;
+}
+
+/* Returns the user's line of ACL LIST, or an empty one. */
+static struct view find_user(const struct resp_reply *lines, struct view name) {
+    for (size_t i = 0; i < lines->count; i++) {
+        if (view_equal(text_after(lines->items[i].text, "user ", ' '), name)) {
+            return lines->items[i].text;
+        }
+    }
+    return VIEW("");
+}
+
+static void set_user(struct restore *sender, const struct user_line *user) {
+    change(sender, "users", user->rules, WORDS(VIEW("ACL"), VIEW("SETUSER"), user->name, VIEW("reset")));
+}
+
+static void restore_users(const struct restore_settings *settings) {
+    struct arena arena = {0};
+    struct view table = {0};
+    bool was_set_by_command = find_newest_users(settings->reader, &table);
+    const struct resp_reply lines =
+        reply_copy(ask_for_list(settings->sender, WORDS(VIEW("ACL"), VIEW("LIST"))), &arena);
+    struct user_line own = {0}; /* goes last, because changing it can end this connection */
+    json_t *finding = NULL;
+    for (struct user_line user; table.size > 0 && users_next(&table, &user);) {
+        struct view line = find_user(&lines, user.name);
+        bool is_missing = line.size == 0 && lines.count > 0;
+        bool sets = settings->mode == SETTINGS_OVERWRITE ? !view_equal(line, user.line)
+                                                         : settings->mode == SETTINGS_ADD && is_missing;
+        if (sets && view_equal(user.name, view_of_string(login_of_options()->user))) {
+            own = user;
+        } else if (sets) {
+            set_user(settings->sender, &user);
+        } else if (!have_same_rules(user.line, line)) {
+            finding = finding != NULL ? finding : report_differences(settings, "users", was_set_by_command);
+            finding_add_item(finding, finding_text(user.name));
+        }
+    }
+    if (own.line.size > 0) {
+        set_user(settings->sender, &own);
+    }
+    arena_release(&arena);
+}
+
+/* ---- keyspaces ---- */
+
+enum keyspace_part { KEYSPACE_RULES, KEYSPACE_BUDGET };
+
+struct replica_counts {
+    uint64_t before;
+    uint64_t now;
+};
+
+/* With another number of replicas, a majority stays a majority. */
+static uint8_t adapt_quorum(uint8_t quorum, struct replica_counts replicas) {
+    if (replicas.now == 0) {
+        return quorum;
+    }
+    if (replicas.before > 0 && quorum > replicas.before / 2 && quorum <= replicas.now / 2) {
+        return (uint8_t)(replicas.now / 2 + 1);
+    }
+    return quorum < replicas.now ? quorum : (uint8_t)replicas.now;
+}
+
+static struct keyspace adapt(struct keyspace keyspace, struct replica_counts replicas) {
+    keyspace.read_quorum = adapt_quorum(keyspace.read_quorum, replicas);
+    keyspace.write_quorum = adapt_quorum(keyspace.write_quorum, replicas);
+    keyspace.primary_read_quorum = adapt_quorum(keyspace.primary_read_quorum, replicas);
+    keyspace.primary_write_quorum = adapt_quorum(keyspace.primary_write_quorum, replicas);
+    return keyspace;
+}
+
+/* The first item of GRAMME.KEYSPACES is the table's version. */
+static const struct resp_reply *find_keyspace(const struct resp_reply *table, const struct keyspace *keyspace) {
+    for (size_t i = 1; i < table->count; i++) {
+        if (view_equal(reply_field(&table->items[i], "prefix")->text, keyspace_prefix(keyspace))) {
+            return &table->items[i];
+        }
+    }
+    return &reply_null;
+}
+
+static bool has_text(const struct resp_reply *found, const char *name, const char *text) {
+    return view_equal(reply_field(found, name)->text, view_of_string(text));
+}
+
+/* Higher quorums will do, and so will any maxmemory, because the new machines may have another size. */
+static bool is_equivalent(const struct resp_reply *found, const struct keyspace *keyspace, enum keyspace_part part) {
+    if (part == KEYSPACE_BUDGET) {
+        return !keyspace_limits_memory(keyspace) ||
+               (has_text(found, "maxmemory-policy", policy_names[keyspace->policy]) &&
+                (keyspace->max_bytes == 0 || reply_field(found, "maxmemory")->integer != 0));
+    }
+    return has_text(found, "conflict", conflict_names[keyspace->conflict]) &&
+           has_text(found, "durability", durability_names[keyspace->durability]) &&
+           reply_field(found, "read-quorum")->integer >= keyspace->read_quorum &&
+           reply_field(found, "write-quorum")->integer >= keyspace->write_quorum &&
+           reply_field(found, "primary-read-quorum")->integer >= keyspace->primary_read_quorum &&
+           reply_field(found, "primary-write-quorum")->integer >= keyspace->primary_write_quorum;
+}
+
+static void set_keyspace(struct restore *sender, const struct keyspace *keyspace, enum keyspace_part part) {
+    char text[240];
+    if (part == KEYSPACE_BUDGET) {
+        (void)snprintf(text, sizeof(text), "maxmemory %llu maxmemory-policy %s",
+                       (unsigned long long)keyspace->max_bytes, policy_names[keyspace->policy]);
+    } else {
+        (void)snprintf(
+            text, sizeof(text),
+            "read-quorum %u write-quorum %u primary-read-quorum %u primary-write-quorum %u conflict %s durability %s",
+            keyspace->read_quorum, keyspace->write_quorum, keyspace->primary_read_quorum,
+            keyspace->primary_write_quorum, conflict_names[keyspace->conflict], durability_names[keyspace->durability]);
+    }
+    change(sender, "keyspaces", view_of_string(text),
+           WORDS(VIEW("GRAMME.KEYSPACE"), VIEW("SET"), keyspace_prefix(keyspace)));
+}
+
+/* The default keyspace always exists. It is taken from the backup if only the old cluster's table was changed by
+ * command. */
+static bool is_lacking(const struct resp_reply *present, const struct keyspace_table *table, size_t index,
+                       enum keyspace_part part) {
+    const struct resp_reply *found = find_keyspace(present, &table->keyspaces[index]);
+    if (present->count == 0 || (index == 0 && table->version == 0)) {
+        return false;
+    }
+    if (part == KEYSPACE_BUDGET) {
+        return found != &reply_null && reply_field(found, "maxmemory")->integer == 0 &&
+               !text_contains(reply_field(found, "maxmemory-policy")->text, "-");
+    }
+    return index == 0 ? reply_item(present, 0)->integer == 0 : found == &reply_null;
+}
+
+static void restore_keyspaces(const struct restore_settings *settings, enum keyspace_part part) {
+    const struct keyspace_table *table = backup_reader_keyspaces(settings->reader);
+    const struct replica_counts replicas = {
+        .before = manifest_number(buffer_view(&backup_reader_folder(settings->reader, 0)->manifest), "replicas"),
+        .now = restore_ask_info(settings->sender, "gramme_replicas"),
+    };
+    struct arena arena = {0};
+    const struct resp_reply present =
+        reply_copy(ask_for_list(settings->sender, WORDS(VIEW("GRAMME.KEYSPACES"))), &arena);
+    json_t *finding = NULL;
+    for (size_t i = 0; table != NULL && i < table->count; i++) {
+        const struct keyspace keyspace = adapt(table->keyspaces[i], replicas);
+        bool differs = !is_equivalent(find_keyspace(&present, &keyspace), &keyspace, part);
+        if (settings->mode == SETTINGS_OVERWRITE ||
+            (differs && settings->mode == SETTINGS_ADD && is_lacking(&present, table, i, part))) {
+            set_keyspace(settings->sender, &keyspace, part);
+        } else if (differs) {
+            const char *kind = part == KEYSPACE_RULES ? "keyspaces" : "budgets";
+            finding = finding != NULL ? finding : report_differences(settings, kind, table->version > 0);
+            finding_add_item(finding, finding_text(i == 0 ? VIEW("(default)") : keyspace_prefix(&keyspace)));
+        }
+    }
+    arena_release(&arena);
+}
+
+void restore_settings_before_keys(const struct restore_settings *settings) {
+    if (settings->mode != SETTINGS_IGNORE) {
+        restore_keyspaces(settings, KEYSPACE_RULES);
+    }
+}
+
+void restore_settings_after_keys(const struct restore_settings *settings) {
+    if (settings->mode != SETTINGS_IGNORE) {
+        restore_keyspaces(settings, KEYSPACE_BUDGET);
+        restore_users(settings);
+    }
+}

@@ -1,0 +1,154 @@
+#include "cli/restore/staging.h"
+
+#include "cli/random_number.h"
+#include "ring/database.h"
+#include "server/clock.h"
+#include "version/object_codec.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define TEMPORARY_MARK ":gramme-restore:"
+
+struct staged_key {
+    struct staging *staging;
+    struct collection_facts facts;
+    uint8_t database;
+    struct view name;
+    struct view temporary;
+};
+
+static const struct resp_reply *ask(const struct staged_key *key, const struct view *words, size_t count) {
+    return remote_ask(key->staging->remote, NULL, key->database, words, count);
+}
+
+static bool fail(struct staging *staging, struct view error) {
+    (void)snprintf(staging->error, sizeof(staging->error), "%.*s", (int)error.size, (const char *)error.data);
+    return false;
+}
+
+static bool succeeded(struct staging *staging, const struct resp_reply *reply) {
+    return reply_is_error(reply) ? fail(staging, reply->text) : job_ok(staging->remote->job);
+}
+
+/* Any client could have added a name to the list, so only names of the right form are deleted. */
+static void discard(struct remote *remote, struct view stored) {
+    if (text_contains(stored, TEMPORARY_MARK)) {
+        (void)remote_ask(remote, NULL, database_of_key(stored), WORDS(VIEW("DEL"), database_strip(stored)));
+    }
+    (void)remote_ask(remote, NULL, 0, WORDS(VIEW("SREM"), VIEW(STAGING_LIST), stored));
+}
+
+void staging_clean_up(struct remote *remote) {
+    struct arena arena = {0};
+    const struct resp_reply names =
+        reply_copy(remote_ask(remote, NULL, 0, WORDS(VIEW("SMEMBERS"), VIEW(STAGING_LIST))), &arena);
+    for (size_t i = 0; i < names.count; i++) {
+        discard(remote, names.items[i].text);
+    }
+    arena_release(&arena);
+}
+
+static bool fill(const struct staged_key *key, struct restore_collection *collection) {
+    const struct object nothing = object_empty();
+    struct buffer encoded = {0};
+    struct arena arena = {0};
+    bool is_sent = true;
+    restore_collection_renew(collection, random_number(), key->staging->time);
+    for (uint32_t i = 0; is_sent && i < restore_collection_steps(collection); i++) {
+        struct update step;
+        if (!restore_collection_next(collection, &step)) {
+            is_sent = fail(key->staging, VIEW("a backup became unreadable during the restore"));
+        } else if (step.piece_count > 0) {
+            arena_reset(&arena);
+            buffer_clear(&encoded);
+            const struct object object = part_of_update(&nothing, &step, &arena);
+            object_encode(&encoded, &object);
+            is_sent =
+                succeeded(key->staging, ask(key, WORDS(VIEW("GRAMME.RESTORE"), key->temporary, buffer_view(&encoded))));
+        }
+    }
+    buffer_release(&encoded);
+    arena_release(&arena);
+    return is_sent;
+}
+
+static bool has_full_length(const struct staged_key *key, struct view name) {
+    static const char *const commands[] = {[VALUE_FIELD] = "HLEN",
+                                           [VALUE_MEMBER] = "SCARD",
+                                           [VALUE_SCORE] = "ZCARD",
+                                           [VALUE_ITEM] = "LLEN",
+                                           [VALUE_ENTRY] = "XLEN"};
+    const struct resp_reply *length = ask(key, WORDS(view_of_string(commands[key->facts.kind]), name));
+    return succeeded(key->staging, length) &&
+           ((uint64_t)length->integer == key->facts.length ||
+            fail(key->staging, VIEW("its temporary copy was evicted or deleted, for example by another restore")));
+}
+
+/* A rename copies every element, so it gets more time than other requests. Returns NULL if it should be repeated. */
+static const struct resp_reply *ask_to_rename(const struct staged_key *key) {
+    enum { RENAME_MS = 3600 * 1000 };
+    struct remote *remote = key->staging->remote;
+    const struct view command = key->staging->replaces ? VIEW("RENAME") : VIEW("RENAMENX");
+    const struct resp_reply *reply;
+    /* The request before this one has connected to the current node, and selected the database. */
+    bool is_answered =
+        client_ask(&remote->current->client, WORDS(command, key->temporary, key->name), RENAME_MS, &reply);
+    if (is_answered && !reply_has_code(reply, "BUSY TRYAGAIN INDOUBT NOREPLICAS NOQUORUM")) {
+        return reply;
+    }
+    (void)snprintf(remote->problem, sizeof(remote->problem), "renaming %s: %s", quote(key->temporary).text,
+                   is_answered ? quote(reply->text).text : remote->current->client.error);
+    return NULL;
+}
+
+static enum staging_outcome install(const struct staged_key *key) {
+    struct remote *remote = key->staging->remote;
+    struct retry retry = {0};
+    while (has_full_length(key, key->temporary)) {
+        const struct resp_reply *reply = ask_to_rename(key);
+        if (reply != NULL && succeeded(key->staging, reply)) {
+            return key->staging->replaces || reply->integer == 1 ? STAGING_RESTORED : STAGING_KEPT;
+        }
+        if (reply != NULL || !job_retry(remote->job, &retry, remote->problem)) {
+            break;
+        }
+    }
+    if (key->facts.expires_at.ms != 0 && key->facts.expires_at.ms <= unix_time_ms()) {
+        return STAGING_EXPIRED;
+    }
+    /* A rename whose outcome was unknown may have taken the temporary key. */
+    bool is_renamed = retry.began_ms != 0 && ask(key, WORDS(VIEW("EXISTS"), key->temporary))->integer == 0 &&
+                      has_full_length(key, key->name);
+    return is_renamed ? STAGING_RESTORED : STAGING_FAILED;
+}
+
+/* It starts like the real key, so it has the same database and keyspace. */
+static void name_temporary_key(struct buffer *name, struct view stored) {
+    enum { KEPT_BYTES_MAX = 1024 };
+    char suffix[64];
+    buffer_append(name, stored.data, stored.size < KEPT_BYTES_MAX ? stored.size : KEPT_BYTES_MAX);
+    buffer_append(name, suffix,
+                  (size_t)snprintf(suffix, sizeof(suffix), TEMPORARY_MARK "%016" PRIx64, random_number()));
+}
+
+enum staging_outcome staging_restore(struct staging *staging, struct view stored_key,
+                                     struct restore_collection *collection) {
+    struct staged_key key = {.staging = staging,
+                             .facts = restore_collection_facts(collection),
+                             .database = database_of_key(stored_key),
+                             .name = database_strip(stored_key)};
+    struct buffer temporary = {0};
+    if (!staging->replaces && ask(&key, WORDS(VIEW("EXISTS"), key.name))->integer == 1) {
+        return STAGING_KEPT;
+    }
+    name_temporary_key(&temporary, stored_key);
+    key.temporary = database_strip(buffer_view(&temporary));
+    const struct resp_reply *listed =
+        remote_ask(staging->remote, NULL, 0, WORDS(VIEW("SADD"), VIEW(STAGING_LIST), buffer_view(&temporary)));
+    enum staging_outcome outcome =
+        succeeded(staging, listed) && fill(&key, collection) ? install(&key) : STAGING_FAILED;
+    discard(staging->remote, buffer_view(&temporary));
+    buffer_release(&temporary);
+    return outcome;
+}

@@ -1,0 +1,30 @@
+/* Rewrites a collection that is too large for one command. It is built under a temporary key, and then renamed.
+ *
+ *      listed in STAGING_LIST --> filled, step by step --> length checked --> renamed --> unlisted
+ *
+ * Invariant: the real key gets the whole collection or nothing. The temporary name is random, so others can only delete
+ * that key, and then its length is wrong or the rename fails. */
+#ifndef GRAMME_CLI_RESTORE_STAGING_H
+#define GRAMME_CLI_RESTORE_STAGING_H
+
+#include "cli/remote/remote.h"
+#include "cli/restore/collection.h"
+
+/* A set in database 0, with the stored names of the temporary keys. */
+#define STAGING_LIST "gramme:restore-in-progress"
+
+enum staging_outcome { STAGING_RESTORED, STAGING_KEPT, STAGING_EXPIRED, STAGING_FAILED };
+
+struct staging {
+    struct remote *remote;
+    struct hybrid_time time; /* later than every flush */
+    bool replaces;
+    char error[256]; /* after STAGING_FAILED */
+};
+
+/* Deletes what interrupted restores have left behind. */
+void staging_clean_up(struct remote *remote);
+enum staging_outcome staging_restore(struct staging *staging, struct view stored_key,
+                                     struct restore_collection *collection);
+
+#endif
