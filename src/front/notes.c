@@ -66,9 +66,8 @@
     "Locks each key at its coordinator, so the script is isolated from other scripts, transactions and commands that " \
     "read before they write. During a network partition, scripts on both sides can run on the same key."
 #define CHANGES_USERS                                                                                                  \
-    "Needs a majority of the members, and replies when all reachable members have applied the change. The first "      \
-    "change of a cluster's users needs every member. A connection is closed if its user is deleted or disabled, or "   \
-    "if the password that it used is removed."
+    "Needs a majority of the members, and replies when all reachable members have applied the change. "                \
+    "A connection is closed if its user is deleted or disabled, or if the password that it used is removed."
 #define PASSWORDS    "The first time a node is given a password, checking it takes about 50 ms. This slows down guessing."
 #define NEEDS_ALL    "Needs every member to be reachable, and otherwise fails without changing anything."
 #define FOR_CLI      "Used by `gramme cluster`, which you should run instead."

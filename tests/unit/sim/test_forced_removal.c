@@ -2,6 +2,7 @@
  * the membership, and come back at a random moment while survivors crash. GRAMME_SEEDS sets the number of runs. */
 #include "members/forced_removal.h"
 
+#include "links/lane.h"
 #include "members/data_loss.h"
 #include "members/roster.h"
 #include "shared/shard_state.h"
@@ -16,7 +17,7 @@
 
 #include <cmocka.h>
 
-enum { SEEDS = 12, KEYS = 16, LINE_BYTES = 512, STEP_MS = 10 };
+enum { SEEDS = 24, KEYS = 16, LINE_BYTES = 512, STEP_MS = 10 };
 
 struct scene {
     struct world world;
@@ -133,7 +134,10 @@ static void ignore_record(void *watcher, struct sim_shard *shard, const struct w
     (void)record;
 }
 
-static void start(struct scene *scene) {
+static struct scene *scene_new(uint64_t seed) {
+    struct scene *scene = calloc(1, sizeof(*scene));
+    ENSURE(scene != NULL);
+    scene->seed = seed;
     struct keyspace_table keyspaces;
     struct cluster_options options = {.replica_count = 3,
                                       .partition_count = 16,
@@ -163,6 +167,13 @@ static void start(struct scene *scene) {
     }
     require(scene, scene->seed % 2 == 0 || insist(scene, "ACL SETUSER ann on"), "a user is created");
     pass_ms(scene, 1500);
+    return scene;
+}
+
+static void scene_free(struct scene *scene) {
+    cluster_release(&scene->cluster);
+    world_release(&scene->world);
+    free(scene);
 }
 
 static bool has_surviving_replica(struct scene *scene, const struct ring *ring, char key) {
@@ -187,6 +198,10 @@ static void wait_for_rest(struct scene *scene) {
 static void finish_removal(struct scene *scene) {
     wait_for_rest(scene);
     struct ring *before = ring_retain(first_shard(scene, 0)->ring);
+    if (scene->survivors == 1) {
+        change_weight(scene, 0);
+        require(scene, strstr(scene->reply, "must leave the ring") != NULL, "no data moves to dead members");
+    }
     require(scene, change_lost_members(scene, "", "LEAVE"), "the dead members can leave");
     wait_for_rest(scene);
     for (int key = 'a'; key < 'a' + KEYS; key++) {
@@ -250,20 +265,40 @@ static void survivors_agree_and_keep_their_data(void **state) {
     const uint64_t seeds = wanted != NULL ? strtoull(wanted, NULL, 10) : SEEDS;
     uint64_t removals = 0;
     for (uint64_t seed = 1; seed <= seeds; seed++) {
-        struct scene *scene = calloc(1, sizeof(*scene));
-        ENSURE(scene != NULL);
-        scene->seed = seed;
-        start(scene);
+        struct scene *scene = scene_new(seed);
         removals += run(scene) ? 1 : 0;
-        cluster_release(&scene->cluster);
-        world_release(&scene->world);
-        free(scene);
+        scene_free(scene);
     }
     print_message("%llu of %llu runs removed members\n", (unsigned long long)removals, (unsigned long long)seeds);
     assert_true(removals > seeds / 3);
 }
 
+static void an_exclusion_outlasts_a_crash_and_waits_for_every_survivor(void **state) {
+    (void)state;
+    struct scene *scene = scene_new(2);
+    struct node *nodes = scene->cluster.nodes;
+    scene->survivors = 2;
+    set_partition(scene, true);
+    pass_ms(scene, 20000);
+    assert_true(change_lost_members(scene, "FORCE", "DEAD"));
+    node_crash(&nodes[1], 0);
+    pass_ms(scene, 1000);
+    node_crash(&nodes[0], 0);
+    node_start(&nodes[0]);
+    set_partition(scene, false);
+    pass_ms(scene, 5000);
+    assert_true(forced_removal_is_pending(first_shard(scene, 0)));
+    assert_int_equal(lanes_reachable_members(first_shard(scene, 0)), 1);
+    node_start(&nodes[1]);
+    pass_ms(scene, 5000);
+    finish_removal(scene);
+    scene_free(scene);
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(survivors_agree_and_keep_their_data)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(survivors_agree_and_keep_their_data),
+        cmocka_unit_test(an_exclusion_outlasts_a_crash_and_waits_for_every_survivor),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
