@@ -102,6 +102,8 @@ static void ask_member(struct check *check, const char *member) {
         compare(check, state.status, member);
         merge(check, state.status);
         check_links(check, state.status, member);
+    } else if (strcmp(state.problem, finding_template(FINDING_CLIENTS_FULL)) == 0) {
+        take_finding(check, finding_to_json(FINDING_CLIENTS_FULL, member, "", ""));
     } else if (code != EXIT_CODE_UNREACHABLE || !is_unreachable(check, member)) {
         add_own_finding(check, "no-answer", member, state.problem);
     }

@@ -12,7 +12,7 @@ from selenium import webdriver  # noqa: E402
 from selenium.webdriver.chrome.service import Service  # noqa: E402
 
 DESKTOP = (1440, 900)
-PHONE = (390, 844)
+PHONE = (360, 780)
 
 
 class Browser:

@@ -56,12 +56,26 @@ def test_what_clients_write_stays_text():
         assert not page.complaints(), page.complaints()
 
 
-def test_a_narrow_screen():
-    with Cluster(1, settings=SETTINGS) as cluster, browser() as page:
+def test_a_phone_shows_the_disk_and_an_outage():
+    with Cluster(1, settings={"partitions": 64, "durability": "interval"}) as cluster, browser() as page:
+        node = cluster.nodes[0]
         page.look(PHONE)
-        page.open(cluster.nodes[0])
-        eventually(lambda: page.texts("#members .name"), 20, "members are shown")
-        assert page.run("return document.documentElement.scrollWidth") <= PHONE[0], "nothing sticks out"
+        page.open(node)
+
+        def shapes(name):
+            return page.run(f"return document.querySelector('#rate-chart .{name}').getAttribute('d') ?? ''").count("M")
+        eventually(lambda: shapes("line") > 0, 30, "the chart has begun")
+        assert "Free disk space" in page.text("#facts") and "% full" in page.text("#members .disk")
+        node.kill()
+        eventually(lambda: shapes("outage") > 0, 30, "the outage is shown while it lasts")
+        node.start()
+        eventually(lambda: shapes("line") > 1, 60, "the line resumes after a gap")
+        assert "not serving for" in page.text("#rate-outage")
+
+        page.run("for (const part of document.querySelectorAll('#place, #members .place, #keyspaces th'))"
+                 "part.textContent = 'long'.repeat(16)")
+        assert page.run("return [...document.querySelectorAll('html, .scrolls')].filter((part) => "
+                        "part.scrollWidth > Math.min(part.clientWidth, arguments[0])).length", PHONE[0]) == 0
 
 
 if __name__ == "__main__":

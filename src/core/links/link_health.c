@@ -26,7 +26,7 @@ void link_health_check(struct shard *shard, struct health_report *report) {
     struct buffer limit;
     buffer_init(&limit);
     text_append_number(&limit, slow_ms);
-    for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
+    for (size_t index = 0; index < ring_member_count(shard->ring); index++) {
         struct peer *peer = &shard->peers[index];
         if (index == shard->self.value || !ring_is_awaited(shard->ring, peer->member)) {
             continue;

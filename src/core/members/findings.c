@@ -44,13 +44,18 @@ static bool has_entry(const struct health_report *report, enum finding_kind kind
     return false;
 }
 
+static bool reports_link_down(const struct shard *shard, struct member_index reporter, struct member_index other) {
+    struct health_report report = records_health_of(shard, reporter);
+    return has_entry(&report, FINDING_LINK_DOWN, ring_member(shard->ring, other)->id);
+}
+
 static void classify(struct survey *survey, struct member_index member) {
     const struct shard *shard = survey->shard;
     struct health_report report = records_health_of(shard, member);
     bool is_reachable = member_index_equal(member, shard->self) || peer_is_alive(shard, member);
     /* The verdict alone is not enough, because it stays "alive" for a moment after a crash. */
     bool is_cut_off = detection_verdict(shard, member).verdict == VERDICT_ALIVE &&
-                      has_entry(&report, FINDING_LINK_DOWN, ring_member(shard->ring, shard->self)->id);
+                      reports_link_down(shard, member, shard->self) && reports_link_down(shard, shard->self, member);
     if (is_reachable) {
         member_set_add(&survey->reachable, member);
     }
@@ -141,8 +146,8 @@ static bool can_declare_dead(const struct survey *survey, struct member_index me
         return false;
     }
     uint32_t voters = 0;
-    for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
-        voters += ring_is_voter(shard->ring, (struct member_index){index}) ? 1 : 0;
+    for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
+        voters += ring_is_voter(shard->ring, ring_nth_by_id(shard->ring, nth)) ? 1 : 0;
     }
     bool has_majority = voters > 2 || !ring_is_voter(shard->ring, member);
     struct membership_event event = {.kind = MEMBERSHIP_EXCUSE, .member = *ring_member(shard->ring, member)};
@@ -163,6 +168,13 @@ static void report_unreachable(struct survey *survey, struct member_index member
 /* Every link of a stopped or slow node looks bad, and listing them would hide the cause. */
 static bool is_side_effect(const struct survey *survey, enum finding_kind kind, struct member_index member,
                            struct member_index peer) {
+    if (kind == FINDING_LINK_DOWN && !reports_link_down(survey->shard, peer, member)) {
+        /* A broken link is soon closed at both ends. So the peer has just restarted, unless it is too old to report. */
+        uint16_t protocol = survey->shard->peers[peer.value].version;
+        if (protocol == 0 || protocol >= PROTOCOL_WITH_TREES) {
+            return true;
+        }
+    }
     bool has_slow_end = member_set_has(&survey->slow, member) || member_set_has(&survey->slow, peer);
     return !member_set_has(&survey->running, peer) || (kind == FINDING_LINK_SLOW && has_slow_end);
 }
@@ -224,9 +236,9 @@ void findings_each(const struct shard *shard, void (*visit)(void *context, const
                    void *context) {
     struct survey survey = {.shard = shard, .visit = visit, .context = context};
     buffer_init(&survey.detail);
-    for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
-        if (ring_is_awaited(shard->ring, (struct member_index){index})) {
-            classify(&survey, (struct member_index){index});
+    for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
+        if (ring_is_awaited(shard->ring, ring_nth_by_id(shard->ring, nth))) {
+            classify(&survey, ring_nth_by_id(shard->ring, nth));
         }
     }
     check_quorums(&survey);

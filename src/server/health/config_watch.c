@@ -38,14 +38,15 @@ static void edition_free(struct edition *edition) {
     }
 }
 
-struct config_watch *config_watch_new(const struct config *running, struct view users) {
+struct config_watch *config_watch_new(const struct config *running, struct view users, int64_t started_at) {
     struct config_watch *watch = calloc(1, sizeof(*watch));
     struct stat about;
     ENSURE(watch != NULL);
     watch->running = running;
     watch->running_users = users;
     watch->has_file = stat(running->path, &about) == 0 && S_ISREG(about.st_mode);
-    watch->stamp = file_stamp(running->path, 0);
+    bool was_edited_while_loading = watch->has_file && about.st_mtim.tv_sec > started_at;
+    watch->stamp = was_edited_while_loading ? 0 : file_stamp(running->path, 0);
     pthread_mutex_init(&watch->mutex, NULL);
     return watch;
 }

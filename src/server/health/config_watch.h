@@ -9,8 +9,9 @@
 
 struct config_watch;
 
-/* Borrows `running` and its table of `users` for the life of the watch. */
-struct config_watch *config_watch_new(const struct config *running, struct view users);
+/* Borrows `running` and its table of `users` for the life of the watch. `started_at` is when the process started, in
+ * seconds since 1970. */
+struct config_watch *config_watch_new(const struct config *running, struct view users, int64_t started_at);
 void config_watch_free(struct config_watch *watch);
 
 /* Reads the file again if it has changed. This hashes passwords, so it must not run on a shard's thread. */

@@ -1,6 +1,7 @@
 #include "server/health/self_check.h"
 
 #include "links/link_health.h"
+#include "members/advance.h"
 #include "members/member_records.h"
 #include "server/certificates.h"
 #include "server/clock.h"
@@ -50,7 +51,7 @@ struct self_check *self_check_new(struct node *node, struct view users) {
     struct self_check *check = calloc(1, sizeof(*check));
     ENSURE(check != NULL);
     check->node = node;
-    check->config = config_watch_new(node->config, users);
+    check->config = config_watch_new(node->config, users, node->started_at);
     check->users_hash = hash64(users, 0) | 1;
     pthread_mutex_init(&check->mutex, NULL);
     self_check_poll(check);
@@ -170,6 +171,7 @@ static void make_report(struct self_check *check, struct loop *loop, uint64_t no
     link_health_check(loop->shard, &report);
     log_changes(check, &report);
     records_set_health(loop->shard, &report);
+    advance_report_soon(loop->shard);
 }
 
 void self_check_tick(struct self_check *check, struct loop *loop) {

@@ -49,6 +49,28 @@ static void a_record_comes_back(void **state) {
     buffer_release(&bytes);
 }
 
+static void a_health_report_comes_back_bounded_and_printable(void **state) {
+    (void)state;
+    struct member_record record = example();
+    struct member_record read;
+    struct health_entry entry;
+    struct buffer bytes;
+    buffer_init(&bytes);
+    health_report_add(&record.health, (struct health_entry){FINDING_KIND_COUNT, {{7}}, VIEW("a\n\xff")});
+    for (int i = 0; i < HEALTH_ENTRIES_BYTES_MAX; i++) {
+        health_report_add_if(&record.health, FINDING_NODE_SLOW, true);
+    }
+    member_record_encode(&bytes, &record);
+    assert_true(member_record_decode(buffer_view(&bytes), &read));
+    assert_memory_equal(&record.health, &read.health, sizeof(read.health));
+    struct reader entries = health_report_entries(&read.health);
+    assert_true(health_report_next(&entries, &entry));
+    assert_int_equal(entry.kind, FINDING_UNKNOWN);
+    assert_int_equal(entry.peer.bytes[0], 7);
+    assert_true(view_equal(entry.detail, VIEW("a??")));
+    buffer_release(&bytes);
+}
+
 static void the_largest_fits_into_gossip(void **state) {
     (void)state;
     const uint64_t most = UINT64_MAX >> 8;
@@ -56,6 +78,7 @@ static void the_largest_fits_into_gossip(void **state) {
                                    .condition = {UINT64_MAX, UINT64_MAX, UINT64_MAX, UINT32_MAX, {most, most}}};
     struct member_record read;
     struct buffer bytes;
+    record.health.entries_size = HEALTH_ENTRIES_BYTES_MAX;
     memset(record.addresses.client, 'a', MEMBER_ADDRESS_SIZE - 1);
     memcpy(record.addresses.client + MEMBER_ADDRESS_SIZE - 7, ":65535", 6);
     memcpy(record.addresses.peer, record.addresses.client, MEMBER_ADDRESS_SIZE);
@@ -142,6 +165,7 @@ static void a_list_of_addresses_comes_back(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_record_comes_back),
+        cmocka_unit_test(a_health_report_comes_back_bounded_and_printable),
         cmocka_unit_test(the_largest_fits_into_gossip),
         cmocka_unit_test(what_cannot_be_is_refused),
         cmocka_unit_test(cut_short_it_is_none),

@@ -1,0 +1,101 @@
+/* The thresholds of a node's health checks, including those that take hours to reach. */
+#include "server/health/disk_use.h"
+#include "server/health/trends.h"
+
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <setjmp.h>
+
+#include <cmocka.h>
+
+enum { HOUR_S = 3600, NO_VITAL = VITAL_COUNT };
+
+struct timeline {
+    struct trends trends;
+    struct trend_sample sample;
+};
+
+static uint64_t bit(enum finding_kind kind) {
+    return UINT64_C(1) << kind;
+}
+
+/* Lets time pass while one vital grows. Returns a bit for each finding at the end. */
+static uint64_t pass(struct timeline *timeline, int seconds, int growing) {
+    struct health_report report = {0};
+    for (int second = 0; second < seconds; second++) {
+        timeline->sample.at_ms += 1000;
+        if (growing != NO_VITAL) {
+            timeline->sample.vitals[growing]++;
+        }
+        report.entries_size = 0;
+        trends_check(&timeline->trends, &timeline->sample, &report);
+    }
+    struct reader entries = health_report_entries(&report);
+    struct health_entry entry;
+    uint64_t kinds = 0;
+    while (health_report_next(&entries, &entry)) {
+        kinds |= bit(entry.kind);
+    }
+    return kinds;
+}
+
+static void only_lasting_symptoms_are_reported(void **state) {
+    (void)state;
+    static const struct {
+        int vital;
+        int seconds;
+        enum finding_kind kind;
+    } cases[] = {{VITAL_NO_QUORUM, 8, FINDING_REQUESTS_FAILING},
+                 {VITAL_REJECTED, 8, FINDING_OVERLOADED},
+                 {VITAL_SLOW_REQUESTS, 24, FINDING_REQUESTS_SLOW}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct timeline timeline = {0};
+        assert_int_equal(pass(&timeline, cases[i].seconds - 1, cases[i].vital), 0);
+        assert_int_equal(pass(&timeline, 1, cases[i].vital), bit(cases[i].kind));
+        assert_int_equal(pass(&timeline, 2, NO_VITAL), bit(cases[i].kind));
+        assert_int_equal(pass(&timeline, 1, NO_VITAL), 0);
+    }
+}
+
+static void a_write_in_doubt_is_noted_for_ten_minutes(void **state) {
+    (void)state;
+    struct timeline timeline = {0};
+    assert_int_equal(pass(&timeline, 1, VITAL_IN_DOUBT), bit(FINDING_WRITES_IN_DOUBT));
+    assert_int_equal(pass(&timeline, 600, NO_VITAL), 0);
+}
+
+static void background_work_is_reported_when_it_stands_still(void **state) {
+    (void)state;
+    const uint64_t overdue = bit(FINDING_CATCH_UP_SLOW) | bit(FINDING_HINTS_OLD);
+    struct timeline timeline = {.sample = {.is_catching_up = true,
+                                           .change_progress = 5,
+                                           .vitals = {[VITAL_HINTS] = 1, [VITAL_EPOCH_STARTED] = 9}}};
+    assert_int_equal(pass(&timeline, 50, NO_VITAL), 0);
+    assert_int_equal(pass(&timeline, 50, NO_VITAL), bit(FINDING_CATCHING_UP));
+    assert_int_equal(pass(&timeline, HOUR_S, NO_VITAL), overdue | bit(FINDING_CHANGE_STUCK));
+    assert_int_equal(pass(&timeline, 11 * HOUR_S, NO_VITAL),
+                     overdue | bit(FINDING_CHANGE_STUCK) | bit(FINDING_PURGE_STUCK));
+    timeline.sample.change_progress--;
+    assert_int_equal(pass(&timeline, 1, VITAL_EPOCH_FINISHED), overdue);
+}
+
+static void a_disk_is_nearly_full_only_if_the_room_matters(void **state) {
+    (void)state;
+    const uint64_t gb = UINT64_C(1) << 30;
+    assert_true(disk_use_is_nearly_full((struct disk_use){10 * gb, gb, 0}));
+    assert_true(disk_use_is_nearly_full((struct disk_use){1000 * gb, 100 * gb, 900 * gb}));
+    assert_false(disk_use_is_nearly_full((struct disk_use){1000 * gb, 10 * gb, gb}));
+    assert_false(disk_use_is_nearly_full((struct disk_use){gb, gb / 2, gb / 2}));
+    assert_false(disk_use_is_nearly_full((struct disk_use){0}));
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_lasting_symptoms_are_reported),
+        cmocka_unit_test(a_write_in_doubt_is_noted_for_ten_minutes),
+        cmocka_unit_test(background_work_is_reported_when_it_stands_still),
+        cmocka_unit_test(a_disk_is_nearly_full_only_if_the_room_matters),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
