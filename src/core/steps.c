@@ -274,6 +274,29 @@ void shard_password_answered(struct shard *shard, uint64_t token, struct view an
 
 /* ---- messages ---- */
 
+static void receive_of_repair(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
+    switch (kind) {
+    case MESSAGE_FAREWELL:
+    case MESSAGE_FAREWELL_ANSWER:
+        farewell_receive(shard, source, kind, body);
+        break;
+    case MESSAGE_CATCH_UP:
+    case MESSAGE_CATCH_UP_ANSWER:
+        catch_ups_receive(shard, source, kind, body);
+        break;
+    case MESSAGE_FILL:
+    case MESSAGE_PARCEL:
+        filling_receive(shard, source, kind, body);
+        break;
+    case MESSAGE_REPLICA_STATES:
+    case MESSAGE_PARTITIONS_LOST:
+        recovery_receive(shard, source, kind, body);
+        break;
+    default:
+        break; /* a later protocol's; its sender does without an answer */
+    }
+}
+
 static void receive_of_members(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
     switch (kind) {
     case MESSAGE_MEMBERSHIP:
@@ -317,18 +340,6 @@ static void receive_of_members(struct shard *shard, const struct source *source,
     case MESSAGE_USERS_KNOWN:
         users_receive(shard, source, kind, body);
         break;
-    case MESSAGE_FAREWELL:
-    case MESSAGE_FAREWELL_ANSWER:
-        farewell_receive(shard, source, kind, body);
-        break;
-    case MESSAGE_CATCH_UP:
-    case MESSAGE_CATCH_UP_ANSWER:
-        catch_ups_receive(shard, source, kind, body);
-        break;
-    case MESSAGE_FILL:
-    case MESSAGE_PARCEL:
-        filling_receive(shard, source, kind, body);
-        break;
     case MESSAGE_PUBLISH:
     case MESSAGE_PUBLISHED:
     case MESSAGE_SHOWN:
@@ -338,12 +349,9 @@ static void receive_of_members(struct shard *shard, const struct source *source,
     case MESSAGE_STORES_BEFORE:
         witness_receive(shard, source, kind, body);
         break;
-    case MESSAGE_REPLICA_STATES:
-    case MESSAGE_PARTITIONS_LOST:
-        recovery_receive(shard, source, kind, body);
-        break;
     default:
-        break; /* a later protocol's; its sender does without an answer */
+        receive_of_repair(shard, source, kind, body);
+        break;
     }
 }
 

@@ -1,7 +1,6 @@
 #include "members/council.h"
 
 #include "links/lane.h"
-#include "members/forced_removal.h"
 #include "members/roster.h"
 #include "members/rules.h"
 #include "members/users.h"
@@ -111,6 +110,7 @@ static void try_rejoin(struct shard *shard) {
     if (!users_await_first_table(shard) && paxos_host_try_rejoin(&council->paxos, council->greatest, is_in_progress)) {
         paxos_host_store_abstention(&council->paxos, council->paxos.machine.abstain_below);
     }
+    shard->users->is_store_new = council->paxos.is_wiped;
 }
 
 void council_init(struct shard *shard) {
@@ -224,7 +224,7 @@ static struct view entry_of(struct shard *shard, const struct membership_event *
 static const char *begin(struct shard *shard, struct view entry) {
     struct council *council = shard->council;
     const char *problem = NULL;
-    if (council->is_proposing || forced_removal_is_pending(shard)) {
+    if (council->is_proposing || council->suspended_version == roster_version(shard)) {
         return "the members are voting on another membership change; nothing was done. Retry shortly";
     }
     struct ring *ring = roster_try(shard, entry, &problem);
@@ -249,7 +249,8 @@ bool council_propose(struct shard *shard, const struct membership_event *events,
     return begin(shard, entry_of(shard, events, count)) == NULL;
 }
 
-void council_withdraw(struct shard *shard) {
+void council_suspend(struct shard *shard) {
+    shard->council->suspended_version = roster_version(shard);
     if (shard->council->is_proposing) {
         consensus_withdraw(&shard->council->paxos.machine);
         answer(shard, OUTCOME_REFUSED,

@@ -36,7 +36,8 @@ struct council {
     struct origin origin;
     struct instant until;
     struct blob entry;
-    struct instant open_since; /* when this voter began to wait for the outcome of an entry that it accepted, or 0 */
+    uint64_t suspended_version; /* see council_suspend() */
+    struct instant open_since;  /* when this voter began to wait for the outcome of an entry that it accepted, or 0 */
 };
 
 void council_init(struct shard *shard);
@@ -59,7 +60,7 @@ bool council_is_agreeing(const struct shard *shard);
 bool council_propose(struct shard *shard, const struct membership_event *events, size_t count);
 /* The same for an operator, whose answer follows, of events as membership_encode() writes them. */
 void council_asked(struct shard *shard, struct view events, uint32_t deadline_ms, const struct origin *origin);
-/* Gives up the entry that this node proposes, if any. */
-void council_withdraw(struct shard *shard);
+/* Gives up the entry that this node proposes, if any, and proposes none until the log advances. */
+void council_suspend(struct shard *shard);
 
 #endif

@@ -87,7 +87,7 @@ static void exclude(struct shard *shard, const struct member_set *lost) {
         removal->count = member_set_count(&removal->excluded);
         removal->is_writing = false;
         member_set_clear(&removal->agreed);
-        council_withdraw(shard);
+        council_suspend(shard);
     }
 }
 

@@ -92,7 +92,8 @@ static bool is_wanted(const struct shard *shard, const struct membership_event *
         return event->replica_count != ring_configured_replica_count(shard->ring);
     }
     if (membership_changes_zone(event)) {
-        return is_there && strcmp(event->member.zone, ring_member(shard->ring, member)->zone) != 0;
+        return is_there &&
+               !view_equal(view_of_string(event->member.zone), view_of_string(ring_member(shard->ring, member)->zone));
     }
     if (event->kind == MEMBERSHIP_JOIN) {
         return !is_there;

@@ -93,6 +93,7 @@ struct users {
     bool is_confirmed;                /* a majority was heard since the start, or there was no need */
     struct instant opens_at;
     bool has_heard_majority; /* since the start */
+    bool is_store_new;       /* this node counts as a wiped voter of the membership log; council.c sets it */
     bool is_table_announced; /* a handshake has named a version above 0 */
     struct users_request changes[USERS_CHANGES_MOST];
     uint64_t next_number;

@@ -1,7 +1,6 @@
 /* How the next table of users is chosen, and what becomes of the changes that this node was asked for. */
 #include "base/mutant.h"
 #include "links/lane.h"
-#include "members/council.h"
 #include "members/users.h"
 #include "shared/shard_state.h"
 #include "users/table.h"
@@ -56,7 +55,7 @@ static const struct paxos_subject table_of_users = {
 
 /* A wiped node ignores other nodes' proposals of version 1. Its own are safe if every member votes. */
 static bool first_change_needs_all(const struct shard *shard) {
-    return ring_phase(shard->ring) == RING_SETTLING || shard->council->paxos.is_wiped ||
+    return ring_phase(shard->ring) == RING_SETTLING || shard->users->is_store_new ||
            !lanes_all_speak(shard, PROTOCOL_WITH_FIRST_USERS_BY_MAJORITY);
 }
 
@@ -303,7 +302,7 @@ void users_choice_advance(struct shard *shard, uint64_t version_before) {
     struct paxos_host *paxos = &shard->users->paxos;
     look_what_was_chosen(shard);
     if (version_before == 0 && paxos->machine.acceptor.accepted.counter == 0) {
-        paxos->is_wiped = shard->council->paxos.is_wiped;
+        paxos->is_wiped = shard->users->is_store_new;
         if (paxos->is_wiped || !shard->users->has_heard_majority) {
             users_send_clients_away(shard);
         }
@@ -413,7 +412,7 @@ void users_begin(struct shard *shard, const struct operation *operation, const s
 void users_choice_receive(struct shard *shard, const struct source *source, const struct consensus_word *word) {
     struct users_record record;
     bool is_request = word->kind == MESSAGE_CONSENSUS_PREPARE || word->kind == MESSAGE_CONSENSUS_ACCEPT;
-    if (is_request && shard->users->version == 0 && shard->council->paxos.is_wiped) {
+    if (is_request && shard->users->version == 0 && shard->users->is_store_new) {
         return; /* it may have voted for another version 1 before it lost its disk */
     }
     if (word->entry.size == 0 || users_record_decode(word->entry, &record)) {
