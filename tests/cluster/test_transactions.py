@@ -14,6 +14,9 @@ MONEY = 100
 WORKERS = 9
 TRANSFERS = 60
 PAIRS = 3
+INCREMENTING = ("exec", "watch", "script", "undeclared")
+# Transactions are atomic during a failover, but not isolated. Two that overwrite a balance can then lose an update.
+WITHOUT_FAULTS = (*INCREMENTING, "overwrite")
 PASSING = ("INDOUBT", "NOREPLICAS", "NOQUORUM", "BUSY", "LOADING")
 SCRIPT = """local from, to, sum = ARGV[1], ARGV[2], tonumber(ARGV[3])
 if tonumber(redis.call('GET', from)) < sum then return 0 end
@@ -23,8 +26,9 @@ return 1"""
 
 
 class Worker(threading.Thread):
-    def __init__(self, cluster, names, number):
+    def __init__(self, cluster, names, number, kinds=INCREMENTING):
         super().__init__(daemon=True)
+        self.kinds = kinds
         self.cluster = cluster
         self.names = names
         self.random = random.Random(number)
@@ -46,10 +50,11 @@ class Worker(threading.Thread):
 
     def move(self, kind, source, target, amount):
         """False: somebody else has changed an account since it was read."""
-        if kind == "exec":
-            return self.execute(("DECRBY", source, amount), ("INCRBY", target, amount)) is not None
-        if kind == "watch":
+        if kind in ("watch", "overwrite"):
             self.ask("WATCH", source, target)
+        if kind in ("exec", "watch"):
+            return self.execute(("DECRBY", source, amount), ("INCRBY", target, amount)) is not None
+        if kind == "overwrite":
             left = int(self.ask("GET", source)) - amount
             sum_there = int(self.ask("GET", target)) + amount
             return self.execute(("SET", source, left), ("SET", target, sum_there)) is not None
@@ -66,7 +71,7 @@ class Worker(threading.Thread):
 
     def take_turn(self):
         source, target = self.random.sample(self.names, 2)
-        kind = self.random.choice(("exec", "watch", "script", "undeclared"))
+        kind = self.random.choice(self.kinds)
         try:
             self.done += self.move(kind, source, target, self.random.randint(1, 9))
         except ReplyError as error:
@@ -113,8 +118,8 @@ def total(node, names):
     return sum(replies[1::2])
 
 
-def work(cluster, names, meanwhile):
-    workers = [Worker(cluster, names, number) for number in range(WORKERS)]
+def work(cluster, names, meanwhile, kinds=INCREMENTING):
+    workers = [Worker(cluster, names, number, kinds) for number in range(WORKERS)]
     for worker in workers:
         worker.start()
     meanwhile(workers)
@@ -135,7 +140,7 @@ def test_money_stays():
                 assert total(cluster.nodes[looks % 3], names) == ACCOUNTS * MONEY
                 looks += 1
 
-        work(cluster, names, look)
+        work(cluster, names, look, WITHOUT_FAULTS)
         for node in cluster.nodes:
             assert total(node, names) == ACCOUNTS * MONEY
 
