@@ -51,9 +51,10 @@ gramme_layer(shared SOURCE src/core/shared DEPENDS front)
 gramme_layer(links SOURCE src/core/links DEPENDS shared)
 gramme_layer(replica SOURCE src/core/replica DEPENDS links)
 gramme_layer(members SOURCE src/core/members DEPENDS links)
-gramme_layer(repair SOURCE src/core/repair DEPENDS replica members)
 gramme_layer(queues SOURCE src/core/queues DEPENDS shared)
-gramme_layer(coordinator SOURCE src/core/coordinator DEPENDS replica members queues)
+gramme_layer(regions SOURCE src/core/regions DEPENDS replica queues)
+gramme_layer(repair SOURCE src/core/repair DEPENDS regions members)
+gramme_layer(coordinator SOURCE src/core/coordinator DEPENDS regions members)
 gramme_layer(queries SOURCE src/core/queries DEPENDS coordinator)
 gramme_layer(transactions SOURCE src/core/transactions DEPENDS queries)
 gramme_layer(upgrade SOURCE src/core/upgrade DEPENDS coordinator repair)
@@ -62,7 +63,7 @@ gramme_layer(store DEPENDS shared)
 
 # The tests of threads link these, and hardly run them: to optimise them would take longer than all of those tests.
 if(GRAMME_SANITIZE STREQUAL thread)
-    foreach(layer users http rdb types script front links replica members repair queues coordinator queries
+    foreach(layer users http rdb types script front links replica members repair queues regions coordinator queries
             transactions upgrade core)
         target_compile_options(gramme_${layer} PRIVATE -O0)
     endforeach()

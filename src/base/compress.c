@@ -52,3 +52,27 @@ bool decompress_append(struct compressor *compressor, struct buffer *output, str
     buffer_commit(output, size);
     return true;
 }
+
+void compress_write(struct compressor *compressor, struct buffer *output, struct view bytes) {
+    size_t before = buffer_size(output);
+    write_varint(output, bytes.size);
+    if (!compress_append(compressor, output, bytes)) {
+        buffer_truncate(output, before);
+        write_varint(output, 0);
+        write_bytes(output, bytes);
+    }
+}
+
+bool compress_read(struct compressor *compressor, struct reader *reader, struct buffer *room, struct view *ret_bytes) {
+    uint64_t size = read_varint(reader);
+    *ret_bytes = read_bytes(reader, reader_left(reader));
+    if (reader->failed || size == 0) {
+        return !reader->failed;
+    }
+    buffer_clear(room);
+    if (size > COMPRESS_BYTES_MOST || !decompress_append(compressor, room, *ret_bytes, (size_t)size)) {
+        return false;
+    }
+    *ret_bytes = buffer_view(room);
+    return true;
+}

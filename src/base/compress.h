@@ -3,6 +3,7 @@
 #define GRAMME_BASE_COMPRESS_H
 
 #include "base/buffer.h"
+#include "base/codec.h"
 
 /* Memory that is used again; made when it is first needed. */
 struct compressor {
@@ -22,5 +23,11 @@ void compressor_release(struct compressor *compressor);
 bool compress_append(struct compressor *compressor, struct buffer *output, struct view bytes);
 /* Appends the bytes again; false, and nothing is appended, when it is not `size` bytes that were compressed. */
 bool decompress_append(struct compressor *compressor, struct buffer *output, struct view compressed, size_t size);
+
+/* The last field of a message: the original size as a varint and the compressed bytes, or else 0 and the plain bytes.
+ */
+void compress_write(struct compressor *compressor, struct buffer *output, struct view bytes);
+/* Reads such a field. The bytes may be in `room` afterwards. */
+bool compress_read(struct compressor *compressor, struct reader *reader, struct buffer *room, struct view *ret_bytes);
 
 #endif

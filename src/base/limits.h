@@ -16,7 +16,8 @@ enum {
     LIMIT_OUTPUT_BYTES = 64 * 1024 * 1024, /* a client that reads too slowly is closed past it */
     LIMIT_FRAME_BYTES = 1024 * 1024,
     LIMIT_MESSAGE_BYTES = 96 * 1024 * 1024, /* an object in chunks: values of several siblings */
-    LIMIT_REPLICAS = 7,                     /* N */
+    LIMIT_REGIONS = 8,
+    LIMIT_REPLICAS = 7, /* N */
     LIMIT_MEMBERS = 1024,
     LIMIT_SHARDS = 64,
     LIMIT_KEYSPACES = 64,

@@ -40,12 +40,17 @@ static inline void list_push_back(struct list *list, struct list_node *node) {
     list->head.previous = node;
 }
 
-static inline void list_push_front(struct list *list, struct list_node *node) {
+/* `before` may be a list's head. */
+static inline void list_insert_after(struct list_node *before, struct list_node *node) {
     ENSURE(!list_node_linked(node));
-    node->next = list->head.next;
-    node->previous = &list->head;
+    node->next = before->next;
+    node->previous = before;
     node->next->previous = node;
-    list->head.next = node;
+    before->next = node;
+}
+
+static inline void list_push_front(struct list *list, struct list_node *node) {
+    list_insert_after(&list->head, node);
 }
 
 static inline void list_remove(struct list_node *node) {

@@ -27,6 +27,7 @@
 #include "members/stage.h"
 #include "members/users.h"
 #include "members/witness.h"
+#include "regions/shipping.h"
 #include "replica/redo_log.h"
 #include "replica/staging.h"
 #include "transactions/redo.h"
@@ -247,6 +248,7 @@ static void shard_open_front(struct shard *shard) {
 /* ---- what modules below ask for ---- */
 
 static void peer_lost(struct shard *shard, struct member_index member) {
+    shipping_peer_lost(shard, member);
     hints_peer_lost(shard, member);
     coordinator_peer_lost(shard, member);
     router_peer_lost(shard, member);
@@ -257,6 +259,7 @@ static void peer_lost(struct shard *shard, struct member_index member) {
 static void partition_lost(struct shard *shard, struct partition partition) {
     exchange_on_lost(shard);
     moves_lost(shard, partition);
+    shipping_partition_lost(shard, partition);
     recovery_partition_lost(shard, partition);
 }
 
@@ -272,6 +275,7 @@ static void adopt(struct shard *shard, struct ring *ring) {
     advance_adopt(shard);
     farewell_adopt(shard);
     hint_count_adopt(shard);
+    shipping_adopt(shard);
     records_adopt(shard);
     lanes_adopt(shard);
     detection_adopt(shard);
@@ -451,11 +455,19 @@ static void answer(struct shard *shard, const struct origin *origin, const struc
     }
 }
 
+static void absorbed(struct shard *shard, uint64_t request, enum answer_status status) {
+    if ((request & SHIPPING_WIRE_ID_BIT) != 0) {
+        shipping_on_put_answer(shard, shard->self, request, status);
+    } else {
+        hints_on_absorbed(shard, request, status);
+    }
+}
+
 static struct shard_calls calls_up(void) {
     return (struct shard_calls){.answer = answer,
                                 .still_working = router_send_still_working,
                                 .stamp_again = coordinator_retry_versions,
-                                .absorbed = hints_on_absorbed,
+                                .absorbed = absorbed,
                                 .wake = shard_wake,
                                 .partition_lost = partition_lost,
                                 .peer_lost = peer_lost,
@@ -508,6 +520,7 @@ static void catch_up_init(struct shard *shard) {
     data_loss_init(shard);
     forced_removal_init(shard);
     recovery_init(shard);
+    shipping_adopt(shard);
     readiness_update(shard);
 }
 
@@ -519,7 +532,7 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     shard->permanent = permanent;
     ENSURE(options->run != 0 && options->shard_index < options->shard_count);
     shard->options = *options;
-    shard->ring = ring_retain(options->ring);
+    shard->ring = ring_seen_from(options->ring, ring_region_of(options->ring, options->self));
     shard->self = options->self;
     shard->up = calls_up();
     shard->moment = moment;
@@ -599,6 +612,7 @@ void shard_free(struct shard *shard) {
     collection_work_release(shard);
     node_sweep_release(shard);
     hints_release(shard);
+    shipping_release(shard);
     exchange_release(shard);
     filling_release(shard);
     listing_release(shard);

@@ -29,6 +29,7 @@
 #include "queries/publish.h"
 #include "queues/item_leases.h"
 #include "queues/waits.h"
+#include "regions/shipping.h"
 #include "repair/exchange.h"
 #include "repair/farewell.h"
 #include "repair/fence.h"
@@ -98,6 +99,9 @@ static void shard_beat(struct shard *shard) {
     filling_beat(shard);
     recovery_beat(shard); /* first, so that peers hear of a loss before the next comparison */
     exchange_beat(shard);
+    if (shipping_is_on(shard)) {
+        shipping_tick(shard, coordinator_oldest_proposal(shard));
+    }
     readiness_update(shard);
     detection_beat(shard);
     redo_log_tick(shard);
@@ -191,6 +195,9 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
         break;
     case ALARM_LONG_TASK:
         long_tasks_on_alarm(shard);
+        break;
+    case ALARM_SHIPPING:
+        shipping_on_alarm(shard, alarm);
         break;
     case ALARM_LATER:
         lanes_on_later(shard);
@@ -360,6 +367,13 @@ static void receive_of_keys(struct shard *shard, const struct source *source, ui
     case MESSAGE_EVICTED:
         eviction_on_notice(shard, body);
         break;
+    case MESSAGE_SHIPMENT:
+    case MESSAGE_RECEIPT:
+    case MESSAGE_SYNC:
+    case MESSAGE_SYNC_ANSWER:
+    case MESSAGE_UNSHIPPED:
+        shipping_receive(shard, source, kind, body);
+        break;
     case MESSAGE_USED:
         cache_usage_on_message(shard, body);
         break;
@@ -377,7 +391,9 @@ static void take_put_answer(struct shard *shard, const struct source *source, st
     if (source->lane == NULL || !message_decode_put_answer(body, &answer)) {
         return;
     }
-    if (wire_id_is_delivery(answer.request)) {
+    if ((answer.request & SHIPPING_WIRE_ID_BIT) != 0) {
+        shipping_on_put_answer(shard, source->lane->peer->member, answer.request, answer.status);
+    } else if (wire_id_is_delivery(answer.request)) {
         hints_on_answer(shard, source, &answer);
     } else {
         coordinator_on_put_answer(shard, source, &answer);
@@ -582,6 +598,9 @@ void shard_storage_scanned(struct shard *shard, uint64_t token, enum storage_sta
         break;
     case SCAN_CACHE_INDEX:
         cache_scan_on_scanned(shard, status, records, count, is_end, next_hash);
+        break;
+    case SCAN_SHIPPING:
+        shipping_on_scanned(shard, token, status, records, count, is_end, next_hash);
         break;
     case SCAN_REDO:
         redo_log_on_scanned(shard, status, records, count, is_end, next_hash);

@@ -29,8 +29,23 @@ bool membership_has_subject(enum membership_kind kind) {
            kind == MEMBERSHIP_EXCUSE;
 }
 
+bool membership_sets_replicas(enum membership_kind kind) {
+    return kind == MEMBERSHIP_REPLICAS || kind == MEMBERSHIP_REGION;
+}
+
+bool region_name_is_valid(const char *name) {
+    size_t length = strnlen(name, REGION_NAME_SIZE);
+    for (size_t i = 0; i < length; i++) {
+        char letter = name[i];
+        if ((letter < 'a' || letter > 'z') && (letter < '0' || letter > '9') && letter != '-' && letter != '_') {
+            return false;
+        }
+    }
+    return length > 0 && length < REGION_NAME_SIZE;
+}
+
 bool membership_is_marker(enum membership_kind kind) {
-    return kind == MEMBERSHIP_EXCUSE || (!membership_has_subject(kind) && kind != MEMBERSHIP_REPLICAS);
+    return kind == MEMBERSHIP_EXCUSE || (!membership_has_subject(kind) && !membership_sets_replicas(kind));
 }
 
 bool membership_replaces(const struct membership_event *event) {
@@ -93,7 +108,9 @@ static bool event_is_legal(const struct membership_event *event) {
     case MEMBERSHIP_WEIGHT:
         return weight_is_legal(event->member.weight);
     case MEMBERSHIP_REPLICAS:
-        return event->replica_count >= 1 && event->replica_count <= LIMIT_REPLICAS;
+    case MEMBERSHIP_REGION:
+        return event->replica_count >= 1 && event->replica_count <= LIMIT_REPLICAS &&
+               (event->kind == MEMBERSHIP_REPLICAS || region_name_is_valid(event->member.zone));
     }
     return false;
 }
@@ -110,12 +127,14 @@ static struct membership_event canonical(const struct membership_event *event) {
     if (event->kind == MEMBERSHIP_JOIN || event->kind == MEMBERSHIP_WEIGHT) {
         plain.member.weight = event->member.weight;
     }
-    if (event->kind == MEMBERSHIP_REPLICAS) {
+    if (membership_sets_replicas(event->kind)) {
         plain.replica_count = event->replica_count;
+    }
+    if (event->kind == MEMBERSHIP_JOIN || event->kind == MEMBERSHIP_REGION) {
+        memcpy(plain.member.zone, event->member.zone, strlen(event->member.zone));
     }
     if (event->kind == MEMBERSHIP_JOIN) {
         plain.replaces = event->replaces;
-        memcpy(plain.member.zone, event->member.zone, strlen(event->member.zone));
         memcpy(plain.member.client_address, event->member.client_address, strlen(event->member.client_address));
         memcpy(plain.member.peer_address, event->member.peer_address, strlen(event->member.peer_address));
     }
@@ -204,7 +223,7 @@ static void write_event(struct buffer *text, const struct membership_event *even
     write_bytes(text, view_of(event->issuer.bytes, sizeof(event->issuer.bytes)));
     write_u8(text, (uint8_t)event->kind);
     write_bytes(text, view_of(event->member.id.bytes, sizeof(event->member.id.bytes)));
-    write_u32(text, event->kind == MEMBERSHIP_REPLICAS ? event->replica_count : event->member.weight);
+    write_u32(text, membership_sets_replicas(event->kind) ? event->replica_count : event->member.weight);
     write_bytes(text, view_of(event->replaces.bytes, sizeof(event->replaces.bytes)));
     write_sized(text, view_of_string(event->member.zone));
 }
@@ -270,8 +289,8 @@ static bool read_event(struct reader *reader, struct membership_event *event) {
     event->kind = (enum membership_kind)read_u8(reader);
     read_into(reader, event->member.id.bytes, sizeof(event->member.id.bytes));
     uint32_t number = read_u32(reader);
-    event->member.weight = event->kind == MEMBERSHIP_REPLICAS ? 0 : number;
-    event->replica_count = event->kind == MEMBERSHIP_REPLICAS ? number : 0;
+    event->member.weight = membership_sets_replicas(event->kind) ? 0 : number;
+    event->replica_count = membership_sets_replicas(event->kind) ? number : 0;
     read_into(reader, event->replaces.bytes, sizeof(event->replaces.bytes));
     return read_text(reader, event->member.zone, sizeof(event->member.zone)) &&
            read_text(reader, event->member.client_address, sizeof(event->member.client_address)) &&

@@ -23,6 +23,7 @@
 
 enum {
     MEMBER_ZONE_SIZE = 64,     /* bytes with the terminating zero */
+    REGION_NAME_SIZE = 32,     /* bytes with the terminating zero */
     MEMBER_ADDRESS_SIZE = 262, /* "host:port" with the terminating zero */
 };
 
@@ -46,6 +47,7 @@ enum membership_kind {
     MEMBERSHIP_SETTLED = 9,   /* nobody holds anything that he is not to hold; who left is no member any more */
     MEMBERSHIP_EXCUSE = 8,    /* the subject is dead for good: nothing waits for it, nothing it says counts */
     MEMBERSHIP_REPLICAS = 11, /* N, the owners that each partition has, becomes replica_count */
+    MEMBERSHIP_REGION = 12,   /* declares the region named in member.zone, or changes its N (ring/regions.h) */
 };
 
 struct membership_event {
@@ -55,7 +57,7 @@ struct membership_event {
     struct member member;    /* the subject, or where there is none the issuer; only JOIN needs more than the id (and
                                 weight) */
     struct node_id replaces; /* JOIN: it takes the place of this member, who leaves; zero: of nobody */
-    uint32_t replica_count;  /* REPLICAS: 1 to LIMIT_REPLICAS */
+    uint32_t replica_count;  /* REPLICAS, REGION: 1 to LIMIT_REPLICAS */
 };
 
 struct membership {
@@ -68,6 +70,10 @@ enum membership_status { MEMBERSHIP_ADDED, MEMBERSHIP_KNOWN, MEMBERSHIP_INVALID 
 
 /* "host:port" or "[v6]:port", of printable characters, that fits. */
 bool member_address_is_plain(const char *address);
+/* Lower-case letters, digits, `-` and `_`. */
+bool region_name_is_valid(const char *name);
+/* REPLICAS and REGION. */
+bool membership_sets_replicas(enum membership_kind kind);
 /* JOIN, LEAVE, WEIGHT and EXCUSE are of some member; other events are of all. */
 bool membership_has_subject(enum membership_kind kind);
 /* Every entry has one of these, which says what becomes of its other events. */

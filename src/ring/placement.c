@@ -433,6 +433,7 @@ bool placement_apply(struct placement *placement, const struct membership_event 
         apply_weight(placement, event->member.id, event->member.weight);
         return true;
     case MEMBERSHIP_REPLICAS:
+    case MEMBERSHIP_REGION:
         apply_replicas(placement, event->replica_count);
         return true;
     case MEMBERSHIP_MOVE:

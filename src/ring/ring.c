@@ -1,6 +1,7 @@
 #include "ring/ring.h"
 
-#include "ring/fold.h"
+#include "ring/regions.h"
+#include "ring/snapshot.h"
 #include "ring/memory.h"
 #include "ring/walk.h"
 
@@ -8,38 +9,6 @@
 #include "base/limits.h"
 
 #include <stdatomic.h>
-
-struct ring_member_entry {
-    struct member member;
-    bool is_present;
-    bool is_leaving;
-    bool is_excused;
-    bool is_voter;
-    bool is_in_other;
-};
-
-struct preferences {
-    size_t length;
-    uint32_t configured;        /* N: owners, were there as many members */
-    uint32_t owners;            /* the first of each list */
-    struct member_index *lists; /* `length` for each partition; NULL: there is no such placement */
-};
-
-struct ring {
-    atomic_uint references;
-    size_t member_count;
-    size_t present_count;
-    size_t zone_count;
-    struct ring_member_entry *members;
-    struct member_index *by_id; /* of those present */
-    struct preferences read;
-    struct preferences other;
-    uint32_t *first_owned; /* by member, in the placement that reads ask */
-    uint32_t *replica_owned;
-    uint32_t zone_violations;
-    struct digest digest;
-    struct fold fold; /* it goes on in a successor */
-};
 
 static uint32_t least(uint32_t a, size_t b) {
     return b < a ? (uint32_t)b : a;
@@ -84,7 +53,7 @@ static struct ring_member_entry *entry_of(const struct ring *ring, struct node_i
     return NULL;
 }
 
-static void set_present(struct ring *ring, const struct member *member, bool is_leaving) {
+static void set_present(struct ring *ring, const struct member *member, uint8_t region, bool is_leaving) {
     struct ring_member_entry *entry = entry_of(ring, member->id);
     if (entry == NULL) {
         entry = &ring->members[ring->member_count++];
@@ -96,12 +65,13 @@ static void set_present(struct ring *ring, const struct member *member, bool is_
     }
     entry->is_leaving = is_leaving && !entry->is_present;
     entry->is_present = true;
+    entry->region = region;
     entry->member = record;
 }
 
-static void set_placement_present(struct ring *ring, const struct placement *placement) {
+static void set_placement_present(struct ring *ring, const struct placement *placement, uint8_t region) {
     for (size_t i = 0; i < placement->member_count; i++) {
-        set_present(ring, &placement->seats[placement->by_id[i]].member, false);
+        set_present(ring, &placement->seats[placement->by_id[i]].member, region, false);
     }
 }
 
@@ -133,21 +103,21 @@ static void sort_by_id(struct ring *ring) {
 }
 
 static void snapshot_members(struct ring *ring, const struct ring *base, const struct fold *fold) {
-    bool is_moving = fold->other.member_count > 0;
     for (size_t i = 0; base != NULL && i < base->member_count; i++) {
-        ring->members[ring->member_count++].member = base->members[i].member;
+        ring->members[ring->member_count++] =
+            (struct ring_member_entry){.member = base->members[i].member, .region = base->members[i].region};
     }
     for (size_t i = 0; base != NULL && i < fold->name_count; i++) {
         if (entry_of(ring, fold->names[i]) == NULL) {
             ring->members[ring->member_count++].member.id = fold->names[i];
         }
     }
-    set_placement_present(ring, &fold->read);
-    if (is_moving) {
-        set_placement_present(ring, &fold->other);
+    for (uint8_t i = 0; i < fold->region_count; i++) {
+        set_placement_present(ring, &fold->regions[i].read, i);
+        set_placement_present(ring, &fold->regions[i].other, i);
     }
     for (size_t i = 0; i < fold->leaving_count; i++) {
-        set_present(ring, &fold->leaving[i], true);
+        set_present(ring, &fold->leaving[i].member, fold->leaving[i].region, true);
     }
     if (base == NULL) {
         qsort(ring->members, ring->member_count, sizeof(*ring->members), compare_members);
@@ -158,10 +128,12 @@ static void snapshot_members(struct ring *ring, const struct ring *base, const s
             entry->is_excused = true;
         }
     }
-    for (size_t i = 0; is_moving && i < fold->other.member_count; i++) {
-        entry_of(ring, fold->other.seats[fold->other.by_id[i]].member.id)->is_in_other = true;
+    for (const struct fold_region *region = fold->regions; region < fold->regions + fold->region_count; region++) {
+        for (size_t i = 0; i < region->other.member_count; i++) {
+            entry_of(ring, region->other.seats[region->other.by_id[i]].member.id)->is_in_other = true;
+        }
+        set_voters(ring, fold->phase == RING_COMMITTED ? &region->other : &region->read);
     }
-    set_voters(ring, fold->phase == RING_COMMITTED ? &fold->other : &fold->read);
     sort_by_id(ring);
 }
 
@@ -196,9 +168,9 @@ static struct preferences preferences_new(const struct ring *ring, const struct 
 }
 
 /* Distinct zones among the owners, counted apart from the walk that should have seen to them. */
-static uint32_t count_owner_zones(const struct ring *ring, const struct member_index *owners) {
+static uint32_t count_owner_zones(const struct ring *ring, const struct member_index *owners, uint32_t count) {
     uint32_t zones = 0;
-    for (uint32_t i = 0; i < ring->read.owners; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         uint32_t j = 0;
         while (strcmp(ring->members[owners[j].value].member.zone, ring->members[owners[i].value].member.zone) != 0) {
             j++;
@@ -208,25 +180,39 @@ static uint32_t count_owner_zones(const struct ring *ring, const struct member_i
     return zones;
 }
 
-static void count_owners(struct ring *ring, struct partition partition) {
-    const struct member_index *owners = ring_preference(ring, partition);
-    ring->first_owned[owners[0].value]++;
-    for (uint32_t i = 0; i < ring->read.owners; i++) {
-        ring->replica_owned[owners[i].value]++;
+static void count_owners(struct ring *ring, const struct preferences *read, size_t zone_count) {
+    for (size_t partition = 0; partition < ring->fold.options.partition_count; partition++) {
+        const struct member_index *owners = &read->lists[partition * read->length];
+        ring->first_owned[owners[0].value]++;
+        for (uint32_t i = 0; i < read->owners; i++) {
+            ring->replica_owned[owners[i].value]++;
+        }
+        ring->zone_violations += count_owner_zones(ring, owners, read->owners) < least(read->owners, zone_count);
     }
-    uint32_t possible = least(ring->read.owners, ring->zone_count);
-    ring->zone_violations += count_owner_zones(ring, owners) < possible;
 }
 
 static void snapshot_fill(struct ring *ring, const struct fold *fold) {
-    ring->zone_count = fold->read.zone_count;
-    ring->read = preferences_new(ring, &fold->read);
-    if (fold->phase == RING_JOINT || fold->phase == RING_COMMITTED) {
-        ring->other = preferences_new(ring, &fold->other);
+    for (uint8_t i = 0; i < fold->region_count; i++) {
+        const struct fold_region *region = &fold->regions[i];
+        if (region->read.member_count > 0) {
+            ring->regions[i].read = preferences_new(ring, &region->read);
+            count_owners(ring, &ring->regions[i].read, region->read.zone_count);
+        }
+        if (region->other.member_count > 0 && (fold->phase == RING_JOINT || fold->phase == RING_COMMITTED)) {
+            ring->regions[i].other = preferences_new(ring, &region->other);
+        }
     }
-    for (uint32_t i = 0; i < ring->fold.options.partition_count; i++) {
-        count_owners(ring, (struct partition){(uint16_t)i});
+}
+
+static void set_home(struct ring *ring, uint8_t home) {
+    uint8_t serving = home;
+    while (ring->regions[serving].read.length == 0) {
+        serving = (uint8_t)((serving + 1) % ring->fold.region_count);
     }
+    ring->home = home;
+    ring->read = ring->regions[serving].read;
+    ring->other = ring->regions[home].other;
+    ring->zone_count = ring->fold.regions[serving].read.zone_count;
 }
 
 /* ---- legality ---- */
@@ -236,13 +222,17 @@ static int compare_addresses(const void *left, const void *right) {
 }
 
 /* Of those who will be there: a newcomer may have the address of the one it replaces. */
-static bool addresses_are_distinct(const struct placement *placement) {
-    size_t count = placement->member_count * 2;
-    const char **addresses = ZEROED(const char *, count);
-    for (size_t i = 0; i < placement->member_count; i++) {
-        const struct member *member = &placement->seats[placement->by_id[i]].member;
-        addresses[2 * i] = member->client_address;
-        addresses[2 * i + 1] = member->peer_address;
+static bool addresses_are_distinct(const struct fold *fold) {
+    bool is_to_come = fold->phase == RING_JOINT || fold->phase == RING_GATHERING;
+    const char **addresses = ZEROED(const char *, 2 * fold->regions[0].read.seat_count);
+    size_t count = 0;
+    for (uint8_t region = 0; region < fold->region_count; region++) {
+        const struct placement *placement = is_to_come ? &fold->regions[region].other : &fold->regions[region].read;
+        for (size_t i = 0; i < placement->member_count; i++) {
+            const struct member *member = &placement->seats[placement->by_id[i]].member;
+            addresses[count++] = member->client_address;
+            addresses[count++] = member->peer_address;
+        }
     }
     qsort(addresses, count, sizeof(*addresses), compare_addresses);
     bool distinct = true;
@@ -259,6 +249,7 @@ static struct ring *snapshot(const struct ring *base, const struct membership *l
     ring->digest = digest_of(log, fold->options);
     snapshot_members(ring, base, fold);
     snapshot_fill(ring, fold);
+    set_home(ring, base != NULL ? base->home : 0);
     return ring;
 }
 
@@ -266,8 +257,7 @@ static struct ring *snapshot(const struct ring *base, const struct membership *l
 static enum ring_status follow(const struct ring *base, struct fold fold, const struct membership *log,
                                struct ring **ret_ring) {
     enum ring_status status = fold_on(&fold, log);
-    bool is_to_come = fold.phase == RING_JOINT || fold.phase == RING_GATHERING;
-    if (status == RING_OK && !addresses_are_distinct(is_to_come ? &fold.other : &fold.read)) {
+    if (status == RING_OK && !addresses_are_distinct(&fold)) {
         status = RING_DUPLICATE_ADDRESS;
     }
     if (status == RING_OK) {
@@ -293,6 +283,23 @@ enum ring_status ring_successor(const struct ring *base, const struct membership
     return follow(base, fold, log, ret_ring);
 }
 
+struct ring *ring_seen_from(struct ring *ring, struct region region) {
+    struct fold fold;
+    ENSURE(region.value < ring->fold.region_count);
+    if (region.value == ring->home) {
+        return ring_retain(ring);
+    }
+    fold_copy(&fold, &ring->fold);
+    struct ring *view = snapshot_new(&fold, ring->member_count);
+    view->digest = ring->digest;
+    view->member_count = ring->member_count;
+    memcpy(view->members, ring->members, ring->member_count * sizeof(*ring->members));
+    sort_by_id(view);
+    snapshot_fill(view, &fold);
+    set_home(view, region.value);
+    return view;
+}
+
 const char *ring_status_text(enum ring_status status) {
     switch (status) {
     case RING_OK:
@@ -303,6 +310,8 @@ const char *ring_status_text(enum ring_status status) {
         return "the number of partitions must be a power of two from 16 to 16384, and the number of replicas 1 to 7";
     case RING_TOO_MANY_MEMBERS:
         return "more than 1024 members";
+    case RING_TOO_MANY_REGIONS:
+        return "more than 8 regions";
     case RING_DUPLICATE_ADDRESS:
         return "two members have the same address";
     }
@@ -326,8 +335,10 @@ void ring_free(struct ring *ring) {
     }
     free(ring->members);
     free(ring->by_id);
-    free(ring->read.lists);
-    free(ring->other.lists);
+    for (uint8_t i = 0; i < ring->fold.region_count; i++) {
+        free(ring->regions[i].read.lists);
+        free(ring->regions[i].other.lists);
+    }
     free(ring->first_owned);
     free(ring->replica_owned);
     fold_release(&ring->fold);
@@ -475,7 +486,7 @@ size_t ring_preference_length(const struct ring *ring) {
 
 const struct member_index *ring_other_owners(const struct ring *ring, struct partition partition, uint32_t *ret_count) {
     ENSURE(partition.value < ring->fold.options.partition_count);
-    bool moves = ring->fold.other_owners.counts[partition.value] > 0;
+    bool moves = ring->fold.regions[ring->home].other_owners.counts[partition.value] > 0;
     *ret_count = moves ? ring->other.owners : 0;
     return moves ? &ring->other.lists[(size_t)partition.value * ring->other.length] : NULL;
 }

@@ -7,6 +7,7 @@
  *   3. first-owned partitions per unit of weight differ by at most one between nodes (floor/ceiling of the share);
  *   4. one join or leave moves about Q/S first-owned partitions, never more than the newcomer's (leaver's) share
  *      plus what balance needs.
+ * In a cluster with regions, the functions here describe the placement of one region (ring/regions.h).
  * Source: Dynamo (SOSP 2007) sections 4.2, 4.3, 6.2 (strategy 3); Redis Cluster specification for slots. */
 #ifndef GRAMME_RING_RING_H
 #define GRAMME_RING_RING_H
@@ -44,6 +45,7 @@ enum ring_status {
     RING_BAD_OPTIONS,
     RING_TOO_MANY_MEMBERS,
     RING_DUPLICATE_ADDRESS,
+    RING_TOO_MANY_REGIONS,
 };
 
 /* Folds the log into a new snapshot with one reference; *ret_ring is untouched on failure. */

@@ -64,8 +64,9 @@ static bool parse_all(struct parser *parser, struct view text) {
         }
     }
     parser->config.secrets.has_previous = settings_line_of(parser, "previous-cluster-secret") != 0;
-    return finish_discovery(parser) && settings_check_presence(parser) && check_answers(parser) && take_shape(parser) &&
-           finish_tls(parser) && finish_members(parser) && finish_keyspaces(parser) && parser_settle_doubt(parser);
+    return finish_discovery(parser) && settings_check_presence(parser) && check_answers(parser) &&
+           finish_regions(parser) && take_shape(parser) && finish_tls(parser) && finish_members(parser) &&
+           finish_keyspaces(parser) && parser_settle_doubt(parser);
 }
 
 enum sources { TEXT_ONLY, ENVIRONMENT_AND_TEXT };
@@ -166,6 +167,17 @@ bool config_take_shape(struct config *config, struct ring_options shape, struct 
 /* --- Ring -------------------------------------------------------------------------------------------------------- */
 
 void config_add_members(const struct config *config, struct membership *log) {
+    for (size_t i = 0; i < config->region_count; i++) {
+        struct node_id first = config->members[0].id;
+        struct membership_event event = {.lamport = 1,
+                                         .issuer = first,
+                                         .kind = MEMBERSHIP_REGION,
+                                         .member.id = first,
+                                         .replica_count = config->regions[i].replicas};
+        memcpy(event.member.zone, config->regions[i].name, REGION_NAME_SIZE);
+        enum membership_status status = membership_add(log, &event);
+        ENSURE(status == MEMBERSHIP_ADDED);
+    }
     for (size_t i = 0; i < config->member_count; i++) {
         struct membership_event event = {
             .lamport = i + 1, .issuer = config->members[i].id, .kind = MEMBERSHIP_JOIN, .member = config->members[i]};

@@ -66,6 +66,11 @@ struct config_discovery {
     uint32_t generation;
 };
 
+struct config_region {
+    char name[REGION_NAME_SIZE];
+    uint32_t replicas;
+};
+
 struct config {
     struct token_secrets secrets; /* cluster id and secrets */
     struct node_id node;
@@ -74,6 +79,8 @@ struct config {
     size_t self;                        /* this node among the members */
     char (*seeds)[MEMBER_ADDRESS_SIZE]; /* owned */
     size_t seed_count;
+    struct config_region regions[LIMIT_REGIONS];
+    size_t region_count;
     struct config_discovery discovery;
     int auto_join; /* 0 or 1 */
     char listen_clients[MEMBER_ADDRESS_SIZE];

@@ -52,13 +52,7 @@ bool message_encode_parcel(struct buffer *buffer, const struct message_parcel *m
     write_varint(buffer, message->fence);
     write_u8(buffer, message->is_end ? 1 : 0);
     write_u64(buffer, message->place_next);
-    size_t before = buffer_size(buffer);
-    write_varint(buffer, message->list.size);
-    if (!compress_append(compressor, buffer, message->list)) {
-        buffer_truncate(buffer, before);
-        write_varint(buffer, 0);
-        write_bytes(buffer, message->list);
-    }
+    compress_write(compressor, buffer, message->list);
     return frame_end(buffer, begun);
 }
 
@@ -80,19 +74,8 @@ bool message_decode_parcel(struct view body, struct compressor *compressor, stru
     uint8_t is_end = read_u8(&reader);
     message.is_end = is_end == 1;
     message.place_next = read_u64(&reader);
-    uint64_t size = read_varint(&reader);
-    if (reader.failed || is_end > 1 || message.fence > FENCE_NUMBER_MOST || size > COMPRESS_BYTES_MOST) {
-        return false;
-    }
-    message.list = view_slice(body, reader.position, reader_left(&reader));
-    if (size > 0) {
-        buffer_clear(room);
-        if (!decompress_append(compressor, room, message.list, (size_t)size)) {
-            return false;
-        }
-        message.list = buffer_view(room);
-    }
-    if (!list_is_sound(message.list)) {
+    if (is_end > 1 || message.fence > FENCE_NUMBER_MOST || !compress_read(compressor, &reader, room, &message.list) ||
+        !list_is_sound(message.list)) {
         return false;
     }
     *ret_message = message;

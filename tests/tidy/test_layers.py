@@ -45,9 +45,10 @@ DEPENDS = {
     "links": ["shared"],
     "replica": ["links"],
     "members": ["links"],
-    "repair": ["replica", "members"],
     "queues": ["shared"],
-    "coordinator": ["replica", "members", "queues"],
+    "regions": ["replica", "queues"],
+    "repair": ["regions", "members"],
+    "coordinator": ["regions", "members"],
     "queries": ["coordinator"],
     "transactions": ["queries"],
     "upgrade": ["coordinator", "repair"],
@@ -60,7 +61,8 @@ DEPENDS = {
     "sim": ["core", "store"],
 }
 # The folders of src/core.
-ROOMS = ["shared", "links", "replica", "members", "repair", "queues", "coordinator", "queries", "transactions", "upgrade"]
+ROOMS = ["shared", "links", "replica", "members", "repair", "queues", "regions", "coordinator", "queries",
+         "transactions", "upgrade"]
 # The coordinator's other headers expose its requests. Only transactions, which extend the write path, may include them.
 COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "router", "router_choice", "apply", "bundle",
                                                            "delegation", "eviction", "node_reads", "old_formats",

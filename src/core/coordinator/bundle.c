@@ -2,11 +2,13 @@
 
 #include "base/mutant.h"
 #include "links/lane.h"
+#include "regions/shipping.h"
 #include "shared/shard_state.h"
 #include "wire/message.h"
 
 void bundle_release(struct shard *shard) {
     struct bundle *bundle = shard->bundle;
+    buffer_release(&bundle->single);
     for (uint32_t i = 0; i < sizeof(bundle->parts) / sizeof(bundle->parts[0]); i++) {
         buffer_release(&bundle->parts[i].puts);
     }
@@ -39,21 +41,26 @@ static struct bundle_part *part_of(struct bundle *bundle, struct member_index me
 bool bundle_add(struct shard *shard, struct member_index member, const struct message_put *put) {
     struct bundle *bundle = shard->bundle;
     if (!bundle->open.is_open || MUTANT(GROUP_IN_PIECES) || put->partition.value != bundle->open.partition.value ||
-        shard->peers[member.value].version < PROTOCOL_WITH_GROUPS) {
+        (!member_index_equal(member, shard->self) && shard->peers[member.value].version < PROTOCOL_WITH_GROUPS)) {
         return false;
     }
     struct bundle_part *part = part_of(bundle, member);
     if (part == NULL) {
         return false;
     }
-    /* The size before it is written when it is known: the object may lie in any of the shard's own buffers. */
-    size_t at = buffer_size(&part->puts);
-    write_u32(&part->puts, 0);
-    message_add_put(&part->puts, put);
-    uint32_t size = htole32((uint32_t)(buffer_size(&part->puts) - at - sizeof(size)));
-    memcpy(part->puts.data + part->puts.begin + at, &size, sizeof(size));
+    group_add_put(&part->puts, put);
     part->count++;
     return true;
+}
+
+void bundle_ship(struct shard *shard, const struct message_put *put, struct instant since) {
+    struct buffer *single = &shard->bundle->single;
+    if (!bundle_add(shard, shard->self, put)) {
+        group_add_put(single, put);
+        shipping_add(shard, put->partition, buffer_view(single), since);
+        buffer_clear(single);
+        buffer_shrink(single, BULK_BYTES);
+    }
 }
 
 /* Each by itself, where they are more than a message may hold. */
@@ -72,7 +79,9 @@ void bundle_end(struct shard *shard, struct bundle_frame outer) {
         struct view puts = buffer_view(&part->puts);
         /* It was in reach when each of them was added, in this very step. */
         struct buffer *output = lane_output(shard, part->member, bundle->open.partition, puts.size);
-        if (output != NULL && (part->count == 1 || puts.size > LIMIT_MESSAGE_BYTES)) {
+        if (member_index_equal(part->member, shard->self)) {
+            shipping_add(shard, bundle->open.partition, puts, shard_now(shard));
+        } else if (output != NULL && (part->count == 1 || puts.size > LIMIT_MESSAGE_BYTES)) {
             send_one_by_one(output, puts);
         } else if (output != NULL) {
             size_t frame = frame_begin(output, MESSAGE_GROUP);

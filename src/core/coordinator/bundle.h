@@ -9,7 +9,7 @@
 struct shard;
 
 struct bundle_part {
-    struct member_index member;
+    struct member_index member; /* this node stands for the other regions */
     uint32_t count;
     struct buffer puts; /* the body of the GROUP (wire/message.h) */
 };
@@ -24,6 +24,7 @@ struct bundle_frame {
 struct bundle {
     struct bundle_frame open;
     uint32_t part_count;
+    struct buffer single;                         /* for bundle_ship() */
     struct bundle_part parts[4 * LIMIT_REPLICAS]; /* PARTICIPANTS_MAX (quorum.h) */
 };
 
@@ -33,6 +34,8 @@ void bundle_release(struct shard *shard);
 struct bundle_frame bundle_begin(struct shard *shard, struct partition partition);
 /* False: it is to be sent by itself. */
 bool bundle_add(struct shard *shard, struct member_index member, const struct message_put *put);
+/* Sends the PUT to the other regions, as a part of the open bundle if there is one (regions/shipping.h). */
+void bundle_ship(struct shard *shard, const struct message_put *put, struct instant since);
 void bundle_end(struct shard *shard, struct bundle_frame outer);
 
 #endif

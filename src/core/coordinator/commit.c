@@ -11,6 +11,7 @@
 #include "coordinator/versioning.h"
 #include "coordinator/write_obstacle.h"
 #include "links/progress.h"
+#include "regions/shipping.h"
 #include "replica/cache_index.h"
 #include "replica/hint_count.h"
 #include "replica/trees.h"
@@ -158,6 +159,15 @@ static void send_put(struct shard *shard, struct request *request, struct partic
         message_encode_put(output, &put);
     }
     participant_mark_asked(shard, participant);
+}
+
+static void send_to_regions(struct shard *shard, const struct request *request, struct view object,
+                            struct instant since) {
+    if (shipping_is_on(shard) && object.size > 0) {
+        const struct message_put put =
+            replica_put_message(shard, request->ring, request->partition, request->operation.key, object);
+        bundle_ship(shard, &put, since);
+    }
 }
 
 /* How many other replicas get the write at once: N-1, or fewer if the partition is stable and healthy. */
@@ -360,18 +370,19 @@ static struct payload choose_payload(struct shard *shard, struct request *reques
 /* `stored` is the encoded object in this node's store. A fallback has no object to apply a delta to. */
 static void send_payload(struct shard *shard, struct request *request, const struct payload *payload,
                          struct view stored) {
+    struct view sent;
     if (payload->kind == PAYLOAD_DELTA) {
         request_keep(shard, &request->write.whole, stored);
+        sent = blob_view(&request->write.whole);
         commit_send_to_replicas(shard, request, encode(shard, payload->object), &payload->base);
-        send_hints(shard, request, blob_view(&request->write.whole));
-    } else if (payload->kind == PAYLOAD_PIECES) {
-        commit_send_to_replicas(shard, request, blob_view(&request->write.whole), NULL);
-        send_hints(shard, request, blob_view(&request->write.whole));
     } else {
-        struct view sent = payload->kind == PAYLOAD_SIBLING ? encode(shard, payload->object) : stored;
+        sent = payload->kind == PAYLOAD_PIECES    ? blob_view(&request->write.whole)
+               : payload->kind == PAYLOAD_SIBLING ? encode(shard, payload->object)
+                                                  : stored;
         commit_send_to_replicas(shard, request, sent, NULL);
-        send_hints(shard, request, sent);
     }
+    send_hints(shard, request, sent);
+    send_to_regions(shard, request, sent, shard_now(shard));
 }
 
 /* ---- storing ---- */
@@ -464,6 +475,7 @@ void commit_merged(struct shard *shard, struct request *request, struct copy *co
 void commit_after_proposal(struct shard *shard, struct request *request, enum storage_status status) {
     struct quorum *quorum = &request->quorum;
     await_own_write(shard, request, status);
+    send_to_regions(shard, request, blob_view(&request->write.whole), request->begun);
     for (uint32_t i = 0; i < quorum->replica_count; i++) {
         struct participant *replica = &quorum->participants[i];
         if (replica->state == PARTICIPANT_IDLE && replica->asked.ns == 0) { /* it was not sent the proposal */

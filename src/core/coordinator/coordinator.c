@@ -372,6 +372,18 @@ uint64_t coordinator_oldest_version(const struct shard *shard) {
     return find_oldest(shard).ring_version;
 }
 
+struct instant coordinator_oldest_proposal(const struct shard *shard) {
+    const struct list *active = &shard->coordinator->active;
+    struct instant oldest = {0};
+    for (struct list_node *node = list_first(active); node != NULL; node = list_next(active, node)) {
+        const struct request *request = CONTAINER_OF(node, struct request, active);
+        if (request->state == REQUEST_PROPOSED && (oldest.ns == 0 || request->begun.ns < oldest.ns)) {
+            oldest = request->begun;
+        }
+    }
+    return oldest;
+}
+
 uint64_t coordinator_oldest_label(const struct shard *shard) {
     return find_oldest(shard).epoch;
 }

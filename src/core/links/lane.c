@@ -99,6 +99,7 @@ void peer_observe_latency(struct peer *peer, uint64_t took_ns) {
 
 static bool all_speak(const struct shard *shard, uint16_t version, bool trusts_unheard) {
     bool do_all = shard_protocol(shard) >= version;
+    trusts_unheard = trusts_unheard || (ring_has_regions(shard->ring) && version <= PROTOCOL_WITH_REGIONS);
     for (uint16_t index = 0; do_all && index < ring_member_count(shard->ring); index++) {
         const struct peer *peer = &shard->peers[index];
         bool is_other = index != shard->self.value && ring_is_present(shard->ring, (struct member_index){index});

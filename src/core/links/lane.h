@@ -98,6 +98,8 @@ struct lane {
     uint16_t peer_shard;
     bool is_bulk;
     bool dialed_here; /* wanted by this end */
+    struct instant
+        shipped_until[LIMIT_REGIONS]; /* by the peer's shard, on this clock; 0: unknown (regions/unshipped.h) */
     struct link *link;
 };
 

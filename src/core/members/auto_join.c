@@ -4,6 +4,7 @@
 #include "links/lane.h"
 #include "members/advance.h"
 #include "members/council.h"
+#include "members/region_rules.h"
 #include "members/roster.h"
 #include "members/stage.h"
 #include "shared/shard_state.h"
@@ -33,7 +34,9 @@ static bool can_join(const struct shard *shard, const struct seeker *seeker) {
             return false;
         }
     }
-    return seeker->heard.ns >= instant_after_ms(seeker->first_heard, ASKED_FOR_MS).ns &&
+    struct membership_event join = {.kind = MEMBERSHIP_JOIN, .member = seeker->member};
+    return region_rules_problem(shard->ring, &(struct membership){&join, 1, 1}, &join) == NULL &&
+           seeker->heard.ns >= instant_after_ms(seeker->first_heard, ASKED_FOR_MS).ns &&
            shard_now(shard).ns < instant_after_ms(seeker->heard, SILENT_FOR_MS).ns &&
            !membership_has_joined(&shard->roster->log, seeker->member.id);
 }

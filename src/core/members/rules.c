@@ -1,6 +1,8 @@
 #include "members/rules.h"
 
+#include "links/lane.h"
 #include "members/advance.h"
+#include "members/region_rules.h"
 #include "members/roster.h"
 #include "shared/shard_state.h"
 
@@ -17,33 +19,39 @@ static uint8_t least_quorum(const struct shard *shard) {
     return quorum;
 }
 
-static uint32_t excused_owners(const struct shard *shard, const struct member_index *owners, uint32_t count,
+static uint32_t excused_owners(const struct ring *ring, const struct member_index *owners, uint32_t count,
                                struct node_id also) {
     uint32_t excused = 0;
     for (uint32_t place = 0; place < count; place++) {
-        bool is_it = node_id_equal(ring_member(shard->ring, owners[place])->id, also);
-        excused += is_it || ring_is_excused(shard->ring, owners[place]) ? 1 : 0;
+        bool is_it = node_id_equal(ring_member(ring, owners[place])->id, also);
+        excused += is_it || ring_is_excused(ring, owners[place]) ? 1 : 0;
     }
     return excused;
 }
 
 /* Whether the dead replicas of some partition, together with `id`, are a quorum. They may then have the only copies of
  * a write, or answer a read with data that has long been replaced. */
-static bool dead_are_a_quorum(const struct shard *shard, struct node_id id) {
-    uint8_t quorum = least_quorum(shard);
-    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
+static bool dead_are_a_quorum_in(const struct ring *ring, uint8_t quorum, struct node_id id) {
+    for (uint32_t index = 0; index < ring_partition_count(ring); index++) {
         struct partition partition = {(uint16_t)index};
         uint32_t count;
-        uint32_t owners = ring_replica_count(shard->ring);
-        const struct member_index *others = ring_other_owners(shard->ring, partition, &count);
+        uint32_t owners = ring_replica_count(ring);
+        const struct member_index *others = ring_other_owners(ring, partition, &count);
         uint32_t w = quorum < owners ? quorum : owners;
         uint32_t other_w = quorum < count ? quorum : count;
-        if (excused_owners(shard, ring_preference(shard->ring, partition), owners, id) >= w ||
-            (count > 0 && excused_owners(shard, others, count, id) >= other_w)) {
+        if (excused_owners(ring, ring_preference(ring, partition), owners, id) >= w ||
+            (count > 0 && excused_owners(ring, others, count, id) >= other_w)) {
             return true;
         }
     }
     return false;
+}
+
+static bool dead_are_a_quorum(const struct shard *shard, struct member_index member) {
+    struct ring *ring = ring_seen_from(shard->ring, ring_region_of(shard->ring, member));
+    bool are_a_quorum = dead_are_a_quorum_in(ring, least_quorum(shard), ring_member(ring, member)->id);
+    ring_free(ring);
+    return are_a_quorum;
 }
 
 static const char *excuse_problem(const struct shard *shard, struct node_id id) {
@@ -54,7 +62,7 @@ static const char *excuse_problem(const struct shard *shard, struct node_id id) 
     if (ring_is_excused(shard->ring, member)) {
         return "that member has already been declared dead";
     }
-    if (dead_are_a_quorum(shard, id)) {
+    if (dead_are_a_quorum(shard, member)) {
         return "too many replicas of one partition would be declared dead: they form a quorum of some keyspace, so "
                "acknowledged writes could be lost. If they are gone for good, run 'gramme cluster remove-lost'";
     }
@@ -77,8 +85,8 @@ static bool keeps_too_many_dead(const struct shard *shard, const struct membersh
     for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
         struct member_index member = ring_nth_by_id(shard->ring, nth);
         struct node_id id = ring_member(shard->ring, member)->id;
-        if (ring_is_excused(shard->ring, member) && !takes_out(asked, id)) {
-            return dead_are_a_quorum(shard, id);
+        if (ring_is_excused(shard->ring, member) && !takes_out(asked, id) && dead_are_a_quorum(shard, member)) {
+            return true;
         }
     }
     return false;
@@ -114,6 +122,10 @@ static const char *change_problem(const struct shard *shard, const struct member
         return is_there ? NULL : "no such member";
     case MEMBERSHIP_MOVE:
         return NULL;
+    case MEMBERSHIP_REGION:
+        return lanes_all_surely_speak(shard, PROTOCOL_WITH_REGIONS)
+                   ? NULL
+                   : "regions need every member to be running, with release 0.3.0 or later";
     case MEMBERSHIP_REPLICAS:
         return event->replica_count != ring_configured_replica_count(shard->ring)
                    ? NULL
@@ -141,7 +153,8 @@ static const char *move_problem(const struct shard *shard, const struct membersh
         return "the dead members must leave the ring first: run 'gramme cluster remove-lost'";
     }
     for (size_t index = 0; problem == NULL && index < asked->count; index++) {
-        problem = change_problem(shard, &asked->events[index]);
+        problem = region_rules_problem(shard->ring, asked, &asked->events[index]);
+        problem = problem != NULL ? problem : change_problem(shard, &asked->events[index]);
         if (membership_changes_zone(&asked->events[index]) && takes_out(asked, asked->events[index].member.id)) {
             problem = "a member cannot change its zone while it is removed or replaced";
         }

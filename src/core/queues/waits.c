@@ -56,6 +56,10 @@ static struct crowd *next_crowd(const struct shard *shard, struct view key, stru
     return NULL;
 }
 
+bool waits_has_any(const struct shard *shard, struct view key) {
+    return next_crowd(shard, key, NULL) != NULL;
+}
+
 bool waits_has_mover(const struct shard *shard, struct view key) {
     struct crowd *crowd = next_crowd(shard, key, NULL);
     while (crowd != NULL && crowd->mover_count == 0) {

@@ -29,6 +29,7 @@ void waits_release(struct shard *shard);
 void waits_begin(struct shard *shard, const struct operation *operation, const struct origin *origin);
 /* Whether a client sleeps on the key in order to move an item (OPERATION_FOR_MOVE). */
 bool waits_has_mover(const struct shard *shard, struct view key);
+bool waits_has_any(const struct shard *shard, struct view key);
 /* Wakes up to `count` clients for each question that the key was asked, and all clients of XREAD. */
 void waits_wake(struct shard *shard, struct view key, uint32_t count);
 void waits_on_alarm(struct shard *shard, struct alarm *alarm);

@@ -1,11 +1,15 @@
 #include "repair/candidates.h"
 
+static uint64_t *marks_of(const struct candidates *candidates) {
+    return (uint64_t *)(void *)candidates->marks.data;
+}
+
 void candidates_fill(struct candidates *candidates, struct blobs *blobs, struct view keys, uint32_t count) {
     candidates->keys = blob_copy(blobs, keys);
-    candidates->marks = blob_take(blobs, count);
+    candidates->marks = blob_take(blobs, count * sizeof(uint64_t));
     candidates->count = count;
     candidates->done = 0;
-    memset(candidates->marks.data, 0, count);
+    memset(candidates->marks.data, 0, candidates->marks.size);
 }
 
 void candidates_empty(struct candidates *candidates, struct blobs *blobs) {
@@ -17,8 +21,8 @@ struct candidates_cursor candidates_first(const struct candidates *candidates) {
     return (struct candidates_cursor){.list = reader_of(blob_view(&candidates->keys))};
 }
 
-uint8_t *candidates_find(const struct candidates *candidates, struct candidates_cursor *cursor,
-                         const struct proof_key *key) {
+uint64_t *candidates_find(const struct candidates *candidates, struct candidates_cursor *cursor,
+                          const struct proof_key *key) {
     struct proof_key own;
     for (uint32_t looked = 0; looked < candidates->count; looked++) {
         if (cursor->index == candidates->count) {
@@ -28,7 +32,7 @@ uint8_t *candidates_find(const struct candidates *candidates, struct candidates_
         ENSURE(is_key);
         uint32_t index = cursor->index++;
         if (digest_equal(own.what, key->what) && view_equal(own.key, key->key)) {
-            return &candidates->marks.data[index];
+            return &marks_of(candidates)[index];
         }
     }
     return NULL;
@@ -41,7 +45,7 @@ void candidates_keep_done(struct candidates *candidates, struct blobs *blobs) {
         struct buffer left;
         buffer_init(&left);
         while (proof_next_key(&cursor.list, &key)) {
-            if ((candidates->marks.data[cursor.index++] & CANDIDATE_DONE) != 0) {
+            if ((marks_of(candidates)[cursor.index++] & CANDIDATE_DONE) != 0) {
                 message_add_proof(&left, &key);
             }
         }
@@ -50,6 +54,6 @@ void candidates_keep_done(struct candidates *candidates, struct blobs *blobs) {
         candidates_fill(candidates, blobs, buffer_view(&left), count);
         buffer_release(&left);
     }
-    memset(candidates->marks.data, 0, candidates->count);
+    memset(candidates->marks.data, 0, candidates->marks.size);
     candidates->done = 0;
 }

@@ -11,13 +11,16 @@
 #include "base/limits.h"
 #include "base/list.h"
 #include "base/map.h"
+#include "ring/regions.h"
 #include "wire/fence_message.h"
 
 enum {
     CANDIDATES_TOGETHER = 128, /* each owner looks at all of them in one step */
     CANDIDATES_BYTES = 16 * 1024,
-    CANDIDATE_DONE = 1 << LIMIT_REPLICAS, /* in a mark, beside the owners: all have said yes */
 };
+
+/* In a mark, above the bits of the replicas: all of them have agreed. */
+#define CANDIDATE_DONE (UINT64_C(1) << ALL_REPLICAS_MAX)
 
 enum candidates_state { CANDIDATES_PROVING, CANDIDATES_PROVEN, CANDIDATES_CONFIRMING };
 
@@ -28,11 +31,11 @@ struct candidates {
     enum proof_aim aim;
     enum candidates_state state;
     struct blob keys;  /* as a message lists them */
-    struct blob marks; /* a byte for each: bit i: the i-th owner has said yes in this state */
+    struct blob marks; /* a uint64_t for each: bit i: the i-th owner has said yes in this state */
     uint32_t count;
-    uint32_t done;                    /* of these, are marked so */
-    uint8_t proved;                   /* bit i: the i-th owner has proved something, and stood on ... */
-    uint64_t grounds[LIMIT_REPLICAS]; /* ... this */
+    uint32_t done;                      /* of these, are marked so */
+    uint64_t proved;                    /* bit i: the i-th owner has proved something, and stood on ... */
+    uint64_t grounds[ALL_REPLICAS_MAX]; /* ... this */
     uint64_t attempt;
     uint64_t number;         /* PROVING: the greatest fence that a prover had heard of; later: the one that must pass */
     struct hybrid_time time; /* REAPS: the greatest of the objects */
@@ -52,8 +55,8 @@ struct candidates_cursor {
 
 struct candidates_cursor candidates_first(const struct candidates *candidates);
 /* The mark of that key; NULL: it is none of them. */
-uint8_t *candidates_find(const struct candidates *candidates, struct candidates_cursor *cursor,
-                         const struct proof_key *key);
+uint64_t *candidates_find(const struct candidates *candidates, struct candidates_cursor *cursor,
+                          const struct proof_key *key);
 /* Drops those that are not done, and begins to mark anew. */
 void candidates_keep_done(struct candidates *candidates, struct blobs *blobs);
 

@@ -124,16 +124,6 @@ void exchange_beat(struct shard *shard) {
 
 /* ---- comparing ---- */
 
-bool exchange_object(const struct shard *shard, const struct storage_scanned *scanned, struct view *ret_object) {
-    struct record record;
-    if (scanned->status != STORAGE_FOUND || !record_decode(scanned->record, &record) ||
-        !floor_leaves_bytes(shard, scanned->key, record.object_bytes)) {
-        return false; /* damaged, or flushed: as if it were not there */
-    }
-    *ret_object = record.object_bytes;
-    return true;
-}
-
 static void send_repair(struct shard *shard, const struct exchange_job *job, struct view key, struct view object) {
     struct buffer *output = key_lane_output(shard, key, job->peer, job->partition, object.size);
     if (output == NULL) {
@@ -157,7 +147,7 @@ static void send_keys(struct shard *shard, const struct exchange_job *job, const
     size_t begun = message_begin_keys(output, MESSAGE_KEYS, job->partition, job->place_from, place_last);
     for (uint32_t index = 0; index < count; index++) {
         struct view object;
-        if (exchange_object(shard, &records[index], &object)) {
+        if (replica_scanned_object(shard, &records[index], &object)) {
             struct digest entry = hash_tree_entry(shard->options.place_seed, records[index].key, object);
             message_add_key(output, &(struct exchange_key){records[index].key, entry.low});
         }
@@ -203,7 +193,7 @@ static void compare_own(struct comparison *comparison, const struct storage_scan
     struct shard *shard = comparison->shard;
     struct view object;
     shard->exchange->keys_compared++;
-    if (!exchange_object(shard, own, &object)) {
+    if (!replica_scanned_object(shard, own, &object)) {
         if (they_have_it) {
             want(comparison, own->key);
         }
@@ -259,7 +249,8 @@ static void repair_wanted(struct shard *shard, const struct exchange_job *job, c
             at++;
         }
         struct view object;
-        if (at < count && view_equal(records[at].key, wanted.key) && exchange_object(shard, &records[at], &object)) {
+        if (at < count && view_equal(records[at].key, wanted.key) &&
+            replica_scanned_object(shard, &records[at], &object)) {
             send_repair(shard, job, wanted.key, object);
         }
     }

@@ -75,9 +75,6 @@ void exchange_ask_anew(struct shard *shard);
 void exchange_on_lost(struct shard *shard);
 /* There is something to meet about: rounds follow each other soon for a while. */
 void exchange_hurry(struct shard *shard);
-/* Of a record that was scanned; false when it is damaged, or flushed: as if it were not there. */
-bool exchange_object(const struct shard *shard, const struct storage_scanned *scanned, struct view *ret_object);
-
 void exchange_beat(struct shard *shard);
 /* All of wire/exchange_message.h. */
 void exchange_on_message(struct shard *shard, const struct source *source, uint8_t kind, struct view body);

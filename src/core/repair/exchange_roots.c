@@ -54,7 +54,7 @@ void exchange_hurry(struct shard *shard) {
 
 static bool both_own(const struct shard *shard, struct member_index peer, struct partition partition) {
     return replica_role(shard, partition) == ROLE_HOLDER && trees_known(shard, partition) != NULL &&
-           ring_is_holder(shard->ring, partition, peer);
+           ring_is_holder(shard->ring, partition, peer) && ring_is_local(shard->ring, peer);
 }
 
 bool exchange_is_comparable(const struct shard *shard, struct member_index peer, struct partition partition) {

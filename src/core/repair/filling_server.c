@@ -92,7 +92,7 @@ static void send_parcel(struct shard *shard, const struct fill_request *request,
     struct view latest = VIEW("");
     for (uint32_t index = 0; index < count; index++) {
         struct view object;
-        if (exchange_object(shard, &records[index], &object)) {
+        if (replica_scanned_object(shard, &records[index], &object)) {
             parcel_add(&filling->list, &(struct parcel_object){.key = records[index].key, .object = object});
             latest = unsynced_batches_later_key(shard, latest, records[index].key);
             filling->objects_sent++;

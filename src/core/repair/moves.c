@@ -4,6 +4,7 @@
 #include "links/lane.h"
 #include "members/advance.h"
 #include "members/roster.h"
+#include "regions/shipping.h"
 #include "repair/exchange.h"
 #include "repair/filling.h"
 #include "replica/hint_count.h"
@@ -51,8 +52,10 @@ void moves_adopt(struct shard *shard) {
 
 /* ---- filling ---- */
 
+/* A new region does not fetch its data: the other regions ship it. */
 static bool meets_nobody(const struct shard *shard, struct member_index owner) {
-    return member_index_equal(owner, shard->self) || !ring_is_awaited(shard->ring, owner);
+    return member_index_equal(owner, shard->self) || !ring_is_awaited(shard->ring, owner) ||
+           !ring_is_local(shard->ring, owner);
 }
 
 static void check_filled(struct shard *shard, struct partition partition) {
@@ -114,7 +117,8 @@ static void fill(struct shard *shard) {
     for (uint32_t index = 0; moves->filled < moves->to_fill && index < ring_partition_count(shard->ring); index++) {
         struct partition partition = {(uint16_t)index};
         if (is_to_fill(shard, partition)) {
-            if (replica_is_filling(shard, partition)) {
+            if (replica_is_filling(shard, partition) &&
+                ring_region_state(shard->ring, ring_home(shard->ring)) == REGION_SERVING) {
                 filling_begin(shard, partition);
             }
             check_filled(shard, partition);
@@ -173,7 +177,7 @@ void moves_beat(struct shard *shard, uint64_t oldest) {
     struct moves *moves = shard->moves;
     uint64_t version = roster_version(shard);
     shard->advance->own.drained = drained(shard, oldest);
-    shard->advance->own.to_fill = moves->to_fill - moves->filled;
+    shard->advance->own.to_fill = moves->to_fill - moves->filled + shipping_partitions_to_fill(shard);
     shard->advance->own.former = replica_former_count(shard);
     if (moves->barrier != 0) {
         return;
@@ -181,7 +185,7 @@ void moves_beat(struct shard *shard, uint64_t oldest) {
     if (ring_phase(shard->ring) == RING_JOINT && advance_all_have_drained(shard) &&
         shard->advance->own.filled < version) {
         fill(shard);
-        if (moves->filled == moves->to_fill) {
+        if (moves->filled == moves->to_fill && shipping_partitions_to_fill(shard) == 0) {
             ask_barrier(shard);
         }
     } else if (ring_phase(shard->ring) == RING_SETTLING && shard->advance->own.clean < version && has_left_all(shard)) {

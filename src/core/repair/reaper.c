@@ -77,23 +77,24 @@ static uint64_t ground_of(const struct shard *shard, struct partition partition)
     return hash64(view_of(ground, sizeof(ground)), 0);
 }
 
-static bool is_complete(const struct shard *shard, const struct candidates *candidates, uint8_t mark) {
-    const struct member_index *list = ring_preference(shard->ring, candidates->partition);
-    uint8_t all = 0;
-    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
-        all |= ring_is_awaited(shard->ring, list[place]) ? (uint8_t)(1u << place) : 0;
+static bool is_complete(const struct shard *shard, const struct candidates *candidates, uint64_t mark) {
+    struct member_index list[ALL_REPLICAS_MAX];
+    uint32_t count = ring_all_replicas(shard->ring, candidates->partition, list);
+    uint64_t all = 0;
+    for (uint32_t place = 0; place < count; place++) {
+        all |= ring_is_awaited(shard->ring, list[place]) ? UINT64_C(1) << place : 0;
     }
     if (MUTANT(PRUNE_ALONE) && candidates->aim == PROOF_PRUNES) {
         return true;
     }
-    return (mark & all) == all || (MUTANT(REAP_AT_W) && __builtin_popcount(mark) >= 2);
+    return (mark & all) == all || (MUTANT(REAP_AT_W) && __builtin_popcountll(mark) >= 2);
 }
 
 /* False when it stands on another ground than it proved on: it has lost something since. */
 static bool is_on_its_ground(struct candidates *candidates, uint32_t place, uint64_t ground) {
     bool has_proved = (candidates->proved >> place & 1) != 0;
     if (candidates->state == CANDIDATES_PROVING && !has_proved) {
-        candidates->proved |= (uint8_t)(1u << place);
+        candidates->proved |= UINT64_C(1) << place;
         candidates->grounds[place] = ground;
         return true;
     }
@@ -104,15 +105,16 @@ static bool is_on_its_ground(struct candidates *candidates, uint32_t place, uint
  * what it said before counts no more. */
 static bool add_owner(const struct shard *shard, struct candidates *candidates, struct member_index owner,
                       const struct message_proof *answer, struct buffer *done) {
-    const struct member_index *list = ring_preference(shard->ring, candidates->partition);
+    struct member_index list[ALL_REPLICAS_MAX];
+    uint32_t count = ring_all_replicas(shard->ring, candidates->partition, list);
     struct candidates_cursor cursor = candidates_first(candidates);
     struct reader keys = reader_of(answer->list);
     struct proof_key key;
     uint32_t place = 0;
-    while (place < ring_replica_count(shard->ring) && !member_index_equal(list[place], owner)) {
+    while (place < count && !member_index_equal(list[place], owner)) {
         place++;
     }
-    if (place == ring_replica_count(shard->ring)) {
+    if (place == count) {
         return true; /* it owns nothing of it any more */
     }
     if (!is_on_its_ground(candidates, place, answer->ground)) {
@@ -120,11 +122,11 @@ static bool add_owner(const struct shard *shard, struct candidates *candidates, 
     }
     candidates->heard = shard_now(shard);
     while (proof_next_key(&keys, &key)) {
-        uint8_t *mark = candidates_find(candidates, &cursor, &key);
+        uint64_t *mark = candidates_find(candidates, &cursor, &key);
         if (mark == NULL || (*mark & CANDIDATE_DONE) != 0) {
             continue;
         }
-        *mark |= (uint8_t)(1u << place);
+        *mark |= UINT64_C(1) << place;
         if (is_complete(shard, candidates, *mark)) {
             *mark |= CANDIDATE_DONE;
             candidates->done++;
@@ -161,8 +163,9 @@ static struct message_proof head_of(const struct candidates *candidates) {
 
 /* A message to each other owner of the partition about those keys. */
 static void tell_owners(struct shard *shard, enum fence_message_kind kind, const struct message_proof *message) {
-    const struct member_index *list = ring_preference(shard->ring, message->partition);
-    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
+    struct member_index list[ALL_REPLICAS_MAX];
+    uint32_t count = ring_all_replicas(shard->ring, message->partition, list);
+    for (uint32_t place = 0; place < count; place++) {
         struct buffer *output = member_index_equal(list[place], shard->self)
                                     ? NULL
                                     : lane_output(shard, list[place], message->partition, message->list.size);
@@ -522,6 +525,7 @@ static void take_record(struct shard *shard, struct partition partition, const s
     }
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, scanned->key);
     if (!shard->due->passes[DUE_REAPER].purges || !may_reap(shard) ||
+        !ring_is_first_of_all(shard->ring, partition, shard->self) ||
         !replica_is_informed(shard, keyspace, partition)) {
         return;
     }

@@ -335,6 +335,7 @@ static bool is_key_being_fetched(const struct shard *shard, const struct job *wa
     for (struct job *job = first_job_of_key(shard, key); job != NULL;
          job = next_job_of_key(map_next(&job->by_key), key)) {
         if ((job->state == JOB_ASKING || job->state == JOB_MERGING) &&
+            (waiting->urgency != CATCH_UP_FOR_CLIENT || ring_is_local(shard->ring, job->from)) &&
             peer_is_reachable(shard, job->from, job->partition)) {
             return true;
         }

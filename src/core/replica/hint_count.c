@@ -34,6 +34,11 @@ bool hint_count_has_room(const struct shard *shard) {
     return shard->hint_count->held < shard->hint_count->held_most;
 }
 
+bool hint_count_may_hold(const struct shard *shard, struct partition partition) {
+    const struct hint_partition *hints = &shard->hint_count->partitions[partition.value];
+    return hints->held > 0 || !hints->is_counted;
+}
+
 bool hint_count_is_none(const struct shard *shard) {
     return shard->hint_count->uncounted == 0 && shard->hint_count->held == 0;
 }

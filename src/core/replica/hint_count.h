@@ -44,6 +44,8 @@ void hint_count_init(struct shard *shard);
 bool hint_count_has_room(const struct shard *shard);
 /* None is here, and that is sure. */
 bool hint_count_is_none(const struct shard *shard);
+/* False if this shard certainly has no hint for the partition. */
+bool hint_count_may_hold(const struct shard *shard, struct partition partition);
 /* Each heartbeat. */
 void hint_count_beat(struct shard *shard);
 /* Appends for whom they are kept: a member's id and how many of them may be for it, where there are any. */

@@ -437,6 +437,16 @@ enum storage_status replica_store(struct shard *shard, struct partition partitio
     return status;
 }
 
+bool replica_scanned_object(const struct shard *shard, const struct storage_scanned *scanned, struct view *ret_object) {
+    struct record record;
+    if (scanned->status != STORAGE_FOUND || !record_decode(scanned->record, &record) ||
+        !floor_leaves_bytes(shard, scanned->key, record.object_bytes)) {
+        return false; /* damaged, or flushed: as if it were not there */
+    }
+    *ret_object = record.object_bytes;
+    return true;
+}
+
 uint32_t *replica_unsynced_tree_writes(const struct shard *shard, struct view key) {
     return &shard->replica->tree_writes[hash64(key, 0) % TREE_WRITE_COUNTERS];
 }

@@ -169,6 +169,8 @@ bool replica_prune(struct shard *shard, struct partition partition, struct view 
 bool replica_drop_flushed(struct shard *shard, enum storage_family family, struct partition partition, struct view key,
                           struct view record);
 
+/* The encoded object of a scanned record. False if the record is damaged or flushed. */
+bool replica_scanned_object(const struct shard *shard, const struct storage_scanned *scanned, struct view *ret_object);
 /* A PUT of what this node's store has, with the label that it bears, for whoever goes by that ring. Whoever sends it
  * says what it is for. */
 struct message_put replica_put_message(const struct shard *shard, const struct ring *ring, struct partition partition,

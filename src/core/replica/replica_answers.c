@@ -26,7 +26,7 @@ static void answer_put(struct shard *shard, const struct source *source, uint64_
     if (request == 0) {
         return; /* a repair: nobody waits for it */
     }
-    if (source->lane == NULL) {
+    if (source->lane == NULL || source->is_shipment) {
         shard->up.absorbed(shard, request, status);
         return;
     }

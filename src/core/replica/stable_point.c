@@ -54,7 +54,7 @@ bool stable_point_forget(struct shard *shard, struct partition partition, struct
         }
     }
     bool has_resets = tree_summarise(&set->trees[ORSET_ELEMENTS], ALL_KEYS).hidden > 0;
-    if (has_resets && member_index_equal(ring_preference(shard->ring, partition)[0], shard->self)) {
+    if (has_resets && ring_is_first_of_all(shard->ring, partition, shard->self)) {
         orset_begin_purge(set, context);
     }
     if (orset_status(set) != FOREST_COMPLETE) {

@@ -29,6 +29,7 @@ enum alarm_kind {
     ALARM_CATCH_UP,
     ALARM_COLLECTION_STEP,
     ALARM_LONG_TASK,
+    ALARM_SHIPPING,
 };
 
 struct alarm {

@@ -19,6 +19,8 @@ struct budget {
     size_t step_bytes;
     /* Of writes that wait for the disk, beyond which even those without durability are not acknowledged at once. */
     size_t unwritten_bytes;
+    /* Of writes that wait in memory for one other region. */
+    size_t outbox_bytes;
 };
 
 /* `memory_limit` is that of the whole node; 0: none. The largest value can always be read and renamed. */

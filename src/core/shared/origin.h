@@ -12,8 +12,9 @@ struct shard;
 struct source {
     struct lane *lane; /* NULL: mail from another shard of this node */
     uint32_t generation;
-    uint32_t shard;  /* for mail */
-    bool is_patient; /* the answer may be sent a moment later (links/lane.h) */
+    uint32_t shard;   /* for mail */
+    bool is_patient;  /* the answer may be sent a moment later (links/lane.h) */
+    bool is_shipment; /* the answer goes to this shard's inbox (regions/inbox.h) */
 };
 
 /* Every kind but the first is in this shard. */

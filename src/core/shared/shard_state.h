@@ -9,6 +9,7 @@
 #include "base/pool.h"
 #include "base/rng.h"
 #include "base/timers.h"
+#include "ring/regions.h"
 #include "shared/alarm.h"
 #include "shared/driver.h"
 #include "shared/floor.h"
@@ -37,8 +38,10 @@ struct shard_calls {
     void (*stamp_again)(struct shard *shard);
     /* A link of a peer ended or fell silent: whoever waits for an answer by it waits no longer. */
     void (*peer_lost)(struct shard *shard, struct member_index member);
-    /* The answer to a put that this shard made to itself: a hint that became its own data. */
+    /* The answer to a put that this shard made to itself: a hint that became its own data, or a shipment. */
     void (*absorbed)(struct shard *shard, uint64_t request, enum answer_status status);
+    /* That many replicas of another region have stored the PUT with this request id (regions/shipping.h). */
+    void (*shipped)(struct shard *shard, uint64_t request, struct region region, uint32_t copies);
     /* Runs whatever is parked on the key (replica/replica.h). Returns whether anything is parked there again. */
     bool (*wake)(struct shard *shard, struct view key);
     /* This replica lost some of what it had of the partition. */
@@ -173,6 +176,7 @@ struct shard {
     struct listing *listing;
     struct publish *publish;
     struct conversions *conversions;
+    struct shipping *shipping; /* NULL until there is a second region */
 };
 
 static inline struct instant shard_now(const struct shard *shard) {

@@ -16,6 +16,7 @@ enum scan_owner {
     SCAN_NODE_SWEEP = 9,
     SCAN_REDO = 10,
     SCAN_CACHE_INDEX = 11,
+    SCAN_SHIPPING = 12,
 };
 
 enum write_owner {

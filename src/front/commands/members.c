@@ -123,6 +123,14 @@ static void read_zone_change(struct words *words, struct membership_event *event
     read_text(words, event->member.zone, sizeof(event->member.zone));
 }
 
+static void read_region_name(struct words *words, struct membership_event *event) {
+    event->kind = MEMBERSHIP_REGION;
+    read_text(words, event->member.zone, sizeof(event->member.zone));
+    if (!region_name_is_valid(event->member.zone)) {
+        fail(words, VIEW("ERR the name of a region must be 1 to 31 lower-case letters, digits, '-' or '_'"));
+    }
+}
+
 static bool view_is(struct view word, const char *text) {
     return view_equal_ignoring_case(word, view_of_string(text));
 }
@@ -144,8 +152,11 @@ static bool read_event(struct words *words, struct membership_event *event) {
         event->member.weight = read_weight(words);
     } else if (view_is(word, "ZONE")) {
         read_zone_change(words, event);
-    } else if (view_is(word, "REPLICAS")) {
+    } else if (view_is(word, "REPLICAS") || view_is(word, "REGION")) {
         event->kind = MEMBERSHIP_REPLICAS;
+        if (view_is(word, "REGION")) {
+            read_region_name(words, event);
+        }
         event->replica_count =
             read_number(words, LIMIT_REPLICAS, VIEW("ERR the replica count must be a number from 1 to 7"));
     } else if (view_is(word, "DEAD")) {
@@ -156,10 +167,8 @@ static bool read_event(struct words *words, struct membership_event *event) {
         event->kind = MEMBERSHIP_ABORT;
         return false;
     } else {
-        fail(
-            words,
-            VIEW(
-                "ERR unknown membership change; expected JOIN, REPLACE, LEAVE, WEIGHT, ZONE, REPLICAS, DEAD or ABORT"));
+        fail(words, VIEW("ERR unknown membership change; expected JOIN, REPLACE, LEAVE, WEIGHT, ZONE, REPLICAS, "
+                         "REGION, DEAD or ABORT"));
     }
     return true;
 }

@@ -76,10 +76,12 @@ bool parser_settle_doubt(struct parser *parser);
 /* Whether the words have the shape of such a line. */
 bool fits_keyspace(const struct words *words);
 bool fits_member(const struct words *words);
+bool fits_region(const struct words *words);
 bool fits_seed(const struct words *words);
 
 bool parse_keyspace(struct parser *parser);
 bool parse_member(struct parser *parser);
+bool parse_region(struct parser *parser);
 bool parse_seed(struct parser *parser);
 void parser_keep_member(struct parser *parser, const struct member *member);
 
@@ -88,7 +90,8 @@ bool is_line_of_users(struct view line);
 bool parse_line_of_users(struct parser *parser, struct view line);
 bool parse_password(struct parser *parser, struct view password);
 
-/* When all lines are read: what one says with others. TLS comes first, then members. */
+/* When all lines are read: what one says with others. They must be called in this order. */
+bool finish_regions(struct parser *parser);
 bool finish_tls(struct parser *parser);
 bool finish_members(struct parser *parser);
 bool finish_keyspaces(struct parser *parser);

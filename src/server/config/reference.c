@@ -71,6 +71,11 @@ static const struct description replication[] = {
      .text = "The number of equal parts into which the ring is divided. It is fixed when the cluster is created."},
     {"replicas", .text = "N, the number of nodes that store each key, when the cluster is created. To change N later, "
                          "run `gramme cluster replicas` and leave this line as it is."},
+    {"region", .syntax = "region NAME REPLICAS",
+     .text = "Creates the cluster with a region that stores `REPLICAS` copies of each key. Repeat the line for up to 8 "
+             "regions, in place of `replicas`, and give each member a zone of the form `NAME/ZONE`. Quorums apply "
+             "within a region, and default to a majority of the largest `REPLICAS`. To change the regions later, run "
+             "`gramme cluster region` and leave these lines as they are."},
     {0},
 };
 

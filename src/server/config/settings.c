@@ -278,6 +278,7 @@ static const struct setting settings[] = {
     {"keyspace", .read_line = parse_keyspace, .fits_line = fits_keyspace},
     {"requirepass", .read_line = parse_no_line},
     {"user", .read_line = parse_no_line},
+    {"region", .read_line = parse_region, .fits_line = fits_region},
     {"member", .read_line = parse_member, .fits_line = fits_member},
     {"seed", .read_line = parse_seed, .fits_line = fits_seed},
     {"discovery", TEXT(config.discovery.address)},

@@ -1,0 +1,353 @@
+#include "regions/outbox.h"
+
+#include "regions/shipping_state.h"
+#include "replica/unsynced_batches.h"
+
+enum {
+    GATHER_MS = 4,
+    SHIPMENT_BYTES = 32 * 1024,
+    OPEN_SHIPMENTS_MAX = 32,
+    /* The window grows while receipts are prompt, so a narrow link gets a short queue and a wide one is filled. */
+    WINDOW_BYTES_MIN = 128 * 1024,
+    WINDOW_BYTES_MAX = 8 * 1024 * 1024,
+    PROMPT_MS = 1000,
+    TIMEOUT_MS = 4000,
+    SLOWEST_BYTES_PER_MS = 16,
+    RETRY_MS = 200,
+    RETRIES_MAX = 16,
+};
+
+struct entry {
+    struct list_node node;   /* in a queue, in a shipment or in `delayed` */
+    struct list_node by_age; /* writes only */
+    struct blob puts;
+    struct partition partition;
+    uint32_t retries;
+    uint64_t sync; /* 0 for a write */
+    struct instant since;
+    struct instant retry_at;
+};
+
+struct shipment {
+    struct list_node node;
+    struct list entries;
+    uint64_t id;
+    struct member_index receiver;
+    struct partition partition; /* of the first entry; all entries are for the same shard of the receiver */
+    size_t bytes;
+    struct instant sent_at;
+};
+
+static struct entry *entry_of(struct list_node *node) {
+    return node == NULL ? NULL : CONTAINER_OF(node, struct entry, node);
+}
+
+static struct shipment *shipment_of(struct list_node *node) {
+    return node == NULL ? NULL : CONTAINER_OF(node, struct shipment, node);
+}
+
+static struct outbox_queue *queue_of(struct destination *to, const struct entry *entry) {
+    return &to->outbox.queues[entry->sync == 0 ? OUTBOX_WRITES : OUTBOX_SYNCS];
+}
+
+void outbox_init(struct outbox *outbox) {
+    for (struct outbox_queue *queue = outbox->queues; queue < outbox->queues + OUTBOX_CLASSES; queue++) {
+        list_init(&queue->queued);
+        list_init(&queue->shipments);
+        queue->window_bytes = WINDOW_BYTES_MIN;
+    }
+    list_init(&outbox->writes);
+    list_init(&outbox->delayed);
+    pool_init(&outbox->entries, sizeof(struct entry), 256);
+    pool_init(&outbox->shipments, sizeof(struct shipment), 32);
+    outbox->alarm.kind = ALARM_SHIPPING;
+}
+
+void outbox_release(struct outbox *outbox) {
+    pool_release(&outbox->entries);
+    pool_release(&outbox->shipments);
+}
+
+/* ---- entries ---- */
+
+/* The key's coordinator in that region, so that it can wake the clients that wait for the key. */
+static bool choose_receiver(const struct shard *shard, const struct destination *to, struct partition partition,
+                            struct member_index *ret_receiver) {
+    const struct region_replicas replicas = ring_region_replicas(shard->ring, to->region, partition);
+    for (uint32_t i = 0; i < replicas.current; i++) {
+        if (peer_is_reachable(shard, replicas.members[i], partition)) {
+            *ret_receiver = replicas.members[i];
+            return true;
+        }
+    }
+    return false;
+}
+
+static void send_soon(struct shard *shard, struct outbox *outbox) {
+    if (!timer_is_scheduled(&outbox->alarm.timer)) {
+        timers_schedule(&shard->timers, &outbox->alarm.timer, instant_after_ms(shard_now(shard), GATHER_MS));
+    }
+}
+
+static struct entry *add_entry(struct shard *shard, struct destination *to, struct partition partition,
+                               struct view puts, uint64_t sync) {
+    struct entry *entry = pool_take(&to->outbox.entries);
+    *entry = (struct entry){.puts = blob_copy(&shard->blobs, puts), .partition = partition, .sync = sync};
+    queue_of(to, entry)->bytes += puts.size;
+    list_push_back(&queue_of(to, entry)->queued, &entry->node);
+    send_soon(shard, &to->outbox);
+    return entry;
+}
+
+void outbox_add_write(struct shard *shard, struct destination *to, struct partition partition, struct view puts,
+                      struct instant since) {
+    struct outbox *outbox = &to->outbox;
+    struct member_index receiver;
+    if (outbox->queues[OUTBOX_WRITES].bytes >= shard->options.budget.outbox_bytes ||
+        !choose_receiver(shard, to, partition, &receiver)) {
+        unshipped_mark_puts(shard, to, puts, since);
+        return;
+    }
+    struct entry *entry = add_entry(shard, to, partition, puts, 0);
+    struct list_node *before = outbox->writes.head.previous;
+    entry->since = since;
+    while (before != &outbox->writes.head && CONTAINER_OF(before, struct entry, by_age)->since.ns > since.ns) {
+        before = before->previous;
+    }
+    list_insert_after(before, &entry->by_age);
+}
+
+void outbox_add_object(struct shard *shard, struct destination *to, const struct message_put *put, uint64_t sync) {
+    buffer_clear(&shard->shipping->groups);
+    group_add_put(&shard->shipping->groups, put);
+    (void)add_entry(shard, to, put->partition, buffer_view(&shard->shipping->groups), sync);
+}
+
+bool outbox_wants_objects(const struct outbox *outbox) {
+    return outbox->queues[OUTBOX_SYNCS].bytes < outbox->queues[OUTBOX_SYNCS].window_bytes;
+}
+
+struct instant outbox_oldest(const struct outbox *outbox) {
+    struct list_node *first = list_first(&outbox->writes);
+    return first == NULL ? (struct instant){0} : CONTAINER_OF(first, struct entry, by_age)->since;
+}
+
+static void confirm_write(struct shard *shard, struct destination *to, const struct entry *entry, uint32_t copies) {
+    struct message_put put;
+    to->confirmed_at[copies] = shard_now(shard);
+    for (struct reader puts = reader_of(blob_view(&entry->puts)); group_next_put(&puts, &put);) {
+        shard->shipping->writes_shipped++;
+        if (put.request != 0) {
+            shard->up.shipped(shard, put.request, to->region, copies);
+        }
+    }
+}
+
+/* The entry is in no queue or shipment. With no copies, it is given up. */
+static void end_entry(struct shard *shard, struct destination *to, struct entry *entry, uint32_t copies) {
+    queue_of(to, entry)->bytes -= entry->puts.size;
+    if (entry->sync != 0) {
+        syncs_on_shipped(shard, entry->sync, copies);
+    } else if (copies > 0) {
+        list_remove(&entry->by_age);
+        confirm_write(shard, to, entry, copies);
+    } else {
+        list_remove(&entry->by_age);
+        unshipped_mark_puts(shard, to, blob_view(&entry->puts), entry->since);
+    }
+    blob_give(&shard->blobs, &entry->puts);
+    pool_give(&to->outbox.entries, entry);
+}
+
+static void give_up(struct shard *shard, struct destination *to, struct list *entries) {
+    for (struct entry *entry; (entry = entry_of(list_take_first(entries))) != NULL;) {
+        end_entry(shard, to, entry, 0);
+    }
+}
+
+/* ---- sending ---- */
+
+/* Gives up the entries that the shipment still has. */
+static void end_shipment(struct shard *shard, struct destination *to, struct outbox_queue *queue,
+                         struct shipment *shipment) {
+    give_up(shard, to, &shipment->entries);
+    queue->sent_bytes -= shipment->bytes;
+    list_remove(&shipment->node);
+    pool_give(&to->outbox.shipments, shipment);
+    if (!list_empty(&queue->queued)) {
+        send_soon(shard, &to->outbox);
+    }
+}
+
+static void send_shipment(struct shard *shard, struct destination *to, struct outbox_queue *queue,
+                          struct shipment *shipment) {
+    struct shipping *shipping = shard->shipping;
+    struct list *entries = &shipment->entries;
+    struct view latest = VIEW("");
+    struct message_put put;
+    buffer_clear(&shipping->groups);
+    for (struct list_node *node = list_first(entries); node != NULL; node = list_next(entries, node)) {
+        struct reader puts = reader_of(blob_view(&entry_of(node)->puts));
+        shipment_add_group(&shipping->groups, blob_view(&entry_of(node)->puts));
+        while (shard->unsynced_batches->by_key.size > 0 && group_next_put(&puts, &put)) {
+            latest = unsynced_batches_later_key(shard, latest, put.key);
+        }
+    }
+    size_t bytes = shipment->bytes + (queue == &to->outbox.queues[OUTBOX_SYNCS] ? BULK_BYTES : 0);
+    struct buffer *output = key_lane_output(shard, latest, shipment->receiver, shipment->partition, bytes);
+    size_t before = output != NULL ? buffer_size(output) : 0;
+    const struct message_shipment message = {.id = shipment->id, .groups = buffer_view(&shipping->groups)};
+    if (output != NULL && message_encode_shipment(output, &message, &shipping->compressor)) {
+        shipping->bytes_sent += buffer_size(output) - before;
+    } else {
+        end_shipment(shard, to, queue, shipment);
+    }
+    buffer_clear(&shipping->groups);
+    buffer_shrink(&shipping->groups, COMPRESS_BYTES_MOST);
+}
+
+static struct shipment *open_shipment(struct shard *shard, struct destination *to, struct outbox_queue *queue,
+                                      struct member_index receiver, struct partition partition) {
+    struct shipment *shipment = pool_take(&to->outbox.shipments);
+    *shipment = (struct shipment){
+        .id = shard->next_request++, .receiver = receiver, .partition = partition, .sent_at = shard_now(shard)};
+    list_init(&shipment->entries);
+    list_push_back(&queue->shipments, &shipment->node);
+    return shipment;
+}
+
+static bool goes_to(const struct shard *shard, const struct shipment *shipment, struct member_index receiver,
+                    struct partition partition) {
+    return member_index_equal(shipment->receiver, receiver) &&
+           peer_shard_of(shard, receiver, shipment->partition) == peer_shard_of(shard, receiver, partition);
+}
+
+static void send_queue(struct shard *shard, struct destination *to, struct outbox_queue *queue) {
+    struct shipment *open[OPEN_SHIPMENTS_MAX];
+    size_t count = 0;
+    while (queue->sent_bytes < queue->window_bytes && !list_empty(&queue->queued)) {
+        struct entry *entry = entry_of(list_take_first(&queue->queued));
+        struct member_index receiver;
+        if (!choose_receiver(shard, to, entry->partition, &receiver)) {
+            end_entry(shard, to, entry, 0);
+            continue;
+        }
+        size_t at = 0;
+        while (at < count && !goes_to(shard, open[at], receiver, entry->partition)) {
+            at++;
+        }
+        if (at == count) {
+            open[count++] = open_shipment(shard, to, queue, receiver, entry->partition);
+        }
+        list_push_back(&open[at]->entries, &entry->node);
+        open[at]->bytes += entry->puts.size;
+        queue->sent_bytes += entry->puts.size;
+        if (open[at]->bytes >= SHIPMENT_BYTES || count == OPEN_SHIPMENTS_MAX) {
+            send_shipment(shard, to, queue, open[at]);
+            open[at] = open[--count];
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        send_shipment(shard, to, queue, open[i]);
+    }
+}
+
+void outbox_send(struct shard *shard, struct destination *to) {
+    send_queue(shard, to, &to->outbox.queues[OUTBOX_WRITES]);
+    send_queue(shard, to, &to->outbox.queues[OUTBOX_SYNCS]);
+}
+
+/* ---- receipts and failures ---- */
+
+static void adapt_window(const struct shard *shard, struct outbox_queue *queue, const struct shipment *shipment) {
+    size_t window = queue->window_bytes;
+    if (has_elapsed(shard, shipment->sent_at, PROMPT_MS)) {
+        window -= shipment->bytes < window ? shipment->bytes / 2 : window;
+    } else if (4 * queue->bytes >= window) {
+        window += shipment->bytes;
+    }
+    queue->window_bytes = window < WINDOW_BYTES_MIN   ? WINDOW_BYTES_MIN
+                          : window > WINDOW_BYTES_MAX ? WINDOW_BYTES_MAX
+                                                      : window;
+}
+
+static void take_receipt(struct shard *shard, struct destination *to, struct outbox_queue *queue,
+                         struct shipment *shipment, struct view copies) {
+    adapt_window(shard, queue, shipment);
+    if (&shipment->node == list_first(&queue->shipments)) {
+        queue->receipt_at = shard_now(shard);
+    }
+    for (size_t i = 0; i < copies.size && !list_empty(&shipment->entries); i++) {
+        struct entry *entry = entry_of(list_take_first(&shipment->entries));
+        if (copies.data[i] == RECEIPT_RETRY && entry->retries++ < RETRIES_MAX) {
+            entry->retry_at = instant_after_ms(shard_now(shard), (uint64_t)RETRY_MS * entry->retries);
+            list_push_back(&to->outbox.delayed, &entry->node);
+        } else {
+            end_entry(shard, to, entry, copies.data[i] == RECEIPT_RETRY ? 0 : copies.data[i]);
+        }
+    }
+    end_shipment(shard, to, queue, shipment);
+}
+
+void outbox_on_receipt(struct shard *shard, struct destination *to, struct member_index from, struct view body) {
+    struct message_receipt receipt;
+    if (!message_decode_receipt(body, &receipt)) {
+        return;
+    }
+    for (struct outbox_queue *queue = to->outbox.queues; queue < to->outbox.queues + OUTBOX_CLASSES; queue++) {
+        struct shipment *shipment = shipment_of(list_first(&queue->shipments));
+        while (shipment != NULL && shipment->id < receipt.id) {
+            shipment = shipment_of(list_next(&queue->shipments, &shipment->node));
+        }
+        if (shipment != NULL && shipment->id == receipt.id && member_index_equal(shipment->receiver, from)) {
+            take_receipt(shard, to, queue, shipment, receipt.copies);
+        }
+    }
+}
+
+void outbox_peer_lost(struct shard *shard, struct destination *to, struct member_index member) {
+    for (struct outbox_queue *queue = to->outbox.queues; queue < to->outbox.queues + OUTBOX_CLASSES; queue++) {
+        for (struct list_node *node = list_first(&queue->shipments), *next; node != NULL; node = next) {
+            next = list_next(&queue->shipments, node);
+            if (member_index_equal(shipment_of(node)->receiver, member)) {
+                list_append(&queue->queued, &shipment_of(node)->entries);
+                end_shipment(shard, to, queue, shipment_of(node));
+            }
+        }
+    }
+}
+
+/* On a narrow link a shipment waits behind the earlier ones, so its time runs from their last receipt. */
+static bool is_overdue(const struct shard *shard, const struct outbox_queue *queue, const struct shipment *first) {
+    uint64_t allowed_ms = TIMEOUT_MS + first->bytes / SLOWEST_BYTES_PER_MS;
+    return has_elapsed(shard, first->sent_at, allowed_ms) && has_elapsed(shard, queue->receipt_at, allowed_ms);
+}
+
+void outbox_tick(struct shard *shard, struct destination *to) {
+    struct outbox *outbox = &to->outbox;
+    for (struct outbox_queue *queue = outbox->queues; queue < outbox->queues + OUTBOX_CLASSES; queue++) {
+        struct shipment *first;
+        while ((first = shipment_of(list_first(&queue->shipments))) != NULL && is_overdue(shard, queue, first)) {
+            queue->window_bytes = WINDOW_BYTES_MIN;
+            end_shipment(shard, to, queue, first);
+        }
+    }
+    for (struct list_node *node = list_first(&outbox->delayed), *next; node != NULL; node = next) {
+        next = list_next(&outbox->delayed, node);
+        if (shard_now(shard).ns >= entry_of(node)->retry_at.ns) {
+            list_remove(node);
+            list_push_back(&queue_of(to, entry_of(node))->queued, node);
+            send_soon(shard, outbox);
+        }
+    }
+}
+
+void outbox_clear(struct shard *shard, struct destination *to) {
+    for (struct outbox_queue *queue = to->outbox.queues; queue < to->outbox.queues + OUTBOX_CLASSES; queue++) {
+        give_up(shard, to, &queue->queued);
+        while (!list_empty(&queue->shipments)) {
+            end_shipment(shard, to, queue, shipment_of(list_first(&queue->shipments)));
+        }
+    }
+    give_up(shard, to, &to->outbox.delayed);
+}

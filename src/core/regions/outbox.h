@@ -1,0 +1,56 @@
+/* Sends writes to one other region in compressed batches, and keeps them in memory until that region has stored them.
+ *
+ *      QUEUED --a shipment leaves--> SENT --the receipt counts a copy--> confirmed
+ *        ^ ^                          | |
+ *        | +--the receiver is lost----+ +--it is refused, or times out--> given up
+ *        +---- DELAYED <--the receipt says retry
+ *
+ * An entry is also given up if no replica is reachable or the outbox is full. A write then leaves an unshipped mark,
+ * and an object of a sync fails that sync. The outbox therefore never makes a client wait. */
+#ifndef GRAMME_CORE_REGIONS_OUTBOX_H
+#define GRAMME_CORE_REGIONS_OUTBOX_H
+
+#include "regions/shipping.h"
+
+struct destination;
+
+/* Syncs use the bulk connections, so that a backlog does not delay new writes. */
+enum outbox_class { OUTBOX_WRITES, OUTBOX_SYNCS, OUTBOX_CLASSES };
+
+struct outbox_queue {
+    struct list queued;
+    struct list shipments; /* oldest first */
+    size_t bytes;          /* of the entries in any state */
+    size_t sent_bytes;
+    size_t window_bytes; /* limits `sent_bytes` */
+    struct instant receipt_at;
+};
+
+struct outbox {
+    struct outbox_queue queues[OUTBOX_CLASSES];
+    struct list writes; /* oldest first, in any state */
+    struct list delayed;
+    struct pool entries;
+    struct pool shipments;
+    struct alarm alarm;
+};
+
+void outbox_init(struct outbox *outbox);
+void outbox_release(struct outbox *outbox);
+/* Gives up all entries. */
+void outbox_clear(struct shard *shard, struct destination *to);
+
+void outbox_add_write(struct shard *shard, struct destination *to, struct partition partition, struct view puts,
+                      struct instant since);
+/* syncs_on_shipped() follows in a later step. */
+void outbox_add_object(struct shard *shard, struct destination *to, const struct message_put *put, uint64_t sync);
+bool outbox_wants_objects(const struct outbox *outbox);
+/* 0 if the outbox has no write. */
+struct instant outbox_oldest(const struct outbox *outbox);
+
+void outbox_send(struct shard *shard, struct destination *to);
+void outbox_tick(struct shard *shard, struct destination *to);
+void outbox_on_receipt(struct shard *shard, struct destination *to, struct member_index from, struct view body);
+void outbox_peer_lost(struct shard *shard, struct destination *to, struct member_index member);
+
+#endif

@@ -1,0 +1,192 @@
+#include "regions/shipping.h"
+
+#include "regions/shipping_state.h"
+
+/* ---- life ---- */
+
+static void turn_on(struct shard *shard) {
+    struct shipping *shipping = ARENA_ARRAY(&shard->permanent, struct shipping, 1);
+    memset(shipping, 0, sizeof(*shipping));
+    shard->shipping = shipping;
+    compressor_init(&shipping->compressor);
+    buffer_init(&shipping->groups);
+    for (size_t i = 0; i < LIMIT_REGIONS; i++) {
+        shipping->destinations[i].region.value = (uint8_t)i;
+        outbox_init(&shipping->destinations[i].outbox);
+    }
+    inbox_init(&shipping->inbox);
+    syncs_init(&shipping->syncs);
+    sync_target_init(shard);
+}
+
+void shipping_adopt(struct shard *shard) {
+    if (ring_region_count(shard->ring) == 1) {
+        return;
+    }
+    if (!shipping_is_on(shard)) {
+        turn_on(shard);
+    }
+    for (uint8_t i = 0; i < ring_region_count(shard->ring); i++) {
+        struct destination *to = &shard->shipping->destinations[i];
+        bool is_active =
+            i != ring_home(shard->ring).value && ring_region_state(shard->ring, to->region) != REGION_EMPTY;
+        if (is_active && !to->is_active) {
+            unshipped_begin(shard, to);
+            syncs_begin(shard, to);
+        } else if (!is_active && to->is_active) {
+            syncs_cancel(shard, to);
+            outbox_clear(shard, to);
+        }
+        to->is_active = is_active;
+    }
+}
+
+void shipping_release(struct shard *shard) {
+    struct shipping *shipping = shard->shipping;
+    if (shipping == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < LIMIT_REGIONS; i++) {
+        outbox_release(&shipping->destinations[i].outbox);
+    }
+    inbox_release(&shipping->inbox);
+    syncs_release(&shipping->syncs);
+    sync_target_release(&shipping->target);
+    compressor_release(&shipping->compressor);
+    buffer_release(&shipping->groups);
+}
+
+/* ---- events ---- */
+
+void shipping_add(struct shard *shard, struct partition partition, struct view puts, struct instant since) {
+    for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
+        outbox_add_write(shard, to, partition, puts, since);
+    }
+}
+
+void shipping_tick(struct shard *shard, struct instant oldest_proposal) {
+    if (!shipping_is_on(shard)) {
+        return;
+    }
+    for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
+        outbox_tick(shard, to);
+        unshipped_tick(shard, to);
+    }
+    inbox_tick(shard);
+    syncs_tick(shard);
+    unshipped_report(shard, oldest_proposal);
+}
+
+void shipping_on_alarm(struct shard *shard, struct alarm *alarm) {
+    if (alarm == &shard->shipping->syncs.alarm) {
+        syncs_continue(shard);
+    } else {
+        outbox_send(shard, CONTAINER_OF(alarm, struct destination, outbox.alarm));
+    }
+}
+
+void shipping_peer_lost(struct shard *shard, struct member_index member) {
+    if (!shipping_is_on(shard)) {
+        return;
+    }
+    struct destination *to = &shard->shipping->destinations[ring_region_of(shard->ring, member).value];
+    if (ring_is_local(shard->ring, member)) {
+        unshipped_inherit(shard, member);
+        inbox_peer_lost(shard, member);
+    } else if (to->is_active) {
+        outbox_peer_lost(shard, to, member);
+        syncs_peer_lost(shard, to, member);
+    }
+}
+
+void shipping_partition_lost(struct shard *shard, struct partition partition) {
+    for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
+        unshipped_data_lost(to, partition);
+    }
+}
+
+void shipping_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
+    if (!shipping_is_on(shard) || source->lane == NULL) {
+        return;
+    }
+    struct member_index from = source->lane->peer->member;
+    switch (kind) {
+    case MESSAGE_SHIPMENT:
+        inbox_receive(shard, source, body);
+        break;
+    case MESSAGE_RECEIPT:
+        outbox_on_receipt(shard, &shard->shipping->destinations[ring_region_of(shard->ring, from).value], from, body);
+        break;
+    case MESSAGE_SYNC:
+        sync_target_receive(shard, source, body);
+        break;
+    case MESSAGE_SYNC_ANSWER:
+        syncs_on_answer(shard, from, body);
+        break;
+    default:
+        unshipped_receive(shard, source->lane, body);
+        break;
+    }
+}
+
+void shipping_on_scanned(struct shard *shard, uint64_t token, enum storage_status status,
+                         const struct storage_scanned *records, uint32_t count, bool is_end, uint64_t next_hash) {
+    const struct scan_result result = {status == STORAGE_FOUND, records, count, is_end, next_hash};
+    if (token_number(token) == SYNC_TARGET_SCAN) {
+        sync_target_on_scanned(shard, &result);
+    } else {
+        syncs_on_scanned(shard, token_number(token), &result);
+    }
+}
+
+void shipping_on_put_answer(struct shard *shard, struct member_index from, uint64_t request,
+                            enum answer_status status) {
+    if (shipping_is_on(shard)) {
+        inbox_on_put_answer(shard, from, request, status);
+    }
+}
+
+/* ---- progress ---- */
+
+struct shipping_progress shipping_progress_to(const struct shard *shard, struct region region) {
+    const struct destination *to = shipping_is_on(shard) ? &shard->shipping->destinations[region.value] : NULL;
+    if (to == NULL || !to->is_active) {
+        return (struct shipping_progress){0};
+    }
+    return (struct shipping_progress){
+        .unshipped_since = earliest(outbox_oldest(&to->outbox), to->unshipped.oldest),
+        .backlog_bytes = to->outbox.queues[OUTBOX_WRITES].bytes + to->unshipped.bytes,
+        .unshipped_partitions = to->unshipped.count,
+    };
+}
+
+uint32_t shipping_copies_since(const struct shard *shard, struct region region, struct instant since) {
+    for (uint32_t copies = 0; shipping_is_on(shard) && copies < LIMIT_REPLICAS; copies++) {
+        struct instant at = shard->shipping->destinations[region.value].confirmed_at[copies];
+        if (at.ns != 0 && at.ns >= since.ns) {
+            return copies;
+        }
+    }
+    return LIMIT_REPLICAS;
+}
+
+uint32_t shipping_partitions_to_fill(const struct shard *shard) {
+    uint32_t count = 0;
+    for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
+        if (ring_region_state(shard->ring, to->region) == REGION_FILLING &&
+            to->unshipped.oldest.ns == UNSHIPPED_SINCE_UNKNOWN) {
+            count += to->unshipped.count;
+        }
+    }
+    return count;
+}
+
+void shipping_figures(const struct shard *shard, const struct figure_list *list) {
+    const struct shipping *shipping = shard->shipping;
+    bool is_on = shipping_is_on(shard);
+    figure_count(list, VIEW("gramme_region_writes_shipped"), is_on ? shipping->writes_shipped : 0);
+    figure_count(list, VIEW("gramme_region_writes_deferred"), is_on ? shipping->writes_deferred : 0);
+    figure_count(list, VIEW("gramme_region_objects_synced"), is_on ? shipping->objects_synced : 0);
+    figure_count(list, VIEW("gramme_region_syncs"), is_on ? shipping->syncs_done : 0);
+    figure_count(list, VIEW("gramme_region_shipment_bytes"), is_on ? shipping->bytes_sent : 0);
+}

@@ -1,0 +1,66 @@
+/* Replication between regions. This is the folder's public header; docs/internals/regions.md has the design.
+ *
+ *      a write --> outbox --SHIPMENT--> inbox of one remote replica --> that region's other replicas
+ *                    |   <--RECEIPT----
+ *                    +--it cannot be sent, or is refused--> unshipped mark --> sync: compare, and ship what differs
+ *
+ * Invariant: until another region has a write, the write is in its coordinator's outbox or under one of its unshipped
+ * marks. A node that loses contact with a neighbour marks everything that the neighbour may not have shipped. */
+#ifndef GRAMME_CORE_REGIONS_SHIPPING_H
+#define GRAMME_CORE_REGIONS_SHIPPING_H
+
+#include "base/figure.h"
+#include "base/map.h"
+#include "ring/regions.h"
+#include "shared/shard_state.h"
+#include "wire/region_message.h"
+
+/* False in a cluster that has never had a second region. All functions may be called regardless. */
+static inline bool shipping_is_on(const struct shard *shard) {
+    return shard->shipping != NULL;
+}
+
+/* Ships the PUTs, which are the body of a GROUP, as one atomic batch. `since` is when a node first stored one of them.
+ * For each PUT with a request id, shard->up.shipped() follows in a later step once for each region that has stored it.
+ */
+void shipping_add(struct shard *shard, struct partition partition, struct view puts, struct instant since);
+
+/* ---- progress ---- */
+
+/* Precedes every other instant. A shard does not know how old the writes of its previous incarnation are. */
+enum { UNSHIPPED_SINCE_UNKNOWN = 1 };
+
+struct shipping_progress {
+    /* The region has every write that this shard answers for and that is older than this. 0: it has all of them. */
+    struct instant unshipped_since;
+    uint64_t backlog_bytes; /* leaves out what was inherited from a neighbour or from the previous incarnation */
+    uint32_t unshipped_partitions;
+};
+
+struct shipping_progress shipping_progress_to(const struct shard *shard, struct region region);
+/* The fewest replicas in that region that have stored a write which was confirmed at `since` or later. It is 0 if
+ * this shard has left a write to a neighbour, and LIMIT_REPLICAS if there was no write. */
+uint32_t shipping_copies_since(const struct shard *shard, struct region region, struct instant since);
+/* The partitions that this shard still has to copy to regions that are being added. */
+uint32_t shipping_partitions_to_fill(const struct shard *shard);
+void shipping_figures(const struct shard *shard, const struct figure_list *list);
+
+/* ---- events ---- */
+
+void shipping_release(struct shard *shard);
+/* At the start, and whenever the ring has changed. */
+void shipping_adopt(struct shard *shard);
+/* `oldest_proposal` is when the oldest optimistic write began that other replicas may have stored, or 0. */
+void shipping_tick(struct shard *shard, struct instant oldest_proposal);
+void shipping_on_alarm(struct shard *shard, struct alarm *alarm);
+void shipping_peer_lost(struct shard *shard, struct member_index member);
+void shipping_partition_lost(struct shard *shard, struct partition partition);
+void shipping_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
+void shipping_on_scanned(struct shard *shard, uint64_t token, enum storage_status status,
+                         const struct storage_scanned *records, uint32_t count, bool is_end, uint64_t next_hash);
+
+/* The request ids of the PUTs that pass a shipment on have this bit. */
+#define SHIPPING_WIRE_ID_BIT (UINT64_C(1) << 62)
+void shipping_on_put_answer(struct shard *shard, struct member_index from, uint64_t request, enum answer_status status);
+
+#endif

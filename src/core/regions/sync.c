@@ -1,0 +1,441 @@
+#include "regions/sync.h"
+
+#include "regions/shipping_state.h"
+#include "replica/hint_count.h"
+#include "replica/replica.h"
+#include "replica/trees.h"
+
+#include <stdlib.h>
+
+enum {
+    RUNNING_MAX = 128,    /* for each destination; most of them wait for a round trip */
+    ROUTINE_PERIODS = 12, /* of `exchange-period-ms` */
+    RETRY_MS = 500,
+    SILENCE_MS_MAX = 4000,
+    ANSWER_MS_MAX = 30000,
+    ON_ITS_WAY_MS = 2000,
+};
+
+enum sync_state { COMPARING, LISTING, AWAITING_SCAN, SCANNING, SHIPPING };
+
+struct sync {
+    struct map_node by_id;
+    struct list_node node;
+    struct destination *to;
+    struct partition partition;
+    enum sync_state state;
+    uint8_t flags; /* enum sync_flag */
+    struct segment_set wanted;
+    struct region_replicas targets;
+    uint32_t next_target;
+    uint32_t targets_done;
+    uint32_t fewest_copies; /* of any object that was shipped */
+
+    struct member_index target;
+    struct segment_set differing;
+    struct segment_set occupied; /* where the target has anything */
+    uint64_t place;              /* everything below it has been handled */
+    uint64_t last_place;         /* of the current range */
+    struct blob entries;         /* the target's in that range, sorted */
+    uint32_t in_flight;
+    uint16_t questions; /* the low bits of a question's id, so that a repeated answer is ignored */
+    struct instant asked_at;
+};
+
+enum { QUESTION_BITS = 16 };
+
+static struct sync *sync_of(struct list_node *node) {
+    return node == NULL ? NULL : CONTAINER_OF(node, struct sync, node);
+}
+
+static struct sync *find(const struct shard *shard, uint64_t id) {
+    struct map_node *node = map_first(&shard->shipping->syncs.by_id, id);
+    return node == NULL ? NULL : CONTAINER_OF(node, struct sync, by_id);
+}
+
+static void continue_after(struct shard *shard, uint64_t ns) {
+    struct timer *timer = &shard->shipping->syncs.alarm.timer;
+    if (!timer_is_scheduled(timer)) {
+        timers_schedule(&shard->timers, timer, instant_after_ns(shard_now(shard), ns + 1));
+    }
+}
+
+void syncs_init(struct syncs *syncs) {
+    map_init(&syncs->by_id, 0);
+    list_init(&syncs->all);
+    pool_init(&syncs->pool, sizeof(struct sync), 32);
+    syncs->alarm.kind = ALARM_SHIPPING;
+}
+
+void syncs_release(struct syncs *syncs) {
+    map_release(&syncs->by_id);
+    pool_release(&syncs->pool);
+}
+
+/* ---- one sync ---- */
+
+static const struct hash_tree *tree_of(const struct shard *shard, struct partition partition) {
+    return replica_role(shard, partition) == ROLE_HOLDER ? trees_known(shard, partition) : NULL;
+}
+
+static bool ask(struct shard *shard, struct sync *sync, enum sync_question question) {
+    const struct hash_tree *tree = tree_of(shard, sync->partition);
+    struct buffer *output = tree != NULL ? lane_output(shard, sync->target, sync->partition, 0) : NULL;
+    sync->asked_at = shard_now(shard);
+    if (output != NULL) {
+        message_encode_sync(output, &(struct message_sync){sync->by_id.hash << QUESTION_BITS | ++sync->questions,
+                                                           sync->partition, question, sync->flags, tree->sum,
+                                                           sync->place, sync->last_place});
+    }
+    return output != NULL;
+}
+
+/* With no copies, the sync has failed. */
+static void end(struct shard *shard, struct sync *sync, uint32_t copies) {
+    struct syncs *syncs = &shard->shipping->syncs;
+    struct sync_partition *partition = &sync->to->schedule.partitions[sync->partition.value];
+    unshipped_settle(&sync->to->unshipped, sync->partition, copies > 0);
+    partition->is_running = false;
+    partition->not_before = instant_after_ms(shard_now(shard), copies > 0 ? 0 : RETRY_MS);
+    if (copies > 0 && (sync->flags & SYNC_IS_ROUTINE) != 0) {
+        partition->is_routine_due = false;
+    } else if (copies > 0) {
+        sync->to->confirmed_at[copies] = shard_now(shard);
+    }
+    shard->shipping->syncs_done += copies > 0 ? 1 : 0;
+    sync->to->schedule.running--;
+    map_remove(&syncs->by_id, &sync->by_id);
+    list_remove(&sync->node);
+    blob_give(&shard->blobs, &sync->entries);
+    pool_give(&syncs->pool, sync);
+    continue_after(shard, 0);
+}
+
+static void fail(struct shard *shard, struct sync *sync) {
+    (void)ask(shard, sync, SYNC_END_LEASE);
+    end(shard, sync, 0);
+}
+
+static uint32_t targets_wanted(const struct shard *shard, const struct sync *sync) {
+    if ((sync->flags & SYNC_IS_ROUTINE) != 0) {
+        return 1;
+    }
+    bool is_new = ring_region_state(shard->ring, sync->to->region) == REGION_FILLING;
+    return is_new ? sync->targets.current : sync->targets.current / 2 + 1;
+}
+
+static void visit_next_target(struct shard *shard, struct sync *sync) {
+    while (sync->targets_done < targets_wanted(shard, sync) && sync->next_target < sync->targets.current) {
+        sync->target = sync->targets.members[sync->next_target++];
+        sync->state = COMPARING;
+        if (peer_is_reachable(shard, sync->target, sync->partition) && ask(shard, sync, SYNC_COMPARE)) {
+            return;
+        }
+    }
+    bool is_partial_fill = ring_region_state(shard->ring, sync->to->region) == REGION_FILLING &&
+                           sync->targets_done < targets_wanted(shard, sync);
+    uint32_t copies = sync->targets_done < sync->fewest_copies ? sync->targets_done : sync->fewest_copies;
+    sync->to->schedule.partitions[sync->partition.value].was_declined = sync->targets_done == 0;
+    end(shard, sync, is_partial_fill ? 0 : copies);
+}
+
+static void finish_target_if_shipped(struct shard *shard, struct sync *sync) {
+    if (sync->state == SHIPPING && sync->in_flight == 0) {
+        (void)ask(shard, sync, SYNC_END_LEASE);
+        sync->targets_done++;
+        visit_next_target(shard, sync);
+    }
+}
+
+static void await_scan(struct shard *shard, struct sync *sync) {
+    sync->state = AWAITING_SCAN;
+    continue_after(shard, 0);
+}
+
+/* Differing segments that are close together share a range, because each range costs a round trip and two scans. */
+static void begin_range(struct shard *shard, struct sync *sync, bool is_at_end) {
+    uint32_t first = is_at_end ? HASH_TREE_SEGMENTS : hash_tree_segment(sync->place);
+    while (first < HASH_TREE_SEGMENTS && !segment_set_has(&sync->differing, first)) {
+        first++;
+    }
+    blob_give(&shard->blobs, &sync->entries);
+    if (first == HASH_TREE_SEGMENTS) {
+        sync->state = SHIPPING;
+        finish_target_if_shipped(shard, sync);
+        return;
+    }
+    uint32_t gap_max = trees_segments_per_scan(shard, sync->partition) + 1;
+    uint32_t last = first;
+    bool needs_list = false;
+    for (uint32_t segment = first; segment < HASH_TREE_SEGMENTS && segment <= last + gap_max; segment++) {
+        if (segment_set_has(&sync->differing, segment)) {
+            last = segment;
+            needs_list = needs_list || segment_set_has(&sync->occupied, segment);
+        }
+    }
+    sync->place = sync->place > hash_tree_first_place(first) ? sync->place : hash_tree_first_place(first);
+    sync->last_place = hash_tree_last_place(last);
+    sync->state = LISTING;
+    if (!needs_list) {
+        await_scan(shard, sync);
+    } else if (!ask(shard, sync, SYNC_LIST)) {
+        fail(shard, sync);
+    }
+}
+
+static void take_segments(struct shard *shard, struct sync *sync, struct view hashes) {
+    const struct hash_tree *tree = tree_of(shard, sync->partition);
+    struct reader reader = reader_of(hashes);
+    sync->differing = sync->occupied = (struct segment_set){0};
+    for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
+        uint64_t theirs = reader_left(&reader) > 0 ? read_u64(&reader) : 0;
+        uint64_t own = tree->segments[segment].low;
+        if (own != 0 && own != theirs && segment_set_has(&sync->wanted, segment)) {
+            segment_set_add(&sync->differing, segment);
+        }
+        if (theirs != 0) {
+            segment_set_add(&sync->occupied, segment);
+        }
+    }
+    sync->place = 0;
+    begin_range(shard, sync, false);
+}
+
+static int compare_entries(const void *left, const void *right) {
+    return memcmp(left, right, sizeof(uint64_t));
+}
+
+void syncs_on_answer(struct shard *shard, struct member_index from, struct view body) {
+    struct message_sync_answer answer;
+    struct sync *sync = message_decode_sync_answer(body, &answer) ? find(shard, answer.id >> QUESTION_BITS) : NULL;
+    if (sync == NULL || (uint16_t)answer.id != sync->questions || sync->state > LISTING ||
+        !member_index_equal(sync->target, from)) {
+        return;
+    }
+    bool is_comparing = sync->state == COMPARING && tree_of(shard, sync->partition) != NULL;
+    shard->shipping->syncs.answered_at = shard_now(shard);
+    if (is_comparing && (answer.verdict == SYNC_SAME || answer.verdict == SYNC_DECLINED)) {
+        sync->targets_done += answer.verdict == SYNC_SAME ? 1 : 0;
+        visit_next_target(shard, sync);
+    } else if (is_comparing && answer.verdict == SYNC_SEGMENTS) {
+        take_segments(shard, sync, answer.hashes);
+    } else if (sync->state == LISTING && answer.verdict == SYNC_ENTRIES && answer.last_place >= sync->place) {
+        sync->last_place = answer.last_place < sync->last_place ? answer.last_place : sync->last_place;
+        sync->entries = blob_copy(&shard->blobs, answer.hashes);
+        if (sync->entries.size > 0) {
+            qsort(sync->entries.data, sync->entries.size / sizeof(uint64_t), sizeof(uint64_t), compare_entries);
+        }
+        await_scan(shard, sync);
+    } else {
+        end(shard, sync, 0);
+    }
+}
+
+/* A collection that is written without pause would never be repaired, since its writes carry only deltas. */
+static bool is_on_its_way(struct shard *shard, struct view bytes) {
+    struct object object;
+    if (object_bytes_have_collection(bytes) || !object_decode(bytes, &shard->scratch, &object)) {
+        return false;
+    }
+    int64_t age_ms = (int64_t)shard_wall(shard).ms - (int64_t)hybrid_time_wall(object_greatest_time(&object)).ms;
+    return age_ms > -ON_ITS_WAY_MS && age_ms < ON_ITS_WAY_MS;
+}
+
+static void ship_if_missing(struct shard *shard, struct sync *sync, const struct storage_scanned *scanned) {
+    struct view object;
+    if (!segment_set_has(&sync->differing, hash_tree_segment(scanned->hash)) ||
+        !replica_scanned_object(shard, scanned, &object)) {
+        return;
+    }
+    uint64_t entry = htole64(trees_entry(shard, scanned->key, object).low);
+    bool is_there = sync->entries.size > 0 && bsearch(&entry, sync->entries.data, sync->entries.size / sizeof(entry),
+                                                      sizeof(entry), compare_entries) != NULL;
+    if (!is_there && ((sync->flags & SYNC_IS_ROUTINE) == 0 || !is_on_its_way(shard, object))) {
+        const struct message_put put = replica_put_message(shard, shard->ring, sync->partition, scanned->key, object);
+        outbox_add_object(shard, sync->to, &put, sync->by_id.hash);
+        sync->in_flight++;
+        shard->shipping->objects_synced++;
+    }
+}
+
+void syncs_on_scanned(struct shard *shard, uint64_t id, const struct scan_result *result) {
+    struct syncs *syncs = &shard->shipping->syncs;
+    struct sync *sync = find(shard, id);
+    timers_cancel(&shard->timers, &syncs->alarm.timer);
+    continue_after(shard, load_rest_ns(shard, LOAD_FAREWELL, shard_now(shard).ns - syncs->scan_began.ns));
+    syncs->scan_began = (struct instant){0};
+    if (sync == NULL) {
+        return;
+    }
+    for (uint32_t i = 0; i < result->count && tree_of(shard, sync->partition) != NULL; i++) {
+        if (result->records[i].status == STORAGE_DAMAGED) {
+            trees_doubt(shard, sync->partition);
+        }
+        ship_if_missing(shard, sync, &result->records[i]);
+    }
+    if (!result->has_succeeded || tree_of(shard, sync->partition) == NULL) {
+        fail(shard, sync);
+    } else if (result->is_end) {
+        bool is_at_end = sync->last_place == UINT64_MAX;
+        sync->place = is_at_end ? UINT64_MAX : sync->last_place + 1;
+        begin_range(shard, sync, is_at_end);
+    } else {
+        sync->place = result->next_place;
+        await_scan(shard, sync);
+    }
+}
+
+void syncs_on_shipped(struct shard *shard, uint64_t id, uint32_t copies) {
+    struct sync *sync = find(shard, id);
+    continue_after(shard, 0);
+    if (sync != NULL) {
+        /* The sync goes on after a refusal, so that one object cannot hold back the rest of its partition. */
+        sync->fewest_copies = copies < sync->fewest_copies ? copies : sync->fewest_copies;
+        sync->in_flight--;
+        finish_target_if_shipped(shard, sync);
+    }
+}
+
+/* ---- all syncs ---- */
+
+static bool reaches_any(const struct shard *shard, const struct region_replicas *targets, struct partition partition) {
+    bool reaches = false;
+    for (uint32_t i = 0; i < targets->current; i++) {
+        reaches = reaches || peer_is_reachable(shard, targets->members[i], partition);
+    }
+    return reaches;
+}
+
+static void start_if_due(struct shard *shard, struct destination *to, struct partition partition) {
+    struct syncs *syncs = &shard->shipping->syncs;
+    struct sync_partition *state = &to->schedule.partitions[partition.value];
+    bool is_marked = to->unshipped.partitions[partition.value].waiting.since.ns != 0;
+    if ((!is_marked && !state->is_routine_due) || state->is_running || shard_now(shard).ns < state->not_before.ns ||
+        tree_of(shard, partition) == NULL || hint_count_may_hold(shard, partition)) {
+        return;
+    }
+    if (digest_equal(tree_of(shard, partition)->sum, (struct digest){0})) {
+        (void)unshipped_take(&to->unshipped, partition);
+        unshipped_settle(&to->unshipped, partition, true);
+        state->is_routine_due = false;
+        return;
+    }
+    const struct region_replicas targets = ring_region_replicas(shard->ring, to->region, partition);
+    if (!reaches_any(shard, &targets, partition)) {
+        state->not_before = instant_after_ms(shard_now(shard), RETRY_MS);
+        return;
+    }
+    struct sync *sync = pool_take(&syncs->pool);
+    *sync = (struct sync){
+        .to = to,
+        .partition = partition,
+        .flags = (uint8_t)((is_marked ? 0 : SYNC_IS_ROUTINE) | (state->was_declined ? SYNC_INSISTS : 0)),
+        .wanted = unshipped_take(&to->unshipped, partition)->segments,
+        .targets = targets,
+        .fewest_copies = LIMIT_REPLICAS,
+    };
+    if (!is_marked) {
+        memset(&sync->wanted, UINT8_MAX, sizeof(sync->wanted));
+    }
+    map_insert(&syncs->by_id, &sync->by_id, shard->next_request++);
+    list_push_back(&syncs->all, &sync->node);
+    state->is_running = true;
+    to->schedule.running++;
+    visit_next_target(shard, sync);
+}
+
+void syncs_continue(struct shard *shard) {
+    struct syncs *syncs = &shard->shipping->syncs;
+    struct storage *storage = &shard->options.storage;
+    struct sync *sync = syncs->scan_began.ns == 0 ? sync_of(list_first(&syncs->all)) : NULL;
+    while (sync != NULL && (sync->state != AWAITING_SCAN || !outbox_wants_objects(&sync->to->outbox))) {
+        sync = sync_of(list_next(&syncs->all, &sync->node));
+    }
+    if (sync == NULL) {
+        return;
+    }
+    if (storage->scan(storage->self, STORAGE_OBJECTS, sync->partition, sync->place, sync->last_place,
+                      shard->options.scan_records, SYNC_SCAN_BYTES,
+                      scan_token(SCAN_SHIPPING, sync->by_id.hash)) == STORAGE_PENDING) {
+        sync->state = SCANNING;
+        syncs->scan_began = shard_now(shard);
+    } else {
+        fail(shard, sync);
+    }
+}
+
+static void plan_routine(struct shard *shard, struct destination *to, uint64_t periods) {
+    to->schedule.routine_at = instant_after_ms(shard_now(shard), periods * shard->options.exchange_period_ms);
+}
+
+void syncs_begin(struct shard *shard, struct destination *to) {
+    struct sync_schedule *schedule = &to->schedule;
+    uint32_t count = ring_partition_count(shard->ring);
+    if (schedule->partitions == NULL) {
+        schedule->partitions = ARENA_ARRAY(&shard->permanent, struct sync_partition, count);
+    }
+    memset(schedule->partitions, 0, count * sizeof(*schedule->partitions));
+    /* Neighbours start at different partitions, so that they share a backlog instead of waiting for each other. */
+    schedule->next_partition = (uint32_t)rng_below(&shard->rng, count);
+    plan_routine(shard, to, ROUTINE_PERIODS);
+}
+
+static void start_syncs(struct shard *shard, struct destination *to) {
+    struct sync_schedule *schedule = &to->schedule;
+    uint32_t count = ring_partition_count(shard->ring);
+    if (shard_now(shard).ns >= schedule->routine_at.ns) {
+        plan_routine(shard, to, ROUTINE_PERIODS);
+        for (struct partition partition = {0}; partition.value < count; partition.value++) {
+            schedule->partitions[partition.value].is_routine_due =
+                replica_role(shard, partition) == ROLE_HOLDER && lanes_is_primary(shard, partition);
+        }
+    }
+    for (uint32_t step = 0; step < count && schedule->running < RUNNING_MAX; step++) {
+        schedule->next_partition = (schedule->next_partition + 1) % count;
+        start_if_due(shard, to, (struct partition){(uint16_t)schedule->next_partition});
+    }
+}
+
+/* An answer can queue behind those of the other syncs. */
+static bool is_unanswered(const struct shard *shard, const struct sync *sync) {
+    bool is_silent = has_elapsed(shard, shard->shipping->syncs.answered_at, SILENCE_MS_MAX);
+    return sync->state <= LISTING && has_elapsed(shard, sync->asked_at, is_silent ? SILENCE_MS_MAX : ANSWER_MS_MAX);
+}
+
+void syncs_tick(struct shard *shard) {
+    struct list *all = &shard->shipping->syncs.all;
+    for (struct sync *sync = sync_of(list_first(all)), *next; sync != NULL; sync = next) {
+        next = sync_of(list_next(all, &sync->node));
+        if (is_unanswered(shard, sync)) {
+            fail(shard, sync);
+        } else if (sync->state > LISTING && has_elapsed(shard, sync->asked_at, SYNC_LEASE_MS / 3)) {
+            (void)ask(shard, sync, SYNC_KEEP_LEASE);
+        }
+    }
+    for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
+        start_syncs(shard, to);
+    }
+}
+
+/* `target` may be NULL for all of them. */
+static void fail_syncs(struct shard *shard, const struct destination *to, const struct member_index *target) {
+    struct list *all = &shard->shipping->syncs.all;
+    for (struct sync *sync = sync_of(list_first(all)), *next; sync != NULL; sync = next) {
+        next = sync_of(list_next(all, &sync->node));
+        if (sync->to == to && (target == NULL || member_index_equal(sync->target, *target))) {
+            fail(shard, sync);
+        }
+    }
+}
+
+void syncs_cancel(struct shard *shard, struct destination *to) {
+    fail_syncs(shard, to, NULL);
+}
+
+/* The member may come back without writes that it has confirmed, so the next routine syncs come sooner. */
+void syncs_peer_lost(struct shard *shard, struct destination *to, struct member_index member) {
+    struct instant planned = to->schedule.routine_at;
+    fail_syncs(shard, to, &member);
+    plan_routine(shard, to, 1);
+    to->schedule.routine_at = earliest(planned, to->schedule.routine_at);
+}

@@ -1,0 +1,65 @@
+/* A sync makes sure that another region has everything that this shard stored in a partition when the sync began. It
+ * delivers a backlog, fills a new region, and serves as anti-entropy between regions.
+ *
+ *      COMPARING --segments differ--> LISTING <--> SCANNING --no range is left--> SHIPPING
+ *        ^   +--the roots are equal--------------------------------------------------+ all objects are stored
+ *        +--------------------------the next replica of that region------------------+--> done
+ *
+ * A sync works in one direction and never waits for two trees to be equal, which under load they would never be across
+ * a long link. It ships every object whose hash the target does not list. After any failure it starts again.
+ *
+ * A sync for an unshipped mark visits a majority of the region's replicas, or all of them in a new region. A *routine*
+ * sync visits one, and leaves out values that are probably on their way. */
+#ifndef GRAMME_CORE_REGIONS_SYNC_H
+#define GRAMME_CORE_REGIONS_SYNC_H
+
+#include "regions/shipping.h"
+
+struct destination;
+
+struct scan_result {
+    bool has_succeeded;
+    const struct storage_scanned *records;
+    uint32_t count;
+    bool is_end;
+    uint64_t next_place;
+};
+
+struct sync_partition {
+    struct instant not_before;
+    bool is_running;
+    bool is_routine_due;
+    bool was_declined;
+};
+
+/* Of one destination. */
+struct sync_schedule {
+    struct sync_partition *partitions;
+    uint32_t next_partition;
+    uint32_t running;
+    struct instant routine_at;
+};
+
+struct syncs {
+    struct map by_id;
+    struct list all; /* oldest first */
+    struct pool pool;
+    struct alarm alarm;
+    struct instant scan_began; /* 0: storage owes no answer */
+    struct instant answered_at;
+};
+
+void syncs_init(struct syncs *syncs);
+void syncs_release(struct syncs *syncs);
+void syncs_begin(struct shard *shard, struct destination *to);
+void syncs_cancel(struct shard *shard, struct destination *to);
+
+void syncs_tick(struct shard *shard);
+void syncs_continue(struct shard *shard);
+void syncs_on_answer(struct shard *shard, struct member_index from, struct view body);
+void syncs_on_scanned(struct shard *shard, uint64_t id, const struct scan_result *result);
+/* One object has reached that many replicas. */
+void syncs_on_shipped(struct shard *shard, uint64_t id, uint32_t copies);
+void syncs_peer_lost(struct shard *shard, struct destination *to, struct member_index member);
+
+#endif

@@ -1,0 +1,33 @@
+/* Answers the syncs of other regions (sync.h). An answer that describes data leaves only when that data is durable.
+ *
+ * Several remote replicas usually have the same backlog. The target leases a partition to one of them at a time, so the
+ * others find nothing left to ship. A lease only saves traffic, and nothing is lost if it expires early. */
+#ifndef GRAMME_CORE_REGIONS_SYNC_TARGET_H
+#define GRAMME_CORE_REGIONS_SYNC_TARGET_H
+
+#include "regions/sync.h"
+
+enum {
+    SYNC_LEASE_MS = 3000,
+    SYNC_SCAN_BYTES = 1024 * 1024,
+    SYNC_TARGET_SCAN = 0, /* the number in a scan's token; no sync has this id */
+};
+
+struct sync_lease {
+    struct member_index holder;
+    struct instant until;
+};
+
+struct sync_target {
+    struct sync_lease *leases; /* by partition */
+    struct list listings;      /* the first one is being scanned */
+    uint32_t listing_count;
+    struct pool pool;
+};
+
+void sync_target_init(struct shard *shard);
+void sync_target_release(struct sync_target *target);
+void sync_target_receive(struct shard *shard, const struct source *source, struct view body);
+void sync_target_on_scanned(struct shard *shard, const struct scan_result *result);
+
+#endif

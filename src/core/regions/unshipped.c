@@ -1,0 +1,211 @@
+#include "regions/unshipped.h"
+
+#include "regions/shipping_state.h"
+#include "replica/hint_count.h"
+#include "replica/replica.h"
+#include "replica/trees.h"
+
+/* Covers the least delay of a neighbour's messages, which the estimate of its clock leaves out. */
+enum { TRANSIT_MS = 100 };
+
+static const struct instant unknown = {UNSHIPPED_SINCE_UNKNOWN};
+
+/* ---- marks ---- */
+
+struct instant unshipped_since(const struct unshipped *unshipped, struct partition partition) {
+    const struct unshipped_partition *marks = &unshipped->partitions[partition.value];
+    return earliest(marks->lost_since, earliest(marks->waiting.since, marks->syncing.since));
+}
+
+static struct unshipped_mark *mark(struct unshipped *unshipped, struct partition partition, struct instant since) {
+    struct unshipped_mark *waiting = &unshipped->partitions[partition.value].waiting;
+    unshipped->count += unshipped_since(unshipped, partition).ns == 0 ? 1 : 0;
+    unshipped->oldest = earliest(unshipped->oldest, since);
+    waiting->since = earliest(waiting->since, since);
+    return waiting;
+}
+
+static void mark_whole(struct unshipped *unshipped, struct partition partition, struct instant since) {
+    memset(&mark(unshipped, partition, since)->segments, UINT8_MAX, sizeof(struct segment_set));
+}
+
+void unshipped_mark_puts(struct shard *shard, struct destination *to, struct view puts, struct instant since) {
+    struct message_put put;
+    for (struct reader reader = reader_of(puts); group_next_put(&reader, &put);) {
+        struct unshipped_mark *waiting = mark(&to->unshipped, put.partition, since);
+        segment_set_add(&waiting->segments, hash_tree_segment(trees_place(shard, put.key)));
+        waiting->bytes += put.key.size + put.object.size;
+        to->unshipped.bytes += put.key.size + put.object.size;
+        shard->shipping->writes_deferred++;
+    }
+}
+
+void unshipped_begin(struct shard *shard, struct destination *to) {
+    uint32_t count = ring_partition_count(shard->ring);
+    struct unshipped_partition *partitions = to->unshipped.partitions;
+    partitions = partitions != NULL ? partitions : ARENA_ARRAY(&shard->permanent, struct unshipped_partition, count);
+    memset(partitions, 0, count * sizeof(*partitions));
+    to->unshipped = (struct unshipped){.partitions = partitions};
+    for (struct partition partition = {0}; partition.value < count; partition.value++) {
+        enum replica_role role = replica_role(shard, partition);
+        if (role == ROLE_HOLDER || role == ROLE_FORMER) {
+            mark_whole(&to->unshipped, partition, unknown);
+        } else if (role == ROLE_FALLBACK && hint_count_may_hold(shard, partition)) {
+            (void)mark(&to->unshipped, partition, unknown); /* without segments, because there may be no hints */
+        }
+    }
+}
+
+const struct unshipped_mark *unshipped_take(struct unshipped *unshipped, struct partition partition) {
+    struct unshipped_partition *marks = &unshipped->partitions[partition.value];
+    ENSURE(marks->syncing.since.ns == 0);
+    marks->syncing = marks->waiting;
+    marks->waiting = (struct unshipped_mark){0};
+    return &marks->syncing;
+}
+
+void unshipped_settle(struct unshipped *unshipped, struct partition partition, bool is_shipped) {
+    struct unshipped_partition *marks = &unshipped->partitions[partition.value];
+    if (!is_shipped) {
+        marks->waiting.since = earliest(marks->waiting.since, marks->syncing.since);
+        marks->waiting.bytes += marks->syncing.bytes;
+        for (size_t i = 0; i < sizeof(marks->waiting.segments.bits); i++) {
+            marks->waiting.segments.bits[i] |= marks->syncing.segments.bits[i];
+        }
+    }
+    marks->syncing = (struct unshipped_mark){0};
+}
+
+/* ---- neighbours ---- */
+
+static uint64_t age_of(const struct shard *shard, struct instant since) {
+    if (since.ns <= UNSHIPPED_SINCE_UNKNOWN) {
+        return since.ns == 0 ? 0 : UNSHIPPED_AGE_UNKNOWN;
+    }
+    return shard_now(shard).ns - since.ns + 1;
+}
+
+static struct instant before(struct instant instant, uint64_t ns) {
+    return ns < instant.ns ? (struct instant){instant.ns - ns} : unknown;
+}
+
+void unshipped_report(struct shard *shard, struct instant oldest_proposal) {
+    struct message_unshipped report = {.sent = shard_now(shard)};
+    if (next_destination(shard, NULL) == NULL) {
+        return;
+    }
+    for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
+        struct instant since = earliest(shipping_progress_to(shard, to->region).unshipped_since, oldest_proposal);
+        report.age_ns[to->region.value] = age_of(shard, since);
+    }
+    for (struct list_node *node = list_first(&shard->lanes); node != NULL; node = list_next(&shard->lanes, node)) {
+        struct lane *lane = CONTAINER_OF(node, struct lane, all);
+        bool is_neighbour = !lane->is_bulk && ring_is_local(shard->ring, lane->peer->member);
+        struct buffer *output = is_neighbour ? lane_open_output(shard, lane, 0) : NULL;
+        if (output != NULL) {
+            message_encode_unshipped(output, &report);
+        }
+    }
+}
+
+void unshipped_receive(struct shard *shard, struct lane *from, struct view body) {
+    struct message_unshipped message;
+    if (!message_decode_unshipped(body, &message) || message.partition.value >= ring_partition_count(shard->ring)) {
+        return;
+    }
+    struct instant sent =
+        before(shard_now(shard), peer_age_ns(shard, from->peer, message.sent) + TRANSIT_MS * NS_PER_MS);
+    for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
+        uint64_t age_ns = message.age_ns[to->region.value];
+        if (!message.has_partition) {
+            from->shipped_until[to->region.value] = before(sent, age_ns);
+        } else if (age_ns != 0 && replica_role(shard, message.partition) != ROLE_NONE) {
+            mark_whole(&to->unshipped, message.partition, before(sent, age_ns));
+        }
+    }
+}
+
+static bool may_have_changed(const struct shard *shard, struct partition partition, struct instant since) {
+    enum replica_role role = replica_role(shard, partition);
+    if (role == ROLE_FALLBACK || role == ROLE_NONE) {
+        return role == ROLE_FALLBACK && hint_count_may_hold(shard, partition);
+    }
+    return shard->trees->changed[partition.value].ns >= since.ns || hint_count_may_hold(shard, partition);
+}
+
+/* Writes from before this incarnation are covered by the marks of its start. */
+void unshipped_inherit(struct shard *shard, struct member_index neighbour) {
+    struct lane *const *lanes = peer_of(shard, neighbour)->lanes[0];
+    for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
+        for (struct partition partition = {0}; partition.value < ring_partition_count(shard->ring); partition.value++) {
+            const struct lane *lane = lanes[peer_shard_of(shard, neighbour, partition)];
+            struct instant since = lane != NULL ? lane->shipped_until[to->region.value] : unknown;
+            since = since.ns != 0 ? since : unknown;
+            if (may_have_changed(shard, partition, since)) {
+                mark_whole(&to->unshipped, partition, since);
+            }
+        }
+    }
+}
+
+void unshipped_data_lost(struct destination *to, struct partition partition) {
+    struct instant since = earliest(unshipped_since(&to->unshipped, partition), outbox_oldest(&to->outbox));
+    if (since.ns != 0) {
+        (void)mark(&to->unshipped, partition, since);
+        to->unshipped.partitions[partition.value].lost_since = since;
+    }
+}
+
+/* Returns false if the partition has other replicas, and none of them is reachable. Those that are unreachable have
+ * inherited the mark. */
+static bool pass_on(struct shard *shard, struct destination *to, struct partition partition, struct instant since) {
+    const struct region_replicas replicas = ring_region_replicas(shard->ring, ring_home(shard->ring), partition);
+    struct message_unshipped message = {.sent = shard_now(shard), .has_partition = true, .partition = partition};
+    uint32_t others = 0;
+    uint32_t informed = 0;
+    message.age_ns[to->region.value] = age_of(shard, since);
+    for (uint32_t i = 0; i < replicas.count; i++) {
+        bool is_other = !member_index_equal(replicas.members[i], shard->self);
+        struct buffer *output = is_other ? lane_output(shard, replicas.members[i], partition, 0) : NULL;
+        others += is_other ? 1 : 0;
+        if (output != NULL) {
+            message_encode_unshipped(output, &message);
+            informed++;
+        }
+    }
+    to->confirmed_at[0] = shard_now(shard);
+    return informed > 0 || others == 0;
+}
+
+/* A fallback node cannot sync. Once its hints are delivered, the replicas ship them. */
+static void tend(struct shard *shard, struct destination *to, struct partition partition) {
+    static const struct segment_set none;
+    struct unshipped_partition *marks = &to->unshipped.partitions[partition.value];
+    if (marks->lost_since.ns != 0 && pass_on(shard, to, partition, marks->lost_since)) {
+        marks->lost_since = (struct instant){0};
+    }
+    if (marks->waiting.since.ns == 0 || replica_role(shard, partition) != ROLE_FALLBACK ||
+        hint_count_may_hold(shard, partition)) {
+        return;
+    }
+    bool had_data = shard->hint_count->partitions[partition.value].changes > 0 ||
+                    memcmp(&marks->waiting.segments, &none, sizeof(none)) != 0;
+    if (!had_data || pass_on(shard, to, partition, marks->waiting.since)) {
+        marks->waiting = (struct unshipped_mark){0};
+    }
+}
+
+void unshipped_tick(struct shard *shard, struct destination *to) {
+    struct unshipped *unshipped = &to->unshipped;
+    uint32_t partitions = unshipped->count > 0 ? ring_partition_count(shard->ring) : 0;
+    *unshipped = (struct unshipped){.partitions = unshipped->partitions};
+    for (struct partition partition = {0}; partition.value < partitions; partition.value++) {
+        const struct unshipped_partition *marks = &unshipped->partitions[partition.value];
+        /* A mark that is passed on counts for one more tick, while it travels. */
+        struct instant since = unshipped_since(unshipped, partition);
+        unshipped->oldest = earliest(unshipped->oldest, since);
+        unshipped->bytes += marks->waiting.bytes + marks->syncing.bytes;
+        unshipped->count += since.ns != 0 ? 1 : 0;
+        tend(shard, to, partition);
+    }
+}

@@ -1,0 +1,66 @@
+/* Marks the segments in which this shard stores writes that another region may lack.
+ *
+ * The writes themselves are already on disk, so a backlog of any size needs only these marks, and a key that changes a
+ * thousand times crosses once. The marks are not stored: a starting shard marks everything, and a sync of an unchanged
+ * partition costs one round trip for each replica.
+ *
+ * Each shard reports the age of its oldest unshipped write to its neighbours. When it becomes unreachable, they mark
+ * the partitions that have changed since then. A shard that no longer has the data for a mark passes the mark on. */
+#ifndef GRAMME_CORE_REGIONS_UNSHIPPED_H
+#define GRAMME_CORE_REGIONS_UNSHIPPED_H
+
+#include "links/lane.h"
+#include "regions/shipping.h"
+#include "shared/hash_tree.h"
+
+struct destination;
+
+struct segment_set {
+    uint8_t bits[HASH_TREE_SEGMENTS / 8];
+};
+
+static inline void segment_set_add(struct segment_set *set, uint32_t segment) {
+    set->bits[segment / 8] |= (uint8_t)(1U << segment % 8);
+}
+
+static inline bool segment_set_has(const struct segment_set *set, uint32_t segment) {
+    return (set->bits[segment / 8] >> segment % 8 & 1) != 0;
+}
+
+struct unshipped_mark {
+    struct instant since; /* 0: there is no mark */
+    struct segment_set segments;
+    uint64_t bytes;
+};
+
+struct unshipped_partition {
+    struct unshipped_mark waiting;
+    struct unshipped_mark syncing; /* what the running sync has taken */
+    struct instant lost_since;     /* of writes that this replica may have lost, until its neighbours know */
+};
+
+struct unshipped {
+    struct unshipped_partition *partitions;
+    /* These totals follow a new mark at once, and a removed one at the next tick. */
+    struct instant oldest;
+    uint64_t bytes;
+    uint32_t count;
+};
+
+/* Marks all that this shard stores. */
+void unshipped_begin(struct shard *shard, struct destination *to);
+void unshipped_mark_puts(struct shard *shard, struct destination *to, struct view puts, struct instant since);
+void unshipped_inherit(struct shard *shard, struct member_index neighbour);
+void unshipped_data_lost(struct destination *to, struct partition partition);
+
+/* A sync takes the partition's mark, and gives it back if it fails. */
+const struct unshipped_mark *unshipped_take(struct unshipped *unshipped, struct partition partition);
+void unshipped_settle(struct unshipped *unshipped, struct partition partition, bool is_shipped);
+/* 0 if the partition has no mark. */
+struct instant unshipped_since(const struct unshipped *unshipped, struct partition partition);
+
+void unshipped_tick(struct shard *shard, struct destination *to);
+void unshipped_report(struct shard *shard, struct instant oldest_proposal);
+void unshipped_receive(struct shard *shard, struct lane *from, struct view body);
+
+#endif

@@ -1,0 +1,102 @@
+/* The messages that replicate data between regions (core/regions).
+ *
+ *      SHIPMENT    = varint id, varint size before compression (0: not compressed), (u32 length, body of a GROUP)*
+ *      RECEIPT     = varint id, u8* for each GROUP: the replicas that have stored it, or RECEIPT_RETRY
+ *      SYNC        = varint id, u16 partition, u8 question, u8 flags, then a 16-byte root, or u64 first and last place
+ *      SYNC_ANSWER = varint id, u8 verdict, u64 last place, u64* segments or entries
+ *      UNSHIPPED   = u64 the sender's monotonic ns, varint partition + 1 (0: all), (varint age in ns)* for each region
+ */
+#ifndef GRAMME_WIRE_REGION_MESSAGE_H
+#define GRAMME_WIRE_REGION_MESSAGE_H
+
+#include "base/compress.h"
+#include "wire/message.h"
+
+enum region_message_kind {
+    MESSAGE_SHIPMENT = 140,
+    MESSAGE_RECEIPT = 141,
+    MESSAGE_SYNC = 142,
+    MESSAGE_SYNC_ANSWER = 143,
+    MESSAGE_UNSHIPPED = 144, /* within a region */
+};
+
+/* Appends one PUT to the body of a GROUP. */
+void group_add_put(struct buffer *group, const struct message_put *put);
+/* False at the end, and for a malformed PUT. */
+bool group_next_put(struct reader *group, struct message_put *ret_put);
+
+enum { SHIPMENT_PUTS_MAX = 65536 };
+
+struct message_shipment {
+    uint64_t id;
+    struct view groups; /* each has at least one PUT, and all its PUTs are for one partition */
+    uint32_t put_count; /* set by the decoder */
+};
+
+void shipment_add_group(struct buffer *groups, struct view group);
+bool shipment_next_group(struct reader *groups, struct view *ret_group);
+/* False if the message is too large. */
+bool message_encode_shipment(struct buffer *buffer, const struct message_shipment *message,
+                             struct compressor *compressor);
+/* The groups may be in `room` afterwards. */
+bool message_decode_shipment(struct view body, struct compressor *compressor, struct buffer *room,
+                             struct message_shipment *ret_message);
+
+/* A replica is still fetching the elements of a collection. */
+enum { RECEIPT_RETRY = 0xff };
+
+struct message_receipt {
+    uint64_t id;
+    struct view copies;
+};
+
+void message_encode_receipt(struct buffer *buffer, const struct message_receipt *message);
+bool message_decode_receipt(struct view body, struct message_receipt *ret_message);
+
+enum sync_question { SYNC_COMPARE, SYNC_LIST, SYNC_KEEP_LEASE, SYNC_END_LEASE };
+
+enum sync_flag {
+    SYNC_IS_ROUTINE = 1, /* the sender knows of no unshipped write */
+    SYNC_INSISTS = 2,    /* every replica has declined before */
+};
+
+struct message_sync {
+    uint64_t id;
+    struct partition partition;
+    enum sync_question question;
+    uint8_t flags;
+    struct digest root;   /* COMPARE */
+    uint64_t first_place; /* LIST */
+    uint64_t last_place;
+};
+
+void message_encode_sync(struct buffer *buffer, const struct message_sync *message);
+bool message_decode_sync(struct view body, struct message_sync *ret_message);
+
+enum sync_verdict { SYNC_SAME, SYNC_SEGMENTS, SYNC_ENTRIES, SYNC_BUSY, SYNC_DECLINED };
+
+struct message_sync_answer {
+    uint64_t id;
+    enum sync_verdict verdict;
+    uint64_t last_place; /* ENTRIES: how far the list reaches */
+    struct view hashes;
+};
+
+void message_encode_sync_answer(struct buffer *buffer, const struct message_sync_answer *message);
+bool message_decode_sync_answer(struct view body, struct message_sync_answer *ret_message);
+
+#define UNSHIPPED_AGE_UNKNOWN UINT64_MAX
+
+/* Without a partition, this is a report of the sender's oldest unshipped writes. With one, the receiver must ship that
+ * partition to each region whose age is not 0. */
+struct message_unshipped {
+    struct instant sent;
+    bool has_partition;
+    struct partition partition;
+    uint64_t age_ns[LIMIT_REGIONS];
+};
+
+void message_encode_unshipped(struct buffer *buffer, const struct message_unshipped *message);
+bool message_decode_unshipped(struct view body, struct message_unshipped *ret_message);
+
+#endif
