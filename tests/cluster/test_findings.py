@@ -193,6 +193,17 @@ def test_nodes_that_were_started_with_different_settings():
                        problem("too-few-members")})
 
 
+def test_a_changed_secret_file():
+    with Cluster(1, start=False, settings={**SMALL, "replicas": 1}) as cluster:
+        node, = cluster.nodes
+        secret = Path(cluster.folder, "secret")
+        secret.write_text(cluster.secret)
+        node.environment["GRAMME_CLUSTER_SECRET_FILE"] = str(secret)
+        cluster.start()
+        secret.write_text("1" * 32)
+        assert "'cluster-secret'" in wait_for(node, {problem("restart-needed", node)})[0]
+
+
 def test_the_advice_for_lost_members_works():
     with Cluster(4, settings=SMALL) as cluster:
         asked, *others = cluster.nodes

@@ -9,6 +9,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 /* The file as it was read after a change. */
 struct edition {
@@ -21,7 +22,7 @@ struct edition {
 struct config_watch {
     const struct config *running;
     struct view running_users;
-    bool has_file; /* a pipe cannot be read twice */
+    bool can_reload; /* a pipe cannot be read twice */
     uint64_t stamp;
 
     pthread_mutex_t mutex;    /* guards the fields below */
@@ -38,15 +39,28 @@ static void edition_free(struct edition *edition) {
     }
 }
 
+/* Covers the configuration file and the secret files that GRAMME_*_FILE variables name. */
+static uint64_t stamp_of_files(const struct config *config) {
+    uint64_t stamp = file_stamp(config->path, 1);
+    for (char **variable = environ; *variable != NULL; variable++) {
+        const char *suffix = strstr(*variable, "_FILE=");
+        if (suffix != NULL && view_starts_with(view_of_string(*variable), VIEW("GRAMME_"))) {
+            stamp = file_stamp(suffix + strlen("_FILE="), stamp);
+        }
+    }
+    return stamp;
+}
+
 struct config_watch *config_watch_new(const struct config *running, struct view users, int64_t started_at) {
     struct config_watch *watch = calloc(1, sizeof(*watch));
     struct stat about;
     ENSURE(watch != NULL);
     watch->running = running;
     watch->running_users = users;
-    watch->has_file = stat(running->path, &about) == 0 && S_ISREG(about.st_mode);
-    bool was_edited_while_loading = watch->has_file && about.st_mtim.tv_sec > started_at;
-    watch->stamp = was_edited_while_loading ? 0 : file_stamp(running->path, 0);
+    bool has_file = stat(running->path, &about) == 0 && S_ISREG(about.st_mode);
+    watch->can_reload = has_file || running->path[0] == '\0';
+    bool was_edited_while_loading = has_file && about.st_mtim.tv_sec > started_at;
+    watch->stamp = was_edited_while_loading ? 0 : stamp_of_files(running);
     pthread_mutex_init(&watch->mutex, NULL);
     return watch;
 }
@@ -133,8 +147,8 @@ static struct edition *read_edition(const struct config *running) {
 }
 
 void config_watch_poll(struct config_watch *watch) {
-    uint64_t stamp = file_stamp(watch->running->path, 0);
-    if (!watch->has_file || stamp == watch->stamp) {
+    uint64_t stamp = stamp_of_files(watch->running);
+    if (!watch->can_reload || stamp == watch->stamp) {
         return;
     }
     watch->stamp = stamp;
