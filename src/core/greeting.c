@@ -588,7 +588,8 @@ static void receive_frames(struct shard *shard, struct link *link, struct view b
     struct frame frame;
     struct expected expected = {.count = 0};
     shard_step_begin(shard, moment);
-    link_heard(shard, link); /* a piece of a long message is a sign of life too: nothing else can come meanwhile */
+    link_heard(shard, link,
+               bytes.size); /* a piece of a long message is a sign of life too: nothing else can come meanwhile */
     for (;;) {
         shard_step_begin(shard, moment);
         enum frame_status status = frame_reader_next(&link->reader, &bytes, &frame);

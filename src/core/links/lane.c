@@ -4,6 +4,7 @@
 #include "base/mutant.h"
 #include "links/addresses.h"
 #include "links/detection.h"
+#include "links/long_link.h"
 #include "links/progress.h"
 #include "shared/shard_state.h"
 #include "wire/missed_message.h"
@@ -66,6 +67,28 @@ bool peer_is_heard(const struct shard *shard, const struct peer *peer) {
         }
     }
     return false;
+}
+
+uint64_t peer_round_trip_ns(const struct shard *shard, struct member_index member) {
+    return shard->peers[member.value].round_trip_ns;
+}
+
+/* One ping that waited out a pause must not make the peer look distant, so the estimate rises slowly. */
+static void peer_observe_round_trip(struct peer *peer, uint64_t ns) {
+    uint64_t before = peer->round_trip_ns;
+    uint64_t bound = before == 0 ? NS_PER_S : before + before / 4 + NS_PER_MS;
+    peer->round_trip_ns = (ns < bound ? ns : bound) | 1;
+    peer->health.round_trips_ns += ns;
+    peer->health.round_trips++;
+}
+
+uint64_t lanes_bytes_received_from(const struct shard *shard, struct region region) {
+    uint64_t bytes = 0;
+    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+        bytes +=
+            ring_region_of(shard->ring, member).value == region.value ? shard->peers[member.value].bytes_received : 0;
+    }
+    return bytes;
 }
 
 struct release peer_release(const struct shard *shard, struct member_index member) {
@@ -284,8 +307,11 @@ static void peer_observe_pause(struct peer *peer, uint64_t ns) {
     peer->pause_ns = ns > peer->pause_ns ? ns : peer->pause_ns;
 }
 
-void link_heard(struct shard *shard, struct link *link) {
+void link_heard(struct shard *shard, struct link *link, size_t bytes) {
+    enum { PING_AND_PONG_BYTES = 72 };
+    link->used_at = bytes > PING_AND_PONG_BYTES ? shard_now(shard) : link->used_at;
     if (link->lane != NULL && link->state == LINK_UP) {
+        link->lane->peer->bytes_received += bytes;
         peer_observe_pause(link->lane->peer, shard_now(shard).ns - link->last_heard.ns);
     }
     link->last_heard = shard_now(shard);
@@ -497,8 +523,7 @@ bool link_take_ping(struct shard *shard, struct link *link, const struct frame *
         }
         link->probed = (struct instant){0};
         if (link->timed_pongs > 0 && --link->timed_pongs == 0) {
-            link->lane->peer->health.round_trips_ns += shard_now(shard).ns - link->timed_at.ns;
-            link->lane->peer->health.round_trips++;
+            peer_observe_round_trip(link->lane->peer, shard_now(shard).ns - link->timed_at.ns);
         }
         link->pings_open -= link->pings_open > 0 ? 1 : 0;
         link->pongs_awaited -= link->pongs_awaited > 0 ? 1 : 0;
@@ -515,6 +540,7 @@ static struct buffer *output_of(struct shard *shard, struct link *link) {
         return NULL; /* it takes in nothing: as good as out of reach */
     }
     link_wake(shard, link);
+    link->used_at = shard_now(shard);
     return &link->output;
 }
 
@@ -656,18 +682,21 @@ static void link_check(struct shard *shard, struct link *link) {
         return;
     }
     link_watch_output(shard, link);
-    if (!link->silent && now - link->last_heard.ns > peer_patience_ms(link->lane->peer) * NS_PER_MS) {
+    bool is_local = ring_is_local(shard->ring, link->lane->peer->member);
+    uint64_t silence_ns = is_local ? now - link->last_heard.ns : long_link_silence_ns(shard, link);
+    if (!link->silent && silence_ns > (is_local ? peer_patience_ms(link->lane->peer) : SILENCE_MOST_MS) * NS_PER_MS) {
         link->silent = true;
         shard_trace_peer(shard, TRACE_PEER_SILENT, link->lane->peer->member, link->lane->is_bulk ? "bulk" : "small");
         shard->up.peer_lost(shard, link->lane->peer->member);
     }
-    if (link->silent && now - link->last_heard.ns > ABANDON_MS * NS_PER_MS) {
+    if (link->silent && silence_ns > ABANDON_MS * NS_PER_MS) {
         link_abandon(shard, link, "the peer was silent for too long");
         return;
     }
     bool quiet = now - link->last_sent.ns >= HEARTBEAT_MS * NS_PER_MS;
     bool probes = link->pings_open == 0 && now >= link->probe_at.ns;
-    if ((quiet || probes) && buffer_size(&link->output) < LINK_OUTPUT_MOST) {
+    if ((is_local ? quiet || probes : long_link_needs_ping(shard, link)) &&
+        buffer_size(&link->output) < LINK_OUTPUT_MOST) {
         link_ping(shard, link);
     }
     if (!link->silent && !link->lane->is_bulk && progress_is_news(shard)) {

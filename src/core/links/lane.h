@@ -28,6 +28,7 @@
 #include "base/figure.h"
 #include "base/list.h"
 #include "links/symptom.h"
+#include "ring/regions.h"
 #include "shared/alarm.h"
 #include "shared/driver.h"
 #include "shared/origin.h"
@@ -72,6 +73,8 @@ struct peer {
     uint64_t leaving_run;   /* of the process that said it leaves (links/leaving.h); 0: none did */
     struct release release; /* from its last HELLO */
     struct peer_health health;
+    uint64_t round_trip_ns; /* smoothed; 0: not measured yet */
+    uint64_t bytes_received;
     bool has_wall_offset;
     int64_t wall_offset_ms; /* its civil clock minus ours, transit not taken off */
     bool has_time_offset;
@@ -135,6 +138,7 @@ struct link {
     struct instant since;
     struct instant last_heard;
     struct instant last_sent;
+    struct instant used_at; /* for more than pings, in either direction (long_link.h) */
     struct frame_reader reader;
     struct buffer output;
     size_t output_begin; /* at the last heartbeat: it moves when bytes of what is left there have gone */
@@ -162,6 +166,10 @@ bool peer_is_silent(const struct shard *shard, struct member_index member, struc
 /* Any shard of the peer hears us, and takes new requests. Of this node itself: it does not leave. */
 bool peer_is_alive(const struct shard *shard, struct member_index member);
 struct peer *peer_of(struct shard *shard, struct member_index member);
+/* The usual time of a ping to the member. 0 until it has been measured. */
+uint64_t peer_round_trip_ns(const struct shard *shard, struct member_index member);
+/* All that this shard has received from the members of that region, without TCP and TLS headers. */
+uint64_t lanes_bytes_received_from(const struct shard *shard, struct region region);
 /* The release that the member ran when it last connected to this shard. The member may be this node. */
 struct release peer_release(const struct shard *shard, struct member_index member);
 /* The first shards hear each other; they are linked, be it silent. */
@@ -216,7 +224,7 @@ void link_wake(struct shard *shard, struct link *link);
 /* A link is about to be up, or silent no more. */
 void lanes_note_return(struct shard *shard);
 /* Bytes came. */
-void link_heard(struct shard *shard, struct link *link);
+void link_heard(struct shard *shard, struct link *link, size_t bytes);
 /* False when the link is gone. */
 bool link_take_ping(struct shard *shard, struct link *link, const struct frame *frame);
 /* The lane at that place, made if there is none yet. */

@@ -31,7 +31,8 @@ void link_health_check(struct shard *shard, struct health_report *report) {
         if (index == shard->self.value || !ring_is_awaited(shard->ring, peer->member)) {
             continue;
         }
-        observe(shard, peer, slow_ms);
+        /* No request waits for another region, and a link that cannot keep up shows as lag. */
+        observe(shard, peer, ring_is_local(shard->ring, peer->member) ? slow_ms : UINT32_MAX);
         if (peer->health.down_checks >= DOWN_CHECKS_MIN) {
             bool is_dead = detection_verdict(shard, peer->member).verdict == VERDICT_DEAD;
             health_report_add(is_dead ? &dead : report,

@@ -30,7 +30,8 @@ static bool reaches_every_member(const struct shard *shard) {
 
 static bool can_join(const struct shard *shard, const struct seeker *seeker) {
     for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
-        if (strcmp(addresses_peer(shard, ring_nth_by_id(shard->ring, nth)), seeker->member.peer_address) == 0) {
+        const char *taken = addresses_peer(shard, ring_nth_by_id(shard->ring, nth));
+        if (view_equal(view_of_string(taken), view_of_string(seeker->member.peer_address))) {
             return false;
         }
     }

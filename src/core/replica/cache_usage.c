@@ -6,7 +6,8 @@
 
 enum {
     SAMPLES = 10,
-    LRU_RESOLUTION_MS = 10, /* a hot key is reported at most once in this time */
+    LRU_RESOLUTION_MS = 10,          /* a hot key is reported at most once in this time */
+    REMOTE_LRU_RESOLUTION_MS = 1000, /* and to other regions in this one */
     /* The frequency is a logarithmic counter with the parameters of Redis' default configuration. */
     LFU_INITIAL = 5,
     LFU_LOG_FACTOR = 10,
@@ -14,18 +15,19 @@ enum {
     TIME_BITS = 48,
 };
 
-uint32_t cache_replica_outputs(struct shard *shard, struct partition partition,
+uint32_t cache_replica_outputs(struct shard *shard, struct partition partition, enum cache_scope scope,
                                struct buffer *ret_outputs[REPLICA_OUTPUTS_MAX]) {
-    uint32_t current = ring_replica_count(shard->ring);
-    uint32_t moving;
-    const struct member_index *others = ring_other_owners(shard->ring, partition, &moving);
     uint32_t count = 0;
-    for (uint32_t i = 0; i < current + moving; i++) {
-        struct member_index member = i < current ? ring_preference(shard->ring, partition)[i] : others[i - current];
-        if (!member_index_equal(member, shard->self) &&
-            (i < current || !ring_is_owner(shard->ring, partition, member))) {
-            ret_outputs[count] = lane_output_later(shard, member, partition, 0);
-            count += ret_outputs[count] != NULL ? 1 : 0;
+    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+        if (scope == CACHE_THIS_REGION && region.value != ring_home(shard->ring).value) {
+            continue;
+        }
+        const struct region_replicas replicas = ring_region_replicas(shard->ring, region, partition);
+        for (uint32_t i = 0; i < replicas.count; i++) {
+            if (!member_index_equal(replicas.members[i], shard->self)) {
+                ret_outputs[count] = lane_output_later(shard, replicas.members[i], partition, 0);
+                count += ret_outputs[count] != NULL ? 1 : 0;
+            }
         }
     }
     return count;
@@ -69,13 +71,17 @@ void cache_usage_note(struct shard *shard, struct view key) {
     enum eviction_policy policy = shard->cache_index->budgets[entry->keyspace].policy;
     uint64_t now_ms = shard_wall(shard).ms;
     bool is_news = is_lru(policy) && now_ms / LRU_RESOLUTION_MS != entry->used_ms / LRU_RESOLUTION_MS;
+    bool is_local_news =
+        is_lru(policy) && now_ms / REMOTE_LRU_RESOLUTION_MS == entry->used_ms / REMOTE_LRU_RESOLUTION_MS;
+    enum cache_scope scope = is_local_news ? CACHE_THIS_REGION : CACHE_ALL_REGIONS;
     set_used(entry, now_ms);
     if (is_lfu(policy) && draws_increment(&shard->cache_index->rng, entry->frequency)) {
         entry->frequency++;
         is_news = true;
     }
     struct buffer *outputs[REPLICA_OUTPUTS_MAX];
-    uint32_t count = is_news ? cache_replica_outputs(shard, ring_partition_of_key(shard->ring, key), outputs) : 0;
+    uint32_t count =
+        is_news ? cache_replica_outputs(shard, ring_partition_of_key(shard->ring, key), scope, outputs) : 0;
     for (uint32_t i = 0; i < count; i++) {
         message_encode_used(outputs[i], &(struct message_used){entry->node.hash, entry->frequency});
     }

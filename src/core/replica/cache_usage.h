@@ -15,10 +15,12 @@ void cache_usage_written(const struct shard *shard, struct cache_entry *entry, s
 /* The least valuable of a few random candidates. The budget must have some. */
 struct cache_entry *cache_usage_choose_victim(struct shard *shard, const struct key_budget *budget);
 
-enum { REPLICA_OUTPUTS_MAX = 2 * LIMIT_REPLICAS };
+enum { REPLICA_OUTPUTS_MAX = 2 * LIMIT_REPLICAS * LIMIT_REGIONS };
+
+enum cache_scope { CACHE_THIS_REGION, CACHE_ALL_REGIONS };
 
 /* Where to put a message that is not urgent, for each other reachable replica. Returns how many there are. */
-uint32_t cache_replica_outputs(struct shard *shard, struct partition partition,
+uint32_t cache_replica_outputs(struct shard *shard, struct partition partition, enum cache_scope scope,
                                struct buffer *ret_outputs[REPLICA_OUTPUTS_MAX]);
 
 #endif

@@ -81,7 +81,7 @@ void horizons_raise(struct shard *shard, struct partition partition, struct view
 
 void horizons_notify(struct shard *shard, struct partition partition, struct view key, struct hybrid_time horizon) {
     struct buffer *outputs[REPLICA_OUTPUTS_MAX];
-    for (uint32_t count = cache_replica_outputs(shard, partition, outputs); count > 0; count--) {
+    for (uint32_t count = cache_replica_outputs(shard, partition, CACHE_ALL_REGIONS, outputs); count > 0; count--) {
         message_encode_evicted(outputs[count - 1], &(struct message_evicted){horizon, key});
     }
 }
