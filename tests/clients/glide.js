@@ -9,7 +9,7 @@ const {setTimeout: sleep} = require('node:timers/promises');
 const {GlideClient, GlideClusterClient, Logger, NodeDiscoveryMode} = require('@valkey/valkey-glide');
 
 const addresses = process.argv.slice(2).map((port) => ({host: '127.0.0.1', port: Number(port)}));
-const options = {addresses, requestTimeout: 2000, advancedConfiguration: {connectionTimeout: 20000}};
+const options = {addresses, requestTimeout: 2000, advancedConfiguration: {connectionTimeout: 5000}};
 const keys = Array.from({length: 100}, (_, index) => `key:${index}`);
 
 async function eventually(action) {

@@ -4,9 +4,10 @@
 import re
 import subprocess
 import sys
+import tarfile
 import time
 
-from harness import BINARY, Cluster, eventually, run_tests
+from harness import BINARY, ROOT, Cluster, eventually, run_tests
 from rolling import wait_healthy
 from test_backup import DAY_MS, Folder, address, refused
 from test_collected_backups import ALONE, PATIENT, collect, kinds, restore, run
@@ -87,6 +88,17 @@ def test_every_type_comes_back_after_a_flush_a_delete_and_an_overwrite():
         assert kinds(restore(cluster, folder, "--prefix", "small:*", code=1)["missing"]) == {"no-keys"}
 
 
+def test_a_backup_of_0_2_0_gives_the_same_keys_after_a_flush_as_in_a_new_cluster():
+    with Folder() as folder, Cluster(1, settings=ALONE) as cluster:
+        with tarfile.open(ROOT + "/tests/cluster/old_data/0.2.0-histories.tar.xz") as archive:
+            archive.extractall(folder)
+        restore(cluster, folder + "/backups")
+        merged = describe(cluster.nodes[0], 0)
+        run(cluster.nodes[0], [["FLUSHALL"]])
+        assert restore(cluster, folder + "/backups")["restored"] >= len(merged) > 0
+        expect(cluster.nodes[0], {0: merged})
+
+
 def test_writes_before_and_during_a_restore_are_kept():
     keys = [f"key{i}" for i in range(3000)]
     with Folder() as folder, Cluster(3, settings=PATIENT) as cluster:
@@ -111,7 +123,7 @@ def test_writes_before_and_during_a_restore_are_kept():
 def test_an_interrupted_restore_leaves_no_half_of_a_key_and_the_next_cleans_up():
     with Folder() as folder, Cluster(1, settings=ALONE) as cluster:
         node = cluster.nodes[0]
-        run(node, [["RPUSH", "list", *["x" * 2000] * 1000]] * 5)
+        run(node, [["RPUSH", "list", *["x" * 100] * 4999], ["RPUSH", "list", "x" * ((16 << 20) - 100)]])
         collect(cluster, folder)
         run(node, [["DEL", "list"]])
         with subprocess.Popen([BINARY, "restore", folder, "--into", address(cluster)]) as running:

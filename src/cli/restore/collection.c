@@ -107,6 +107,18 @@ static struct orset *merge_copies(struct restore_collection *collection, struct 
 
 enum step_status { STEP_READ, STEP_LAST, STEP_DAMAGED };
 
+/* An element of nearly the greatest size needs a step of its own. Returns where the range must end for that. */
+static struct view end_before_huge_element(const struct update *update, struct view end) {
+    uint64_t count = 0;
+    struct view last = end;
+    for (uint32_t i = 0; i < update->piece_count; i++) {
+        const struct piece *piece = &update->pieces[i];
+        count += piece->count;
+        last = piece->count > 0 ? piece->entries[piece->count - 1].key : last;
+    }
+    return count > 1 ? last : end;
+}
+
 /* The update's context is what the copies have seen for all keys. */
 static enum step_status read_parts(struct restore_collection *collection, struct update *ret_update) {
     struct key_range range = {arena_copy(&collection->scratch, buffer_view(&collection->from)), ALL_KEYS.end};
@@ -117,7 +129,14 @@ static enum step_status read_parts(struct restore_collection *collection, struct
     }
     *ret_update = update_of(merged);
     ret_update->state.context = dot_set_union(context, ret_update->state.context, &collection->scratch);
-    continue_at(collection, update_add_cells(ret_update, merged, range, 2 * (size_t)STEP_BYTES));
+    const struct update without_cells = *ret_update;
+    range.end = update_add_cells(ret_update, merged, range, 2 * (size_t)STEP_BYTES);
+    if (ret_update->bytes > LIMIT_VALUE_BYTES - STEP_BYTES) {
+        range.end = end_before_huge_element(ret_update, range.end);
+        *ret_update = without_cells;
+        range.end = update_add_cells(ret_update, merged, range, 2 * (size_t)STEP_BYTES);
+    }
+    continue_at(collection, range.end);
     merged->header.state.context = ret_update->state.context;
     collection->merged = merged;
     return view_equal(buffer_view(&collection->from), ALL_KEYS.end) ? STEP_LAST : STEP_READ;
