@@ -2,6 +2,7 @@
 #include "cli/login.h"
 #include "cli/restore/run.h"
 #include "ring/database.h"
+#include "server/config.h"
 
 enum { INTO, PREFIX, DATABASE, TIMEOUT, LOGIN };
 enum { TIMEOUT_S_DEFAULT = 60 };
@@ -25,7 +26,7 @@ static int run_restore(const struct command *command, int argc, char **argv) {
     if (count == 0) {
         return command_usage_error(command, "FOLDER is missing");
     }
-    if (options[INTO].value == NULL && !login_tells_place(&options[LOGIN])) {
+    if (options[INTO].value == NULL && !login_tells_place(&options[LOGIN]) && !config_is_in_environment()) {
         return command_usage_error(command, "--into HOST:PORT is missing");
     }
     /* An unset shell variable must not turn the restore of one prefix into that of all keys. */
@@ -62,7 +63,7 @@ const struct command command_restore = {
             "The restore brings back all that it can, lists what is missing, and exits with 1\n"
             "if anything is.\n"
             "\n"
-            "  --into HOST:PORT  any node of the target cluster\n"
+            "  --into HOST:PORT  any node of the cluster; optional in a node's container\n"
             "  --prefix TEXT     restore only the keys that start with TEXT\n"
             "  --database N      restore only the keys of database N\n"
             "  --replace         also overwrite keys that exist\n"

@@ -75,7 +75,8 @@ def test_every_type_comes_back_after_a_flush_a_delete_and_an_overwrite():
             expect(node, before)
         assert restore(cluster, folder)["kept"] == count
         changes = [["INCR", "counter"], ["RPUSH", "small:list", "x"], ["SET", "siblings", "x"], ["PERSIST", "ttl"],
-                   ["SELECT", 3], ["SET", "large:set", "x"], ["HINCRBY", "large:hash", "sum", 1], ["LPOP", "large:list"]]
+                   ["SELECT", 3], ["SET", "large:set", "x"], ["HINCRBY", "large:hash", "sum", 1],
+                   ["LPOP", "large:list"]]
         assert run(node, changes)[:7] == [41, 7, "OK", 1, "OK", "OK", 6]
         assert restore(cluster, folder, "--replace")["restored"] == count
         expect(node, before)
