@@ -433,6 +433,12 @@ static void port_draw(void *self, uint8_t *ret_bytes, size_t size) {
     memset(ret_bytes, 0xa5, size);
 }
 
+static void port_backup(void *self, enum backup_kind kind, struct view argument, uint64_t token) {
+    (void)kind;
+    (void)argument;
+    world_complete(self, token, OUTCOME_BUSY);
+}
+
 /* ---- the world ---- */
 
 int world_setup(void **state) {
@@ -455,6 +461,7 @@ int world_setup(void **state) {
         .show = port_show,
         .ask_password = port_ask_password,
         .draw = port_draw,
+        .backup = port_backup,
     };
     struct front_options options = {
         .deadline_ms = 1000, .max_pipelined = 64, .shard_count = 1, .slow_us = 10000, .slow_most = 128};
