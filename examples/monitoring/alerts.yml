@@ -44,8 +44,16 @@ groups:
           summary: "{{ or $labels.member $labels.job }}: {{ $labels.name }}"
           description: "'gramme cluster check' explains the problem and what to do."
 
+      - alert: GrammeRegionBehind
+        expr: max by (job, name, member, peer) (max_over_time(gramme_finding{name=~"region-(behind|unreachable)"}[2m]))
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "Writes are not reaching {{ $labels.member }} in time"
+          description: "Its clients read old data, and recent writes exist in one region only. See 'gramme cluster status'."
+
       - alert: GrammeTrouble
-        expr: max by (job, name, member, peer) (max_over_time(gramme_finding{severity="warning"}[2m]))
+        expr: max by (job, name, member, peer) (max_over_time(gramme_finding{severity="warning",name!~"region-(behind|unreachable)"}[2m]))
         for: 10m
         labels: {severity: ticket}
         annotations:

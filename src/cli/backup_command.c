@@ -49,6 +49,7 @@ static int run_backup(const struct command *command, int argc, char **argv) {
     chosen.json = options_take_flag(&argc, argv, "--json");
     chosen.is_of_cluster = options_take_flag(&argc, argv, "--cluster");
     chosen.is_full = options_take_flag(&argc, argv, "--full");
+    chosen.scope = options_take_flag(&argc, argv, "--regions") ? MEMBERS_ALL : MEMBERS_LOCAL;
     bool verifies = options_take_flag(&argc, argv, "--verify");
     bool lists = options_take_flag(&argc, argv, "--list");
     enum options_status parsed = options_parse(command, options, argc, argv, words, lists ? 1 : LIMIT_MEMBERS, &count);
@@ -61,6 +62,9 @@ static int run_backup(const struct command *command, int argc, char **argv) {
     }
     if (!collects && (chosen.is_full || options[KEEP].value != NULL)) {
         return command_usage_error(command, "--full and --keep can only be used with --to");
+    }
+    if (!collects && !chosen.is_of_cluster && chosen.scope == MEMBERS_ALL) {
+        return command_usage_error(command, "--regions can only be used with --to or --cluster");
     }
     if (!collects && count == 0) {
         return command_usage_error(command, "FOLDER is missing");
@@ -96,6 +100,8 @@ const struct command command_backup = {
             "               has several; needs no cluster\n"
             "  --list       list the backups in FOLDER\n"
             "  --cluster    have each member write to FOLDER/NODE-ID on its own machine\n"
+            "  --regions    back up every region. By default only that of HOST:PORT is\n"
+            "               copied, which lacks the writes that are still on their way to it.\n"
             "  --timeout S  seconds to wait for each reply of a node (default: 600)\n"
             "  --json       print the result as JSON\n" LOGIN_HELP "\n"
             "Exit codes: 0 the backup is complete, 1 it is incomplete or damaged, 2 usage\n"

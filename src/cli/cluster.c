@@ -3,21 +3,24 @@
 #include "cli/wait_healthy.h"
 
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
 
 enum { WAIT_S = 60, WAIT_S_MOST = 86400 };
 
 static int run_wait_healthy(const struct cluster_call *call) {
-    return wait_healthy(call->command, &call->address, call->timeout_s, call->json);
+    return wait_healthy(call->command, &call->address, call->is_local ? MEMBERS_LOCAL : MEMBERS_ALL, call->timeout_s,
+                        call->json);
 }
 
 struct subcommand {
     const char *name;
     const char *words[CLUSTER_WORDS_MOST]; /* that it takes before the address; NULL: no more */
     int (*run)(const struct cluster_call *call);
-    bool waits;              /* takes --timeout */
+    bool waits;              /* takes --timeout and --local */
     bool may_be_of_dead;     /* takes --dead */
     bool needs_confirmation; /* takes --confirm */
+    bool may_be_of_lost;     /* takes --lost, and then --confirm */
 };
 
 static const struct subcommand subcommands[] = {
@@ -34,6 +37,10 @@ static const struct subcommand subcommands[] = {
     {.name = "mark-down", .words = {"NODE"}, .run = cluster_mark_down},
     {.name = "remove", .words = {"NODE"}, .run = cluster_remove},
     {.name = "remove-lost", .run = cluster_remove_lost, .needs_confirmation = true},
+    {.name = "region name", .words = {"NAME"}, .run = cluster_region_name},
+    {.name = "region add", .words = {"NAME", "REPLICAS"}, .run = cluster_region_add},
+    {.name = "region replicas", .words = {"NAME", "N"}, .run = cluster_region_replicas},
+    {.name = "region remove", .words = {"NAME"}, .run = cluster_region_remove, .may_be_of_lost = true},
     {.name = "plan", .run = cluster_plan},
     {.name = "commit", .words = {"DIGEST"}, .run = cluster_commit},
     {.name = "abort", .run = cluster_abort},
@@ -75,12 +82,14 @@ static int take_words(const struct subcommand *subcommand, const char *const *wo
 
 static int run_cluster(const struct command *command, int argc, char **argv) {
     struct option options[] = {{"--timeout", NULL}, {"--confirm", NULL}, LOGIN_OPTIONS, {NULL, NULL}};
-    const char *words[CLUSTER_WORDS_MOST + 2];
+    const char *words[CLUSTER_WORDS_MOST + 3];
     size_t count;
     struct cluster_call call = {.command = command, .address = address_default(), .timeout_s = WAIT_S};
     login_take_flag(&argc, argv);
     call.json = options_take_flag(&argc, argv, "--json");
     call.is_dead = options_take_flag(&argc, argv, "--dead");
+    call.is_lost = options_take_flag(&argc, argv, "--lost");
+    call.is_local = options_take_flag(&argc, argv, "--local");
     enum options_status parsed =
         options_parse(command, options, argc, argv, words, sizeof(words) / sizeof(words[0]), &count);
     if (parsed != OPTIONS_OK) {
@@ -89,20 +98,35 @@ static int run_cluster(const struct command *command, int argc, char **argv) {
     if (count == 0) {
         return command_usage_error(command, "a subcommand is missing, for example 'gramme cluster status'");
     }
+    char name[64];
+    size_t name_words = strcmp(words[0], "region") == 0 ? 2 : 1;
+    if (count < name_words) {
+        return command_usage_error(command, "'region' must be followed by name, add, replicas or remove");
+    }
+    if (name_words == 2) {
+        (void)snprintf(name, sizeof(name), "region %s", words[1]);
+        words[0] = name;
+    }
     const struct subcommand *subcommand = find_subcommand(command, words[0]);
     if (subcommand == NULL) {
         return EXIT_CODE_USAGE;
     }
-    int code = take_words(subcommand, words + 1, count - 1, &options[2], &call);
+    int code = take_words(subcommand, words + name_words, count - name_words, &options[2], &call);
     if (code != EXIT_CODE_OK) {
         return code;
     }
     if (options[0].value != NULL && !subcommand->waits) {
         return command_usage_error(command, "--timeout can only be used with 'wait-healthy', not with '%s'", words[0]);
     }
+    if (call.is_local && !subcommand->waits) {
+        return command_usage_error(command, "--local can only be used with 'wait-healthy', not with '%s'", words[0]);
+    }
+    if (call.is_lost && !subcommand->may_be_of_lost) {
+        return command_usage_error(command, "--lost can only be used with 'region remove'; see also 'remove-lost'");
+    }
     call.confirmation = options[1].value;
-    if (call.confirmation != NULL && !subcommand->needs_confirmation) {
-        return command_usage_error(command, "--confirm can only be used with 'remove-lost', not with '%s'", words[0]);
+    if (call.confirmation != NULL && !subcommand->needs_confirmation && !call.is_lost) {
+        return command_usage_error(command, "--confirm can only be used with 'remove-lost' and 'region remove --lost'");
     }
     if (call.is_dead && !subcommand->may_be_of_dead) {
         return command_usage_error(
@@ -123,10 +147,13 @@ __extension__ const struct command command_cluster = {
                  "       gramme cluster weight NODE N [--json] [HOST:PORT]\n"
                  "       gramme cluster zone NODE ZONE [--json] [HOST:PORT]\n"
                  "       gramme cluster replicas N [--json] [HOST:PORT]\n"
+                 "       gramme cluster region (name | remove) NAME [--json] [HOST:PORT]\n"
+                 "       gramme cluster region (add | replicas) NAME N [--json] [HOST:PORT]\n"
+                 "       gramme cluster region remove NAME --lost [--confirm DIGEST] [HOST:PORT]\n"
                  "       gramme cluster commit DIGEST [--json] [HOST:PORT]\n"
                  "       gramme cluster remove-lost [--confirm DIGEST] [--json] [HOST:PORT]\n"
                  "       gramme cluster drain | acknowledge-loss [--json] [HOST:PORT]\n"
-                 "       gramme cluster wait-healthy [--timeout S] [--json] [HOST:PORT]",
+                 "       gramme cluster wait-healthy [--timeout S] [--local] [--json] [HOST:PORT]",
     .summary = "show the cluster's health, and add or remove members",
     .help = "HOST:PORT is the client address of any member. The default is the node that the\n"
             "package runs on this machine, or else 127.0.0.1:7001. NODE, OLD and NEW are a\n"
@@ -146,6 +173,7 @@ __extension__ const struct command command_cluster = {
             "                    and reach each other, no hints are waiting, and each has\n"
             "                    compared its data with the other replicas since it started.\n"
             "                    After --timeout seconds (default 60), fail and show why.\n"
+            "                    With --local, wait only for the region of HOST:PORT.\n"
             "  acknowledge-loss  clear the warning that every replica of some partitions lost\n"
             "                    its data. To get the data back, restore a backup.\n"
             "\n"
@@ -162,6 +190,11 @@ __extension__ const struct command command_cluster = {
             "  weight            set a member's relative share of the data, 1 to 1000\n"
             "  zone              move a member to another zone\n"
             "  replicas          set the number of replicas of each partition, 1 to 7\n"
+            "  region name       make a cluster without regions the first region\n"
+            "  region add        create a region with N replicas of each partition, from the\n"
+            "                    waiting nodes whose zones begin with NAME/\n"
+            "  region replicas   set the number of replicas in one region\n"
+            "  region remove     let all members of a region hand off their data and stop\n"
             "\n"
             "Then review the changes and apply them together:\n"
             "\n"
@@ -185,6 +218,7 @@ __extension__ const struct command command_cluster = {
             "  remove-lost       list the unreachable members, what may be lost with them,\n"
             "                    and a DIGEST; with --confirm DIGEST, remove them all. This\n"
             "                    needs no majority, and cannot be undone.\n"
+            "                    'region remove NAME --lost' does this for one whole region.\n"
             "\n"
             "The columns of status:\n"
             "\n"
@@ -195,7 +229,9 @@ __extension__ const struct command command_cluster = {
             "  replicas          partitions that the member stores\n"
             "  drained           the latest membership version that it has fully adopted\n"
             "  incoming          partitions that it still has to fetch or verify\n"
-            "  outgoing          partitions that it still has to hand off\n" LOGIN_HELP "\n"
+            "  outgoing          partitions that it still has to hand off\n"
+            "  lag               the age of the oldest write that the other region lacks\n"
+            "  backlog           the size of the writes that it lacks\n" LOGIN_HELP "\n"
             "Exit codes: 0 success (status: all members are alive; check: no problem found),\n"
             "1 unhealthy or refused, 2 usage error, 4 the node is unreachable.\n",
     .run = run_cluster,

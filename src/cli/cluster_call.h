@@ -15,7 +15,9 @@ struct cluster_call {
     struct address address;                /* of the member that is asked */
     const char *words[CLUSTER_WORDS_MOST]; /* behind the subcommand's name */
     bool json;
-    bool is_dead; /* --dead: whoever goes is to be declared dead */
+    bool is_dead;  /* --dead: whoever goes is to be declared dead */
+    bool is_lost;  /* --lost */
+    bool is_local; /* --local */
     uint32_t timeout_s;
     const char *confirmation; /* the value of --confirm, or NULL */
 };
@@ -40,9 +42,13 @@ int cluster_zone(const struct cluster_call *call);
 int cluster_replicas(const struct cluster_call *call);
 int cluster_mark_down(const struct cluster_call *call);
 int cluster_remove(const struct cluster_call *call);
+int cluster_region_name(const struct cluster_call *call);
+int cluster_region_add(const struct cluster_call *call);
+int cluster_region_replicas(const struct cluster_call *call);
+int cluster_region_remove(const struct cluster_call *call);
 int cluster_commit(const struct cluster_call *call);
 int cluster_abort(const struct cluster_call *call);
-/* cluster_remove_lost.c */
+/* cluster_remove_lost.c; with `is_lost`, the first word names the region that is lost */
 int cluster_remove_lost(const struct cluster_call *call);
 /* cluster_watch.c */
 int cluster_watch(const struct cluster_call *call);

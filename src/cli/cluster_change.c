@@ -2,10 +2,11 @@
 #include "cli/cluster_state.h"
 
 #include "base/ensure.h"
+#include "members/stage.h"
 
 #include <stdio.h>
 
-enum { WORDS_MOST = 24, SHORT_ID = 8, WEIGHT_MOST = 1000, DIGEST_DIGITS = 16 };
+enum { WORDS_MOST = 6 * STAGE_CHANGES_MOST, SHORT_ID = 8, WEIGHT_MOST = 1000, DIGEST_DIGITS = 16 };
 
 /* The words of one command to the node, borrowed. */
 struct words {
@@ -196,13 +197,21 @@ int cluster_zone(const struct cluster_call *call) {
     return finish(&state, stage(&state, call, &words, what));
 }
 
+static bool check_replicas(const struct cluster_call *call, const char *word) {
+    uint64_t replicas;
+    if (!view_to_uint64(view_of_string(word), &replicas) || replicas < 1 || replicas > LIMIT_REPLICAS) {
+        (void)command_usage_error(call->command, "the number of replicas must be from 1 to %d, not '%s'",
+                                  LIMIT_REPLICAS, word);
+        return false;
+    }
+    return true;
+}
+
 int cluster_replicas(const struct cluster_call *call) {
     struct cluster_state state;
-    uint64_t replicas;
     char what[128];
-    if (!view_to_uint64(view_of_string(call->words[0]), &replicas) || replicas < 1 || replicas > LIMIT_REPLICAS) {
-        return command_usage_error(call->command, "the number of replicas must be from 1 to %d, not '%s'",
-                                   LIMIT_REPLICAS, call->words[0]);
+    if (!check_replicas(call, call->words[0])) {
+        return EXIT_CODE_USAGE;
     }
     int code = open_state(&state, call);
     if (code != EXIT_CODE_OK) {
@@ -259,6 +268,145 @@ int cluster_remove(const struct cluster_call *call) {
     say(&words, cluster_text(member, "id"));
     (void)snprintf(what, sizeof(what), "remove %.*s, declaring it dead", SHORT_ID, cluster_text(member, "id"));
     return finish(&state, stage(&state, call, &words, what));
+}
+
+/* ---- regions ---- */
+
+static int refuse(const struct cluster_call *call, const char *region, const char *reason) {
+    command_complain(call->command, "region %s %s", region, reason);
+    return EXIT_CODE_FAILURE;
+}
+
+static struct words begin_region(const char *name, const char *replicas) {
+    struct words words = begin("STAGE");
+    say(&words, "REGION");
+    say(&words, name);
+    say(&words, replicas);
+    return words;
+}
+
+static int stage_name(struct cluster_state *state, const struct cluster_call *call) {
+    char replicas[24];
+    char what[128];
+    if (cluster_list(state, "regions") != NULL) {
+        return refuse(call, cluster_text(state->status, "region"),
+                      "cannot be renamed; 'gramme cluster region add' creates another region");
+    }
+    if (json_array_size(cluster_list(state, "staged")) > 0 || !cluster_is(state->status, "settled")) {
+        return refuse(call, call->words[0],
+                      "must be named in a change of its own: finish the staged or running change first, or run 'gramme "
+                      "cluster abort'");
+    }
+    (void)snprintf(replicas, sizeof(replicas), "%llu", (unsigned long long)cluster_number(state->status, "replicas"));
+    (void)snprintf(what, sizeof(what), "all members become region %s", call->words[0]);
+    struct words words = begin_region(call->words[0], replicas);
+    return stage(state, call, &words, what);
+}
+
+static int stage_new_region(struct cluster_state *state, const struct cluster_call *call) {
+    const char *name = call->words[0];
+    const json_t *waiting = cluster_list(state, "waiting");
+    struct words words = begin_region(name, call->words[1]);
+    char weights[STAGE_CHANGES_MOST - 1][24];
+    char what[128];
+    size_t count = 0;
+    if (cluster_list(state, "regions") == NULL) {
+        return refuse(call, name,
+                      "cannot be added before the existing members have a region: run 'gramme cluster region name "
+                      "NAME', and commit that");
+    }
+    if (cluster_region_named(state->status, name) != NULL) {
+        return refuse(call, name, "already exists; add nodes to it with 'gramme cluster join'");
+    }
+    for (size_t i = 0; i < json_array_size(waiting) && count < STAGE_CHANGES_MOST - 1; i++) {
+        const json_t *node = json_array_get(waiting, i);
+        const char *zone = cluster_text(node, "zone");
+        if (view_equal(view_of(zone, strcspn(zone, "/")), view_of_string(name))) {
+            (void)snprintf(weights[count], sizeof(weights[count]), "%llu",
+                           (unsigned long long)cluster_number(node, "weight"));
+            say(&words, "JOIN");
+            say_record(&words, node, weights[count++]);
+        }
+    }
+    if (count == 0) {
+        return refuse(call, name,
+                      "has no waiting nodes: create each with 'gramme init REGION/HOST --join FILE', and start it");
+    }
+    (void)snprintf(what, sizeof(what), "add region %s with %zu node%s", name, count, count == 1 ? "" : "s");
+    return stage(state, call, &words, what);
+}
+
+static int stage_region_replicas(struct cluster_state *state, const struct cluster_call *call) {
+    const json_t *region = cluster_find_region(state, call->words[0]);
+    char what[128];
+    if (region == NULL) {
+        return EXIT_CODE_FAILURE;
+    }
+    (void)snprintf(what, sizeof(what), "%s replicas of each partition in region %s", call->words[1], call->words[0]);
+    struct words words = begin_region(cluster_text(region, "name"), call->words[1]);
+    return stage(state, call, &words, what);
+}
+
+static int stage_region_removal(struct cluster_state *state, const struct cluster_call *call) {
+    const json_t *region = cluster_find_region(state, call->words[0]);
+    const json_t *members = cluster_list(state, "members");
+    const char *name = cluster_text(region, "name");
+    struct words words = begin("STAGE");
+    char what[128];
+    if (region == NULL) {
+        return EXIT_CODE_FAILURE;
+    }
+    if (json_array_size(cluster_list(state, "regions")) == 1) {
+        return refuse(call, name, "is the only one, so it cannot be removed");
+    }
+    if (strcmp(name, cluster_text(state->status, "region")) == 0) {
+        return refuse(call, name, "includes the queried node, which would stop: ask a member of a region that stays");
+    }
+    if (cluster_number(region, "reachable") == 0) {
+        return refuse(call, name, "is unreachable, so it cannot hand off its data; add --lost if it is gone for good");
+    }
+    if (cluster_number(region, "members") > STAGE_CHANGES_MOST) {
+        return refuse(call, name, "has more than the 64 members that one change can remove: let some leave first");
+    }
+    for (size_t i = 0; i < json_array_size(members) && words.count + 2 <= WORDS_MOST; i++) {
+        if (strcmp(cluster_text(json_array_get(members, i), "region"), name) == 0) {
+            say(&words, "LEAVE");
+            say(&words, cluster_text(json_array_get(members, i), "id"));
+        }
+    }
+    (void)snprintf(what, sizeof(what), "all members of region %s leave", name);
+    return stage(state, call, &words, what);
+}
+
+static int change_region(const struct cluster_call *call,
+                         int (*change)(struct cluster_state *state, const struct cluster_call *call)) {
+    struct cluster_state state;
+    if (!region_name_is_valid(call->words[0])) {
+        return command_usage_error(
+            call->command, "the name of a region must be 1 to 31 lower-case letters, digits, '-' or '_', not '%s'",
+            call->words[0]);
+    }
+    if (call->words[1] != NULL && !check_replicas(call, call->words[1])) {
+        return EXIT_CODE_USAGE;
+    }
+    int code = open_state(&state, call);
+    return finish(&state, code == EXIT_CODE_OK ? change(&state, call) : code);
+}
+
+int cluster_region_name(const struct cluster_call *call) {
+    return change_region(call, stage_name);
+}
+
+int cluster_region_add(const struct cluster_call *call) {
+    return change_region(call, stage_new_region);
+}
+
+int cluster_region_replicas(const struct cluster_call *call) {
+    return change_region(call, stage_region_replicas);
+}
+
+int cluster_region_remove(const struct cluster_call *call) {
+    return call->is_lost ? cluster_remove_lost(call) : change_region(call, stage_region_removal);
 }
 
 /* ---- all of it ---- */

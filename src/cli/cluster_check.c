@@ -30,6 +30,20 @@ static bool is_unreachable(const struct check *check, const char *member) {
     return json_object_get(check->findings, key_of(finding_name(FINDING_UNREACHABLE), member, "").text) != NULL;
 }
 
+/* One finding stands for all members of an unreachable region. */
+static bool is_in_unreachable_region(const json_t *status, const json_t *member) {
+    char subject[KEY_SIZE];
+    size_t index;
+    json_t *finding;
+    (void)snprintf(subject, sizeof(subject), "region %s", cluster_text(member, "region"));
+    json_array_foreach(json_object_get(status, "findings"), index, finding) {
+        if (finding_is(finding, FINDING_REGION_UNREACHABLE) && strcmp(cluster_text(finding, "member"), subject) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void take_finding(struct check *check, json_t *finding) {
     struct key key =
         key_of(cluster_text(finding, "name"), cluster_text(finding, "member"), cluster_text(finding, "peer"));
@@ -66,7 +80,7 @@ static void check_links(struct check *check, const json_t *status, const char *m
     json_array_foreach(json_object_get(status, "members"), index, peer) {
         const char *address = cluster_text(peer, "client");
         if (!cluster_is(peer, "reachable") && strcmp(cluster_text(peer, "state"), "dead") != 0 &&
-            !is_unreachable(check, address)) {
+            !is_unreachable(check, address) && !is_in_unreachable_region(status, peer)) {
             take_finding(check, finding_to_json(FINDING_LINK_DOWN, member, address, ""));
         }
     }
@@ -77,7 +91,8 @@ static void compare(struct check *check, const json_t *status, const char *membe
     for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
         const json_t *expected = json_object_get(check->asked.status, fields[i]);
         const json_t *found = json_object_get(status, fields[i]);
-        if (expected != NULL && found != NULL && !json_equal(expected, found)) {
+        bool may_differ = strcmp(fields[i], "replicas") == 0 && json_object_get(status, "region") != NULL;
+        if (!may_differ && expected != NULL && found != NULL && !json_equal(expected, found)) {
             char values[2][64] = {"", ""};
             char problem[CLUSTER_PROBLEM_SIZE];
             (void)json_dumpb(found, values[0], sizeof(values[0]) - 1, JSON_ENCODE_ANY);
@@ -121,7 +136,8 @@ static int ask_all(struct check *check) {
     size_t index;
     json_t *member;
     json_array_foreach(cluster_list(&check->asked, "members"), index, member) {
-        if (strcmp(cluster_text(member, "state"), "dead") != 0) {
+        if (strcmp(cluster_text(member, "state"), "dead") != 0 &&
+            !is_in_unreachable_region(check->asked.status, member)) {
             ask_member(check, cluster_text(member, "client"));
         }
     }

@@ -36,12 +36,17 @@ static const char *leaver_id(const struct drain *drain) {
     return cluster_text(drain->leaver.status, "self");
 }
 
+static bool is_neighbour(const struct drain *drain, const json_t *member) {
+    return strcmp(cluster_text(member, "region"), cluster_text(drain->leaver.status, "region")) == 0;
+}
+
+/* The observer is in the same region, so that it reports that region's number of replicas. */
 static void choose_observer(struct drain *drain) {
     const json_t *members = cluster_list(&drain->leaver, "members");
     struct address address = drain->call->address;
     for (size_t tries = 0; tries < json_array_size(members); tries++) {
         const json_t *member = json_array_get(members, drain->next_observer++ % json_array_size(members));
-        if (strcmp(cluster_text(member, "id"), leaver_id(drain)) != 0 &&
+        if (strcmp(cluster_text(member, "id"), leaver_id(drain)) != 0 && is_neighbour(drain, member) &&
             address_parse(cluster_text(member, "client"), &address)) {
             break;
         }
@@ -79,7 +84,7 @@ static enum drain_state take_step(struct drain *drain) {
         bool is_dead = strcmp(cluster_text(member, "state"), "dead") == 0;
         leaver = strcmp(cluster_text(member, "id"), leaver_id(drain)) == 0 ? member : leaver;
         unreachable = is_dead || cluster_is(member, "reachable") ? unreachable : member;
-        staying += is_dead || member == leaver ? 0 : 1;
+        staying += is_dead || member == leaver || !is_neighbour(drain, member) ? 0 : 1;
     }
     if (leaver == NULL) {
         /* An observer that lags behind may not know yet that the node has joined. */

@@ -2,13 +2,14 @@
 #include "cli/cluster_state.h"
 #include "cli/information.h"
 #include "cli/login.h"
+#include "cli/units.h"
 #include "ring/plan.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { SHORT_ID = 8, SIZE_TEXT = 32 };
+enum { SHORT_ID = 8 };
 
 struct planning {
     const struct cluster_call *call;
@@ -16,7 +17,8 @@ struct planning {
     struct membership log;
     struct ring *before;
     struct ring *after;
-    struct plan *plan;
+    struct plan *plans[LIMIT_REGIONS]; /* by region; NULL where there are no members before or after */
+    struct plan total;      /* only the counts of what moves, the problems, and the highest number of replicas */
     uint64_t replica_bytes; /* of one partition, about; 0: nobody told */
     json_t *keyspaces;      /* of which quorums would not meet: prefix, read-quorum, write-quorum */
 };
@@ -76,7 +78,7 @@ static void find_keyspaces(struct planning *planning) {
     struct cluster_state *state = &planning->state;
     const struct view words[] = {VIEW("GRAMME.KEYSPACES")};
     const struct resp_reply *reply = NULL;
-    int64_t owners = ring_replica_count(planning->after);
+    int64_t owners = planning->total.after.replica_count;
     planning->keyspaces = json_array();
     if (!client_ask(&state->client, words, 1, CLUSTER_TIMEOUT_MS, &reply) || reply->kind != RESP_REPLY_ARRAY) {
         return;
@@ -94,46 +96,60 @@ static void find_keyspaces(struct planning *planning) {
     }
 }
 
-static int make_plan(struct planning *planning) {
+static void add_to_total(struct plan *total, const struct plan *plan) {
+    total->replicas_moved += plan->replicas_moved;
+    total->replicas_least += plan->replicas_least;
+    total->replicas_dropped += plan->replicas_dropped;
+    total->first_owned_moved += plan->first_owned_moved;
+    total->first_owned_least += plan->first_owned_least;
+    total->bytes_moved += plan->bytes_moved;
+    total->bytes_known = plan->bytes_known;
+    if (plan->after.replica_count > total->after.replica_count) {
+        total->after.replica_count = plan->after.replica_count;
+    }
+    for (int problem = 0; problem < PLAN_PROBLEM_COUNT; problem++) {
+        total->before.problems[problem] += plan->before.problems[problem];
+        total->after.problems[problem] += plan->after.problems[problem];
+    }
+}
+
+static void make_plans(struct planning *planning) {
     uint32_t partitions = ring_partition_count(planning->before);
     uint64_t *bytes = calloc(partitions, sizeof(*bytes));
     ENSURE(bytes != NULL);
     for (uint32_t i = 0; i < partitions; i++) {
         bytes[i] = planning->replica_bytes;
     }
-    enum plan_status status =
-        plan_new(planning->before, planning->after, planning->replica_bytes > 0 ? bytes : NULL, &planning->plan);
+    for (struct region region = {0}; region.value < ring_region_count(planning->after); region.value++) {
+        struct ring *before = cluster_region_ring(planning->before, region);
+        struct ring *after = cluster_region_ring(planning->after, region);
+        struct plan **plan = &planning->plans[region.value];
+        if (before != NULL || after != NULL) {
+            enum plan_status status = plan_new(before, after, planning->replica_bytes > 0 ? bytes : NULL, plan);
+            ENSURE(status == PLAN_OK); /* both rings have the shape that the node told */
+            add_to_total(&planning->total, *plan);
+        }
+        ring_free(before);
+        ring_free(after);
+    }
     free(bytes);
-    ENSURE(status == PLAN_OK); /* both rings have the shape that the node told */
-    return EXIT_CODE_OK;
 }
 
 /* ---- text ---- */
 
-struct size_text {
-    char text[SIZE_TEXT];
-};
-
-static struct size_text size_of(const struct plan *plan, uint64_t bytes) {
-    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
-    struct size_text size = {"unknown"};
-    size_t unit = 0;
-    uint64_t tenths = bytes * 10;
-    while (tenths >= 10240 && unit + 1 < sizeof(units) / sizeof(units[0])) {
-        tenths /= 1024;
-        unit++;
-    }
-    if (plan->bytes_known) {
-        (void)snprintf(size.text, sizeof(size.text), "%" PRIu64 ".%" PRIu64 " %s", tenths / 10, tenths % 10,
-                       units[unit]);
-    }
-    return size;
+static struct unit_text size_of(const struct plan *plan, uint64_t bytes) {
+    return plan->bytes_known ? units_of_bytes(bytes) : (struct unit_text){"unknown"};
 }
 
 static void print_change(const json_t *change) {
     const char *kind = cluster_text(change, "change");
     if (strcmp(kind, "replicas") == 0) {
         printf("  %-8s of each partition: %" PRIu64 "\n", kind, cluster_number(change, "replicas"));
+        return;
+    }
+    if (strcmp(kind, "region") == 0) {
+        printf("  %-8s %s, replicas of each partition: %" PRIu64 "\n", kind, cluster_text(change, "name"),
+               cluster_number(change, "replicas"));
         return;
     }
     printf("  %-8s %.*s", kind, SHORT_ID, cluster_text(change, "id"));
@@ -165,8 +181,13 @@ static void print_changes(const struct planning *planning) {
 }
 
 static void print_members(const struct plan *plan) {
-    printf("%-10s%-23s%-12s%13s%15s%17s%7s%7s%12s\n", "member", "address", "zone", "weight", "first-owned", "replicas",
-           "gains", "loses", "receives");
+    int width = 12;
+    for (size_t i = 0; i < plan->member_count; i++) {
+        int length = (int)strlen(plan->members[i].record.zone);
+        width = length > width ? length : width;
+    }
+    printf("%-10s%-23s%-*s%13s%15s%17s%7s%7s%12s\n", "member", "address", width, "zone", "weight", "first-owned",
+           "replicas", "gains", "loses", "receives");
     for (size_t i = 0; i < plan->member_count; i++) {
         const struct plan_member *member = &plan->members[i];
         char id[NODE_ID_TEXT_SIZE];
@@ -177,7 +198,7 @@ static void print_members(const struct plan *plan) {
         (void)snprintf(weight, sizeof(weight), "%u -> %u", member->before.weight, member->after.weight);
         (void)snprintf(first, sizeof(first), "%u -> %u", member->before.first_owned, member->after.first_owned);
         (void)snprintf(replicas, sizeof(replicas), "%u -> %u", member->before.replicas, member->after.replicas);
-        printf("%-10.*s%-23s%-12s%13s%15s%17s%7u%7u%12s\n", SHORT_ID, id, member->record.client_address,
+        printf("%-10.*s%-23s%-*s%13s%15s%17s%7u%7u%12s\n", SHORT_ID, id, member->record.client_address, width,
                member->record.zone, weight, first, replicas, member->replicas_gained, member->replicas_lost,
                size_of(plan, member->bytes_gained).text);
     }
@@ -207,7 +228,7 @@ static void print_keyspaces(const struct planning *planning) {
     size_t index;
     json_t *keyspace;
     json_array_foreach(planning->keyspaces, index, keyspace) {
-        uint32_t owners = ring_replica_count(planning->after);
+        uint32_t owners = planning->total.after.replica_count;
         const char *prefix = cluster_text(keyspace, "prefix");
         printf("WARNING: keyspace '%s' would read %" PRIu64 " and write %" PRIu64
                " of %u replicas, so a read may miss the last write. Raise its quorums before you commit:\n"
@@ -266,12 +287,7 @@ static void print_away(const struct planning *planning) {
     json_decref(away);
 }
 
-static void print_plan(const struct planning *planning) {
-    const struct plan *plan = planning->plan;
-    const char *digest = cluster_text(planning->state.status, "digest");
-    printf("Changes staged on membership version %" PRIu64 ":\n", cluster_number(planning->state.status, "version"));
-    print_changes(planning);
-    printf("\n");
+static void print_moves(const struct plan *plan) {
     print_members(plan);
     printf("\n%u partition replicas will be copied (minimum possible: %u) and %u dropped; data to transfer: about %s\n",
            plan->replicas_moved, plan->replicas_least, plan->replicas_dropped, size_of(plan, plan->bytes_moved).text);
@@ -279,7 +295,41 @@ static void print_plan(const struct planning *planning) {
            plan->first_owned_least);
     print_spread("before", &plan->before);
     print_spread("after ", &plan->after);
-    print_problems(plan);
+}
+
+static void print_region(const struct planning *planning, const char *name, const struct plan *plan) {
+    if (plan_is_empty(plan)) {
+        printf("Region %s: no data moves.\n", name);
+    } else if (plan->before.member_count == 0) {
+        printf("Region %s is added. One copy of the data crosses to it: about %s before compression.\n", name,
+               size_of(plan, planning->replica_bytes * plan->partition_count).text);
+        print_members(plan);
+    } else if (plan->after.member_count == 0) {
+        printf("Region %s is removed. Its members hand off what the other regions lack, and stop.\n", name);
+        print_members(plan);
+    } else {
+        printf("Region %s:\n", name);
+        print_moves(plan);
+    }
+}
+
+static void print_plan(const struct planning *planning) {
+    const char *digest = cluster_text(planning->state.status, "digest");
+    printf("Changes staged on membership version %" PRIu64 ":\n", cluster_number(planning->state.status, "version"));
+    print_changes(planning);
+    for (struct region region = {0}; region.value < LIMIT_REGIONS; region.value++) {
+        const struct plan *plan = planning->plans[region.value];
+        if (plan == NULL) {
+            continue;
+        }
+        printf("\n");
+        if (ring_has_regions(planning->after)) {
+            print_region(planning, ring_region_name(planning->after, region), plan);
+        } else {
+            print_moves(plan);
+        }
+        print_problems(plan);
+    }
     print_keyspaces(planning);
     print_away(planning);
     if (!cluster_is(planning->state.status, "settled")) {
@@ -320,11 +370,18 @@ static json_t *problems_of(const struct plan_cluster *cluster) {
 }
 
 static void print_json(const struct planning *planning) {
-    const struct plan *plan = planning->plan;
+    const struct plan *plan = &planning->total;
     const json_t *status = planning->state.status;
     json_t *members = json_array();
-    for (size_t i = 0; i < plan->member_count; i++) {
-        json_array_append_new(members, member_of(plan, &plan->members[i]));
+    for (struct region region = {0}; region.value < LIMIT_REGIONS; region.value++) {
+        const struct plan *part = planning->plans[region.value];
+        for (size_t i = 0; part != NULL && i < part->member_count; i++) {
+            json_t *member = member_of(part, &part->members[i]);
+            if (ring_has_regions(planning->after)) {
+                json_object_set_new(member, "region", json_string(ring_region_name(planning->after, region)));
+            }
+            json_array_append_new(members, member);
+        }
     }
     json_t *whole = json_pack(
         "{s:s, s:I, s:b, s:O, s:I, s:I, s:I, s:I, s:I, s:o, s:o, s:o}", "digest", cluster_text(status, "digest"),
@@ -349,8 +406,9 @@ static int plan_staged(struct planning *planning) {
     struct cluster_state *state = &planning->state;
     int code = cluster_state_read(state, false);
     if (code == EXIT_CODE_OK && json_array_size(cluster_list(state, "staged")) == 0) {
-        command_complain(planning->call->command, "nothing is staged; stage a change with 'gramme cluster join', "
-                                                  "'leave', 'replace', 'weight', 'zone', 'replicas' or 'remove'");
+        command_complain(planning->call->command,
+                         "nothing is staged; stage a change with 'gramme cluster join', "
+                         "'leave', 'replace', 'weight', 'zone', 'replicas', 'region' or 'remove'");
         return EXIT_CODE_FAILURE;
     }
     code = code == EXIT_CODE_OK ? cluster_read_log(state, &planning->log, &planning->before) : code;
@@ -363,8 +421,9 @@ static int plan_staged(struct planning *planning) {
         return code;
     }
     estimate(planning);
+    make_plans(planning);
     find_keyspaces(planning);
-    return make_plan(planning);
+    return EXIT_CODE_OK;
 }
 
 int cluster_plan(const struct cluster_call *call) {
@@ -377,7 +436,9 @@ int cluster_plan(const struct cluster_call *call) {
     } else if (code == EXIT_CODE_OK) {
         print_plan(&planning);
     }
-    plan_free(planning.plan);
+    for (size_t i = 0; i < LIMIT_REGIONS; i++) {
+        plan_free(planning.plans[i]);
+    }
     json_decref(planning.keyspaces);
     ring_free(planning.before);
     ring_free(planning.after);

@@ -1,8 +1,10 @@
 /* gramme cluster remove-lost: removes all unreachable members, even if they are a majority. The survivors declare them
  * dead (members/forced_removal.h), and an ordinary change then takes them out of the ring. If the command is
- * interrupted between the two steps, running it again does the second. */
+ * interrupted between the two steps, running it again does the second. `region remove --lost` first checks that the
+ * unreachable members are exactly one region. */
 #include "cli/cluster_call.h"
 #include "cli/cluster_state.h"
+#include "cli/units.h"
 #include "server/clock.h"
 
 #include <inttypes.h>
@@ -17,8 +19,8 @@ struct loss {
     json_t *lost; /* arrays of members, as in the status */
     json_t *remaining;
     uint32_t replica_count;
-    uint32_t partitions_by_copies[LIMIT_REPLICAS + 1]; /* by the number of replicas that remain */
-    char digest[DIGEST_TEXT_SIZE];                     /* of the membership log and the lost members */
+    uint32_t partitions_by_copies[ALL_REPLICAS_MAX + 1]; /* by the number of replicas that remain */
+    char digest[DIGEST_TEXT_SIZE];                       /* of the membership log and the lost members */
 };
 
 static bool is_declared_dead(const json_t *member) {
@@ -48,9 +50,9 @@ static void assess(const struct cluster_state *state, const struct ring *ring, s
         }
     }
     (void)snprintf(loss->digest, sizeof(loss->digest), "%016" PRIx64, digest);
-    loss->replica_count = ring_replica_count(ring);
     for (uint32_t partition = 0; partition < ring_partition_count(ring); partition++) {
-        const struct member_index *replicas = ring_preference(ring, (struct partition){(uint16_t)partition});
+        struct member_index replicas[ALL_REPLICAS_MAX];
+        loss->replica_count = ring_all_replicas(ring, (struct partition){(uint16_t)partition}, replicas);
         uint32_t copies = 0;
         for (uint32_t i = 0; i < loss->replica_count; i++) {
             copies += remains[replicas[i].value] ? 1 : 0;
@@ -68,7 +70,23 @@ static void print_members(const char *heading, const json_t *members) {
     }
 }
 
-static void print_preview(const struct cluster_call *call, const struct loss *loss) {
+static void print_last_lags(const struct cluster_state *state) {
+    size_t index;
+    json_t *link;
+    json_array_foreach(cluster_list(state, "region-links"), index, link) {
+        const char *from = cluster_text(link, "from");
+        const char *to = cluster_text(link, "to");
+        if (cluster_number(cluster_region_named(state->status, from), "reachable") == 0 &&
+            strcmp(to, cluster_text(state->status, "region")) == 0) {
+            bool is_known = json_is_integer(json_object_get(link, "last-lag-ms"));
+            const struct unit_text lag = units_of_ms(cluster_number(link, "last-lag-ms"));
+            printf("  When region %s last reported, its lag to %s was %s. It may have accepted writes since.\n", from,
+                   to, is_known ? lag.text : "unknown");
+        }
+    }
+}
+
+static void print_preview(const struct cluster_call *call, const struct cluster_state *state, const struct loss *loss) {
     print_members("These members would be removed for good:", loss->lost);
     print_members("These members would remain, and need disk space for all the data:", loss->remaining);
     puts("\nWhat may be lost:");
@@ -82,16 +100,22 @@ static void print_preview(const struct cluster_call *call, const struct loss *lo
                    loss->replica_count);
         }
     }
+    print_last_lags(state);
     printf("  Writes, deletes and changes of users that reached only the removed members are lost, even if they\n"
            "  were acknowledged. These are the last ones before the failure, and any that the remaining members\n"
            "  had not caught up on.\n"
            "\n"
            "WARNING: make sure that the removed members are switched off. If they are only cut off by the network,\n"
            "they keep accepting writes until they reach a remaining member, and all those writes are lost.\n"
+           "Never run this command on both sides: they would go on as two clusters that cannot be joined again.\n"
            "\n"
-           "Nothing has changed yet. This cannot be undone. To go ahead, run:\n"
-           "  gramme cluster remove-lost --confirm %s %s\n",
-           loss->digest, call->address.text);
+           "Nothing has changed yet. This cannot be undone. To go ahead, run:\n");
+    if (call->is_lost) {
+        printf("  gramme cluster region remove %s --lost", call->words[0]);
+    } else {
+        printf("  gramme cluster remove-lost");
+    }
+    printf(" --confirm %s %s\n", loss->digest, call->address.text);
 }
 
 static void print_preview_json(const struct loss *loss) {
@@ -171,7 +195,7 @@ static int take_out_of_ring(const struct cluster_call *call, struct cluster_stat
 static int remove_members(const struct cluster_call *call, struct cluster_state *state, const struct loss *loss) {
     if (strcasecmp(call->confirmation, loss->digest) != 0) {
         command_complain(call->command, "that digest does not match the members that are unreachable now; nothing was "
-                                        "done. Run 'gramme cluster remove-lost' without --confirm to review them");
+                                        "done. Run the command without --confirm to review them");
         return EXIT_CODE_FAILURE;
     }
     int code = declare_dead(state, loss->lost);
@@ -181,10 +205,39 @@ static int remove_members(const struct cluster_call *call, struct cluster_state 
     code = take_out_of_ring(call, state);
     if (code != EXIT_CODE_OK) {
         command_complain(call->command, "the lost members were declared dead: run 'remove-lost' again to remove them");
+    } else if (!call->json && call->is_lost) {
+        printf("Removed region %s. To build it again, create new nodes and run 'gramme cluster region add'.\n",
+               call->words[0]);
     } else if (!call->json) {
         puts("Removed the lost members. Next, add new nodes with 'gramme init --join' and 'gramme cluster join'.");
     }
     return code;
+}
+
+static int check_lost_region(const struct cluster_state *state, const char *name) {
+    const json_t *region = cluster_find_region(state, name);
+    size_t index;
+    json_t *member;
+    if (region == NULL) {
+        return EXIT_CODE_FAILURE;
+    }
+    if (cluster_number(region, "reachable") > 0) {
+        command_complain(state->command,
+                         "region %s still has reachable members; nothing was done. Remove it without --lost, or remove "
+                         "only the unreachable members with 'gramme cluster remove-lost'",
+                         name);
+        return EXIT_CODE_FAILURE;
+    }
+    json_array_foreach(cluster_list(state, "members"), index, member) {
+        if (is_unreachable(member) && strcmp(cluster_text(member, "region"), cluster_text(region, "name")) != 0) {
+            command_complain(state->command,
+                             "all remaining members must take part, but %s is unreachable too; nothing was done. Start "
+                             "it, or remove all unreachable members with 'gramme cluster remove-lost'",
+                             cluster_text(member, "client"));
+            return EXIT_CODE_FAILURE;
+        }
+    }
+    return EXIT_CODE_OK;
 }
 
 int cluster_remove_lost(const struct cluster_call *call) {
@@ -195,6 +248,7 @@ int cluster_remove_lost(const struct cluster_call *call) {
     membership_init(&log);
     cluster_state_init(&state, call->command, &call->address);
     int code = cluster_state_read(&state, false);
+    code = code == EXIT_CODE_OK && call->is_lost ? check_lost_region(&state, call->words[0]) : code;
     code = code == EXIT_CODE_OK ? cluster_read_log(&state, &log, &ring) : code;
     if (code == EXIT_CODE_OK) {
         assess(&state, ring, &loss);
@@ -206,7 +260,7 @@ int cluster_remove_lost(const struct cluster_call *call) {
         } else if (call->json) {
             print_preview_json(&loss);
         } else {
-            print_preview(call, &loss);
+            print_preview(call, &state, &loss);
         }
     }
     json_decref(loss.lost);

@@ -4,6 +4,7 @@
 #include "cli/information.h"
 #include "cli/troubles.h"
 #include "cli/login.h"
+#include "cli/units.h"
 #include "ring/picture.h"
 #include "wire/release.h"
 
@@ -146,14 +147,23 @@ static void print_head(const struct cluster_state *state) {
            (unsigned long long)cluster_number(state->status, "replicas"), state->address.text);
 }
 
-static void print_members(const struct cluster_state *state) {
+/* `region` is empty in a cluster without regions. */
+static void print_members(const struct cluster_state *state, const char *region) {
     size_t index;
     json_t *member;
-    printf("%-10s%-23s%-12s%6s  %-8s%-9s%-9s%6s%9s%9s%9s%9s  %s\n", "member", "address", "zone", "weight", "state",
-           "verdict", "reachable", "first", "replicas", "drained", "incoming", "outgoing", "version");
+    int width = 11;
+    json_array_foreach(cluster_list(state, "members"), index, member) {
+        int length = (int)strlen(cluster_text(member, "zone"));
+        width = length > width ? length : width;
+    }
+    printf("%-10s%-23s%-*s %6s  %-8s%-9s%-9s%6s%9s%9s%9s%9s  %s\n", "member", "address", width, "zone", "weight",
+           "state", "verdict", "reachable", "first", "replicas", "drained", "incoming", "outgoing", "version");
     json_array_foreach((json_t *)cluster_list(state, "members"), index, member) {
-        printf("%-10.*s%-23s%-12s%6llu  %-8s%-9s%-9s%6llu%9llu%9llu%9llu%9llu  %s\n", SHORT_ID,
-               cluster_text(member, "id"), cluster_text(member, "client"), cluster_text(member, "zone"),
+        if (strcmp(cluster_text(member, "region"), region) != 0) {
+            continue;
+        }
+        printf("%-10.*s%-23s%-*s %6llu  %-8s%-9s%-9s%6llu%9llu%9llu%9llu%9llu  %s\n", SHORT_ID,
+               cluster_text(member, "id"), cluster_text(member, "client"), width, cluster_text(member, "zone"),
                (unsigned long long)cluster_number(member, "weight"), cluster_text(member, "state"),
                cluster_text(member, "verdict"), cluster_is(member, "reachable") ? "yes" : "no",
                (unsigned long long)cluster_number(member, "first-owned"),
@@ -162,6 +172,40 @@ static void print_members(const struct cluster_state *state) {
                (unsigned long long)cluster_number(member, "to-fill"),
                (unsigned long long)cluster_number(member, "former"), cluster_text(member, "version"));
     }
+}
+
+static struct unit_text units_of_us(uint64_t us) {
+    return units_of_ms((us + 999) / 1000);
+}
+
+static struct unit_text figure_of(const json_t *link, const char *name, struct unit_text (*format)(uint64_t value)) {
+    return json_is_integer(json_object_get(link, name)) ? format(cluster_number(link, name))
+                                                        : (struct unit_text){"unknown"};
+}
+
+static void print_regions(const struct cluster_state *state) {
+    size_t index;
+    json_t *item;
+    int width = (int)strlen("from");
+    json_array_foreach(cluster_list(state, "regions"), index, item) {
+        const char *name = cluster_text(item, "name");
+        width = (int)strlen(name) > width ? (int)strlen(name) : width;
+        printf("\nregion %s: %s; replicas of each partition: %llu\n", name,
+               cluster_number(item, "reachable") == 0 ? "unreachable" : cluster_text(item, "state"),
+               (unsigned long long)cluster_number(item, "replicas"));
+        print_members(state, name);
+    }
+    json_array_foreach(cluster_list(state, "region-links"), index, item) {
+        if (index == 0) {
+            printf("\n%-*s  %-*s%12s%14s%13s%13s\n", width, "from", width, "to", "round trip", "lag", "backlog",
+                   "traffic/s");
+        }
+        printf("%-*s  %-*s%12s%14s%13s%13s\n", width, cluster_text(item, "from"), width, cluster_text(item, "to"),
+               figure_of(item, "round-trip-us", units_of_us).text, figure_of(item, "lag-ms", units_of_ms).text,
+               figure_of(item, "backlog-bytes", units_of_bytes).text,
+               figure_of(item, "bytes-per-second", units_of_bytes).text);
+    }
+    putchar('\n');
 }
 
 static const char *address_of(const struct cluster_state *state, const char *id) {
@@ -190,19 +234,34 @@ static void print_waited_for(const struct cluster_state *state) {
     }
 }
 
+static void print_waiting(const struct cluster_state *state, const json_t *node) {
+    const char *zone = cluster_text(node, "zone");
+    char region[MEMBER_ZONE_SIZE];
+    (void)snprintf(region, sizeof(region), "%.*s", (int)strcspn(zone, "/"), zone);
+    printf("waiting to join: %.*s  %s  zone %s, weight %llu ", SHORT_ID, cluster_text(node, "id"),
+           cluster_text(node, "client"), zone, (unsigned long long)cluster_number(node, "weight"));
+    if (cluster_list(state, "regions") == NULL || cluster_region_named(state->status, region) != NULL) {
+        printf("(add it with 'gramme cluster join %.*s')\n", SHORT_ID, cluster_text(node, "id"));
+    } else if (strchr(zone, '/') != NULL) {
+        printf("(add its region with 'gramme cluster region add %s REPLICAS')\n", region);
+    } else {
+        printf("(its zone names no region: restart it with the zone REGION/%s)\n", zone);
+    }
+}
+
 static void print_prepared(const struct cluster_state *state) {
     size_t index;
     json_t *node;
     print_waited_for(state);
     json_array_foreach((json_t *)cluster_list(state, "waiting"), index, node) {
-        printf("waiting to join: %.*s  %s  zone %s, weight %llu (add it with 'gramme cluster join %.*s')\n", SHORT_ID,
-               cluster_text(node, "id"), cluster_text(node, "client"), cluster_text(node, "zone"),
-               (unsigned long long)cluster_number(node, "weight"), SHORT_ID, cluster_text(node, "id"));
+        print_waiting(state, node);
     }
     json_array_foreach((json_t *)cluster_list(state, "staged"), index, node) {
         if (strcmp(cluster_text(node, "change"), "replicas") == 0) {
             printf("staged: replicas %llu (see 'gramme cluster plan')\n",
                    (unsigned long long)cluster_number(node, "replicas"));
+        } else if (strcmp(cluster_text(node, "change"), "region") == 0) {
+            printf("staged: region %s (see 'gramme cluster plan')\n", cluster_text(node, "name"));
         } else {
             printf("staged: %s %.*s (see 'gramme cluster plan')\n", cluster_text(node, "change"), SHORT_ID,
                    cluster_text(node, "id"));
@@ -241,7 +300,11 @@ int cluster_status(const struct cluster_call *call) {
         print_json(state.status);
     } else if (code == EXIT_CODE_OK) {
         print_head(&state);
-        print_members(&state);
+        if (cluster_list(&state, "regions") != NULL) {
+            print_regions(&state);
+        } else {
+            print_members(&state, "");
+        }
         print_findings(&state);
         print_prepared(&state);
     }
@@ -286,7 +349,7 @@ static void draw(const struct cluster_state *state, const struct ring *ring) {
 }
 
 /* Of each partition its owners, by id. */
-static void print_owners(const struct ring *ring) {
+static json_t *owners_of(const struct ring *ring) {
     json_t *partitions = json_array();
     for (uint32_t index = 0; index < ring_partition_count(ring); index++) {
         const struct member_index *list = ring_preference(ring, (struct partition){(uint16_t)index});
@@ -298,10 +361,44 @@ static void print_owners(const struct ring *ring) {
         }
         json_array_append_new(partitions, owners);
     }
-    json_t *whole = json_pack("{s:I, s:I, s:o}", "version", (json_int_t)ring_version(ring), "replicas",
-                              (json_int_t)ring_replica_count(ring), "owners", partitions);
+    return json_pack("{s:I, s:I, s:o}", "version", (json_int_t)ring_version(ring), "replicas",
+                     (json_int_t)ring_replica_count(ring), "owners", partitions);
+}
+
+/* The top level has the placement of the queried node's region, and `regions` has that of each region. */
+static void print_owners(const struct cluster_state *state, struct ring *ring) {
+    json_t *regions = json_object();
+    for (struct region region = {0}; ring_has_regions(ring) && region.value < ring_region_count(ring); region.value++) {
+        struct ring *view = cluster_region_ring(ring, region);
+        if (view != NULL) {
+            json_object_set_new(regions, ring_region_name(ring, region), owners_of(view));
+        }
+        ring_free(view);
+    }
+    json_t *own = json_object_get(regions, cluster_text(state->status, "region"));
+    json_t *whole = own != NULL ? json_copy(own) : owners_of(ring);
+    if (ring_has_regions(ring)) {
+        json_object_set(whole, "regions", regions);
+    }
     print_json(whole);
     json_decref(whole);
+    json_decref(regions);
+}
+
+static void draw_regions(const struct cluster_state *state, struct ring *ring) {
+    const char *gap = "";
+    for (struct region region = {0}; region.value < ring_region_count(ring); region.value++) {
+        struct ring *view = cluster_region_ring(ring, region);
+        if (view == NULL) {
+            continue;
+        }
+        if (ring_has_regions(ring)) {
+            printf("%sregion %s: ", gap, ring_region_name(ring, region));
+            gap = "\n";
+        }
+        draw(state, view);
+        ring_free(view);
+    }
 }
 
 int cluster_ring(const struct cluster_call *call) {
@@ -313,9 +410,9 @@ int cluster_ring(const struct cluster_call *call) {
     int code = cluster_state_read(&state, false);
     code = code == EXIT_CODE_OK ? cluster_read_log(&state, &log, &ring) : code;
     if (code == EXIT_CODE_OK && call->json) {
-        print_owners(ring);
+        print_owners(&state, ring);
     } else if (code == EXIT_CODE_OK) {
-        draw(&state, ring);
+        draw_regions(&state, ring);
     }
     ring_free(ring);
     membership_release(&log);

@@ -4,6 +4,7 @@
 #include "cli/login.h"
 
 #include <stdio.h>
+#include <strings.h>
 
 enum { ERROR_SHOWN_MOST = 400, ID_LEAST = 4 };
 
@@ -156,6 +157,38 @@ const json_t *cluster_find(const struct cluster_state *state, const char *name, 
     return found;
 }
 
+/* ---- regions ---- */
+
+const json_t *cluster_region_named(const json_t *status, const char *name) {
+    const json_t *regions = json_object_get(status, "regions");
+    for (size_t i = 0; i < json_array_size(regions); i++) {
+        if (strcasecmp(cluster_text(json_array_get(regions, i), "name"), name) == 0) {
+            return json_array_get(regions, i);
+        }
+    }
+    return NULL;
+}
+
+const json_t *cluster_find_region(const struct cluster_state *state, const char *name) {
+    const json_t *region = cluster_region_named(state->status, name);
+    if (cluster_list(state, "regions") == NULL) {
+        command_complain(state->command,
+                         "this cluster has no regions; 'gramme cluster region name NAME' makes it the first one");
+    } else if (region == NULL) {
+        command_complain(state->command, "there is no region '%s'; 'gramme cluster status' lists the regions", name);
+    }
+    return region;
+}
+
+struct ring *cluster_region_ring(struct ring *ring, struct region region) {
+    struct ring *view = region.value < ring_region_count(ring) ? ring_seen_from(ring, region) : NULL;
+    if (view != NULL && !ring_is_local(view, ring_preference(view, (struct partition){0})[0])) {
+        ring_free(view);
+        return NULL;
+    }
+    return view;
+}
+
 /* ---- rings ---- */
 
 /* Nodes of versions in which N could not be changed tell of one number only. */
@@ -188,8 +221,9 @@ static bool id_of(const json_t *record, const char *name, struct node_id *ret_id
 
 static bool event_of(const json_t *change, struct membership_event *event) {
     const char *kind = cluster_text(change, "change");
-    if (strcmp(kind, "replicas") == 0) {
-        event->kind = MEMBERSHIP_REPLICAS;
+    if (strcmp(kind, "replicas") == 0 || strcmp(kind, "region") == 0) {
+        event->kind = strcmp(kind, "region") == 0 ? MEMBERSHIP_REGION : MEMBERSHIP_REPLICAS;
+        (void)snprintf(event->member.zone, sizeof(event->member.zone), "%s", cluster_text(change, "name"));
         event->replica_count = (uint32_t)cluster_number(change, "replicas");
         return true;
     }

@@ -5,7 +5,7 @@
 
 #include "cli/address.h"
 #include "cli/command.h"
-#include "ring/ring.h"
+#include "ring/regions.h"
 #include "server/client.h"
 
 #include <jansson.h>
@@ -39,6 +39,13 @@ const json_t *cluster_list(const struct cluster_state *state, const char *name);
  * and said so. */
 enum cluster_among { AMONG_MEMBERS = 1, AMONG_WAITING = 2, AMONG_STAGED = 4 };
 const json_t *cluster_find(const struct cluster_state *state, const char *name, unsigned among);
+
+/* The entry of `regions` with that name, or NULL. */
+const json_t *cluster_region_named(const json_t *status, const char *name);
+/* Like cluster_region_named(), but complains if there is no such region. */
+const json_t *cluster_find_region(const struct cluster_state *state, const char *name);
+/* A new reference to the ring as seen from the region, or NULL if reads use no replicas there. */
+struct ring *cluster_region_ring(struct ring *ring, struct region region);
 
 /* The whole log, and the ring of it. An exit code. */
 int cluster_read_log(struct cluster_state *state, struct membership *log, struct ring **ret_ring);

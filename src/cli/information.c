@@ -64,3 +64,11 @@ const char *information_next_member(char **at) {
     }
     return NULL;
 }
+
+const char *information_next_member_in(char **at, enum member_scope scope) {
+    const char *line = information_next_member(at);
+    while (line != NULL && scope == MEMBERS_LOCAL && information_field(line, "remote").text[0] == '1') {
+        line = information_next_member(at);
+    }
+    return line;
+}

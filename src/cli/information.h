@@ -20,4 +20,8 @@ struct member_text information_field(const char *line, const char *name);
 /* The next line that tells of a member, ended with a zero, and *at moved behind it; NULL at the end. */
 const char *information_next_member(char **at);
 
+/* The local members are those of the region that serves the queried node's clients. */
+enum member_scope { MEMBERS_LOCAL, MEMBERS_ALL };
+const char *information_next_member_in(char **at, enum member_scope scope);
+
 #endif

@@ -117,7 +117,8 @@ const struct command command_key = {
     .summary = "show a key's replicas and what each of them holds",
     .help = "Shows the slot, the partition and the replicas of KEY. For each replica, shows\n"
             "the values that it holds, with their versions (dots), write times and causal\n"
-            "context. Repairs and changes nothing.\n"
+            "context. Repairs and changes nothing. In a cluster with regions, it shows the\n"
+            "replicas in the region of HOST:PORT.\n"
             "\n"
             "  HOST:PORT     any node of the cluster (default: the node that the package runs\n"
             "                on this machine, or else 127.0.0.1:7001)\n"

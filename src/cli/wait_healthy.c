@@ -15,6 +15,7 @@ enum { ASK_MS = 2000, PAUSE_MS = 100, WHY_SIZE = 640 };
 
 /* What the first node that isn't well waits for. */
 struct waiting {
+    enum member_scope scope;
     uint32_t members;
     bool is_reached; /* the node that was named */
     bool is_healthy;
@@ -39,6 +40,7 @@ static void judge(struct waiting *waiting, const char *node, const char *text) {
     uint64_t owned = information_number(text, "gramme_health_partitions_owned", 0);
     uint64_t met = information_number(text, "gramme_health_partitions_met", 0);
     uint64_t missing = information_number(text, "gramme_health_members_missing", 0);
+    uint64_t remote_missing = information_number(text, "gramme_health_remote_members_missing", 0);
     uint64_t uninformed = information_number(text, "gramme_health_uninformed_partitions", 0);
     uint64_t in_doubt = information_number(text, "gramme_health_trees_in_doubt", 0);
     uint64_t uncounted = information_number(text, "gramme_health_hints_uncounted", 0);
@@ -55,6 +57,10 @@ static void judge(struct waiting *waiting, const char *node, const char *text) {
         waits(waiting, node, "is shutting down");
     } else if (missing > 0) {
         waits(waiting, node, "cannot reach %" PRIu64 " of the members", missing);
+    } else if (remote_missing > 0 && waiting->scope == MEMBERS_ALL) {
+        waits(waiting, node,
+              "cannot reach %" PRIu64 " members of other regions; add --local to wait for one region only",
+              remote_missing);
     } else if (ready == 0) {
         waits(waiting, node, "is not ready");
     } else if (uninformed > 0) {
@@ -92,8 +98,8 @@ static void ask_member(struct waiting *waiting, const char *node) {
     client_release(&client);
 }
 
-static struct waiting ask_all(const struct address *address) {
-    struct waiting waiting = {.is_healthy = true};
+static struct waiting ask_all(const struct address *address, enum member_scope scope) {
+    struct waiting waiting = {.scope = scope, .is_healthy = true};
     struct client client;
     struct buffer text;
     client_init(&client);
@@ -104,7 +110,7 @@ static struct waiting ask_all(const struct address *address) {
         waiting.is_reached = true;
         char *at = (char *)(text.data + text.begin);
         const char *line;
-        while ((line = information_next_member(&at)) != NULL) {
+        while ((line = information_next_member_in(&at, scope)) != NULL) {
             waiting.members++;
             ask_member(&waiting, information_field(line, "address").text);
         }
@@ -118,7 +124,7 @@ static struct waiting ask_all(const struct address *address) {
 }
 
 bool cluster_is_healthy(const struct address *address, char ret_problem[HEALTH_PROBLEM_SIZE]) {
-    struct waiting waiting = ask_all(address);
+    struct waiting waiting = ask_all(address, MEMBERS_LOCAL);
     snprintf(ret_problem, HEALTH_PROBLEM_SIZE, "%s %s", waiting.node, waiting.why);
     return waiting.is_healthy;
 }
@@ -136,14 +142,15 @@ static void print_json(const struct waiting *waiting, long long waited_ms) {
     printf("}\n");
 }
 
-int wait_healthy(const struct command *command, const struct address *address, uint32_t timeout_s, bool json) {
+int wait_healthy(const struct command *command, const struct address *address, enum member_scope scope,
+                 uint32_t timeout_s, bool json) {
     int64_t began_ms = clock_now_ms();
     int64_t deadline_ms = began_ms + (int64_t)timeout_s * 1000;
     struct timespec pause = {.tv_nsec = PAUSE_MS * 1000000L};
-    struct waiting waiting = ask_all(address);
+    struct waiting waiting = ask_all(address, scope);
     while (!waiting.is_healthy && clock_now_ms() < deadline_ms) {
         (void)nanosleep(&pause, NULL);
-        waiting = ask_all(address);
+        waiting = ask_all(address, scope);
     }
     long long waited_ms = (long long)(clock_now_ms() - began_ms);
     if (json) {

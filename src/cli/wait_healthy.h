@@ -4,13 +4,15 @@
 
 #include "cli/address.h"
 #include "cli/command.h"
+#include "cli/information.h"
 
 enum { HEALTH_PROBLEM_SIZE = 1024 };
 
-/* Asks every member once. */
+/* Asks every member of that node's region once. */
 bool cluster_is_healthy(const struct address *address, char ret_problem[HEALTH_PROBLEM_SIZE]);
 
 /* An exit code. */
-int wait_healthy(const struct command *command, const struct address *address, uint32_t timeout_s, bool json);
+int wait_healthy(const struct command *command, const struct address *address, enum member_scope scope,
+                 uint32_t timeout_s, bool json);
 
 #endif

@@ -11,6 +11,7 @@
 #include "links/lane.h"
 #include "members/keyspaces.h"
 #include "members/member_records.h"
+#include "members/region_reports.h"
 #include "members/roster.h"
 #include "members/users.h"
 #include "regions/shipping.h"
@@ -65,6 +66,26 @@ static void describe_cluster(const struct shard *shard, struct buffer *text) {
     }
 }
 
+/* A member is remote unless this node's reads go to its region. */
+static void describe_region(const struct ring *ring, struct member_index member, struct buffer *text) {
+    struct region region = ring_region_of(ring, member);
+    struct region serving = ring_region_of(ring, ring_preference(ring, (struct partition){0})[0]);
+    if (ring_has_regions(ring)) {
+        buffer_append_view(text, VIEW(",region="));
+        buffer_append_view(text, view_of_string(ring_region_name(ring, region)));
+        buffer_append_view(text, region.value == serving.value ? VIEW(",remote=0") : VIEW(",remote=1"));
+    }
+}
+
+static void describe_remote_members(const struct shard *shard, struct buffer *text) {
+    uint32_t missing = 0;
+    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+        struct region_members members = region_members_of(shard, region);
+        missing += region.value == ring_home(shard->ring).value ? 0 : members.awaited - members.reachable;
+    }
+    text_append_line(text, VIEW("gramme_health_remote_members_missing"), missing);
+}
+
 /* member0:id=...,address=...,state=alive,incarnation=...,since_ms=...,heard_ms=...,protocol=...,requests=...,version=...
  * heard_ms is -1 for never; protocol is that of the member's links; requests are those that it has under way, or 0 if
  * it does not report them; version is its release. */
@@ -106,6 +127,7 @@ static void describe_members(struct shard *shard, struct buffer *text) {
         struct release release = peer_release(shard, member);
         buffer_append_view(text, VIEW(",version="));
         buffer_append_view(text, view_of_string(release_name(&release)));
+        describe_region(shard->ring, member, text);
         buffer_append_view(text, VIEW("\r\n"));
     }
 }
@@ -116,6 +138,8 @@ void shard_information(void *self, struct view section, struct buffer *text) {
         describe_cluster(shard, text);
     } else if (view_equal_ignoring_case(section, VIEW("members"))) {
         describe_members(shard, text);
+    } else if (view_equal_ignoring_case(section, VIEW("health")) && ring_has_regions(shard->ring)) {
+        describe_remote_members(shard, text);
     }
     if (shard->options.driver.information != NULL) {
         shard->options.driver.information(shard->options.driver.self, section, text);

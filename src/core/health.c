@@ -5,19 +5,26 @@
 #include "links/lane.h"
 #include "members/advance.h"
 #include "members/data_loss.h"
+#include "members/region_reports.h"
 #include "members/roster.h"
 #include "members/users.h"
+#include "regions/shipping.h"
 #include "repair/readiness.h"
+#include "repair/recovery.h"
 #include "replica/hint_count.h"
 #include "replica/informed.h"
 #include "replica/replica.h"
 #include "replica/trees.h"
 #include "shared/shard_state.h"
 
+/* Long enough to connect to a region that is reachable. */
+enum { OTHER_REGIONS_WAIT_MS = 1000 };
+
 struct shard_health shard_health(const struct shard *shard) {
     const struct trees *trees = shard->trees;
+    const struct region_members local = region_members_of(shard, ring_home(shard->ring));
     return (struct shard_health){
-        .members_missing = lanes_awaited_members(shard) - lanes_reachable_members(shard),
+        .members_missing = local.awaited - local.reachable + (shard->is_leaving ? 1 : 0),
         .uninformed = replica_uninformed_count(shard),
         .trees_in_doubt = trees->count[TREE_IN_DOUBT],
         .owned = trees->owned,
@@ -31,6 +38,27 @@ struct shard_health shard_health(const struct shard *shard) {
 
 uint32_t shard_lost_partitions(const struct shard *shard) {
     return shard->data_loss->partitions_found;
+}
+
+bool shard_can_serve_its_region(const struct shard *shard) {
+    return shipping_is_on(shard) && shard->recovery->origin != ORIGIN_UNVERIFIED && roster_has_heard(shard) &&
+           shard_now(shard).ns >= instant_after_ms(shard->recovery->started, OTHER_REGIONS_WAIT_MS).ns &&
+           region_is_whole(shard);
+}
+
+void shard_report_shipping(struct shard *shard) {
+    struct region_report report = {0};
+    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+        struct shipping_progress progress = shipping_progress_to(shard, region);
+        struct region_figures *figures = &report.of[region.value];
+        figures->backlog_bytes = progress.backlog_bytes;
+        if (progress.unshipped_since.ns == UNSHIPPED_SINCE_UNKNOWN) {
+            figures->unknown_ms = 1;
+        } else if (progress.unshipped_since.ns != 0) {
+            figures->lag_ms = (shard_now(shard).ns - progress.unshipped_since.ns) / NS_PER_MS + 1;
+        }
+    }
+    region_reports_tick(shard, &report);
 }
 
 struct vitals_search {

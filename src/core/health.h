@@ -11,7 +11,7 @@
 struct shard;
 
 struct shard_health {
-    uint32_t members_missing; /* out of reach, or leaving */
+    uint32_t members_missing; /* of its own region: unreachable, or leaving */
     uint32_t uninformed;      /* partitions owned here that may lack data */
     uint32_t trees_in_doubt;
     uint32_t owned;           /* partitions, and */
@@ -25,6 +25,11 @@ struct shard_health {
 struct shard_health shard_health(const struct shard *shard);
 /* First shard: how many partitions this process found lost on every owner, since the last acknowledgement. */
 uint32_t shard_lost_partitions(const struct shard *shard);
+
+/* Whether a restarted shard should stop waiting for the other regions, because it has all that its own one needs. */
+bool shard_can_serve_its_region(const struct shard *shard);
+/* Passes the progress of shipping on to members/region_reports.h, at each tick. */
+void shard_report_shipping(struct shard *shard);
 
 /* The metrics that server/health/trends.h follows. */
 enum vital {

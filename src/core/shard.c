@@ -10,6 +10,7 @@
 #include "core/cluster_view.h"
 #include "core/counters.h"
 #include "core/figures.h"
+#include "core/health.h"
 #include "links/addresses.h"
 #include "links/detection.h"
 #include "links/lane.h"
@@ -721,5 +722,5 @@ bool shard_is_ready(const struct shard *shard) {
      */
     uint64_t bound = shard->clock.bound.value;
     bool has_bound = bound > hybrid_time_of_wall(shard_wall(shard)).value && bound > shard->clock.last.value + 1;
-    return has_bound && lanes_reach_all(shard);
+    return has_bound && (lanes_reach_all(shard) || shard_can_serve_its_region(shard));
 }

@@ -53,9 +53,19 @@ static void write_findings(const struct shard *shard, struct buffer *text) {
     findings_each(shard, write_finding, text);
 }
 
+static void write_regions(const struct shard *shard, struct buffer *text) {
+    const struct region_links links = region_links_of(shard);
+    for (const struct region_link *link = links.items; link < links.items + links.count; link++) {
+        if (link->from.value == ring_home(shard->ring).value) {
+            const struct snapshot_region region = {*link, region_bytes_received(shard, link->to)};
+            buffer_append(text, &region, sizeof(region));
+        }
+    }
+}
+
 void shard_tell_snapshot(struct shard *shard, struct buffer *text) {
     static void (*const parts[])(const struct shard *shard, struct buffer *text) = {
-        hint_count_tell, tell_uninformed, tell_verdicts, members_describe, write_findings};
+        hint_count_tell, tell_uninformed, tell_verdicts, members_describe, write_findings, write_regions};
     struct buffer part;
     buffer_init(&part);
     figures_tell(shard->front, &part);
@@ -83,7 +93,7 @@ bool snapshot_read(struct view text, struct snapshot *ret_snapshot) {
     struct reader reader = reader_of(text);
     struct view *const parts[] = {&ret_snapshot->figures,    &ret_snapshot->slow,     &ret_snapshot->hints,
                                   &ret_snapshot->uninformed, &ret_snapshot->verdicts, &ret_snapshot->members,
-                                  &ret_snapshot->findings,   &ret_snapshot->keyspaces};
+                                  &ret_snapshot->findings,   &ret_snapshot->regions,  &ret_snapshot->keyspaces};
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
         *parts[i] = read_sized(&reader);
     }

@@ -5,10 +5,11 @@
 
 #include "base/buffer.h"
 #include "base/identity.h"
+#include "members/region_reports.h"
 
 struct shard;
 
-/* Parts of what was told; the last four of the first shard alone. */
+/* Parts of what was told; those from `verdicts` on of the first shard alone. */
 struct snapshot {
     struct view figures;    /* for figures_add() */
     struct view slow;       /* entries of the slow log (front/latency.h) */
@@ -17,11 +18,17 @@ struct snapshot {
     struct view verdicts;   /* for snapshot_next_verdict() */
     struct view members;    /* JSON, as GRAMME.MEMBERS answers */
     struct view findings;   /* { u8 kind, sized member, sized peer } (wire/finding.h) */
+    struct view regions;    /* { struct snapshot_region }, one for each other region */
     struct view keyspaces;  /* keyspace_table_encode() */
 };
 
 void shard_tell_snapshot(struct shard *shard, struct buffer *text);
 bool snapshot_read(struct view text, struct snapshot *ret_snapshot);
+
+struct snapshot_region {
+    struct region_link link; /* from this node's region */
+    uint64_t received_bytes; /* by this node, in the other direction */
+};
 
 /* What the failure detector says of a member. */
 struct snapshot_verdict {

@@ -6,6 +6,7 @@
 #include "coordinator/node_reads.h"
 #include "coordinator/read_batch.h"
 #include "coordinator/router.h"
+#include "core/health.h"
 #include "core/shard.h"
 #include "core/steps.h"
 #include "links/detection.h"
@@ -21,6 +22,7 @@
 #include "members/forced_removal.h"
 #include "members/keyspaces.h"
 #include "members/member_records.h"
+#include "members/region_reports.h"
 #include "members/roster.h"
 #include "members/stage.h"
 #include "members/users.h"
@@ -101,6 +103,7 @@ static void shard_beat(struct shard *shard) {
     exchange_beat(shard);
     if (shipping_is_on(shard)) {
         shipping_tick(shard, coordinator_oldest_proposal(shard));
+        shard_report_shipping(shard);
     }
     readiness_update(shard);
     detection_beat(shard);
@@ -373,6 +376,9 @@ static void receive_of_keys(struct shard *shard, const struct source *source, ui
     case MESSAGE_SYNC_ANSWER:
     case MESSAGE_UNSHIPPED:
         shipping_receive(shard, source, kind, body);
+        break;
+    case MESSAGE_REGION_REPORT:
+        region_reports_receive(shard, source, body);
         break;
     case MESSAGE_USED:
         cache_usage_on_message(shard, body);

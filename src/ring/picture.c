@@ -120,7 +120,7 @@ static size_t most(size_t a, size_t b) {
 static void make_rows(struct picture *picture) {
     /* Every member stands in every preference list. */
     const struct member_index *all = ring_preference(picture->ring, (struct partition){0});
-    picture->row_count = ring_member_count(picture->ring);
+    picture->row_count = ring_preference_length(picture->ring);
     picture->rows = ZEROED(struct row, picture->row_count);
     picture->slots = ZEROED(uint32_t, picture->row_count * picture->options->width);
     picture->address_width = strlen("member");

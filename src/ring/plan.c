@@ -33,9 +33,13 @@ static const struct member_index *all_members(const struct ring *ring) {
     return ring_preference(ring, (struct partition){0});
 }
 
+static size_t placed_count(const struct ring *ring) {
+    return ring != NULL ? ring_preference_length(ring) : 0;
+}
+
 static bool is_placed(const struct ring *ring, struct node_id id) {
     bool is = false;
-    for (size_t i = 0; i < ring_preference_length(ring); i++) {
+    for (size_t i = 0; i < placed_count(ring); i++) {
         is = is || node_id_equal(ring_member(ring, all_members(ring)[i])->id, id);
     }
     return is;
@@ -48,7 +52,7 @@ static int compare_members(const void *left, const void *right) {
 }
 
 static void add_members(struct plan *plan, const struct ring *ring, const struct ring *but_of) {
-    for (size_t i = 0; i < ring_preference_length(ring); i++) {
+    for (size_t i = 0; i < placed_count(ring); i++) {
         const struct member *member = ring_member(ring, all_members(ring)[i]);
         if (but_of == NULL || !is_placed(but_of, member->id)) {
             plan->members[plan->member_count++].record = *member;
@@ -79,8 +83,12 @@ static struct plan_part *part_of(struct plan_member *member, bool after) {
 }
 
 static void side_init(struct side *side, struct plan *plan, const struct ring *ring, bool after) {
+    if (ring == NULL) {
+        *side = (struct side){0};
+        return;
+    }
     const struct member_index *all = all_members(ring);
-    size_t count = ring_preference_length(ring);
+    size_t count = placed_count(ring);
     uint16_t last = 0;
     for (size_t i = 0; i < count; i++) {
         last = all[i].value > last ? all[i].value : last;
@@ -123,6 +131,9 @@ static void count_distinct(const struct ring *ring, const struct member_index *l
 }
 
 static void note_problems(const struct side *side, struct partition partition) {
+    if (side->ring == NULL) {
+        return;
+    }
     uint32_t wanted = ring_configured_replica_count(side->ring);
     uint32_t count = ring_replica_count(side->ring);
     uint32_t nodes;
@@ -137,6 +148,9 @@ static void note_problems(const struct side *side, struct partition partition) {
 /* --- Moves ------------------------------------------------------------------------------------------------------ */
 
 static uint32_t list_owners(const struct side *side, struct partition partition, uint16_t places[LIMIT_REPLICAS]) {
+    if (side->ring == NULL) {
+        return 0;
+    }
     const struct member_index *list = ring_preference(side->ring, partition);
     uint32_t count = ring_replica_count(side->ring);
     for (uint32_t i = 0; i < count; i++) {
@@ -146,13 +160,13 @@ static uint32_t list_owners(const struct side *side, struct partition partition,
 }
 
 static void count_owners(struct plan *plan, const struct owners *owners) {
-    plan->members[owners->before[0]].before.first_owned++;
-    plan->members[owners->after[0]].after.first_owned++;
     for (uint32_t i = 0; i < owners->before_count; i++) {
         plan->members[owners->before[i]].before.replicas++;
+        plan->members[owners->before[i]].before.first_owned += i == 0;
     }
     for (uint32_t i = 0; i < owners->after_count; i++) {
         plan->members[owners->after[i]].after.replicas++;
+        plan->members[owners->after[i]].after.first_owned += i == 0;
     }
 }
 
@@ -202,9 +216,13 @@ static void compare_owners(struct plan *plan, struct partition partition, const 
     for (uint32_t i = 0; i < count; i++) {
         add_move(plan, partition, places[i], false, bytes);
     }
-    if (owners->before[0] != owners->after[0]) {
-        plan->members[owners->before[0]].first_owned_lost++;
-        plan->members[owners->after[0]].first_owned_gained++;
+    uint16_t old_first = owners->before_count > 0 ? owners->before[0] : NOBODY;
+    uint16_t new_first = owners->after_count > 0 ? owners->after[0] : NOBODY;
+    if (old_first != new_first && old_first != NOBODY) {
+        plan->members[old_first].first_owned_lost++;
+    }
+    if (old_first != new_first && new_first != NOBODY) {
+        plan->members[new_first].first_owned_gained++;
         plan->first_owned_moved++;
     }
 }
@@ -245,7 +263,7 @@ static void find_least(struct plan *plan) {
     uint32_t lacking = 0;
     uint32_t surplus = 0;
     uint32_t growth = 0;
-    for (size_t i = 0; i < plan->member_count; i++) {
+    for (size_t i = 0; weight > 0 && i < plan->member_count; i++) {
         const struct plan_member *member = &plan->members[i];
         uint64_t scaled = (uint64_t)plan->partition_count * member->after.weight;
         uint32_t floor = (uint32_t)(scaled / weight);
@@ -294,20 +312,19 @@ static void find_spread(struct plan *plan, bool after) {
 
 enum plan_status plan_new(const struct ring *before, const struct ring *after, const uint64_t *partition_bytes,
                           struct plan **ret_plan) {
-    uint32_t partitions = ring_partition_count(after);
-    if (ring_partition_count(before) != partitions) {
+    uint32_t partitions = ring_partition_count(after != NULL ? after : before);
+    if (before != NULL && ring_partition_count(before) != partitions) {
         return PLAN_OTHER_PARTITIONS;
     }
     struct plan *plan = ZEROED(struct plan, 1);
     plan->partition_count = partitions;
     plan->bytes_known = partition_bytes != NULL;
-    plan->members = ZEROED(struct plan_member, ring_preference_length(before) + ring_preference_length(after));
+    plan->members = ZEROED(struct plan_member, placed_count(before) + placed_count(after));
     add_members(plan, after, NULL);
     add_members(plan, before, after);
     qsort(plan->members, plan->member_count, sizeof(*plan->members), compare_members);
     ENSURE(plan->member_count < NOBODY);
-    plan->moves =
-        ZEROED(struct plan_move, (size_t)partitions * (ring_replica_count(before) + ring_replica_count(after)));
+    plan->moves = ZEROED(struct plan_move, (size_t)partitions * HOLDERS_MOST);
 
     struct side old;
     struct side new;

@@ -96,7 +96,8 @@ enum plan_status {
 };
 
 /* `partition_bytes`: the estimated size of one replica of each of the Q partitions, or NULL. The plan keeps nothing of
- * what it was given; *ret_plan is untouched on failure. */
+ * what it was given; *ret_plan is untouched on failure. Each ring counts with the placement of one region. `before` is
+ * NULL for a region that is added, and `after` for one that is removed. */
 enum plan_status plan_new(const struct ring *before, const struct ring *after, const uint64_t *partition_bytes,
                           struct plan **ret_plan);
 void plan_free(struct plan *plan);

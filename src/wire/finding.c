@@ -148,6 +148,15 @@ static const struct {
     [FINDING_PURGE_STUCK] = {"purge-stuck", SEVERITY_WARNING,
                              "has been unable to free the space of deleted keys for 12 hours: gramme_fence_waits_for "
                              "in INFO names the member that it needs"},
+    [FINDING_REGION_UNREACHABLE] =
+        {"region-unreachable", SEVERITY_WARNING,
+         "is unreachable, and will get the writes that it misses when it is back: repair the network to it, or start "
+         "its nodes; if it is gone for good, run 'gramme cluster region remove $ --lost'"},
+    [FINDING_REGION_BEHIND] = {"region-behind", SEVERITY_WARNING,
+                               "is behind @ $: check the link between them, and the lag in 'gramme cluster status'"},
+    [FINDING_REGION_NO_QUORUM] = {"region-no-quorum", SEVERITY_CRITICAL,
+                                  "reaches too few members of its own region, so its requests go to another region, or "
+                                  "fail where a keyspace forbids that: bring back the unreachable members"},
 };
 
 const char *finding_name(enum finding_kind kind) {

@@ -58,6 +58,10 @@ enum finding_kind {
     FINDING_HINTS_OLD,
     FINDING_CHANGE_STUCK,
     FINDING_PURGE_STUCK,
+    /* Each node derives these too. */
+    FINDING_REGION_UNREACHABLE,
+    FINDING_REGION_BEHIND,
+    FINDING_REGION_NO_QUORUM,
     FINDING_KIND_COUNT,
 };
 
@@ -70,7 +74,7 @@ enum severity {
 /* The strings are borrowed, and empty where they do not apply. */
 struct finding {
     enum finding_kind kind;
-    struct view member; /* the client address of the member concerned; empty for the whole cluster */
+    struct view member; /* the client address of a member, or "region NAME"; empty for the whole cluster */
     struct view peer;   /* a second member, such as the other end of a link */
     struct view detail; /* a number or a name that the explanation quotes */
 };

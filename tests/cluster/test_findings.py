@@ -55,7 +55,7 @@ def wait_for(node, expected):
 
 def alerts_fire(node, expected):
     """Runs the shipped rules in Prometheus' own engine, as if the node's metrics had lasted for 15 minutes."""
-    series = re.findall(r"(?m)^(gramme_finding\S*) 1$", ask(node, "/metrics").body)
+    series = re.findall(r"(?m)^(gramme_finding.*) 1$", ask(node, "/metrics").body)
     ignored = "|".join(LOAD_DEPENDENT - {name for name, _, _ in expected})
     labels = [",".join(f'{label}="{value}"' for label, value in zip(("name", "member", "peer"), each) if value)
               for each in expected]

@@ -3,12 +3,14 @@
 #define GRAMME_CLI_BACKUP_ACTIONS_H
 
 #include "cli/address.h"
+#include "cli/information.h"
 #include "cli/remote/job.h"
 
 struct backup_options {
     struct address address;
     const char *folder;
     uint32_t keep; /* 0: all */
+    enum member_scope scope;
     bool is_full;
     bool is_of_cluster;
     bool json;

@@ -26,7 +26,7 @@ struct collector {
 };
 
 static void add_members(struct collector *collector, char *text, struct view asked_node) {
-    for (const char *line; (line = information_next_member(&text)) != NULL;) {
+    for (const char *line; (line = information_next_member_in(&text, collector->options->scope)) != NULL;) {
         struct node_copy copy = {.node = information_field(line, "id"), .timeout_s = collector->job->timeout_s};
         struct node_id id;
         if (node_id_from_text(copy.node.text, &id) &&

@@ -2,6 +2,7 @@
 
 #include "base/heap.h"
 #include "members/roster.h"
+#include "ring/regions.h"
 
 #include <stdio.h>
 
@@ -14,7 +15,7 @@ enum member_state {
 
 struct backup_coverage {
     struct restore_report *report;
-    struct ring *ring;         /* NULL if no backup has a readable membership log */
+    struct ring *ring;         /* seen from the best region; NULL if no backup has a readable membership log */
     enum member_state *states; /* by position in the ring */
     uint32_t write_quorum;
     bool is_quorum_assumed;
@@ -106,6 +107,14 @@ static struct replicas replicas_of(const struct backup_coverage *coverage, struc
     return replicas;
 }
 
+static bool may_lack_writes(const struct backup_coverage *coverage, struct replicas replicas) {
+    return replicas.missing > 0 && replicas.missing + replicas.unreliable >= coverage->write_quorum;
+}
+
+static bool is_in_state(const struct backup_coverage *coverage, struct member_index member, enum member_state state) {
+    return ring_is_local(coverage->ring, member) && coverage->states[member.value] == state;
+}
+
 /* ---- findings ---- */
 
 /* Returns whether any partition may lack acknowledged writes. */
@@ -115,7 +124,7 @@ static bool report_partitions(struct backup_coverage *coverage) {
     uint32_t count = ring_partition_count(coverage->ring);
     for (uint32_t number = 0; number < count; number++) {
         struct replicas replicas = replicas_of(coverage, (struct partition){(uint16_t)number});
-        if (replicas.missing == 0 || replicas.missing + replicas.unreliable < coverage->write_quorum) {
+        if (!may_lack_writes(coverage, replicas)) {
             continue;
         }
         if (replicas.backed_up == 0 && without_copy == NULL) {
@@ -135,7 +144,7 @@ static bool report_partitions(struct backup_coverage *coverage) {
 static uint32_t count_members(const struct backup_coverage *coverage, enum member_state state) {
     uint32_t count = 0;
     for (size_t i = 0; i < ring_present_count(coverage->ring); i++) {
-        count += coverage->states[ring_nth_by_id(coverage->ring, i).value] == state ? 1 : 0;
+        count += is_in_state(coverage, ring_nth_by_id(coverage->ring, i), state) ? 1 : 0;
     }
     return count;
 }
@@ -146,7 +155,7 @@ static void name_members(const struct backup_coverage *coverage, enum member_sta
         const struct member *member = ring_member(coverage->ring, index);
         char id[NODE_ID_TEXT_SIZE];
         char name[NODE_ID_TEXT_SIZE + MEMBER_ADDRESS_SIZE + 4];
-        if (coverage->states[index.value] == state) {
+        if (is_in_state(coverage, index, state)) {
             node_id_to_text(member->id, id);
             (void)snprintf(name, sizeof(name), "%s (%s)", id, member->client_address);
             finding_add_item(finding, finding_text(view_of_string(name)));
@@ -160,11 +169,12 @@ static void report_members(struct backup_coverage *coverage) {
     if (missing == 0) {
         return;
     }
+    uint32_t total = missing + count_members(coverage, MEMBER_BACKED_UP) + count_members(coverage, MEMBER_CATCHING_UP) +
+                     count_members(coverage, MEMBER_DEAD);
     bool lacks_writes = report_partitions(coverage) || missing >= coverage->write_quorum;
     name_members(coverage, MEMBER_MISSING,
                  restore_report_add(report, lacks_writes ? FINDING_MISSING : FINDING_NOTE, "nodes",
-                                    "%u of %zu nodes have no readable backup among these folders, %s", missing,
-                                    ring_present_count(coverage->ring),
+                                    "%u of %u nodes have no readable backup among these folders, %s", missing, total,
                                     lacks_writes ? "and may hold acknowledged writes that the others lack"
                                                  : "but the others hold every acknowledged write"));
     if (lacks_writes && count_members(coverage, MEMBER_CATCHING_UP) > 0) {
@@ -177,6 +187,46 @@ static void report_members(struct backup_coverage *coverage) {
                                  "backups made before 0.3.0 do not record write-quorum, so the default of %u is "
                                  "assumed; if it was lower, restore the folders of all nodes",
                                  coverage->write_quorum);
+    }
+}
+
+static void look_from(struct backup_coverage *coverage, struct region region, const struct backup_reader *reader) {
+    struct ring *before = coverage->ring;
+    coverage->ring = ring_seen_from(before, region);
+    ring_free(before);
+    find_write_quorum(coverage, backup_reader_keyspaces(reader));
+}
+
+static bool is_covered(const struct backup_coverage *coverage) {
+    for (struct partition partition = {0}; partition.value < ring_partition_count(coverage->ring); partition.value++) {
+        if (may_lack_writes(coverage, replicas_of(coverage, partition))) {
+            return false;
+        }
+    }
+    return count_members(coverage, MEMBER_MISSING) < coverage->write_quorum;
+}
+
+/* Prefers a region whose backups are complete, and then the one with the most backups. */
+static void choose_region(struct backup_coverage *coverage, const struct backup_reader *reader) {
+    enum { COVERED_SCORE = 2 * LIMIT_MEMBERS };
+    uint32_t scores[LIMIT_REGIONS] = {0};
+    struct region best = {0};
+    for (struct region region = {0}; region.value < ring_region_count(coverage->ring); region.value++) {
+        if (ring_region_state(coverage->ring, region) == REGION_SERVING) {
+            look_from(coverage, region, reader);
+            scores[region.value] =
+                1 + count_members(coverage, MEMBER_BACKED_UP) + (is_covered(coverage) ? COVERED_SCORE : 0);
+            best = scores[region.value] > scores[best.value] ? region : best;
+        }
+    }
+    look_from(coverage, best, reader);
+    for (struct region region = {0}; region.value < ring_region_count(coverage->ring); region.value++) {
+        if (region.value != best.value && scores[region.value] > 0 && scores[region.value] < COVERED_SCORE) {
+            (void)restore_report_add(
+                coverage->report, FINDING_NOTE, "other-region",
+                "this is a backup of region %s; it may lack the writes of region %s that had not arrived there yet",
+                ring_region_name(coverage->ring, best), ring_region_name(coverage->ring, region));
+        }
     }
 }
 
@@ -214,7 +264,7 @@ struct backup_coverage *backup_coverage_new(const struct backup_reader *reader, 
         struct member_index member = ring_nth_by_id(coverage->ring, i);
         coverage->states[member.value] = state_of(coverage->ring, member, reader);
     }
-    find_write_quorum(coverage, backup_reader_keyspaces(reader));
+    choose_region(coverage, reader);
     report_members(coverage);
     return coverage;
 }

@@ -95,7 +95,7 @@ static void copy_await(struct copy *copy, uint32_t timeout_s) {
 
 /* Each member, and a folder of its own in `folder`. False, and said so, when the node does not tell of them. */
 static bool find_members(const struct command *command, const struct address *address, const char *folder,
-                         struct copies *copies) {
+                         enum member_scope scope, struct copies *copies) {
     struct client client;
     struct buffer text;
     client_init(&client);
@@ -106,7 +106,7 @@ static bool find_members(const struct command *command, const struct address *ad
     }
     char *at = is_told ? (char *)(text.data + text.begin) : NULL;
     const char *line;
-    while (at != NULL && (line = information_next_member(&at)) != NULL) {
+    while (at != NULL && (line = information_next_member_in(&at, scope)) != NULL) {
         struct address member;
         if (address_parse(information_field(line, "address").text, &member)) {
             struct copy *copy = copies_add(copies, &member);
@@ -149,7 +149,7 @@ void backup_on_nodes(struct job *job, const struct backup_options *options) {
     struct copies copies = {0};
     if (!options->is_of_cluster) {
         snprintf(copies_add(&copies, &options->address)->path, PATH_SIZE, "%s", options->folder);
-    } else if (!find_members(job->command, &options->address, options->folder, &copies)) {
+    } else if (!find_members(job->command, &options->address, options->folder, options->scope, &copies)) {
         job->exit_code = EXIT_CODE_UNREACHABLE;
         return;
     }

@@ -239,7 +239,10 @@ static bool read_members(struct remote *remote) {
     }
     snprintf(remote->member_id, sizeof(remote->member_id), "%.*s", (int)id.size, (const char *)id.data);
     for (struct view text = info->text; text.size > 0;) {
-        struct remote_node *node = node_at(remote, VIEW(""), text_after(text_split(&text, '\n'), "address=", ','));
+        /* Another region has the same keys, but not yet the writes of this job. */
+        struct view line = text_split(&text, '\n');
+        struct remote_node *node =
+            text_contains(line, ",remote=1") ? NULL : node_at(remote, VIEW(""), text_after(line, "address=", ','));
         if (node != NULL) {
             node->is_shard = !remote->lists_all_keys;
         }

@@ -80,7 +80,8 @@ static bool learn_members(struct restore *restore) {
     bool is_told = information_ask(&restore->client, "members", ASK_MS, &text);
     char *at = is_told ? (char *)(text.data + text.begin) : NULL;
     const char *line;
-    while (at != NULL && restore->node_count <= LIMIT_MEMBERS && (line = information_next_member(&at)) != NULL) {
+    while (at != NULL && restore->node_count <= LIMIT_MEMBERS &&
+           (line = information_next_member_in(&at, MEMBERS_LOCAL)) != NULL) {
         restore->node_count +=
             address_parse(information_field(line, "address").text, &restore->nodes[restore->node_count]) ? 1 : 0;
     }

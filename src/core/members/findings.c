@@ -4,9 +4,12 @@
 #include "links/addresses.h"
 #include "links/detection.h"
 #include "members/member_records.h"
+#include "members/region_reports.h"
 #include "members/rules.h"
 #include "members/troubles.h"
 #include "shared/shard_state.h"
+
+enum { LAG_MS_MAX = 10000, LAG_UNKNOWN_MS_MAX = 60000 };
 
 struct survey {
     const struct shard *shard;
@@ -15,6 +18,9 @@ struct survey {
     struct member_set reachable; /* by this node, which is included */
     struct member_set running;   /* the reachable members, and those that only other members can reach */
     struct member_set slow;
+    struct region serving; /* the region that this node reads from */
+    struct region_members regions[LIMIT_REGIONS];
+    uint32_t running_in[LIMIT_REGIONS];
     struct buffer detail; /* of the next finding */
 };
 
@@ -61,10 +67,70 @@ static void classify(struct survey *survey, struct member_index member) {
     }
     if (is_reachable || is_cut_off) {
         member_set_add(&survey->running, member);
+        survey->running_in[ring_region_of(shard->ring, member).value]++;
     }
     if (has_entry(&report, FINDING_NODE_SLOW, (struct node_id){{0}})) {
         member_set_add(&survey->slow, member);
     }
+}
+
+/* ---- regions ---- */
+
+struct region_subject {
+    char text[sizeof("region ") + REGION_NAME_SIZE];
+};
+
+/* Empty, which stands for the whole cluster, if there are no regions. */
+static struct region_subject subject_of(const struct survey *survey, struct region region) {
+    struct region_subject subject = {"region "};
+    const char *name = ring_region_name(survey->shard->ring, region);
+    memcpy(subject.text + (name[0] != '\0' ? strlen(subject.text) : 0), name, strlen(name) + 1);
+    return subject;
+}
+
+static bool is_unreachable_region(const struct survey *survey, struct region region) {
+    return region.value != ring_home(survey->shard->ring).value && survey->regions[region.value].awaited > 0 &&
+           survey->running_in[region.value] == 0;
+}
+
+static void check_regions(struct survey *survey) {
+    const struct ring *ring = survey->shard->ring;
+    for (struct region region = {0}; region.value < ring_region_count(ring); region.value++) {
+        if (is_unreachable_region(survey, region)) {
+            const struct region_subject subject = subject_of(survey, region);
+            buffer_append_view(&survey->detail, view_of_string(ring_region_name(ring, region)));
+            emit(survey, FINDING_REGION_UNREACHABLE, view_of_string(subject.text), VIEW(""));
+        }
+    }
+    const struct region_links links = region_links_of(survey->shard);
+    for (const struct region_link *link = links.items; link < links.items + links.count; link++) {
+        bool is_known = link->lag_ms != REGION_FIGURE_UNKNOWN;
+        bool is_behind = is_known ? link->lag_ms > LAG_MS_MAX : link->lag_unknown_ms > LAG_UNKNOWN_MS_MAX;
+        if (is_behind && ring_region_state(ring, link->to) == REGION_SERVING) {
+            const struct region_subject to = subject_of(survey, link->to);
+            const struct region_subject from = subject_of(survey, link->from);
+            buffer_append_view(&survey->detail, is_known ? VIEW("by over 10 seconds") : VIEW("by an unknown amount"));
+            emit(survey, FINDING_REGION_BEHIND, view_of_string(to.text), view_of_string(from.text));
+        }
+    }
+}
+
+static bool has_quorum(const struct survey *survey, struct region region, uint32_t quorum) {
+    const struct ring *ring = survey->shard->ring;
+    uint32_t reachable = survey->regions[region.value].reachable;
+    return ring_region_state(ring, region) == REGION_SERVING &&
+           (reachable >= quorum || reachable >= ring_region_configured_replicas(ring, region) ||
+            reachable == survey->regions[region.value].present);
+}
+
+static bool relies_on_other_region(const struct survey *survey, const struct keyspace *keyspace) {
+    uint32_t quorum = keyspace->read_quorum > keyspace->write_quorum ? keyspace->read_quorum : keyspace->write_quorum;
+    for (struct region region = {0}; region.value < ring_region_count(survey->shard->ring); region.value++) {
+        if (has_quorum(survey, region, quorum)) {
+            return !has_quorum(survey, survey->serving, quorum);
+        }
+    }
+    return false;
 }
 
 /* ---- quorums and placement ---- */
@@ -75,11 +141,11 @@ static uint32_t effective(const struct survey *survey, uint32_t quorum) {
 }
 
 static bool check_quorum(struct survey *survey, enum finding_kind kind, uint32_t quorum) {
-    uint32_t reachable = member_set_count(&survey->reachable);
+    uint32_t reachable = survey->regions[survey->serving.value].reachable;
     if (reachable >= effective(survey, quorum)) {
         return true;
     }
-    append_fraction(&survey->detail, reachable, ring_present_count(survey->shard->ring));
+    append_fraction(&survey->detail, reachable, survey->regions[survey->serving.value].present);
     buffer_append_view(&survey->detail, VIEW(" members, including itself, but needs "));
     text_append_number(&survey->detail, effective(survey, quorum));
     emit(survey, kind, address_of(survey, survey->shard->self), VIEW(""));
@@ -93,7 +159,7 @@ static uint32_t replicas_needed(const struct survey *survey) {
     uint32_t needed = 0;
     for (size_t i = 0; i < table->count; i++) {
         const struct keyspace *keyspace = &table->keyspaces[i];
-        bool has_fallbacks = member_set_count(&survey->reachable) >= keyspace->write_quorum;
+        bool has_fallbacks = survey->regions[survey->serving.value].reachable >= keyspace->write_quorum;
         uint32_t for_writes = has_fallbacks ? keyspace->primary_write_quorum : keyspace->write_quorum;
         needed = keyspace->read_quorum > needed ? keyspace->read_quorum : needed;
         needed = for_writes > needed ? for_writes : needed;
@@ -104,6 +170,10 @@ static uint32_t replicas_needed(const struct survey *survey) {
 static void check_quorums(struct survey *survey) {
     const struct ring *ring = survey->shard->ring;
     const struct keyspace *standard = &survey->shard->options.keyspaces->keyspaces[0];
+    if (relies_on_other_region(survey, standard)) {
+        emit(survey, FINDING_REGION_NO_QUORUM, address_of(survey, survey->shard->self), VIEW(""));
+        return;
+    }
     bool can_write = check_quorum(survey, FINDING_NO_WRITE_QUORUM, standard->write_quorum);
     bool can_read = check_quorum(survey, FINDING_NO_READ_QUORUM, standard->read_quorum);
     if (!can_write || !can_read || member_set_count(&survey->reachable) == ring_present_count(ring)) {
@@ -129,7 +199,8 @@ static void check_placement(struct survey *survey) {
     const struct ring *ring = survey->shard->ring;
     if (ring_replica_count(ring) < ring_configured_replica_count(ring)) {
         append_fraction(&survey->detail, ring_replica_count(ring), ring_configured_replica_count(ring));
-        emit(survey, FINDING_TOO_FEW_MEMBERS, VIEW(""), VIEW(""));
+        const struct region_subject subject = subject_of(survey, survey->serving);
+        emit(survey, FINDING_TOO_FEW_MEMBERS, view_of_string(subject.text), VIEW(""));
     }
     if (ring_zone_violation_count(ring) > 0) {
         text_append_number(&survey->detail, ring_zone_violation_count(ring));
@@ -241,14 +312,19 @@ void findings_each(const struct shard *shard, void (*visit)(void *context, const
             classify(&survey, ring_nth_by_id(shard->ring, nth));
         }
     }
+    survey.serving = ring_region_of(shard->ring, ring_preference(shard->ring, (struct partition){0})[0]);
+    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+        survey.regions[region.value] = region_members_of(shard, region);
+    }
     check_quorums(&survey);
+    check_regions(&survey);
     for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
         struct member_index member = ring_nth_by_id(shard->ring, nth);
         if (ring_is_excused(shard->ring, member)) {
             emit(&survey, FINDING_DECLARED_DEAD, address_of(&survey, member), VIEW(""));
         } else if (member_set_has(&survey.running, member)) {
             report_running(&survey, member);
-        } else {
+        } else if (!is_unreachable_region(&survey, ring_region_of(shard->ring, member))) {
             report_unreachable(&survey, member);
         }
     }

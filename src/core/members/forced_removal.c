@@ -25,7 +25,20 @@ static bool any_survives(const struct ring *ring, const struct member_set *lost,
 }
 
 static bool replica_survives(const struct ring *ring, const struct member_set *lost, struct partition partition) {
-    return any_survives(ring, lost, ring_preference(ring, partition), ring_replica_count(ring));
+    struct member_index replicas[ALL_REPLICAS_MAX];
+    uint32_t count = ring_all_replicas(ring, partition, replicas);
+    return any_survives(ring, lost, replicas, count);
+}
+
+/* Also counts the replicas that a move is filling or emptying. */
+static bool copy_survives(const struct ring *ring, const struct member_set *lost, struct partition partition) {
+    for (struct region region = {0}; region.value < ring_region_count(ring); region.value++) {
+        const struct region_replicas replicas = ring_region_replicas(ring, region, partition);
+        if (any_survives(ring, lost, replicas.members, replicas.count)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- the log entry, which is also the form in which an exclusion is sent and stored ---- */
@@ -240,9 +253,7 @@ static const char *member_problem(struct shard *shard, const struct member_set *
 static bool can_end_change(const struct ring *ring, const struct member_set *lost) {
     for (uint32_t index = 0; ring_phase(ring) != RING_REST && index < ring_partition_count(ring); index++) {
         const struct partition partition = {(uint16_t)index};
-        uint32_t count;
-        const struct member_index *others = ring_other_owners(ring, partition, &count);
-        bool may_have_other_copy = ring_phase(ring) == RING_SETTLING || any_survives(ring, lost, others, count);
+        bool may_have_other_copy = ring_phase(ring) == RING_SETTLING || copy_survives(ring, lost, partition);
         if (may_have_other_copy && !replica_survives(ring, lost, partition)) {
             return false;
         }

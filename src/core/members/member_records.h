@@ -41,8 +41,9 @@ struct member_facts {
 struct records {
     struct gossip gossip;
     struct gossip_seat *seats;
-    struct member_facts *of;     /* by member */
-    struct health_report health; /* of this node */
+    struct member_facts *of;        /* by member */
+    struct health_report health;    /* of this node */
+    struct region_reports *regions; /* any shard; NULL in a cluster without regions */
     uint64_t rounds;
     uint64_t sent_bytes;
 };

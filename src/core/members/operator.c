@@ -9,6 +9,7 @@
 #include "members/forced_removal.h"
 #include "members/findings.h"
 #include "members/member_records.h"
+#include "members/region_reports.h"
 #include "members/roster.h"
 #include "members/stage.h"
 #include "members/troubles.h"
@@ -76,7 +77,9 @@ static const char *phase_text(enum ring_phase phase) {
 
 /* Coming: it is in the placement that is not asked yet. Going: in the one that is not asked any more, or in none. */
 static const char *state_text(const struct ring *ring, struct member_index member) {
-    bool is_read = false;
+    /* The preference list has only one region's members. */
+    bool is_read = ring_replica_owned_count(ring, member) > 0 ||
+                   (ring_phase(ring) != RING_COMMITTED && ring_is_voter(ring, member));
     for (size_t place = 0; place < ring_preference_length(ring); place++) {
         is_read = is_read || member_index_equal(ring_preference(ring, (struct partition){0})[place], member);
     }
@@ -126,6 +129,13 @@ static void add_finding(void *text, const struct finding *finding) {
     buffer_release(&sentence);
 }
 
+static void add_region_of(const struct shard *shard, struct buffer *text, struct member_index member) {
+    if (ring_has_regions(shard->ring)) {
+        add_text(text, ",");
+        add_string(text, "region", ring_region_name(shard->ring, ring_region_of(shard->ring, member)));
+    }
+}
+
 static void add_member(const struct shard *shard, struct buffer *text, struct member_index index) {
     const struct member *member = ring_member(shard->ring, index);
     const struct message_report *report = &shard->advance->of[index.value];
@@ -164,8 +174,77 @@ static void add_member(const struct shard *shard, struct buffer *text, struct me
     add_number(text, "former", report->former);
     add_text(text, ",");
     add_number(text, "disk-percent", records_health_of(shard, index).disk_percent);
+    add_region_of(shard, text, index);
     add_troubles(text, troubles_of(shard, index));
     add_text(text, "}");
+}
+
+/* ---- regions ---- */
+
+static const char *region_state_text(const struct ring *ring, struct region region) {
+    if (ring_region_state(ring, region) == REGION_SERVING) {
+        return "serving";
+    }
+    for (size_t nth = 0; nth < ring_present_count(ring); nth++) {
+        struct member_index member = ring_nth_by_id(ring, nth);
+        if (ring_region_of(ring, member).value == region.value && ring_is_awaited(ring, member)) {
+            return state_text(ring, member);
+        }
+    }
+    return "dead";
+}
+
+static void add_regions(const struct shard *shard, struct buffer *text) {
+    const char *opening = "{";
+    add_text(text, ",\"regions\":[");
+    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+        struct region_members members = region_members_of(shard, region);
+        if (members.present == 0) {
+            continue;
+        }
+        add_text(text, opening);
+        add_string(text, "name", ring_region_name(shard->ring, region));
+        add_text(text, ",");
+        add_string(text, "state", region_state_text(shard->ring, region));
+        add_text(text, ",");
+        add_number(text, "replicas", ring_region_configured_replicas(shard->ring, region));
+        add_text(text, ",");
+        add_number(text, "members", members.present);
+        add_text(text, ",");
+        add_number(text, "reachable", members.reachable);
+        add_text(text, "}");
+        opening = ",{";
+    }
+    add_text(text, "]");
+}
+
+static void add_figure(struct buffer *text, const char *name, uint64_t value) {
+    if (value == REGION_FIGURE_UNKNOWN) {
+        add_text(text, ",\"");
+        add_text(text, name);
+        add_text(text, "\":null");
+    } else {
+        add_text(text, ",");
+        add_number(text, name, value);
+    }
+}
+
+static void add_region_links(const struct shard *shard, struct buffer *text) {
+    const struct region_links links = region_links_of(shard);
+    add_text(text, ",\"region-links\":[");
+    for (const struct region_link *link = links.items; link < links.items + links.count; link++) {
+        add_text(text, link == links.items ? "{" : ",{");
+        add_string(text, "from", ring_region_name(shard->ring, link->from));
+        add_text(text, ",");
+        add_string(text, "to", ring_region_name(shard->ring, link->to));
+        add_figure(text, "round-trip-us", link->round_trip_us);
+        add_figure(text, "lag-ms", link->lag_ms);
+        add_figure(text, "last-lag-ms", link->last_lag_ms);
+        add_figure(text, "backlog-bytes", link->backlog_bytes);
+        add_figure(text, "bytes-per-second", link->bytes_per_s);
+        add_text(text, "}");
+    }
+    add_text(text, "]");
 }
 
 /* ---- what is staged ---- */
@@ -182,6 +261,8 @@ static const char *change_text(const struct membership_event *event) {
         return "dead";
     case MEMBERSHIP_REPLICAS:
         return "replicas";
+    case MEMBERSHIP_REGION:
+        return "region";
     default:
         return "unknown";
     }
@@ -219,7 +300,11 @@ static void add_staged(const struct shard *shard, struct buffer *text) {
         add_text(text, index == 0 ? "{" : ",{");
         add_string(text, "change", change_text(event));
         add_text(text, ",");
-        if (event->kind == MEMBERSHIP_REPLICAS) {
+        if (event->kind == MEMBERSHIP_REGION) {
+            add_string(text, "name", event->member.zone);
+            add_text(text, ",");
+        }
+        if (membership_sets_replicas(event->kind)) {
             add_number(text, "replicas", event->replica_count);
         } else {
             add_record(text, &event->member, event->kind == MEMBERSHIP_JOIN);
@@ -275,6 +360,11 @@ void members_describe(const struct shard *shard, struct buffer *text) {
     add_string(text, "self", id);
     add_text(text, ",");
     add_staged(shard, text);
+    if (ring_has_regions(shard->ring)) {
+        add_region_of(shard, text, shard->self);
+        add_regions(shard, text);
+        add_region_links(shard, text);
+    }
     add_text(text, ",\"members\":[");
     for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
         add_text(text, nth == 0 ? "" : ",");

@@ -31,6 +31,12 @@ bool roster_has_heard(const struct shard *shard) {
     return shard->roster->has_heard;
 }
 
+/* A region that is separated from the others may have no majority. Its members know the log as well as this node did
+ * before it lost its store, because no phase of a change ends without them. */
+void roster_greeted_by_region(struct shard *shard) {
+    shard->roster->has_heard = true;
+}
+
 void roster_greeted(struct shard *shard, size_t greeted) {
     shard->roster->has_heard = shard->roster->has_heard || greeted * 2 > lanes_awaited_members(shard);
 }

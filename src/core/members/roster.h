@@ -61,6 +61,8 @@ uint64_t roster_version(const struct shard *shard);
 bool roster_has_heard(const struct shard *shard);
 /* `greeted` members have, itself included. */
 void roster_greeted(struct shard *shard, size_t greeted);
+/* All other members of this node's region have connected, and not all of them have lost their stores. */
+void roster_greeted_by_region(struct shard *shard);
 /* The version that the node's store has: only the first shard knows. */
 uint64_t roster_durable(const struct shard *shard);
 

@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "links/lane.h"
 #include "members/council.h"
+#include "members/region_rules.h"
 #include "members/roster.h"
 #include "members/rules.h"
 #include "shared/shard_state.h"
@@ -88,6 +89,12 @@ static void changed_here(struct shard *shard) {
 static bool is_wanted(const struct shard *shard, const struct membership_event *event) {
     struct member_index member;
     bool is_there = ring_find_member(shard->ring, event->member.id, &member);
+    if (event->kind == MEMBERSHIP_REGION) {
+        struct region region;
+        return !ring_region_of_zone(shard->ring, event->member.zone, &region) ||
+               ring_region_state(shard->ring, region) == REGION_EMPTY ||
+               ring_region_configured_replicas(shard->ring, region) != event->replica_count;
+    }
     if (event->kind == MEMBERSHIP_REPLICAS) {
         return event->replica_count != ring_configured_replica_count(shard->ring);
     }
@@ -125,6 +132,9 @@ static void look_at_log(struct shard *shard) {
 
 /* Whether both changes of one member can be staged together. */
 static bool are_compatible(const struct membership_event *a, const struct membership_event *b) {
+    if (a->kind == MEMBERSHIP_REGION || b->kind == MEMBERSHIP_REGION) {
+        return strcmp(a->member.zone, b->member.zone) != 0;
+    }
     return (a->kind == MEMBERSHIP_EXCUSE) != (b->kind == MEMBERSHIP_EXCUSE) ||
            (membership_changes_zone(a) && b->kind == MEMBERSHIP_WEIGHT) ||
            (membership_changes_zone(b) && a->kind == MEMBERSHIP_WEIGHT);
@@ -144,7 +154,7 @@ static void drop(struct membership *list, struct node_id id, const struct member
 }
 
 static bool is_change(const struct membership_event *event) {
-    return membership_has_subject(event->kind) || event->kind == MEMBERSHIP_REPLICAS;
+    return membership_has_subject(event->kind) || membership_sets_replicas(event->kind);
 }
 
 static bool events_are_changes(const struct membership *events) {
@@ -165,7 +175,28 @@ static const char *add_problem(const struct shard *shard, const struct membershi
     if (is_wanted(shard, event)) {
         return NULL;
     }
-    return is_there || event->kind == MEMBERSHIP_REPLICAS ? "that change would have no effect" : "no such member";
+    return is_there || membership_sets_replicas(event->kind) ? "that change would have no effect" : "no such member";
+}
+
+/* Leaves the list as it was if the result would break a rule of regions. */
+static const char *add_events(struct shard *shard, struct membership *asked) {
+    struct membership list;
+    const char *problem = NULL;
+    membership_init(&list);
+    (void)membership_merge(&list, &shard->stage->list);
+    for (struct membership_event *event = asked->events; event < asked->events + asked->count; event++) {
+        rules_complete_event(shard, event);
+        drop(&list, event->member.id, event);
+        (void)membership_add(&list, event);
+    }
+    for (size_t index = 0; problem == NULL && index < list.count; index++) {
+        problem = region_rules_problem(shard->ring, &list, &list.events[index]);
+    }
+    membership_release(problem == NULL ? &shard->stage->list : &list);
+    if (problem == NULL) {
+        shard->stage->list = list;
+    }
+    return problem;
 }
 
 const char *stage_add(struct shard *shard, struct view events) {
@@ -182,12 +213,7 @@ const char *stage_add(struct shard *shard, struct view events) {
     if (problem == NULL && stage->list.count + asked.count > STAGE_CHANGES_MOST) {
         problem = "at most 64 changes can be staged; commit them, or unstage some";
     }
-    for (size_t index = 0; problem == NULL && index < asked.count; index++) {
-        struct membership_event *event = &asked.events[index];
-        rules_complete_event(shard, event);
-        drop(&stage->list, event->member.id, event);
-        (void)membership_add(&stage->list, event);
-    }
+    problem = problem == NULL ? add_events(shard, &asked) : problem;
     membership_release(&asked);
     if (problem == NULL) {
         changed_here(shard);

@@ -12,6 +12,19 @@
 #include "shared/token.h"
 #include "wire/fence_message.h"
 
+static bool all_neighbours_have_greeted(const struct shard *shard) {
+    size_t neighbours = 0;
+    size_t greeted = 0;
+    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+        if (ring_is_awaited(shard->ring, member) && ring_is_local(shard->ring, member) &&
+            !member_index_equal(member, shard->self)) {
+            neighbours++;
+            greeted += shard->fence->has_greeted[member.value] ? 1 : 0;
+        }
+    }
+    return neighbours > 0 && greeted == neighbours;
+}
+
 /* Nothing of the cluster can be of later than the first number, if none of its majority knows of any. */
 static void learn_first(struct shard *shard) {
     struct fence *fence = shard->fence;
@@ -20,6 +33,9 @@ static void learn_first(struct shard *shard) {
         greeted += fence->has_greeted[index] && ring_is_awaited(shard->ring, (struct member_index){index}) ? 1 : 0;
     }
     roster_greeted(shard, greeted);
+    if (ring_has_regions(shard->ring) && shard->label->heard != LABEL_UNKNOWN && all_neighbours_have_greeted(shard)) {
+        roster_greeted_by_region(shard);
+    }
     if (shard->label->heard == LABEL_UNKNOWN && greeted * 2 > lanes_awaited_members(shard)) {
         label_begin_first(shard);
     }

@@ -2,6 +2,7 @@
 
 #include "links/lane.h"
 #include "members/member_records.h"
+#include "members/region_reports.h"
 #include "repair/recovery.h"
 #include "replica/informed.h"
 #include "replica/replica.h"
@@ -56,12 +57,13 @@ static uint64_t pending_comparisons(const struct shard *shard, bool counts_unrea
  * replaced yet. Hints for a member that is down cannot be delivered, so none are awaited then. */
 static uint64_t pending_hints(const struct shard *shard) {
     uint64_t pending = 0;
-    if (!shard_is_first(shard) || !lanes_reach_all(shard)) {
+    if (!shard_is_first(shard) || shard->is_leaving || !region_is_whole(shard)) {
         return 0;
     }
     for (size_t index = 0; index < ring_member_count(shard->ring); index++) {
         const struct member_facts *facts = &shard->records->of[index];
-        if (index != shard->self.value && ring_is_awaited(shard->ring, (struct member_index){(uint16_t)index})) {
+        const struct member_index member = {(uint16_t)index};
+        if (index != shard->self.value && ring_is_awaited(shard->ring, member) && ring_is_local(shard->ring, member)) {
             pending += facts->generation == 0 ? UINT32_MAX : facts->condition.hints; /* no record yet: assume many */
         }
     }

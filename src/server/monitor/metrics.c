@@ -191,6 +191,51 @@ static void write_findings(struct buffer *text, const struct overview *overview)
     }
 }
 
+/* ---- regions ---- */
+
+static void write_regions(struct buffer *text, const struct overview *overview) {
+    static const struct {
+        const char *name;
+        const char *help;
+        enum exposition_kind kind;
+        uint32_t decimals;
+    } families[] = {
+        {"gramme_region_round_trip_seconds", "Round trip to another region; absent while it is unreachable",
+         EXPOSITION_GAUGE, MICROSECONDS},
+        {"gramme_region_lag_seconds", "Age of this region's oldest write that another lacks; absent while unknown",
+         EXPOSITION_GAUGE, 3},
+        {"gramme_region_lag_known", "0 while the lag and the backlog are unknown, as they are after a start",
+         EXPOSITION_GAUGE, 0},
+        {"gramme_region_backlog_bytes", "Size of this region's writes that another lacks; absent while unknown",
+         EXPOSITION_GAUGE, 0},
+        {"gramme_region_received_bytes_total", "Bytes that this node has received from another region",
+         EXPOSITION_COUNTER, 0},
+    };
+    const struct view regions = overview->of[0].regions;
+    for (size_t i = 0; regions.size > 0 && i < sizeof(families) / sizeof(families[0]); i++) {
+        family(text, families[i].name, families[i].kind, families[i].help);
+        for (struct reader reader = reader_of(regions); reader_left(&reader) > 0;) {
+            struct snapshot_region region;
+            read_into(&reader, &region, sizeof(region));
+            const struct region_link *link = &region.link;
+            const uint64_t values[] = {link->round_trip_us, link->lag_ms, link->lag_ms != REGION_FIGURE_UNKNOWN,
+                                       link->backlog_bytes, region.received_bytes};
+            const struct view own = view_of_string(ring_region_name(overview->ring, link->from));
+            const struct view other = view_of_string(ring_region_name(overview->ring, link->to));
+            bool is_incoming = families[i].kind == EXPOSITION_COUNTER;
+            const struct exposition_sample figure = {
+                .name = view_of_string(families[i].name),
+                .labels = {{VIEW("from"), is_incoming ? other : own}, {VIEW("to"), is_incoming ? own : other}},
+                .value = values[i],
+                .decimals = families[i].decimals,
+            };
+            if (figure.value != REGION_FIGURE_UNKNOWN) {
+                exposition_sample(text, &figure);
+            }
+        }
+    }
+}
+
 void metrics_write(const struct node *node, const struct overview *overview, struct buffer *text) {
     struct figure_list list = {.self = text, .take = take_figure};
     write_process(node, text);
@@ -210,4 +255,5 @@ void metrics_write(const struct node *node, const struct overview *overview, str
     write_members(text, overview);
     write_troubles(node, text);
     write_findings(text, overview);
+    write_regions(text, overview);
 }

@@ -6,10 +6,14 @@
  * @typedef {{id: string, address: string, version: string, uptime_ms: number, phase: string, silent_shards: number}} Node
  * @typedef {{id: string, client: string, zone: string, weight: number, state: string, reachable: boolean,
  *            replicas: number, former: number, troubles: string[], 'to-fill': number, 'first-owned': number,
- *            version: string, 'disk-percent': number}} Member
+ *            version: string, 'disk-percent': number, region?: string}} Member
  * @typedef {{name: string, severity: string, member: string, peer: string, text: string}} Finding
+ * @typedef {{name: string, state: string, replicas: number, members: number, reachable: number}} Region
+ * @typedef {{from: string, to: string, 'round-trip-us': number | null, 'lag-ms': number | null,
+ *            'backlog-bytes': number | null, 'bytes-per-second': number | null}} RegionLink null: unknown
  * @typedef {{phase: string, settled: boolean, partitions: number, replicas: number, self: string, members: Member[],
- *            findings: Finding[], 'waits-for'?: string}} Cluster
+ *            findings: Finding[], 'waits-for'?: string, region?: string, regions?: Region[],
+ *            'region-links'?: RegionLink[]}} Cluster
  * @typedef {{id: string, verdict: string, since_ms: number, heard_ms?: number, protocol: number}} Verdict
  * @typedef {{name: string, calls: number, failed: number, buckets: number[]}} Command
  * @typedef {{prefix: string, read: number, write: number, conflict: string, durability: string}} Keyspace
@@ -114,6 +118,11 @@ function headline(cluster) {
     if (problems.some(({severity}) => severity === 'critical')) {
         return {tone: 'down', sentence: outageOf(cluster) ?? 'Some clients are affected.'};
     }
+    const regions = problems.filter(({name}) => name === 'region-unreachable').map(({member}) => member);
+    if (regions.length > 0) {
+        const subject = regions.length === 1 ? `${regions[0]} is` : `${regions.length} regions are`;
+        return {tone: 'degraded', sentence: `Clients are served; ${subject} unreachable.`};
+    }
     const missing = problems.filter(({name}) => name === 'unreachable').length;
     const what = missing === 1 ? `one of ${cluster.members.length} members is unreachable`
         : missing > 1 ? `${missing} of ${cluster.members.length} members are unreachable`
@@ -157,6 +166,6 @@ export function judge(state, silent_ms) {
         ...headline(state.cluster),
         advice: ['critical', 'warning', 'note']
             .flatMap((level) => state.cluster.findings.filter(({severity}) => severity === level))
-            .map(({severity, text}) => severity === 'note' ? `Note: ${text}.` : `${text.replace(/^the /, 'The ')}.`),
+            .map(({severity, text}) => severity === 'note' ? `Note: ${text}.` : `${text.replace(/^the /, 'The ').replace(/^region /, 'Region ')}.`),
     };
 }

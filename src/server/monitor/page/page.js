@@ -137,7 +137,9 @@ function showRing(state) {
     const chosen = state.cluster.members.find(({id}) => id === known.chosen);
     if (chosen === undefined) {
         setText(at('copies'), `${there === copies ? 100 : Math.min(99, Math.floor(100 * there / copies))} %`);
-        setText(at('copies-words'), 'of all replicas reachable');
+        const drawn = known.ring.members[known.ring.owners[0][0]];
+        const region = state.cluster.members.find(({id}) => id === drawn)?.region;
+        setText(at('copies-words'), `of all replicas ${region === undefined ? '' : `in ${region} `}reachable`);
     } else {
         setText(at('copies'), number(chosen.replicas));
         setText(at('copies-words'), `of ${number(known.ring.owners.length)} partitions have a replica on ${chosen.client}`);
@@ -193,6 +195,26 @@ function memberNotes(state, member) {
     ].filter(Boolean);
 }
 
+/** @param {State} state */
+function showRegions({cluster, figures}) {
+    const {regions = [], 'region-links': links = []} = cluster;
+    const figure = (/** @type {number | null} */ value, /** @type {(value: number) => string} */ write) =>
+        value === null ? 'unknown' : write(value);
+    const sentences = regions.map(({name, state, members, reachable}) =>
+        `${name}${name === cluster.region ? ' (here)' : ''}: ${state === 'serving' ? '' : `${state}, `}${reachable} of ${members} members reachable`);
+    if (regions.some(({reachable}) => reachable === 0) && figures.gramme_tombstones_oldest_ms > 0) {
+        sentences.push(`deleted keys have waited ${duration(figures.gramme_tombstones_oldest_ms)} to be purged`);
+    }
+    at('regions').hidden = links.length === 0;
+    setText(at('regions-words'), sentences.join(' · '));
+    fillRows('region-links', links.map((link) => [
+        `${link.from} → ${link.to}`,
+        figure(link['round-trip-us'], time),
+        figure(link['lag-ms'], (ms) => ms === 0 ? 'none' : ms < 90000 ? time(ms * 1000) : duration(ms)),
+        figure(link['backlog-bytes'], size),
+        figure(link['bytes-per-second'], (bytes) => `${size(bytes)}/s`)]));
+}
+
 /** @param {HTMLElement} item */
 function makeMember(item) {
     const button = document.createElement('button');
@@ -212,7 +234,8 @@ function makeMember(item) {
 /** @param {State} state */
 function showMembers(state) {
     const members = [...state.cluster.members].sort((a, b) =>
-        a.zone.localeCompare(b.zone) || a.client.localeCompare(b.client, 'en', {numeric: true}));
+        (a.region ?? '').localeCompare(b.region ?? '') || a.zone.localeCompare(b.zone) ||
+        a.client.localeCompare(b.client, 'en', {numeric: true}));
     fill(at('members'), 'li', members, (item, member) => {
         if (item.firstElementChild === null) {
             makeMember(item);
@@ -225,7 +248,8 @@ function showMembers(state) {
         button.dataset.id = member.id;
         button.dataset.tone = tone === 'well' && isTroubled ? 'degraded' : tone;
         button.setAttribute('aria-pressed', String(known.chosen === member.id));
-        const texts = [word, member.client, `zone ${member.zone} · ${number(member.replicas)} partitions`,
+        const region = member.region === undefined || member.zone.split('/')[0] === member.region ? '' : `${member.region} · `;
+        const texts = [word, member.client, `${region}zone ${member.zone} · ${number(member.replicas)} partitions`,
             `version ${member.version}`, disk > 0 ? `disk ${disk} % full` : '', memberNotes(state, member).join(' · ')];
         texts.forEach((text, index) => setText(button.children[index], text));
     });
@@ -346,6 +370,7 @@ function show() {
         showRing(state);
         showMove(state);
         showFigures(state);
+        showRegions(state);
         showMembers(state);
         showCommands(state);
         showSlow(state);
