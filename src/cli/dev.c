@@ -1,13 +1,36 @@
 #include "cli/command.h"
 #include "cli/dev_cluster.h"
+#include "cli/dev_network.h"
 #include "cli/dev_nodes.h"
 #include "cli/options.h"
 #include "server/clock.h"
+#include "server/config/quantities.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 enum { START_TIMEOUT_MS = 60000, PROBE_EACH_MS = 50, STOP_TIMEOUT_MS = 15000 };
+
+enum { DELAY_MS_DEFAULT = 80, DELAY_MS_MAX = 1000 };
+
+#define REGIONS_FOLDER "gramme-regions"
+
+static void print_regions(const struct dev_cluster *cluster, uint32_t delay_ms) {
+    printf("\nThe regions are %u ms apart (round trip):", delay_ms);
+    for (uint32_t i = 0; i < cluster->node_count; i++) {
+        if (i == 0 || strcmp(cluster->nodes[i].region, cluster->nodes[i - 1].region) != 0) {
+            printf("\n  %-10s ports", cluster->nodes[i].region);
+        }
+        printf(" %u", cluster->nodes[i].client_port);
+    }
+    printf("\nSeparate them with the following command, and reconnect them with 'heal' in place of 'separate':\n"
+           "  gramme dev separate --data '");
+    for (const char *at = cluster->folder; *at != '\0'; at++) {
+        (void)fputs(*at == '\'' ? "'\\''" : (char[]){*at, '\0'}, stdout);
+    }
+    printf("'\n");
+}
 
 static void print_table(const struct dev_nodes *nodes) {
     const struct dev_cluster *cluster = nodes->cluster;
@@ -69,22 +92,48 @@ static int watch(struct dev_nodes *nodes) {
     return EXIT_CODE_OK;
 }
 
-static int run_nodes(const struct dev_cluster *cluster) {
+static int run_nodes(const struct dev_cluster *cluster, uint32_t delay_ms) {
     struct dev_nodes nodes;
     bool stopped = false;
     dev_nodes_init(&nodes, cluster);
-    int code = dev_nodes_start(&nodes) ? await_readiness(&nodes, &stopped) : EXIT_CODE_FAILURE;
+    bool has_started = dev_nodes_start(&nodes);
+    struct dev_network *network = NULL;
+    if (has_started && cluster->region_count > 0) {
+        network = dev_network_start(cluster, delay_ms); /* after the forks, because it starts a thread */
+        has_started = network != NULL;
+        if (!has_started) {
+            fprintf(stderr, "gramme dev: cannot start the proxy between the regions: %s\n", strerror(errno));
+        }
+    }
+    int code = has_started ? await_readiness(&nodes, &stopped) : EXIT_CODE_FAILURE;
     if (code == EXIT_CODE_OK && !stopped) {
         print_table(&nodes);
+        if (network != NULL) {
+            print_regions(cluster, delay_ms);
+        }
         printf("ready\n");
         fflush(stdout);
         code = watch(&nodes);
     }
     bool clean = dev_nodes_stop(&nodes, STOP_TIMEOUT_MS);
+    dev_network_stop(network);
     return code == EXIT_CODE_OK && !clean ? EXIT_CODE_FAILURE : code;
 }
 
-enum { NODES, DATA, BASE_PORT, STORAGE, DURABILITY, SHARDS, REPLICAS, READ_QUORUM, WRITE_QUORUM, OPTION_COUNT };
+enum {
+    NODES,
+    DATA,
+    BASE_PORT,
+    STORAGE,
+    DURABILITY,
+    SHARDS,
+    REPLICAS,
+    READ_QUORUM,
+    WRITE_QUORUM,
+    REGIONS,
+    DELAY,
+    OPTION_COUNT
+};
 
 static bool one_of(const struct command *command, const struct option *option, const char *const *choices,
                    const char *expected) {
@@ -109,6 +158,7 @@ static bool read_shape(const struct command *command, const struct option *optio
         return false;
     }
     return option_number(command, &options[NODES], 1, DEV_NODES_MOST, &shape->nodes) &&
+           option_number(command, &options[REGIONS], 2, LIMIT_REGIONS, &shape->regions) &&
            option_number(command, &options[BASE_PORT], 1024, last_port, &shape->base_port) &&
            option_number(command, &options[SHARDS], 1, LIMIT_SHARDS, &shape->shards) &&
            option_number(command, &options[REPLICAS], 1, LIMIT_REPLICAS, &shape->replicas) &&
@@ -118,7 +168,8 @@ static bool read_shape(const struct command *command, const struct option *optio
            one_of(command, &options[DURABILITY], durability_names, "sync, interval or none");
 }
 
-static int run_cluster(const struct command *command, const char *folder, const struct dev_shape *shape) {
+static int run_cluster(const struct command *command, const char *folder, const struct dev_shape *shape,
+                       uint32_t delay_ms) {
     struct dev_cluster *cluster = calloc(1, sizeof(*cluster));
     if (cluster == NULL) {
         return EXIT_CODE_FAILURE;
@@ -129,14 +180,35 @@ static int run_cluster(const struct command *command, const char *folder, const 
     } else {
         printf("%s cluster of %u nodes in %s\n", cluster->is_new ? "new" : "existing", cluster->node_count,
                cluster->folder);
-        code = run_nodes(cluster);
+        code = run_nodes(cluster, delay_ms);
     }
     dev_cluster_close(cluster);
     free(cluster);
     return code;
 }
 
+static int switch_network(const struct command *command, int argc, char **argv) {
+    struct option options[] = {{"--data", NULL}, {NULL, NULL}};
+    bool separates = strcmp(argv[0], "separate") == 0;
+    size_t words;
+    enum options_status status = options_parse(command, options, argc, argv, NULL, 0, &words);
+    if (status != OPTIONS_OK) {
+        return status == OPTIONS_HELP ? EXIT_CODE_OK : EXIT_CODE_USAGE;
+    }
+    const char *folder = options[0].value != NULL ? options[0].value : REGIONS_FOLDER;
+    const char *problem = dev_network_set_separated(folder, separates);
+    if (problem != NULL) {
+        command_complain(command, "%s: %s", folder, problem);
+        return EXIT_CODE_FAILURE;
+    }
+    puts(separates ? "the regions are separated" : "the regions can reach each other again");
+    return EXIT_CODE_OK;
+}
+
 static int run_dev(const struct command *command, int argc, char **argv) {
+    if (argc > 1 && (strcmp(argv[1], "separate") == 0 || strcmp(argv[1], "heal") == 0)) {
+        return switch_network(command, argc - 1, argv + 1);
+    }
     config_clear_environment(); /* one node's folder or port must not apply to all of them */
     struct option options[OPTION_COUNT + 1] = {
         [NODES] = {"--nodes", NULL},
@@ -148,22 +220,37 @@ static int run_dev(const struct command *command, int argc, char **argv) {
         [REPLICAS] = {"--replicas", NULL},
         [READ_QUORUM] = {"--read-quorum", NULL},
         [WRITE_QUORUM] = {"--write-quorum", NULL},
+        [REGIONS] = {"--regions", NULL},
+        [DELAY] = {"--delay", NULL},
     };
     size_t words;
     enum options_status status = options_parse(command, options, argc, argv, NULL, 0, &words);
     if (status != OPTIONS_OK) {
         return status == OPTIONS_HELP ? EXIT_CODE_OK : EXIT_CODE_USAGE;
     }
+    const char *delay = options[DELAY].value;
+    uint64_t delay_ms = DELAY_MS_DEFAULT;
+    if (delay != NULL && options[REGIONS].value == NULL) {
+        return command_usage_error(command, "--delay can only be used with --regions");
+    }
+    if (delay != NULL && (!duration_from_text(view_of_string(delay), UNIT_MS, &delay_ms) || delay_ms > DELAY_MS_MAX)) {
+        return command_usage_error(command, "--delay must be a time from 0ms to %dms, not '%s'", DELAY_MS_MAX, delay);
+    }
+    if (options[REGIONS].value != NULL && options[DATA].value == NULL) {
+        options[DATA].value = REGIONS_FOLDER;
+    }
     struct dev_shape shape;
     if (!read_shape(command, options, &shape)) {
         return EXIT_CODE_USAGE;
     }
-    return run_cluster(command, options[DATA].value, &shape);
+    return run_cluster(command, options[DATA].value, &shape, (uint32_t)delay_ms);
 }
 
 const struct command command_dev = {
     .name = "dev",
-    .arguments = "--data DIR [--nodes N] [OPTIONS]",
+    .arguments = "--data DIR [--nodes N] [OPTIONS]\n"
+                 "       gramme dev --regions R [--delay TIME] [OPTIONS]\n"
+                 "       gramme dev separate | heal [--data DIR]",
     .summary = "run a development cluster on this machine",
     .help = "Runs the cluster in DIR on loopback until Ctrl-C or SIGTERM, and creates it\n"
             "first if it does not exist. When all nodes are serving, prints a table of them\n"
@@ -173,6 +260,9 @@ const struct command command_dev = {
             "\n"
             "  --data DIR        the cluster's folder, which is created if needed\n"
             "  --nodes N         the number of nodes (default: 3)\n"
+            "  --regions R       run R regions (2 to 8) of N nodes each: east, west and so\n"
+            "                    on. DIR then defaults to " REGIONS_FOLDER ".\n"
+            "  --delay TIME      the round trip between regions in this run (default: 80ms)\n"
             "  --base-port P     the client port of node 1 (default: 7001); node K uses\n"
             "                    P+K-1. A node's status page is at its client port + 1000,\n"
             "                    its port for cluster-aware clients at + 5000, and its peer\n"
@@ -186,6 +276,9 @@ const struct command command_dev = {
             "  --replicas N      copies of each key (default: 3)\n"
             "  --read-quorum R   replicas that must answer a read (default: N/2+1)\n"
             "  --write-quorum W  replicas that must acknowledge a write (default: N/2+1)\n"
+            "\n"
+            "While regions are running, 'gramme dev separate' takes the network between them\n"
+            "down, and 'gramme dev heal' brings it back.\n"
             "\n"
             "An existing cluster keeps its settings: options that contradict them are\n"
             "refused.\n"

@@ -97,14 +97,24 @@ static int name_nodes(struct dev_cluster *cluster, uint32_t base_port) {
     return EXIT_CODE_OK;
 }
 
+static void assign_regions(struct dev_cluster *cluster) {
+    static const char *const names[LIMIT_REGIONS] = {"east",      "west",      "north",     "south",
+                                                     "northeast", "northwest", "southeast", "southwest"};
+    for (uint32_t i = 0; cluster->region_count > 0 && i < cluster->node_count; i++) {
+        struct dev_node *node = &cluster->nodes[i];
+        snprintf(node->region, sizeof(node->region), "%s", names[i * cluster->region_count / cluster->node_count]);
+        node->proxied_port = (uint16_t)(node->peer_port + cluster->node_count);
+    }
+}
+
 /* --- Ports ------------------------------------------------------------------------------------------------------- */
 
 static int check_ports(struct dev_cluster *cluster) {
     for (uint32_t i = 0; i < cluster->node_count; i++) {
-        static const char *const whose[] = {"the clients", "the cluster clients", "the peers"};
+        static const char *const whose[] = {"the clients", "the cluster clients", "the peers", "the peers"};
         const struct dev_node *node = &cluster->nodes[i];
-        const uint16_t ports[] = {node->client_port, node->moved_port, node->peer_port};
-        for (size_t j = 0; j < 3; j++) {
+        const uint16_t ports[] = {node->client_port, node->moved_port, node->peer_port, node->proxied_port};
+        for (size_t j = 0; j < sizeof(ports) / sizeof(ports[0]); j++) {
             if (ports[j] != 0 && !port_is_free(loopback, ports[j])) {
                 return fail(cluster, EXIT_CODE_FAILURE, "port %u of 127.0.0.1, for %s of node%u, cannot be used: %s%s",
                             ports[j], whose[j], i + 1, strerror(errno),
@@ -131,6 +141,17 @@ static bool draw_birth(struct birth *birth, uint32_t nodes) {
     return drawn;
 }
 
+static void write_regions(FILE *file, const struct dev_cluster *cluster, uint32_t replicas, uint32_t own) {
+    if (cluster->region_count == 0) {
+        fprintf(file, "replicas %u\n", replicas);
+        return;
+    }
+    for (uint32_t i = 0; i < cluster->node_count; i += cluster->node_count / cluster->region_count) {
+        fprintf(file, "region %s %u\n", cluster->nodes[i].region, replicas);
+    }
+    fprintf(file, "listen-peers 127.0.0.1:%u\n", cluster->nodes[own].proxied_port);
+}
+
 static void write_config(FILE *file, const struct dev_cluster *cluster, const struct birth *birth,
                          const struct dev_shape *shape, uint32_t own) {
     fprintf(file, "# Created by 'gramme dev'. After editing, validate it with 'gramme check-config FILE'.\n");
@@ -139,7 +160,7 @@ static void write_config(FILE *file, const struct dev_cluster *cluster, const st
     fprintf(file, "storage %s\n", shape->storage != NULL ? shape->storage : "rocksdb");
     fprintf(file, "durability %s\n", shape->durability != NULL ? shape->durability : "sync");
     fprintf(file, "shards %u\n", shape->shards != 0 ? shape->shards : 1);
-    fprintf(file, "replicas %u\n", shape->replicas != 0 ? shape->replicas : 3);
+    write_regions(file, cluster, shape->replicas != 0 ? shape->replicas : 3, own);
     if (shape->read_quorum != 0) {
         fprintf(file, "read-quorum %u\n", shape->read_quorum);
     }
@@ -156,8 +177,8 @@ static void write_config(FILE *file, const struct dev_cluster *cluster, const st
     fprintf(file, "empty-folder stop\n");
     fprintf(file, "answers-for cluster\nmoved-port-offset %u\n", (unsigned)DEV_MOVED_PORT_STEP);
     for (uint32_t i = 0; i < cluster->node_count; i++) {
-        fprintf(file, "member %s local 1 127.0.0.1:%u 127.0.0.1:%u\n", birth->nodes[i], cluster->nodes[i].client_port,
-                cluster->nodes[i].peer_port);
+        fprintf(file, "member %s %s%slocal 1 127.0.0.1:%u 127.0.0.1:%u\n", birth->nodes[i], cluster->nodes[i].region,
+                cluster->region_count > 0 ? "/" : "", cluster->nodes[i].client_port, cluster->nodes[i].peer_port);
     }
 }
 
@@ -221,7 +242,8 @@ static int make_data_folder(struct dev_cluster *cluster, const struct dev_node *
 
 static int make_node(struct dev_cluster *cluster, const struct birth *birth, const struct dev_shape *shape,
                      uint32_t own) {
-    const struct dev_node *node = &cluster->nodes[own];
+    struct dev_node *node = &cluster->nodes[own];
+    (void)node_id_from_text(birth->nodes[own], &node->id);
     int code = make_folder(cluster, node->folder);
     char *text = config_text(cluster, birth, shape, own);
     if (code == EXIT_CODE_OK) {
@@ -254,12 +276,18 @@ static int check_folders(struct dev_cluster *cluster) {
 static int make_cluster(struct dev_cluster *cluster, const char *marker, const struct dev_shape *shape) {
     struct birth birth;
     cluster->is_new = true;
-    cluster->node_count = shape->nodes != 0 ? shape->nodes : 3;
+    cluster->node_count = (shape->nodes != 0 ? shape->nodes : 3) * (shape->regions != 0 ? shape->regions : 1);
+    cluster->region_count = shape->regions;
+    if (shape->regions != 0 && cluster->node_count > DEV_NODES_MOST / 2) {
+        return fail(cluster, EXIT_CODE_USAGE, "--nodes counts for each region, which makes %u nodes; the limit is %d",
+                    cluster->node_count, DEV_NODES_MOST / 2);
+    }
     if (!draw_birth(&birth, cluster->node_count)) {
         return fail(cluster, EXIT_CODE_FAILURE, "cannot get random numbers: %s", strerror(errno));
     }
     int code = name_nodes(cluster, shape->base_port != 0 ? shape->base_port : 7001);
     if (code == EXIT_CODE_OK) {
+        assign_regions(cluster);
         code = check_shape(cluster, &birth, shape);
     }
     if (code == EXIT_CODE_OK) {
@@ -315,6 +343,9 @@ static int first_failure(const int *codes, size_t count) {
 static int compare_shape(struct dev_cluster *cluster, const struct config *config, const struct dev_shape *shape) {
     const struct keyspace *defaults = &config->keyspaces.keyspaces[0];
     const int codes[] = {
+        compare_number(cluster, "nodes", shape->nodes,
+                       cluster->node_count / (cluster->region_count > 0 ? cluster->region_count : 1)),
+        compare_number(cluster, "regions", shape->regions, cluster->region_count),
         compare_number(cluster, "shards", shape->shards, config->shards),
         compare_number(cluster, "replicas", shape->replicas, config->replicas),
         compare_number(cluster, "read-quorum", shape->read_quorum, defaults->read_quorum),
@@ -346,7 +377,16 @@ static int load_node(struct dev_cluster *cluster, struct dev_node *node, const s
     } else if (config.member_count != cluster->node_count) {
         code = fail(cluster, EXIT_CODE_CONFIGURATION, "%s has %zu members, but the cluster has %u nodes",
                     node->config_path, config.member_count, cluster->node_count);
+    } else if (config.region_count > 0 && (config.tls.peers != CONFIG_PEERS_PLAIN ||
+                                           !config_split_address(config.listen_peers, host, &node->proxied_port))) {
+        code =
+            fail(cluster, EXIT_CODE_CONFIGURATION,
+                 "%s: the proxy between the regions needs listen-peers, and cannot relay tls-peers", node->config_path);
     } else {
+        cluster->region_count = (uint32_t)config.region_count;
+        node->id = self->id;
+        snprintf(node->region, sizeof(node->region), "%.*s",
+                 config.region_count > 0 ? (int)strcspn(self->zone, "/") : 0, self->zone);
         bool split = config_split_address(self->client_address, host, &node->client_port) &&
                      config_split_address(self->peer_address, host, &node->peer_port);
         memcpy(node->unix_socket, config.unix_socket, sizeof(node->unix_socket));
@@ -372,8 +412,7 @@ static int load_cluster(struct dev_cluster *cluster, const char *marker, const s
                     "%s is damaged or was not written by 'gramme dev': choose another --data folder", marker);
     }
     cluster->node_count = nodes;
-    if (compare_number(cluster, "nodes", shape->nodes, nodes) != EXIT_CODE_OK ||
-        compare_number(cluster, "base-port", shape->base_port, base_port) != EXIT_CODE_OK) {
+    if (compare_number(cluster, "base-port", shape->base_port, base_port) != EXIT_CODE_OK) {
         return EXIT_CODE_USAGE;
     }
     int code = name_nodes(cluster, base_port);

@@ -18,7 +18,8 @@ enum { DEV_NODES_MOST = 64, DEV_ERROR_SIZE = PATH_MAX + 512 };
 
 /* What was asked for on the command line. Zero and NULL: not said. */
 struct dev_shape {
-    uint32_t nodes;
+    uint32_t nodes; /* in each region */
+    uint32_t regions;
     uint32_t base_port;
     uint32_t shards;
     uint32_t replicas;
@@ -37,6 +38,10 @@ struct dev_node {
     uint16_t http_port;  /* 0: there is none */
     uint16_t moved_port; /* 0: there is none */
     uint16_t peer_port;
+    /* In a cluster with regions, `peer_port` belongs to the proxy (cli/dev_network.h). */
+    uint16_t proxied_port; /* where the node itself listens; 0 without regions */
+    struct node_id id;
+    char region[REGION_NAME_SIZE];
 };
 
 struct dev_cluster {
@@ -44,6 +49,7 @@ struct dev_cluster {
     int lock;              /* descriptor, -1 when not held */
     bool is_new;
     uint32_t node_count;
+    uint32_t region_count; /* 0: it has no regions */
     struct dev_node nodes[DEV_NODES_MOST];
     char error[DEV_ERROR_SIZE]; /* a sentence, after a failure */
 };

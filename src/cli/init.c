@@ -128,11 +128,16 @@ static void tell_next(const struct new_nodes *nodes) {
     tell_copies(nodes);
     tell_start(nodes);
     if (nodes->member != NULL) {
-        printf("\n"
-               "The node waits until you add it to the cluster:\n"
-               "  gramme cluster join %.8s --config %s%s%s\n"
+        if (nodes->founds_region) {
+            printf("\nWhen all nodes of the new region are running, add it with its number of replicas:\n"
+                   "  gramme cluster region add %s 3",
+                   first->region);
+        } else {
+            printf("\nThe node waits until you add it to the cluster:\n  gramme cluster join %.8s", first->id);
+        }
+        printf(" --config %s%s%s\n"
                "  gramme cluster plan --config %s%s%s    # shows what will move, and the command to commit it\n",
-               first->id, quote, nodes->member, quote, quote, nodes->member, quote);
+               quote, nodes->member, quote, quote, nodes->member, quote);
         return;
     }
     printf("\n"
@@ -150,9 +155,24 @@ static bool add_addresses(const struct command *command, const char *const *word
     static const char *const here[] = {"127.0.0.1"};
     const char *const *addresses = count == 0 ? here : words;
     for (size_t i = 0; i < (count == 0 ? 1 : count); i++) {
-        if (!new_nodes_add(nodes, addresses[i], (uint16_t)port)) {
+        const char *slash = strchr(addresses[i], '/');
+        if (!new_nodes_add(nodes, slash != NULL ? slash + 1 : addresses[i], (uint16_t)port)) {
             command_usage_error(command, "'%s' is not a valid HOST or HOST:PORT (the highest allowed port is %d)",
                                 addresses[i], UINT16_MAX - 10000);
+            return false;
+        }
+        if (slash != NULL &&
+            (strchr(slash + 1, '/') != NULL ||
+             !new_node_set_region(&nodes->nodes[i], view_of(addresses[i], (size_t)(slash - addresses[i]))))) {
+            command_usage_error(
+                command,
+                "'%s' is not a valid REGION/HOST: a region's name has 1 to 31 lower-case letters, digits, '-' or '_'",
+                addresses[i]);
+            return false;
+        }
+        if ((slash == NULL) != (strchr(addresses[0], '/') == NULL)) {
+            command_usage_error(command, "only one of '%s' and '%s' has a region: write every address as REGION/HOST",
+                                addresses[0], addresses[i]);
             return false;
         }
         nodes->nodes[i].is_here = is_here(nodes->nodes[i].address);
@@ -239,6 +259,9 @@ const struct command command_init = {
             "ADDRESS is the HOST or HOST:PORT at which clients and other nodes reach a node.\n"
             "One address creates a node in DIR. Several create a cluster in DIR/node1,\n"
             "DIR/node2 and so on. Without an address, the node listens on loopback.\n"
+            "\n"
+            "To span regions, write each address as REGION/HOST, such as east/10.0.0.1.\n"
+            "Each region keeps three replicas of all data, and serves its own clients.\n"
             "\n"
             "If any address is not on loopback, all connections use TLS, with a new\n"
             "certificate authority in DIR/ca. The user 'default' then gets a password, which\n"

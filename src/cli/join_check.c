@@ -3,6 +3,7 @@
 #include "cli/authority.h"
 #include "cli/cluster_inquiry.h"
 #include "cli/command.h"
+#include "ring/regions.h"
 
 #include <stdio.h>
 #include <strings.h>
@@ -72,6 +73,43 @@ static int check_address(struct new_nodes *nodes, const struct config *member, c
     return code;
 }
 
+static bool find_only_region(const struct ring *ring, struct region *ret_region) {
+    uint32_t count = 0;
+    for (struct region region = {0}; region.value < ring_region_count(ring); region.value++) {
+        if (ring_region_state(ring, region) != REGION_EMPTY) {
+            *ret_region = region;
+            count++;
+        }
+    }
+    return count == 1;
+}
+
+/* The region comes from the address or the zone, and may be left out while the cluster has only one. */
+static int check_region(struct new_nodes *nodes, const struct ring *ring) {
+    struct new_node *node = &nodes->nodes[0];
+    struct region region = {0};
+    if (!ring_has_regions(ring)) {
+        return node->region[0] == '\0' ? EXIT_CODE_OK
+                                       : new_nodes_fail(nodes, EXIT_CODE_FAILURE,
+                                                        "the cluster has no regions yet: give its members one with "
+                                                        "'gramme cluster region name NAME', and commit that");
+    }
+    if (ring_region_of_zone(ring, node->zone, &region) && ring_region_state(ring, region) != REGION_EMPTY) {
+        return EXIT_CODE_OK;
+    }
+    struct view name = view_of(node->zone, strcspn(node->zone, "/"));
+    nodes->founds_region = node->region[0] != '\0' || node->zone[name.size] == '/';
+    if (!nodes->founds_region) {
+        name = find_only_region(ring, &region) ? view_of_string(ring_region_name(ring, region)) : VIEW("");
+    }
+    return new_node_set_region(node, name)
+               ? EXIT_CODE_OK
+               : new_nodes_fail(
+                     nodes, EXIT_CODE_USAGE,
+                     "the cluster has regions, so write the address as REGION/%s; 'gramme cluster status' lists them",
+                     node->address);
+}
+
 /* Asking at the address also finds a member that has moved there, or that goes by another name. */
 static int check_vacancy(struct new_nodes *nodes, const struct config *member) {
     struct inquiry occupant = cluster_inquire_at(member, nodes->nodes[0].address);
@@ -118,6 +156,7 @@ int join_check(struct new_nodes *nodes) {
         struct inquiry inquiry = cluster_inquire(&member);
         code = check_settings(nodes, &member, &inquiry);
         code = code == EXIT_CODE_OK ? check_address(nodes, &member, inquiry.ring) : code;
+        code = code == EXIT_CODE_OK && inquiry.ring != NULL ? check_region(nodes, inquiry.ring) : code;
         ring_free(inquiry.ring);
     }
     config_release(&member);

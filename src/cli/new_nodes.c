@@ -60,6 +60,16 @@ bool new_nodes_add(struct new_nodes *nodes, const char *address, uint16_t usual_
            write_address(node->peer_address, host, port + DEV_PEER_PORT_STEP);
 }
 
+bool new_node_set_region(struct new_node *node, struct view name) {
+    char zone[REGION_NAME_SIZE + MEMBER_ZONE_SIZE];
+    (void)snprintf(node->region, sizeof(node->region), "%.*s", (int)name.size, (const char *)name.data);
+    if (!view_equal(view_of(node->zone, strcspn(node->zone, "/")), name)) {
+        (void)snprintf(zone, sizeof(zone), "%s/%s", node->region, node->zone);
+        (void)snprintf(node->zone, sizeof(node->zone), "%.*s", MEMBER_ZONE_SIZE - 1, zone);
+    }
+    return name.size < sizeof(node->region) && region_name_is_valid(node->region);
+}
+
 /* --- What a member says ------------------------------------------------------------------------------------------ */
 
 /* Lines that must be the same on all nodes, or that a new one does well to have as the others do. */
@@ -159,6 +169,18 @@ static int write_joined(struct new_nodes *nodes, FILE *to) {
     return is_read ? EXIT_CODE_OK : new_nodes_fail(nodes, EXIT_CODE_CONFIGURATION, "cannot read %s", nodes->member);
 }
 
+static void write_regions(const struct new_nodes *nodes, FILE *to) {
+    for (const struct new_node *node = nodes->nodes; node < nodes->nodes + nodes->count; node++) {
+        const struct new_node *first = nodes->nodes;
+        while (strcmp(first->region, node->region) != 0) {
+            first++;
+        }
+        if (first == node && node->region[0] != '\0') {
+            (void)fprintf(to, "region %s 3\n", node->region);
+        }
+    }
+}
+
 static int write_founded(struct new_nodes *nodes, FILE *to) {
     char cluster[NODE_ID_TEXT_SIZE];
     char secret[NODE_ID_TEXT_SIZE];
@@ -171,6 +193,7 @@ static int write_founded(struct new_nodes *nodes, FILE *to) {
         (void)fprintf(to, "tls-clients yes\ntls-auth-clients-user uri\ntls-peers require\nrequirepass %s\n",
                       nodes->password);
     }
+    write_regions(nodes, to);
     for (size_t i = 0; i < nodes->count; i++) {
         const struct new_node *node = &nodes->nodes[i];
         (void)fprintf(to, "member %s %s 1 %s %s\n", node->id, node->zone, node->address, node->peer_address);

@@ -18,6 +18,7 @@ enum { NEW_NODES_MOST = 64, NEW_NODES_ERROR_SIZE = PATH_MAX + CONFIG_ERROR_SIZE 
 struct new_node {
     char id[NODE_ID_TEXT_SIZE];
     char zone[MEMBER_ZONE_SIZE];
+    char region[REGION_NAME_SIZE];     /* may be empty; otherwise the zone begins with it */
     char address[MEMBER_ADDRESS_SIZE]; /* for clients */
     char peer_address[MEMBER_ADDRESS_SIZE];
     uint16_t http_port;    /* of its page; 0: none */
@@ -35,6 +36,7 @@ struct new_nodes {
     bool is_service;       /* each is that of the installed package */
     bool is_insecure;      /* everything that can reach them is trusted */
     bool speaks_tls;       /* as wished; then as it became */
+    bool founds_region;    /* the node joins a region that the cluster does not have yet */
     char folder[PATH_MAX]; /* of them all */
     char authority_path[PATH_MAX];
     char trusted[CONFIG_PATH_SIZE];   /* the file with the authorities that the members trust; may be empty */
@@ -46,6 +48,8 @@ struct new_nodes {
 
 /* HOST, or HOST:PORT; false when it is neither. */
 bool new_nodes_add(struct new_nodes *nodes, const char *address, uint16_t usual_port);
+/* Puts the name in front of the node's zone. False if the name is not valid. */
+bool new_node_set_region(struct new_node *node, struct view name);
 /* Draws their ids, and makes the folders. Nothing is overwritten, and nothing made of what a node would refuse. Returns
  * an exit code. */
 int new_nodes_make(struct new_nodes *nodes, const char *folder);
