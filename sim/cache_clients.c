@@ -204,9 +204,10 @@ static struct cache_key *choose_own_key(struct cache_client *client) {
     struct cache_clients *all = client->all;
     struct cache_key *key =
         &client->keys[rng_below(&all->rng, 1 + rng_below(&all->rng, CACHE_CLIENT_KEYS + 6)) % CACHE_CLIENT_KEYS];
-    if (key->is_unknown || (key->eviction.n != 0 &&
-                            final_durable_copies_of_dot(all->cluster, view_of_string(key->name), key->eviction).owners <
-                                all->cluster->options.replica_count)) {
+    if (key->is_unknown ||
+        (key->eviction.n != 0 &&
+         final_durable_copies_of_dot(all->cluster, 0, view_of_string(key->name), key->eviction).owners <
+             all->cluster->options.replica_count)) {
         replace_key(client, key);
     }
     key->eviction.n = 0;

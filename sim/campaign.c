@@ -2,6 +2,7 @@
 
 #include "base/ensure.h"
 #include "sim/mutant_runs.h"
+#include "sim/regions/region_plan.h"
 #include "sim/scenarios.h"
 
 #include <errno.h>
@@ -81,6 +82,14 @@ static void print_replay(const struct run_options *options) {
     for (int fault = 0; fault < FAULT_CLASSES; fault++) {
         if ((options->faults >> fault & 1) != 0) {
             printf("%s%s", before, fault_text((enum fault_class)fault));
+            before = ",";
+        }
+    }
+    printf("%s", options->has_regions ? " --regions" : "");
+    before = " --region-faults ";
+    for (int fault = 0; fault < REGION_FAULTS; fault++) {
+        if ((options->region_faults >> fault & 1) != 0) {
+            printf("%s%s", before, region_fault_name((enum region_fault)fault));
             before = ",";
         }
     }

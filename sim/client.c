@@ -1,3 +1,4 @@
+#include "shared/shard_state.h"
 #include "sim/client_parts.h"
 
 #include "ring/database.h"
@@ -88,6 +89,7 @@ static bool client_open(struct client *client, uint32_t node, uint32_t shard) {
     resp_reader_init(&client->reader);
     buffer_clear(&client->input);
     client->database = 0;
+    client->first_operation = client->workload->history->count;
     client->is_selecting = false;
     client->ahead = 0;
     client->mget_position = 0;
@@ -98,7 +100,10 @@ static bool client_connect(struct client *client) {
     if (client->session.node != NULL) {
         return true;
     }
-    uint32_t node = (uint32_t)rng_below(&client->rng, client->workload->cluster->node_count);
+    uint32_t node;
+    do {
+        node = (uint32_t)rng_below(&client->rng, client->workload->cluster->node_count);
+    } while (client->workload->cluster->nodes[node].region != client->region);
     return client_open(client, node, (uint32_t)rng_below(&client->rng, SIM_SHARDS_MOST));
 }
 
@@ -171,6 +176,10 @@ void client_ask_all(struct client *client, struct view commands, uint32_t count)
     world_schedule(client->workload->world, &client->timeout, patience_ns(client));
     client->workload->history->operations[client->operation].node = client->session.node->index;
     note_clocks(client);
+    client->sent = client->workload->world->now;
+    if (client->workload->on_sending != NULL) {
+        client->workload->on_sending(client->workload->observer, client);
+    }
     node_session_send(&client->session, buffer_view(&request));
     buffer_release(&request);
 }
@@ -393,6 +402,14 @@ static uint32_t draw_key(struct client *client) {
     }
 }
 
+static void ask_wait(struct client *client, uint32_t key) {
+    struct history *history = client->workload->history;
+    const struct view replicas = client_number_text(client, rng_between(&client->rng, 1, 6));
+    client->operation = history_begin(history, OP_WAIT, client->index, key, client->workload->world->now);
+    history->operations[client->operation].text = "WAIT";
+    client_ask(client, (struct view[]){VIEW("WAIT"), replicas, VIEW("500")}, 3);
+}
+
 static void begin_flush(struct client *client, uint32_t key, enum operation_name name) {
     struct history *history = client->workload->history;
     uint8_t database = database_of_key(view_of_string(history->keys[key].name));
@@ -442,6 +459,10 @@ static void client_begin(struct world *world, struct world_event *event) {
     }
     if (rng_chance(&client->rng, client->workload->keyspace_per_million)) {
         ask(client, key, OP_KEYSPACE);
+        return;
+    }
+    if (client->workload->wait_per_million > 0 && rng_chance(&client->rng, client->workload->wait_per_million)) {
+        ask_wait(client, key);
         return;
     }
     if (rng_chance(&client->rng, LISTS_PER_MILLION)) {
@@ -751,8 +772,11 @@ static void client_answered(struct client *client, const struct resp_reply *repl
     if (outcome == OP_FAILED && history->keys[operation->key].collection != COLLECTION_NONE) {
         collection_take_error(client, operation, reply);
     }
-    if (outcome == OP_OK) {
+    if (outcome == OP_OK && operation->name != OP_WAIT) {
         take_success(client, operation, reply);
+    }
+    if (client->workload->on_answered != NULL) {
+        client->workload->on_answered(client->workload->observer, client, reply);
     }
     client_schedule_next(client, client_think(client));
 }
@@ -876,7 +900,8 @@ static void ask_at(struct client *client, uint32_t node, uint32_t key, enum oper
     } else if (name != OP_READ) {
         ask(client, key, name);
     } else {
-        struct view replicas = client_number_text(client, ring_replica_count(workload->cluster->ring));
+        struct view replicas =
+            client_number_text(client, ring_replica_count(client->session.node->shards[0].shard->ring));
         client->operation = history_begin(workload->history, OP_READ, client->index, key, workload->world->now);
         client_ask(
             client,
@@ -892,7 +917,7 @@ size_t workload_insist(struct workload *workload, uint32_t node, uint32_t key, e
     for (uint32_t tried = 0; tried < tries && !is_done && !world->failed; tried++) {
         ask_at(client, node, key, name);
         while (client->is_busy && !world->failed) {
-            world_run(world, instant_after_ms(world->now, 10));
+            world_run(world, instant_after_ms(world->now, cluster_has_regions(workload->cluster) ? 1 : 10));
         }
         is_done = workload->history->operations[client->operation].outcome == OP_OK;
         world_run(world, instant_after_ms(world->now, is_done ? 0 : 500));

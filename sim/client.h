@@ -45,6 +45,9 @@ struct client {
     struct resp_reader reader;
     struct world_event next;    /* the next operation */
     struct world_event timeout; /* of the one under way */
+    uint32_t region;            /* of the nodes that it connects to */
+    struct instant sent;        /* its last command */
+    size_t first_operation;     /* of its connection */
     bool is_busy;
     size_t operation;
     uint8_t database;       /* of the session */
@@ -84,6 +87,7 @@ struct workload {
     uint32_t large_per_million;
     uint32_t flush_per_million;
     uint32_t keyspace_per_million;
+    uint32_t wait_per_million;
     bool is_quiet; /* all has healed: half of the hashes are only read any more, and stay as the faults left them */
     /* A write of a value was acknowledged. */
     void (*acknowledged)(void *self, const struct key_record *key, uint32_t value_id);
@@ -95,6 +99,10 @@ struct workload {
      */
     const char *(*problem_of_field)(void *self, const struct op_record *read, uint32_t field, uint32_t id);
     void *self;
+    /* Optional: a command is about to be sent; its reply has been taken. */
+    void (*on_sending)(void *observer, struct client *client);
+    void (*on_answered)(void *observer, struct client *client, const struct resp_reply *reply);
+    void *observer;
     char violation[512];
 };
 

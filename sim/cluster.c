@@ -14,16 +14,50 @@ void node_move(struct node *node) {
     world_trace(node->cluster->world, "node %u moves to %s", node->index, node->addresses.peer);
 }
 
+struct view sim_region_name(uint32_t region) {
+    static const char *const names[SIM_REGIONS_MAX] = {"r0", "r1", "r2"};
+    return view_of_string(names[region]);
+}
+
+const char *node_zone_prefix(const struct node *node) {
+    static const char *const prefixes[SIM_REGIONS_MAX] = {"r0/", "r1/", "r2/"};
+    return cluster_has_regions(node->cluster) ? prefixes[node->region] : "";
+}
+
+static uint32_t region_of_node(const struct region_layout *layout, uint32_t index) {
+    for (uint32_t region = 0; region < SIM_REGIONS_MAX; region++) {
+        if (index < layout->nodes[region]) {
+            return region;
+        }
+        index -= layout->nodes[region];
+    }
+    return index < layout->founders ? index : 0;
+}
+
+static void declare_regions(struct cluster *cluster) {
+    const struct region_layout *layout = &cluster->options.regions;
+    for (uint32_t region = 0; layout->founders > 1 && region < layout->founders; region++) {
+        struct membership_event event = {
+            .lamport = 1, .kind = MEMBERSHIP_REGION, .replica_count = layout->replicas[region]};
+        event.issuer = event.member.id = cluster->nodes[0].id;
+        memcpy(event.member.zone, sim_region_name(region).data, sim_region_name(region).size);
+        enum membership_status status = membership_add(&cluster->birth, &event);
+        ENSURE(status == MEMBERSHIP_ADDED);
+    }
+}
+
 /* The log's first events come from configuration: one join per node, the same on all of them. */
 static struct ring *make_ring(struct cluster *cluster) {
     struct ring *ring = NULL;
     membership_init(&cluster->birth);
+    declare_regions(cluster);
     for (uint32_t index = 0; index < cluster->options.node_count; index++) {
         struct membership_event event = {.lamport = index + 1, .kind = MEMBERSHIP_JOIN};
         event.issuer = cluster->nodes[index].id;
         event.member.id = cluster->nodes[index].id;
         event.member.weight = 1;
-        snprintf(event.member.zone, sizeof(event.member.zone), "z%u", index % 3);
+        snprintf(event.member.zone, sizeof(event.member.zone), "%sz%u", node_zone_prefix(&cluster->nodes[index]),
+                 index % 3);
         memcpy(event.member.client_address, cluster->nodes[index].addresses.client, MEMBER_ADDRESS_SIZE);
         memcpy(event.member.peer_address, cluster->nodes[index].addresses.peer, MEMBER_ADDRESS_SIZE);
         enum membership_status status = membership_add(&cluster->birth, &event);
@@ -55,6 +89,7 @@ void cluster_init(struct cluster *cluster, struct world *world, struct cluster_o
         struct node *node = &cluster->nodes[index];
         node->cluster = cluster;
         node->index = index;
+        node->region = region_of_node(&options.regions, index);
         node->standing = index < options.node_count ? NODE_IN : NODE_SPARE;
         membership_init(&node->welcome);
         node->shard_count = options.shard_count;
@@ -94,6 +129,35 @@ void cluster_note_ring(struct cluster *cluster, struct ring *ring) {
         ring_free(cluster->ring);
         cluster->ring = ring_retain(ring);
     }
+}
+
+uint32_t cluster_serving_regions(const struct cluster *cluster) {
+    uint32_t serving = ring_has_regions(cluster->ring) ? 0 : 1;
+    for (uint32_t i = 0; i < SIM_REGIONS_MAX; i++) {
+        struct region region;
+        if (ring_find_region(cluster->ring, sim_region_name(i), &region) &&
+            ring_region_state(cluster->ring, region) == REGION_SERVING) {
+            serving |= 1U << i;
+        }
+    }
+    return serving;
+}
+
+uint32_t cluster_replicas(struct cluster *cluster, struct view key) {
+    struct member_index members[ALL_REPLICAS_MAX];
+    uint32_t nodes = 0;
+    for (uint32_t i = ring_all_replicas(cluster->ring, ring_partition_of_key(cluster->ring, key), members); i-- > 0;) {
+        nodes |= 1U << cluster_node_of_member(cluster, members[i])->index;
+    }
+    return nodes;
+}
+
+uint32_t cluster_copies_min(const struct cluster *cluster) {
+    bool has_one = cluster->options.replica_count == 1;
+    for (uint32_t region = 0; region < SIM_REGIONS_MAX; region++) {
+        has_one = has_one || cluster->options.regions.replicas[region] == 1;
+    }
+    return has_one ? 1 : 2;
 }
 
 struct clock_range cluster_clocks(const struct cluster *cluster) {

@@ -5,6 +5,7 @@
 #define GRAMME_SIM_CLUSTER_H
 
 #include "core/shard.h"
+#include "ring/regions.h"
 #include "sim/disk_watch.h"
 #include "sim/network.h"
 #include "sim/world.h"
@@ -63,6 +64,7 @@ struct node {
     enum node_standing standing;
     struct membership welcome; /* the log that it joined with; empty: that of the cluster's birth */
     uint32_t index;
+    uint32_t region; /* the number in its region's name, which need not be the index in the ring */
     struct node_id id;
     struct member_addresses addresses; /* that its configuration gives it */
     uint32_t shard_count;
@@ -90,7 +92,16 @@ struct node {
     bool fails_next_sync;     /* EIO once: sticky until restart */
 };
 
+/* The nodes are numbered region by region. One spare node for each founding region follows. */
+struct region_layout {
+    uint32_t founders; /* 0: no regions. A sole founder gets its name when the second region is added */
+    uint32_t nodes[SIM_REGIONS_MAX];
+    uint32_t replicas[SIM_REGIONS_MAX];
+};
+
 struct cluster_options {
+    struct region_layout regions;
+    size_t outbox_bytes;
     uint32_t node_count;  /* at birth */
     uint32_t spare_count; /* that may join */
     uint32_t shard_count;
@@ -151,6 +162,20 @@ struct node *cluster_node_at(struct cluster *cluster, const char *peer_address);
 /* The same of a member of the latest ring. */
 struct node *cluster_node_of_member(struct cluster *cluster, struct member_index member);
 void cluster_note_ring(struct cluster *cluster, struct ring *ring);
+
+static inline bool cluster_has_regions(const struct cluster *cluster) {
+    return cluster->options.regions.founders > 0;
+}
+
+struct view sim_region_name(uint32_t region);
+/* Such as "r1/", or nothing in a cluster without regions. */
+const char *node_zone_prefix(const struct node *node);
+/* By the latest ring; a bit for each region. */
+uint32_t cluster_serving_regions(const struct cluster *cluster);
+/* The replicas that reads ask in any region, by the latest ring; a bit for each node. */
+uint32_t cluster_replicas(struct cluster *cluster, struct view key);
+/* How many nodes hold an acknowledged write at least. W may be 3, but the operator may lower N to 2. */
+uint32_t cluster_copies_min(const struct cluster *cluster);
 
 /* The wall clocks of the nodes that take part. */
 struct clock_range {

@@ -113,7 +113,10 @@ static void close_windows(struct convergence *convergence) {
     for (uint32_t index = 0; index < history->key_count; index++) {
         const struct key_record *key = &history->keys[index];
         uint32_t open = key->windows.open | history->keys[partner_of(history, index)].windows.open;
-        has_converged[index] = (open & CLOSED_HERE) != 0 && is_quiet(convergence, key);
+        has_converged[index] =
+            ((open & CLOSED_HERE) != 0 ||
+             (key->recent_regions | history->keys[partner_of(history, index)].recent_regions) != 0) &&
+            is_quiet(convergence, key);
         has_candidates = has_candidates || has_converged[index];
     }
     if (!has_candidates) {
@@ -126,6 +129,7 @@ static void close_windows(struct convergence *convergence) {
             uint32_t closed = key->windows.open & CLOSED_HERE;
             world_trace(world, "the replicas of %s have converged", key->name);
             excuse_close(key, closed, world->now);
+            key->recent_regions = 0;
             restart_expectations(convergence, index, closed);
         }
     }

@@ -10,7 +10,7 @@ static const uint64_t settled_ns = UINT64_C(2000) * NS_PER_MS;
 bool detection_holds(const struct nemesis *nemesis, const struct node *observer, const struct trace_record *record,
                      char *sentence, size_t sentence_bytes) {
     static const enum fault_class excuses[] = {FAULT_LOSS, FAULT_PIECES, FAULT_SLOW, FAULT_PARTITION, FAULT_PAUSE};
-    if (record->kind != TRACE_DIED) {
+    if (record->kind != TRACE_DIED || nemesis->has_link_faults) {
         return true;
     }
     for (size_t index = 0; index < sizeof(excuses) / sizeof(excuses[0]); index++) {

@@ -5,7 +5,8 @@
 #include "sim/history.h"
 
 /* The windows in which a write may not have seen the writes that were acknowledged before it. */
-#define EXCUSES_OF_BLIND_WRITES (EXCUSE_BIT(SLOPPY_QUORUM) | EXCUSE_BIT(STALE_REPLICA) | EXCUSE_BIT(UNREAD))
+#define EXCUSES_OF_BLIND_WRITES                                                                                        \
+    (EXCUSE_BIT(SLOPPY_QUORUM) | EXCUSE_BIT(STALE_REPLICA) | EXCUSE_BIT(OTHER_REGION) | EXCUSE_BIT(UNREAD))
 
 /* A PUT or an ADD that did not certainly fail, and what the other changes of its key mean for it. A time is UINT64_MAX
  * where there is no such change. */

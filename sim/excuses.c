@@ -22,6 +22,9 @@ const char *excuse_name(enum excuse excuse) {
         [EXCUSE_PURGE_WAITS] = "purge-waits",
         [EXCUSE_STALE_USERS] = "stale-users",
         [EXCUSE_OLD_PROTOCOL] = "old-protocol",
+        [EXCUSE_OTHER_REGION] = "other-region",
+        [EXCUSE_LAG_UNKNOWN] = "lag-unknown",
+        [EXCUSE_REGION_LOST] = "region-lost",
     };
     return names[excuse];
 }

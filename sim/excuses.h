@@ -25,6 +25,7 @@ enum excuse {
     EXCUSE_UNREAD,             /* a write went ahead without a read quorum */
     EXCUSE_TYPE_CONFLICT,      /* the key holds a string and elements as siblings */
     EXCUSE_LOST_DATA,          /* a disk or a record was lost, and has not been repaired yet */
+    EXCUSE_OTHER_REGION,       /* several regions have used the key, and their writes are concurrent */
     EXCUSE_COORDINATOR_CHANGE, /* nodes disagree about the key's coordinator; sim/isolation.c closes this window */
 
     /* Single events. */
@@ -34,13 +35,16 @@ enum excuse {
     EXCUSE_STALE_USERS,  /* a node has not heard of a change of users yet */
     EXCUSE_OLD_PROTOCOL, /* a transaction in doubt committed slot by slot, because a member ran release 0.2.0 */
 
+    EXCUSE_LAG_UNKNOWN, /* the lag leaves out a write, because W nodes have failed or a failure is unnoticed */
+    EXCUSE_REGION_LOST, /* a region was destroyed, and the write was younger than its reported lag */
     EXCUSE_KINDS,
 };
 
 /* A set of excuses has a bit for each. */
 #define EXCUSE_BIT(name) (UINT32_C(1) << EXCUSE_##name)
 /* The windows in which a read may miss an acknowledged write. */
-#define EXCUSES_OF_READS (EXCUSE_BIT(SLOPPY_QUORUM) | EXCUSE_BIT(STALE_REPLICA) | EXCUSE_BIT(FLUSH))
+#define EXCUSES_OF_READS                                                                                               \
+    (EXCUSE_BIT(SLOPPY_QUORUM) | EXCUSE_BIT(STALE_REPLICA) | EXCUSE_BIT(OTHER_REGION) | EXCUSE_BIT(FLUSH))
 /* The windows in which a key's only writer cannot know what the key holds. */
 #define EXCUSES_OF_SOLO_KEYS (EXCUSES_OF_READS | EXCUSE_BIT(IN_DOUBT) | EXCUSE_BIT(TYPE_CONFLICT))
 

@@ -107,18 +107,23 @@ static bool durable_object(struct cluster *cluster, const struct node *node, enu
 }
 
 /* One that reads ask, by the newest ring that anybody has. */
-static bool is_owner(const struct cluster *cluster, const struct node *node, struct view key) {
-    struct member_index member;
-    return ring_find_member(cluster->ring, node->id, &member) &&
-           ring_is_owner(cluster->ring, ring_partition_of_key(cluster->ring, key), member);
+static bool is_owner(struct cluster *cluster, const struct node *node, struct view key) {
+    return (cluster_replicas(cluster, key) >> node->index & 1) != 0;
 }
 
-struct durable_copies final_durable_copies(struct cluster *cluster, struct account *account, struct view key,
-                                           uint32_t value_id) {
+static bool is_in(uint32_t regions, const struct node *node) {
+    return regions == 0 || (regions >> node->region & 1) != 0;
+}
+
+struct durable_copies final_durable_copies(struct cluster *cluster, uint32_t regions, struct account *account,
+                                           struct view key, uint32_t value_id) {
     struct durable_copies copies = {0};
     for (uint32_t index = 0; index < cluster->node_count; index++) {
         const struct node *node = &cluster->nodes[index];
         struct object object;
+        if (!is_in(regions, node)) {
+            continue;
+        }
         bool is_own = durable_object(cluster, node, LEAF_OBJECTS, key, &object) &&
                       account_is_covered(account, key, value_id, &object);
         bool is_hint = durable_object(cluster, node, LEAF_HINTS, key, &object) &&
@@ -137,10 +142,14 @@ static bool has_dot_durably(struct cluster *cluster, const struct node *node, en
             dot_set_has(contents_of_header(&object, &cluster->world->scratch).part_dots, dot));
 }
 
-struct durable_copies final_durable_copies_of_dot(struct cluster *cluster, struct view key, struct dot dot) {
+struct durable_copies final_durable_copies_of_dot(struct cluster *cluster, uint32_t regions, struct view key,
+                                                  struct dot dot) {
     struct durable_copies copies = {0};
     for (uint32_t index = 0; index < cluster->node_count; index++) {
         const struct node *node = &cluster->nodes[index];
+        if (!is_in(regions, node)) {
+            continue;
+        }
         bool is_own = has_dot_durably(cluster, node, LEAF_OBJECTS, key, dot);
         copies.all += is_own || has_dot_durably(cluster, node, LEAF_HINTS, key, dot) ? 1 : 0;
         copies.owners += is_own && is_owner(cluster, node, key) ? 1 : 0;
@@ -263,6 +272,10 @@ static bool has_ended_actor(const struct cluster *cluster, const struct object *
     return false;
 }
 
+static bool purge_may_wait(struct cluster *cluster, const struct account *account, const struct object *object) {
+    return (is_bare_tombstone(object) && is_ahead_of_clocks(cluster, object)) || fences_may_wait(cluster, account);
+}
+
 static void check_key(struct cluster *cluster, const struct key_record *key, struct element_account *elements,
                       char *violation, size_t violation_bytes) {
     struct account *account = elements->account;
@@ -271,16 +284,15 @@ static void check_key(struct cluster *cluster, const struct key_record *key, str
     struct partition partition = ring_partition_of_key(cluster->ring, name);
     const struct member_index *list = ring_preference(cluster->ring, partition);
     struct view first = object_on(cluster_node_of_member(cluster, list[0]), name);
-    for (uint32_t place = 1; place < ring_replica_count(cluster->ring); place++) {
-        struct view other = object_on(cluster_node_of_member(cluster, list[place]), name);
-        if (!view_equal(object_bytes_shared(first), object_bytes_shared(other))) {
-            explain(violation, violation_bytes, world, "G5", key->name, "its owners hold different objects");
+    for (size_t nth = 0; nth < ring_present_count(cluster->ring); nth++) {
+        struct node *node = cluster_node_of_member(cluster, ring_nth_by_id(cluster->ring, nth));
+        struct view other = object_on(node, name);
+        if (is_owner(cluster, node, name) ? !view_equal(object_bytes_shared(first), object_bytes_shared(other))
+                                          : other.size > 0) {
+            explain(violation, violation_bytes, world, "G5", key->name,
+                    is_owner(cluster, node, name) ? "its owners hold different objects"
+                                                  : "a node that is no owner holds it");
             return;
-        }
-    }
-    for (uint32_t place = ring_replica_count(cluster->ring); place < ring_preference_length(cluster->ring); place++) {
-        if (object_on(cluster_node_of_member(cluster, list[place]), name).size > 0) {
-            explain(violation, violation_bytes, world, "G5", key->name, "a node that is no owner holds it");
         }
     }
     struct object object = object_empty();
@@ -291,8 +303,7 @@ static void check_key(struct cluster *cluster, const struct key_record *key, str
     if (!object_is_absent(&object) && account_is_flushed(account, name, &object)) {
         explain(violation, violation_bytes, world, "G6", key->name, "what was flushed still takes space");
     }
-    bool waits_for_clocks = is_bare_tombstone(&object) && is_ahead_of_clocks(cluster, &object);
-    enum excuse excuse = waits_for_clocks || fences_may_wait(cluster, account) ? EXCUSE_PURGE_WAITS : EXCUSE_NONE;
+    enum excuse excuse = purge_may_wait(cluster, account, &object) ? EXCUSE_PURGE_WAITS : EXCUSE_NONE;
     if (is_bare_tombstone(&object) && !excuse_grant(account->history, excuse, NULL)) {
         explain(violation, violation_bytes, world, "G6", key->name, "its tombstone was not reaped");
     }
@@ -374,8 +385,9 @@ void final_keep_agreed(struct cluster *cluster, const struct history *history, b
         struct view name = view_of_string(history->keys[key].name);
         const struct member_index *list = ring_preference(cluster->ring, ring_partition_of_key(cluster->ring, name));
         uint64_t first = sums[cluster_node_of_member(cluster, list[0])->index * keys + key];
+        const uint32_t replicas = cluster_replicas(cluster, name);
         for (uint32_t index = 0; is_agreed[key] && index < cluster->node_count; index++) {
-            is_agreed[key] = sums[index * keys + key] == (is_owner(cluster, &cluster->nodes[index], name) ? first : 0);
+            is_agreed[key] = sums[index * keys + key] == ((replicas >> index & 1) != 0 ? first : 0);
         }
     }
 }
@@ -403,6 +415,7 @@ struct tree_check {
     } * parts;
     uint32_t part_count;
     bool has_orphans;
+    uint32_t node;
     const char *failed_key;
     const char *problem;
 };
@@ -460,7 +473,7 @@ static void check_unused_nodes(struct tree_check *check, struct node *node) {
 }
 
 /* Equal headers only say that the replicas believe their trees to be equal. */
-static void check_trees(struct cluster *cluster, struct history *history, char *violation, size_t violation_bytes) {
+static struct tree_check check_trees(struct cluster *cluster, struct history *history) {
     struct world *world = cluster->world;
     const size_t keys = history->key_count;
     struct tree_check check = {
@@ -470,20 +483,42 @@ static void check_trees(struct cluster *cluster, struct history *history, char *
         .parts = memset(ARENA_ARRAY(&world->scratch, struct checked_part, keys + 1), 0,
                         sizeof(struct checked_part) * (keys + 1)),
     };
-    for (uint32_t index = 0; index < cluster->node_count && !world->failed; index++) {
+    for (uint32_t index = 0; index < cluster->node_count && check.problem == NULL; index++) {
         struct node *node = &cluster->nodes[index];
         if (node_takes_part(node)) {
             check.part_count = 0;
+            check.node = index;
             memory_leaf_sync(node->leaf);
             final_each_object(node, &world->scratch, check_part, &check);
             check_unused_nodes(&check, node);
         }
-        if (check.problem != NULL) {
-            char text[KEY_NAME_SIZE + 32];
-            snprintf(text, sizeof(text), "%s at node %u", check.failed_key, index);
-            explain(violation, violation_bytes, world, "G5", text, check.problem);
+    }
+    return check;
+}
+
+bool final_is_tidy(struct cluster *cluster, const struct account *account) {
+    struct history *history = account->history;
+    const struct clock_range clocks = cluster_clocks(cluster);
+    const bool do_clocks_agree = clocks.fastest_ms < clocks.slowest_ms + 10000;
+    bool *is_agreed = memset(ARENA_ARRAY(&cluster->world->scratch, bool, history->key_count), 1, history->key_count);
+    final_keep_agreed(cluster, history, is_agreed);
+    for (uint32_t i = 0; i < history->key_count; i++) {
+        const struct view name = view_of_string(history->keys[i].name);
+        const struct object object =
+            final_durable_object(cluster, &cluster->nodes[__builtin_ctz(cluster_replicas(cluster, name))], name);
+        const bool awaits_purge = is_bare_tombstone(&object) || has_ended_actor(cluster, &object);
+        if (!is_agreed[i] || (history->keys[i].windows.open & EXCUSE_BIT(IN_DOUBT)) != 0 ||
+            (!object_is_absent(&object) && account_is_flushed(account, name, &object)) ||
+            (awaits_purge && (do_clocks_agree || !purge_may_wait(cluster, account, &object)))) {
+            return false;
         }
     }
+    for (uint32_t i = 0; i < cluster->node_count; i++) {
+        if (memory_leaf_record_count(cluster->nodes[i].leaf, LEAF_HINTS) > 0) {
+            return false;
+        }
+    }
+    return check_trees(cluster, history).problem == NULL;
 }
 
 void final_check(struct cluster *cluster, struct history *history, struct element_account *elements, char *violation,
@@ -498,7 +533,12 @@ void final_check(struct cluster *cluster, struct history *history, struct elemen
             explain(violation, violation_bytes, cluster->world, "G9", what, "a fallback still keeps a hint");
         }
     }
-    check_trees(cluster, history, violation, violation_bytes);
+    const struct tree_check trees = check_trees(cluster, history);
+    if (trees.problem != NULL) {
+        char text[KEY_NAME_SIZE + 32];
+        snprintf(text, sizeof(text), "%s at node %u", trees.failed_key, trees.node);
+        explain(violation, violation_bytes, cluster->world, "G5", text, trees.problem);
+    }
     for (uint32_t index = 0; index < history->key_count && !cluster->world->failed; index++) {
         arena_reset(&cluster->world->scratch);
         check_key(cluster, &history->keys[index], elements, violation, violation_bytes);

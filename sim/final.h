@@ -15,16 +15,17 @@ void final_each_object(struct node *node, struct arena *arena,
                        void *self);
 
 /* How many nodes would still hold the value, or something that follows it, if all crashed now (G14): owners and
- * fallbacks, and owners alone: those that reads ask. */
+ * fallbacks, and owners alone: those that reads ask. `regions` has a bit for each region to look at; 0 means all. */
 struct durable_copies {
     uint32_t all;
     uint32_t owners;
 };
-struct durable_copies final_durable_copies(struct cluster *cluster, struct account *account, struct view key,
-                                           uint32_t value_id);
+struct durable_copies final_durable_copies(struct cluster *cluster, uint32_t regions, struct account *account,
+                                           struct view key, uint32_t value_id);
 
 /* Like final_durable_copies(), for one dot. */
-struct durable_copies final_durable_copies_of_dot(struct cluster *cluster, struct view key, struct dot dot);
+struct durable_copies final_durable_copies_of_dot(struct cluster *cluster, uint32_t regions, struct view key,
+                                                  struct dot dot);
 
 /* The node's own copy of the key after a crash; absent if it would have none. */
 struct object final_durable_object(struct cluster *cluster, const struct node *node, struct view key);
@@ -45,6 +46,9 @@ bool final_is_home(struct cluster *cluster, const struct node *owner, struct vie
 void final_keep_agreed(struct cluster *cluster, const struct history *history, bool *is_agreed);
 /* The key as its first owner's disk has it, without what flushes have deleted. It lives in scratch memory. */
 struct contents final_contents_of(struct cluster *cluster, const struct account *account, const struct key_record *key);
+
+/* Whether all keys have converged, and nothing is left that a purge or a sweep could remove now. */
+bool final_is_tidy(struct cluster *cluster, const struct account *account);
 
 /* Writes the first violation found and fails the world; nothing when all holds. */
 void final_check(struct cluster *cluster, struct history *history, struct element_account *elements, char *violation,

@@ -161,15 +161,16 @@ bool operation_is_flush(enum operation_name name) {
     return name == OP_FLUSH || name == OP_FLUSH_DATABASE;
 }
 
-static bool writes_its_keys(enum operation_name name) {
-    return !operation_only_reads(name) && !operation_is_flush(name) && name != OP_KEYSPACE && name != OP_LIST;
+bool operation_writes_its_keys(enum operation_name name) {
+    return !operation_only_reads(name) && !operation_is_flush(name) && name != OP_KEYSPACE && name != OP_LIST &&
+           name != OP_WAIT;
 }
 
 void history_add_operation_key(struct history *history, size_t index, uint32_t key) {
     struct op_record *operation = &history->operations[index];
     ENSURE(operation->key_count < OPERATION_KEYS_MAX);
     operation->keys[operation->key_count++] = key;
-    history->keys[key].writes_pending += writes_its_keys(operation->name) ? 1 : 0;
+    history->keys[key].writes_pending += operation_writes_its_keys(operation->name) ? 1 : 0;
 }
 
 void history_note_landing(struct key_record *key, struct instant until) {
@@ -203,7 +204,7 @@ void history_end(struct history *history, size_t index, enum op_outcome outcome,
     operation->outcome = outcome;
     operation->end = now;
     history->outcomes[operation->name][outcome]++;
-    for (uint32_t at = 0; writes_its_keys(operation->name) && at < operation->key_count; at++) {
+    for (uint32_t at = 0; operation_writes_its_keys(operation->name) && at < operation->key_count; at++) {
         struct key_record *key = &history->keys[operation->keys[at]];
         key->writes_pending--;
         if (outcome == OP_IN_DOUBT) {

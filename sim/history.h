@@ -45,6 +45,7 @@ enum operation_name {
     OP_SCENARIO_WRITE, /* sim/scenarios.h */
     OP_SCENARIO_READ,
     OP_BALANCES, /* a read of accounts (sim/bank.h) */
+    OP_WAIT,     /* for the earlier writes of its connection */
     OP_NAMES
 };
 
@@ -96,8 +97,10 @@ struct op_record {
     const char *suspect; /* how its reply breaks isolation, to be judged at the end (sim/isolation.h); or NULL */
     struct instant suspect_since; /* the start of the earliest operation that takes part in that */
     struct op_clocks clocks;
-    const char *text; /* what it does, if its name does not say */
-    bool is_repeated; /* a second coordinator stamped it too, and the first may apply it late */
+    const char *text;     /* what it does, if its name does not say */
+    bool is_repeated;     /* a second coordinator stamped it too, and the first may apply it late */
+    bool was_forwarded;   /* to another region */
+    bool has_left_region; /* as WAIT or `write-scope all-regions` has confirmed */
     bool is_excused;
     bool is_half_done; /* a write in doubt that was found on some of its keys only */
 };
@@ -142,6 +145,8 @@ struct key_record {
     uint8_t siblings;  /* solo: the fields that may have several values, a bit for each; a string is field 0 */
     struct excuse_windows windows;
     uint32_t writes_pending;
+    uint32_t regions;              /* a bit for each region that has used it; 0 in a run without regions */
+    uint32_t recent_regions;       /* those that have used it since it last converged */
     struct instant may_land_until; /* a write in doubt may reach a replica until then */
     bool is_counter;               /* numbers are added to it */
     bool is_pure;                  /* and nothing else is done to it but reading */
@@ -213,6 +218,7 @@ void history_add_read(struct history *history, size_t operation, uint32_t id);
 /* For an operation that has not ended, a time that never comes. */
 struct instant operation_end(const struct op_record *operation);
 bool operation_writes_value(enum operation_name name);
+bool operation_writes_its_keys(enum operation_name name);
 bool operation_is_flush(enum operation_name name);
 /* Of one key, and changes nothing. */
 bool operation_only_reads(enum operation_name name);

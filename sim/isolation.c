@@ -29,13 +29,13 @@ static bool first_in_reach(struct cluster *cluster, const struct shard *shard, s
 static const struct node_id nobody;
 
 /* Whom all nodes have for the first, each by the shard that the key's partition belongs to; nobody: they disagree. */
-static struct node_id agreed_first(struct cluster *cluster, struct view key) {
+static struct node_id agreed_first(struct cluster *cluster, uint32_t region, struct view key) {
     struct partition partition = ring_partition_of_key(cluster->ring, key);
     struct node_id first = nobody;
     for (uint32_t index = 0; index < cluster->node_count; index++) {
         const struct node *node = &cluster->nodes[index];
         struct node_id own;
-        if (!node->is_up) {
+        if (!node->is_up || node->region != region) {
             continue;
         }
         const struct shard *shard = node->shards[partition_shard(partition, node->shard_count)].shard;
@@ -49,6 +49,18 @@ static struct node_id agreed_first(struct cluster *cluster, struct view key) {
 }
 
 /* What one owner has under way while all come to take another for the first is as if they disagreed for that moment. */
+static bool look_at_region(struct isolation *isolation, uint32_t index, uint32_t region) {
+    struct key_record *key = &isolation->history->keys[index];
+    struct node_id *last = &isolation->firsts[index * SIM_REGIONS_MAX + region];
+    const struct node_id first = agreed_first(isolation->cluster, region, view_of_string(key->name));
+    const bool is_agreed = !node_id_equal(first, nobody);
+    if (!is_agreed || !node_id_equal(first, *last)) {
+        excuse_open(key, EXCUSE_COORDINATOR_CHANGE, isolation->cluster->world->now);
+    }
+    *last = first;
+    return is_agreed;
+}
+
 static void look(struct world *world, struct world_event *event) {
     struct isolation *isolation = CONTAINER_OF(event, struct isolation, look);
     for (uint32_t index = 0; index < isolation->history->key_count; index++) {
@@ -56,21 +68,22 @@ static void look(struct world *world, struct world_event *event) {
         if (key->part == PART_NONE) {
             continue;
         }
-        struct node_id first = agreed_first(isolation->cluster, view_of_string(key->name));
-        bool is_agreed = !node_id_equal(first, nobody);
-        if (!is_agreed || !node_id_equal(first, isolation->firsts[index])) {
-            excuse_open(key, EXCUSE_COORDINATOR_CHANGE, world->now);
+        const uint32_t regions = key->regions != 0 ? key->regions : 1;
+        bool is_agreed = true;
+        for (uint32_t region = 0; region < SIM_REGIONS_MAX; region++) {
+            if ((regions >> region & 1) != 0) {
+                is_agreed = look_at_region(isolation, index, region) && is_agreed;
+            }
         }
         if (is_agreed) {
             excuse_close(key, EXCUSE_BIT(COORDINATOR_CHANGE), world->now);
         }
-        isolation->firsts[index] = first;
     }
 }
 
 void isolation_init(struct isolation *isolation, struct cluster *cluster, struct history *history) {
     *isolation = (struct isolation){.cluster = cluster, .history = history, .look.happen = look};
-    isolation->firsts = calloc(history->key_count, sizeof(*isolation->firsts));
+    isolation->firsts = calloc((size_t)history->key_count * SIM_REGIONS_MAX, sizeof(*isolation->firsts));
     ENSURE(isolation->firsts != NULL);
     isolation_look_again(isolation);
 }

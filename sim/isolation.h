@@ -13,7 +13,7 @@ struct isolation {
     struct cluster *cluster;
     struct history *history;
     struct world_event look;
-    struct node_id *firsts; /* whom they agreed on last, by key */
+    struct node_id *firsts; /* whom they agreed on last, by key and region */
 };
 
 void isolation_init(struct isolation *isolation, struct cluster *cluster, struct history *history);

@@ -1,5 +1,6 @@
 /* gramme-sim: the whole cluster in one process and in virtual time. */
 #include "sim/campaign.h"
+#include "sim/regions/region_plan.h"
 #include "sim/run.h"
 #include "sim/scenarios.h"
 
@@ -32,6 +33,9 @@ static const char *const usage_text =
     "  --no-faults      inject no faults\n"
     "  --outage         crash some nodes at the end, and check that the others keep serving (1/2)\n"
     "  --reconfigure    change a node's number of shards at each start, and move members between zones\n"
+    "  --regions        two or three regions of one to four nodes each, in place of --nodes\n"
+    "  --region-faults A,B  regions, with only these faults between them: down, link, narrow, relay, late, add,\n"
+    "                   remove, lose. With --no-faults, there are no other faults\n"
     "  --cache          run caches with tiny budgets instead of the other workloads\n"
     "  --upgrade        start as release 0.2.0, and upgrade the nodes one by one during the faults (1/5)\n"
     "  --long-tasks     run writes and merges of a few elements as long tasks (1/4)\n"
@@ -128,6 +132,8 @@ enum option_code {
     OPTION_RECONFIGURE,
     OPTION_UPGRADE,
     OPTION_CACHE,
+    OPTION_REGIONS,
+    OPTION_REGION_FAULTS,
     OPTION_LONG_TASKS,
     OPTION_STRICT_QUORUMS,
     OPTION_MANY_FAULTS,
@@ -179,6 +185,8 @@ static const struct option long_options[] = {
     {"scenarios", required_argument, NULL, OPTION_SCENARIOS},
     {"outage", no_argument, NULL, OPTION_OUTAGE},
     {"reconfigure", no_argument, NULL, OPTION_RECONFIGURE},
+    {"regions", no_argument, NULL, OPTION_REGIONS},
+    {"region-faults", required_argument, NULL, OPTION_REGION_FAULTS},
     {"cache", no_argument, NULL, OPTION_CACHE},
     {"upgrade", no_argument, NULL, OPTION_UPGRADE},
     {"long-tasks", no_argument, NULL, OPTION_LONG_TASKS},
@@ -322,6 +330,12 @@ static const char *take_option(struct command *command, int option, const char *
         return NULL;
     case OPTION_FAULTS:
         return faults_parse(value, &run->faults) ? NULL : "--faults takes names such as wipe,partition";
+    case OPTION_REGIONS:
+        run->has_regions = true;
+        return NULL;
+    case OPTION_REGION_FAULTS:
+        run->has_regions = true;
+        return region_faults_parse(value, &run->region_faults) ? NULL : "--region-faults takes names such as link,add";
     case OPTION_SCENARIOS:
         return scenarios_parse(value, &run->scenarios) ? NULL : "--scenarios takes all, or names such as expiry,bundle";
     case OPTION_TRACE:
@@ -385,6 +399,10 @@ int main(int count, char **arguments) {
     }
     if (optind < count) {
         return usage_error("unexpected argument", arguments[optind]);
+    }
+    const struct run_options *run = &command.campaign.run;
+    if (run->has_regions && (run->is_cache || run->has_upgrade || run->node_count != 0)) {
+        return usage_error("--regions cannot be used with --cache, --upgrade or --nodes", NULL);
     }
     if (command.helps) {
         fputs(usage_text, stdout);

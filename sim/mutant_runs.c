@@ -1,5 +1,6 @@
 #include "sim/mutant_runs.h"
 
+#include "sim/regions/region_plan.h"
 #include "sim/scenarios.h"
 
 enum { NODES = 4, BUSIER = 3, SHORTER = 3 };
@@ -140,7 +141,37 @@ static const struct mutant_run {
     [MUTANT_REDO_RESTARTS] = {1, BANK, FAULT_BIT(STOP) | FAULT_BIT(PAUSE), 4, CALM},
     [MUTANT_REDO_IGNORES_CONDITION] = {1, BANK, FAULT_BIT(CRASH), 4, STRICT | CALM},
     [MUTANT_FENCE_IGNORES_REDO] = {1091, BANK, FAULT_BIT(CRASH) | FAULT_BIT(PAUSE), 4, CALM},
+    [MUTANT_SHIPMENT_GETS_NEW_EPOCH] = {1, STRINGS, NO_FAULTS, 0, CALM},
+    [MUTANT_PURGE_ASKS_ONE_REGION] = {1, STRINGS, FAULT_BIT(LOSS), 0, CALM | LONG},
+    [MUTANT_DROP_LEAVES_NO_MARK] = {1, STRINGS, NO_FAULTS, 0, CALM},
+    [MUTANT_NO_INHERITANCE] = {1, STRINGS, FAULT_BIT(CRASH), 0, CALM},
+    [MUTANT_START_MARKS_NOTHING] = {1, STRINGS, NO_FAULTS, 0, CALM},
+    [MUTANT_RECEIPT_BEFORE_DURABLE] = {1, STRINGS, FAULT_BIT(DISK), 0, CALM},
+    [MUTANT_REGION_SERVES_UNFILLED] = {1, STRINGS, FAULT_BIT(LOSS), 0, CALM},
+    [MUTANT_SHIPMENT_SPLITS_BATCH] = {1, TRANSACTIONS, FAULT_BIT(LOSS), 0, CALM},
+    [MUTANT_SYNC_IGNORES_REFUSAL] = {1, STRINGS, FAULT_BIT(MEMORY), 0, CALM | MANY_FAULTS},
+    [MUTANT_WAIT_IGNORES_BACKLOG] = {1, STRINGS, NO_FAULTS, 0, CALM},
+    [MUTANT_ALL_REGIONS_IS_LOCAL] = {1, STRINGS, NO_FAULTS, 0, CALM},
+    [MUTANT_HOME_IS_IGNORED] = {1, TRANSACTIONS, NO_FAULTS, 0, CALM},
+    [MUTANT_REQUESTS_LEAVE_REGION] = {1, STRINGS, NO_FAULTS, 0, CALM},
     [MUTANT_REPAIR_OVERWRITES] = {1, STRINGS, MISSED_WRITES, 3, 0},
+};
+
+/* These bugs need regions, with those faults between them. */
+static const uint8_t region_faults[MUTANT_COUNT] = {
+    [MUTANT_SHIPMENT_GETS_NEW_EPOCH] = REGION_FAULT_BIT(LATE),
+    [MUTANT_PURGE_ASKS_ONE_REGION] = REGION_FAULT_BIT(RELAY),
+    [MUTANT_DROP_LEAVES_NO_MARK] = REGION_FAULT_BIT(LINK),
+    [MUTANT_NO_INHERITANCE] = REGION_FAULT_BIT(RELAY),
+    [MUTANT_START_MARKS_NOTHING] = REGION_FAULT_BIT(DOWN),
+    [MUTANT_RECEIPT_BEFORE_DURABLE] = REGION_FAULT_BIT(RELAY),
+    [MUTANT_REGION_SERVES_UNFILLED] = REGION_FAULT_BIT(ADD),
+    [MUTANT_SHIPMENT_SPLITS_BATCH] = REGION_FAULT_BIT(RELAY),
+    [MUTANT_SYNC_IGNORES_REFUSAL] = REGION_FAULT_BIT(LINK),
+    [MUTANT_WAIT_IGNORES_BACKLOG] = REGION_FAULT_BIT(LINK),
+    [MUTANT_ALL_REGIONS_IS_LOCAL] = REGION_FAULT_BIT(LINK),
+    [MUTANT_HOME_IS_IGNORED] = REGION_FAULT_BIT(LATE),
+    [MUTANT_REQUESTS_LEAVE_REGION] = REGION_FAULT_BIT(LATE),
 };
 
 struct run_options mutant_run_options(const struct run_options *given, enum mutant mutant, uint64_t seed) {
@@ -149,7 +180,9 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     struct run_options run = *given;
     run.seed = seed;
     run.mutant = mutant;
-    run.node_count = row->nodes != 0 ? row->nodes : NODES;
+    run.region_faults = region_faults[mutant];
+    run.has_regions = run.region_faults != 0;
+    run.node_count = run.has_regions ? 0 : row->nodes != 0 ? row->nodes : NODES;
     run.shard_count = 1;
     run.operations_per_s *= workload == USERS || (row->traits & CALM) != 0 ? 1 : BUSIER;
     run.time_ns /= (row->traits & LONG) != 0 ? 1 : SHORTER;

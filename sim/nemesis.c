@@ -46,7 +46,7 @@ void nemesis_init(struct nemesis *nemesis, struct world *world, struct cluster *
         bool is_drawn = rng_chance(&nemesis->rng, 500000);
         nemesis->enabled[fault] = faults == 0 ? is_drawn : (faults >> fault & 1) != 0;
     }
-    if (cluster->options.replica_count == 1) { /* no other copy could make up for a loss */
+    if (cluster_copies_min(cluster) == 1) { /* no other copy could make up for a loss */
         nemesis->enabled[FAULT_WIPE] = nemesis->enabled[FAULT_CORRUPT] = false;
         nemesis->enabled[FAULT_FORGET] = nemesis->enabled[FAULT_RESTORE] = false;
     }
@@ -99,12 +99,16 @@ static void steward_gained(void *self, struct node *node) {
     nemesis->node_back(nemesis->self, node);
 }
 
+void nemesis_start_steward(struct nemesis *nemesis) {
+    nemesis->steward.node_gone = steward_lost;
+    nemesis->steward.node_back = steward_gained;
+    nemesis->steward.self = nemesis;
+    steward_start(&nemesis->steward);
+}
+
 void nemesis_start(struct nemesis *nemesis) {
     if (nemesis->enabled[FAULT_MEMBERS]) {
-        nemesis->steward.node_gone = steward_lost;
-        nemesis->steward.node_back = steward_gained;
-        nemesis->steward.self = nemesis;
-        steward_start(&nemesis->steward);
+        nemesis_start_steward(nemesis);
     }
     world_schedule(nemesis->world, &nemesis->next, rng_below(&nemesis->rng, nemesis->interval_ns) + 1);
 }

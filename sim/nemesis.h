@@ -60,8 +60,9 @@ struct nemesis {
     struct rng rng;
     bool enabled[FAULT_CLASSES];
     uint64_t fired[FAULT_CLASSES];
-    struct node *victim; /* of whatever loses data; NULL: nothing lost so far */
-    struct node *mover;  /* NULL: nobody moved so far; with several, none might know where any other is */
+    struct node *victim;  /* of whatever loses data; NULL: nothing lost so far */
+    struct node *mover;   /* NULL: nobody moved so far; with several, none might know where any other is */
+    bool has_link_faults; /* between regions */
     bool has_wiped;
     struct memory_leaf *copy;        /* of the victim's disk; NULL: none yet */
     struct hybrid_time copied_bound; /* of its clocks, then */
@@ -94,6 +95,8 @@ void nemesis_release(struct nemesis *nemesis);
 void nemesis_init(struct nemesis *nemesis, struct world *world, struct cluster *cluster, uint32_t faults,
                   struct rng rng);
 void nemesis_start(struct nemesis *nemesis);
+/* For a run that changes its members without the fault class `members`. */
+void nemesis_start_steward(struct nemesis *nemesis);
 /* These four return false if the node is not in a state to be hit. A crash or a pause ends within that time. */
 bool nemesis_crash(struct nemesis *nemesis, struct node *node, uint64_t down_ms_max);
 bool nemesis_pause(struct nemesis *nemesis, struct node *node, uint64_t pause_ms_max);

@@ -2,7 +2,7 @@
 
 #include "sim/cluster.h"
 #include "wire/frame.h"
-#include "wire/message.h"
+#include "wire/region_message.h"
 
 struct endpoint {
     struct node *node; /* NULL once this end is gone */
@@ -71,12 +71,25 @@ static void connection_settle(struct network *network, struct connection *connec
     }
 }
 
+static const struct region_link *link_between(const struct network *network, uint32_t from, uint32_t to) {
+    return &network->links[network->cluster->nodes[from].region][network->cluster->nodes[to].region];
+}
+
+static bool is_blocked(const struct network *network, uint32_t from, uint32_t to) {
+    return network->cut[from][to] || link_between(network, from, to)->is_down;
+}
+
+static void note_wait(struct network *network, uint64_t until_ns) {
+    network->last_wait.ns = until_ns > network->last_wait.ns ? until_ns : network->last_wait.ns;
+}
+
 static uint64_t draw_delay(struct network *network, const struct connection *connection, uint32_t to) {
     const struct network_faults *faults = &network->faults;
     uint64_t delay_ns = faults->delay_least_ns + rng_below(&network->rng, faults->delay_spread_ns + 1);
     if (rng_chance(&network->rng, faults->tail_per_million)) {
         delay_ns *= rng_between(&network->rng, 10, 100);
     }
+    delay_ns += link_between(network, connection->nodes[1 - to], connection->nodes[to])->delay_ns;
     return delay_ns + network->slow_ns[connection->nodes[1 - to]][connection->nodes[to]];
 }
 
@@ -118,7 +131,7 @@ static void wait_for_passage(struct network *network, struct endpoint *end, stru
     const uint64_t tick_ns = 250 * NS_PER_MS;
     uint64_t due_ns = (network->world->now.ns / tick_ns + 1) * tick_ns;
     end->last_due_ns = due_ns > end->last_due_ns ? due_ns : end->last_due_ns;
-    network->last_wait = end->node != NULL ? network->world->now : network->last_wait;
+    note_wait(network, end->node != NULL ? network->world->now.ns : 0);
     world_schedule(network->world, event, due_ns - network->world->now.ns);
 }
 
@@ -145,7 +158,7 @@ static void deliver(struct world *world, struct world_event *event) {
     struct endpoint *end = &connection->ends[delivery->to];
     uint32_t from = connection->nodes[1 - delivery->to];
     uint32_t to = connection->nodes[delivery->to];
-    if (network->cut[from][to] || (end->node != NULL && end->node->is_paused)) {
+    if (is_blocked(network, from, to) || (end->node != NULL && end->node->is_paused)) {
         wait_for_passage(network, end, &delivery->event);
         return;
     }
@@ -165,8 +178,21 @@ static void deliver(struct world *world, struct world_event *event) {
     delivery_free(network, delivery);
 }
 
-static void send_delivery(struct network *network, struct connection *connection, uint32_t to, enum delivery_kind kind,
-                          struct view bytes, bool in_order) {
+/* On a narrow link the bytes queue behind the earlier ones. The queue is bounded, so that a run can heal in time. */
+static uint64_t after_transmission(struct network *network, const struct delivery *delivery, uint64_t due_ns) {
+    const uint32_t *nodes = delivery->connection->nodes;
+    const uint32_t bytes_per_ms = link_between(network, nodes[1 - delivery->to], nodes[delivery->to])->bytes_per_ms;
+    const uint64_t limit_ns = network->world->now.ns + 5 * NS_PER_S;
+    if (bytes_per_ms > 0 && due_ns < limit_ns) {
+        due_ns += delivery->bytes.size * NS_PER_MS / bytes_per_ms;
+        due_ns = due_ns < limit_ns ? due_ns : limit_ns;
+        note_wait(network, due_ns);
+    }
+    return due_ns;
+}
+
+static struct delivery *send_delivery(struct network *network, struct connection *connection, uint32_t to,
+                                      enum delivery_kind kind, struct view bytes, bool in_order) {
     struct delivery *delivery = pool_take(&network->delivery_pool);
     struct endpoint *end = &connection->ends[to];
     delivery->connection = connection;
@@ -179,11 +205,13 @@ static void send_delivery(struct network *network, struct connection *connection
     if (in_order && due_ns <= end->last_due_ns) {
         due_ns = end->last_due_ns + 1;
     }
+    due_ns = after_transmission(network, delivery, due_ns);
     if (in_order) {
         end->last_due_ns = due_ns;
         list_push_back(&end->queue, &delivery->queued);
     }
     world_schedule(network->world, &delivery->event, due_ns - network->world->now.ns);
+    return delivery;
 }
 
 /* ---- sending ---- */
@@ -203,6 +231,23 @@ static size_t message_bytes(struct view bytes) {
     return position;
 }
 
+static void send_late(struct network *network, struct connection *connection, uint32_t to, struct view message) {
+    const uint64_t delay_ns = rng_between(&network->rng, 2, 12) * NS_PER_S;
+    world_schedule(network->world, &send_delivery(network, connection, to, DELIVERY_BYTES, message, false)->event,
+                   delay_ns);
+    note_wait(network, network->world->now.ns + delay_ns);
+}
+
+static void report_crossing(struct network *network, struct node *from, struct node *to, struct view bytes) {
+    while (network->on_crossing != NULL && from->region != to->region && bytes.size > 0) {
+        const size_t size = message_bytes(bytes);
+        uint32_t length;
+        memcpy(&length, bytes.data, sizeof(length));
+        network->on_crossing(network->observer, from, to, bytes.data[4], view_slice(bytes, FRAME_HEADER_BYTES, length));
+        bytes = view_slice(bytes, size, bytes.size - size);
+    }
+}
+
 static void send_frames(struct network *network, struct connection *connection, uint32_t to, struct view bytes) {
     const struct network_faults *faults = &network->faults;
     while (bytes.size > 0) {
@@ -216,6 +261,9 @@ static void send_frames(struct network *network, struct connection *connection, 
             continue;
         }
         send_delivery(network, connection, to, DELIVERY_BYTES, message, is_hello || !faults->overtakes);
+        if (message.data[4] == MESSAGE_SHIPMENT && rng_chance(&network->rng, faults->late_per_million)) {
+            send_late(network, connection, to, message);
+        }
         /* A link is TCP and doubles nothing; the protocol bears doubles all the same, but of an operation that is
          * forwarded: doing that twice is two operations. */
         bool may_double = !is_hello && message.data[4] != MESSAGE_OPERATION;
@@ -237,9 +285,11 @@ static void send_pieces(struct network *network, struct connection *connection, 
 void network_send(struct network *network, struct connection *connection, bool from_dialer, struct view bytes) {
     const struct network_faults *faults = &network->faults;
     uint32_t to = from_dialer ? 1 : 0;
-    if (!connection->is_open) {
+    struct node *nodes = network->cluster->nodes;
+    if (!connection->is_open || (network->unsent[connection->nodes[1 - to]] >> connection->nodes[to] & 1) != 0) {
         return;
     }
+    report_crossing(network, &nodes[connection->nodes[1 - to]], &nodes[connection->nodes[to]], bytes);
     if (faults->pieces) {
         send_pieces(network, connection, to, bytes);
     } else {
@@ -271,8 +321,8 @@ static void connect_now(struct world *world, struct world_event *event) {
     struct connection *connection = CONTAINER_OF(event, struct connection, connect);
     struct network *network = connection->network;
     struct node *to = &network->cluster->nodes[connection->nodes[1]];
-    bool is_cut = network->cut[connection->nodes[0]][connection->nodes[1]] ||
-                  network->cut[connection->nodes[1]][connection->nodes[0]];
+    bool is_cut = is_blocked(network, connection->nodes[0], connection->nodes[1]) ||
+                  is_blocked(network, connection->nodes[1], connection->nodes[0]);
     if (connection->ends[0].node->is_paused || to->is_paused) {
         world_schedule(world, event, 50 * NS_PER_MS);
         return;

@@ -14,6 +14,15 @@ struct link;
 /* Behind the last node is one that never is there: what is dialed where nobody is. */
 enum { SIM_NODES_MOST = 16, SIM_NOBODY = SIM_NODES_MOST, SIM_PLACES };
 
+enum { SIM_REGIONS_MAX = 3 };
+
+/* One direction between two regions. */
+struct region_link {
+    uint64_t delay_ns;
+    uint32_t bytes_per_ms; /* of each connection; 0: unlimited */
+    bool is_down;
+};
+
 /* Knobs of one seed; all off is a perfect network. */
 struct network_faults {
     uint64_t delay_least_ns;
@@ -21,6 +30,7 @@ struct network_faults {
     uint32_t tail_per_million; /* of deliveries: delayed ten to a hundred times longer */
     uint32_t loss_per_million; /* of frames */
     uint32_t duplicate_per_million;
+    uint32_t late_per_million;  /* of shipments: a copy arrives many seconds later */
     bool overtakes;             /* frames arrive in any order */
     bool pieces;                /* streams arrive in pieces */
     uint32_t break_per_million; /* of flushes: the connection breaks */
@@ -33,6 +43,11 @@ struct network {
     struct network_faults faults;
     bool cut[SIM_PLACES][SIM_PLACES];         /* [from][to]: nothing passes; streams wait */
     uint64_t slow_ns[SIM_PLACES][SIM_PLACES]; /* added to each delivery */
+    struct region_link links[SIM_REGIONS_MAX][SIM_REGIONS_MAX];
+    uint32_t unsent[SIM_PLACES]; /* a bit for each node to which this one sends nothing more before it crashes */
+    /* Each message that is sent to another region. The body is that of its first frame. */
+    void (*on_crossing)(void *observer, struct node *from, struct node *to, uint8_t kind, struct view body);
+    void *observer;
     struct list connections;
     struct pool connection_pool;
     struct pool delivery_pool;

@@ -410,6 +410,15 @@ static void shard_prepare(struct node *node, struct sim_shard *shard) {
                                                                  .shard_index = shard->index});
 }
 
+static struct budget budget_of(const struct node *node) {
+    struct budget budget = {0};
+    if (cluster_has_regions(node->cluster)) {
+        budget = budget_for(0, node->shard_count);
+        budget.outbox_bytes = node->cluster->options.outbox_bytes;
+    }
+    return budget;
+}
+
 static void shard_start(struct node *node, struct sim_shard *shard, const struct start *start) {
     struct cluster *cluster = node->cluster;
     const struct store_birth *birth = start->birth;
@@ -464,6 +473,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .scan_records = cluster->options.scan_records,
         .answers_for_cluster = true,
         .deadline_ms = cluster->options.deadline_ms,
+        .budget = budget_of(node),
         .slow_us = 10000,
         .slow_most = 16,
         .max_pipelined = 64,

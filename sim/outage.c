@@ -15,6 +15,7 @@ struct outage {
     struct cluster *cluster;
     struct nemesis *nemesis;
     struct rng rng;
+    uint32_t region; /* whose nodes crash */
 };
 
 static void pass_ms(struct outage *outage, uint64_t ms) {
@@ -45,6 +46,7 @@ static void crash_nodes(struct outage *outage) {
     for (uint32_t place = 0; place < members; place++) {
         nodes[place] = cluster_node_of_member(cluster, order[place]);
     }
+    outage->region = cluster_node_of_member(cluster, order[0])->region;
     for (uint32_t place = 0; place < (crashes_all ? members : down); place++) {
         node_crash(nodes[place], 0);
         nemesis->node_gone(nemesis->self, nodes[place]);
@@ -61,7 +63,7 @@ static struct node *draw_node(struct outage *outage) {
     const uint32_t first = (uint32_t)rng_below(&outage->rng, cluster->node_count);
     for (uint32_t step = 0; step < cluster->node_count; step++) {
         struct node *node = &cluster->nodes[(first + step) % cluster->node_count];
-        if (node->is_up && shard_lets_clients_in(node->shards[0].shard)) {
+        if (node->is_up && node->region == outage->region && shard_lets_clients_in(node->shards[0].shard)) {
             return node;
         }
     }

@@ -78,6 +78,7 @@ struct run_plan plan_draw(const struct run_options *options) {
     static const enum run_hashes hashes[] = {HASHES_NONE, HASHES_NONE, HASHES_SOME, HASHES_ALONE};
     struct run_plan plan = {
         .seed = options->seed,
+        .is_basic = options->is_basic,
         .client_count = options->client_count,
         .hashes = options->hashes == HASHES_DRAWN ? hashes[draw(options->seed, DRAW_HASHES, 4)] : options->hashes,
         .has_guests =

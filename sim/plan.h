@@ -14,6 +14,7 @@ struct run_plan {
     bool has_guests;
     bool has_transactions;
     bool has_queues; /* the transacting clients work on queues instead */
+    bool is_basic;
     bool may_read_slowly;
     uint32_t flush_per_million; /* if the run has flushes */
     uint32_t replica_count;

@@ -102,10 +102,10 @@ static bool count_copy(void *self, struct view leaf_key, struct view sealed) {
 
 /* ---- trace records ---- */
 
-/* Workloads run transactions only on `sync` keys. W may be 3, but the operator may lower N to 2. */
+/* Workloads run transactions only on `sync` keys. */
 static const char *check_decided(struct redo_check *check, struct known_record *known, struct dot id) {
     const struct cluster *cluster = check->nemesis->cluster;
-    const uint32_t least = cluster->options.replica_count == 1 ? 1 : 2;
+    const uint32_t least = cluster_copies_min(cluster);
     struct copy_count count = {.id = {id.actor, id.n}, .label = UINT64_MAX};
     for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
         count.leaf = node->leaf;

@@ -23,6 +23,7 @@
 #include "sim/plan.h"
 #include "sim/queues.h"
 #include "sim/redo_check.h"
+#include "sim/regions/region_run.h"
 #include "sim/trace_line.h"
 #include "sim/upgrades.h"
 #include "types/collection.h"
@@ -37,6 +38,8 @@ enum { CONVERGENCE_S = 30, MOVE_S = 60 };
 
 struct run {
     struct run_plan plan;
+    struct region_plan region_plan;
+    struct region_run *regions; /* NULL without regions */
     struct world world;
     struct cluster cluster;
     struct history history;
@@ -70,11 +73,6 @@ __attribute__((format(printf, 2, 3))) static void report(struct run *run, const 
     vsnprintf(run->workload.violation, sizeof(run->workload.violation), format, arguments);
     va_end(arguments);
     run->world.failed = true;
-}
-
-/* How many nodes hold an acknowledged write at least. W may be 3, but the operator may lower N to 2. */
-static uint32_t copies_least(const struct run *run) {
-    return run->plan.replica_count == 1 ? 1 : 2;
 }
 
 static bool is_followed(const struct run *run, struct view key) {
@@ -122,8 +120,8 @@ static void note_left(struct run *run, const struct node *node, uint32_t partiti
 }
 
 /* G10: a former owner deletes its copy only when every owner has, durably, all that it has. */
-static void check_let_go(struct run *run, const struct trace_record *record) {
-    const struct ring *ring = run->cluster.ring;
+static void check_let_go(struct run *run, const struct shard *shard, const struct trace_record *record) {
+    struct ring *ring = ring_seen_from(run->cluster.ring, ring_home(shard->ring));
     struct partition partition = ring_partition_of_key(ring, record->key);
     const struct member_index *list = ring_preference(ring, partition);
     for (uint32_t place = 0; place < ring_replica_count(ring); place++) {
@@ -132,6 +130,7 @@ static void check_let_go(struct run *run, const struct trace_record *record) {
                    (const char *)record->key.data);
         }
     }
+    ring_free(ring);
 }
 
 /* G10: from the moment that reads ask the new owners, these have what was acknowledged, W of them each value. After
@@ -142,15 +141,20 @@ static void check_committed(struct run *run) {
         struct view name = view_of_string(key->name);
         bool is_checked = key_has_causal_account(key) && key->is_solo && key->last_set != 0 &&
                           key->last_set != ID_UNKNOWN && !account_value_is_below(&run->account, name, key->last_set);
-        if (!is_checked) {
+        /* A region is promised only the writes that it has acknowledged itself. */
+        const bool has_one_region =
+            __builtin_popcount(key->regions) <= 1 && (key->regions & ~cluster_serving_regions(&run->cluster)) == 0;
+        if (!is_checked || !has_one_region) {
             continue;
         }
-        struct durable_copies copies = final_durable_copies(&run->cluster, &run->account, name, key->last_set);
-        uint32_t kinds = EXCUSES_OF_SOLO_KEYS | (copies.owners + 1 == copies_least(run) ? EXCUSE_BIT(LOST_DATA) : 0);
+        struct durable_copies copies =
+            final_durable_copies(&run->cluster, key->regions, &run->account, name, key->last_set);
+        uint32_t kinds =
+            EXCUSES_OF_SOLO_KEYS | (copies.owners + 1 == cluster_copies_min(&run->cluster) ? EXCUSE_BIT(LOST_DATA) : 0);
         enum excuse excuse = excuse_between(key, kinds, run->world.now, run->world.now);
-        if (copies.owners < copies_least(run) && !excuse_grant(&run->history, excuse, NULL)) {
+        if (copies.owners < cluster_copies_min(&run->cluster) && !excuse_grant(&run->history, excuse, NULL)) {
             report(run, "G10 key %s: id %u is on %u of the owners that reads are to ask from now on, not %u", key->name,
-                   key->last_set, copies.owners, copies_least(run));
+                   key->last_set, copies.owners, cluster_copies_min(&run->cluster));
         }
     }
 }
@@ -264,7 +268,7 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
     } else if (record->kind == TRACE_LEFT) {
         note_left(run, node, (uint32_t)record->dot.n);
     } else if (record->kind == TRACE_LET_GO) {
-        check_let_go(run, record);
+        check_let_go(run, shard->shard, record);
     } else if (record->kind == TRACE_MEMBERSHIP) {
         note_version(run);
     } else if (record->kind == TRACE_HINT_HOME) {
@@ -438,10 +442,10 @@ static bool count_copies(struct run *run, const struct key_record *key, uint32_t
         if (!element_account_dot_of(&run->elements, key, writer, &dot)) {
             return false;
         }
-        *ret_copies = final_durable_copies_of_dot(&run->cluster, name, dot);
+        *ret_copies = final_durable_copies_of_dot(&run->cluster, key->regions, name, dot);
         return true;
     }
-    *ret_copies = final_durable_copies(&run->cluster, &run->account, name, value_id);
+    *ret_copies = final_durable_copies(&run->cluster, key->regions, &run->account, name, value_id);
     return !account_value_is_below(&run->account, name, value_id);
 }
 
@@ -475,9 +479,13 @@ static void acknowledged(void *self, const struct key_record *key, uint32_t valu
     if (!key->is_durable || !count_copies(run, key, value_id, &copies)) {
         return;
     }
-    uint32_t least = copies_least(run);
+    uint32_t least = cluster_copies_min(&run->cluster);
     uint32_t primary = run->cluster.keyspaces.keyspaces[0].primary_write_quorum;
     uint32_t owners_least = primary < least ? primary : least;
+    if ((key->regions & ~cluster_serving_regions(&run->cluster)) != 0 &&
+        ring_phase(run->cluster.ring) == RING_COMMITTED) {
+        owners_least = 0; /* the replicas of a region that leaves are no longer in the latest ring */
+    }
     /* One that had stored it may have lost its disk before the last answer came. */
     struct op_record *operation = &run->history.operations[run->history.writer_of[value_id]];
     bool lacks_one = copies.all + 1 >= least && copies.owners + 1 >= owners_least;
@@ -540,11 +548,14 @@ static void init_cluster(struct run *run, const struct run_options *options) {
     };
     plan_trees(plan, &cluster);
     cluster.slow_reads = cluster.slow_reads && plan->may_read_slowly;
+    if (options->has_regions) {
+        region_plan_cluster(&run->region_plan, options, &cluster, &keyspaces);
+    }
     cluster_init(&run->cluster, &run->world, cluster, &keyspaces, rng_split(&run->rng));
     /* A node that has stored a collection part refuses older peers, so only runs without collections downgrade. */
     run->cluster.mixes_protocols = run->cluster.mixes_protocols && plan->hashes == HASHES_NONE &&
                                    !plan->has_transactions && plan->scenarios == 0 && !plan->has_upgrade &&
-                                   !plan->has_bank && !plan->has_groups;
+                                   !plan->has_bank && !plan->has_groups && !options->has_regions;
     run->cluster.has_users = plan->has_guests;
     run->cluster.reconfigures = options->reconfigures;
     run->cluster.watch = watch;
@@ -565,7 +576,7 @@ static void init_faults(struct run *run, const struct run_options *options) {
     run->nemesis.node_wiped = node_wiped;
     run->nemesis.record_lost = record_lost;
     run->nemesis.self = run;
-    if (options->is_quiet_network) {
+    if (!run->region_plan.has_local_faults) {
         network_heal(&run->cluster.network);
         run->cluster.disk.slow_per_million = 0;
         run->cluster.disk.read_error_per_million = 0;
@@ -624,6 +635,7 @@ static void init_workload(struct run *run, const struct run_options *options) {
 
 static void run_init(struct run *run, const struct run_options *options) {
     run->plan = plan_draw(options);
+    run->region_plan = region_plan_draw(options, &run->plan);
     world_init(&run->world);
     rng_init(&run->rng, options->seed);
     history_init(&run->history);
@@ -634,11 +646,16 @@ static void run_init(struct run *run, const struct run_options *options) {
     guests_init(&run->guests, &run->world, &run->cluster, &run->nemesis, options->seed);
     run->guests.history = &run->history;
     init_workload(run, options);
+    if (options->has_regions) {
+        run->regions =
+            region_run_new(&run->region_plan, &run->nemesis, &run->workload, &run->elements, &run->isolation);
+    }
 }
 
 static void run_release(struct run *run) {
     workload_stop(&run->workload);
     ambush_stop(&run->ambush);
+    region_run_free(run->regions);
     nemesis_release(&run->nemesis);
     bank_release(&run->bank);
     groups_release(&run->groups);
@@ -697,16 +714,30 @@ static bool all_are_where_they_are_known(const struct run *run) {
     return are_known;
 }
 
+/* A run with regions has many nodes, so it waits no longer than it must. */
+static void await_recovery(struct run *run, uint32_t seconds_max) {
+    for (uint32_t waited = 0; waited < seconds_max; waited++) {
+        if (!workload_is_idle(&run->workload) || !all_are_ready(run) || !all_are_where_they_are_known(run) ||
+            run->nemesis.awaits_verdict) {
+            pass(run, NS_PER_S);
+        }
+    }
+}
+
 /* Liveness: everything is mended, so within bounded time every node serves and every operation is over. */
 static void heal(struct run *run, struct run_result *result) {
     ambush_stop(&run->ambush);
     nemesis_heal(&run->nemesis);
     guests_heal(&run->guests);
     run->workload.is_quiet = true;
-    pass(run, 10 * NS_PER_S);
+    pass(run, (run->regions != NULL && !run->plan.has_guests ? 3 : 10) * NS_PER_S);
     workload_stop(&run->workload);
     guests_stop(&run->guests);
-    pass(run, 5 * NS_PER_S);
+    if (run->regions != NULL) {
+        await_recovery(run, 12);
+    } else {
+        pass(run, 5 * NS_PER_S);
+    }
     for (uint32_t waited = 0; !steward_is_done(&run->nemesis.steward) && waited < MOVE_S * 10; waited++) {
         pass(run, 100 * NS_PER_MS);
     }
@@ -792,6 +823,7 @@ static void collect(struct run *run, const struct run_options *options, struct r
     result->second_rounds = run->second_rounds;
     result->hints = run->hints;
     plan_describe(&run->plan, result->plan, sizeof(result->plan));
+    region_plan_describe(&run->region_plan, result->plan, sizeof(result->plan));
     for (int name = 0; name < OP_NAMES; name++) {
         result->ok += run->history.outcomes[name][OP_OK];
         result->failed += run->history.outcomes[name][OP_FAILED];
@@ -875,7 +907,11 @@ static void converge(struct run *run, struct run_result *result) {
     if (run->world.failed) {
         return;
     }
-    pass(run, CONVERGENCE_S * NS_PER_S);
+    if (run->regions != NULL) {
+        region_run_await_convergence(run->regions);
+    } else {
+        pass(run, CONVERGENCE_S * NS_PER_S);
+    }
     if ((run->plan.scenarios & SCENARIO_BIT(PAGED)) != 0) {
         wait_for_purging(run);
     }
@@ -920,7 +956,7 @@ void run_seed(const struct run_options *options, struct run_result *ret_result) 
     ENSURE(run != NULL);
     run_init(run, options);
     world_open_trace(&run->world, options->trace_path);
-    if (run->plan.replica_count == 1) {
+    if (cluster_copies_min(&run->cluster) == 1) {
         pass(run, NS_PER_MS); /* a sole owner is in sync from its first tick, and the core reads instant 0 as never */
     }
     if (run->plan.has_upgrade) {
@@ -939,13 +975,17 @@ void run_seed(const struct run_options *options, struct run_result *ret_result) 
         guests_start(&run->guests);
     }
     pass(run, 3 * NS_PER_S);
-    if (!options->is_quiet_network) {
+    if (run->region_plan.has_local_faults) {
         nemesis_start(&run->nemesis);
     }
-    if (!options->is_quiet_network && run->plan.has_bank) {
+    if (run->region_plan.has_local_faults && run->plan.has_bank) {
         ambush_start(&run->ambush, &run->nemesis, &run->history, options->seed);
     }
-    pass(run, options->time_ns);
+    if (run->regions != NULL) {
+        region_run_faults(run->regions, options->time_ns);
+    } else {
+        pass(run, options->time_ns);
+    }
     if (!run->world.failed) {
         heal(run, ret_result);
     }
@@ -955,6 +995,9 @@ void run_seed(const struct run_options *options, struct run_result *ret_result) 
     }
     if (!run->world.failed && run->plan.has_outage) {
         outage_run(&run->workload, &run->nemesis, options->seed);
+        if (run->regions != NULL) {
+            region_run_await_shipping(run->regions);
+        }
     }
     collect(run, options, ret_result);
     world_close_trace(&run->world);

@@ -41,6 +41,8 @@ struct run_options {
     bool is_cache;          /* sim/cache_run.h */
     bool has_outage;        /* sim/outage.h */
     bool reconfigures;      /* sim/cluster.h */
+    bool has_regions;       /* sim/regions/region_run.h */
+    uint32_t region_faults; /* sim/regions/region_plan.h; 0: drawn */
     bool has_strict_quorums;
     bool has_frequent_faults;
     bool has_frequent_flushes;
@@ -68,7 +70,7 @@ struct run_result {
     uint64_t events, deliveries, stamps, second_rounds, hints;
     struct excuse_counts excuses;
     uint32_t nodes, shards;
-    char plan[160];
+    char plan[240];
     char faults[160];
     bool has_fault[FAULT_CLASSES];
     uint64_t strikes[FAULT_CLASSES]; /* of those that come at moments, the others are there all the time */

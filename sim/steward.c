@@ -32,7 +32,7 @@ static struct node *some_node(struct steward *steward) {
     return &cluster->nodes[rng_below(&steward->rng, cluster->node_count)];
 }
 
-static bool send(struct steward *steward, const char *line) {
+bool steward_send(struct steward *steward, const char *line) {
     struct node *node = some_node(steward);
     if (steward->session.node != NULL) {
         node_session_close(&steward->session);
@@ -50,6 +50,8 @@ static bool send(struct steward *steward, const char *line) {
 
 /* One entry of the log as it is being written: what no member may be in twice. */
 struct draft {
+    struct ring *ring; /* as the region that changes sees it */
+    uint32_t region;
     char line[LINE_BYTES];
     size_t used;
     bool is_used[SIM_PLACES];
@@ -60,7 +62,8 @@ struct draft {
 static struct node *spare(struct steward *steward, struct draft *draft) {
     struct cluster *cluster = steward->cluster;
     for (uint32_t index = 0; index < cluster->node_count; index++) {
-        if (cluster->nodes[index].standing == NODE_SPARE && !draft->is_used[index]) {
+        if (cluster->nodes[index].standing == NODE_SPARE && cluster->nodes[index].region == draft->region &&
+            !draft->is_used[index]) {
             return &cluster->nodes[index];
         }
     }
@@ -68,8 +71,7 @@ static struct node *spare(struct steward *steward, struct draft *draft) {
 }
 
 /* Of the placement that reads ask. */
-static struct node *some_member(struct steward *steward) {
-    const struct ring *ring = steward->cluster->ring;
+static struct node *some_member(struct steward *steward, const struct ring *ring) {
     const struct member_index *list = ring_preference(ring, (struct partition){0});
     return cluster_node_of_member(steward->cluster, list[rng_below(&steward->rng, ring_preference_length(ring))]);
 }
@@ -85,21 +87,23 @@ static void add_join(struct draft *draft, struct node *node, uint32_t weight) {
     char id[NODE_ID_TEXT_SIZE];
     node_id_to_text(node->id, id);
     draft->is_used[node->index] = true;
-    add(draft, " %s z%u %u %s %s", id, node->index % 3, weight, node->addresses.client, node->addresses.peer);
+    add(draft, " %s %sz%u %u %s %s", id, node_zone_prefix(node), node->index % 3, weight, node->addresses.client,
+        node->addresses.peer);
 }
 
 /* Two or three: with quorums of two both let a read see the last write. */
 static void add_replicas(struct draft *draft, bool are_few) {
     if (!draft->has_replicas) {
         draft->has_replicas = true;
-        add(draft, " REPLICAS %u", are_few ? 3u : 2u);
+        add(draft, " %s%s %u", ring_has_regions(draft->ring) ? "REGION " : "REPLICAS",
+            ring_region_name(draft->ring, ring_home(draft->ring)), are_few ? 3u : 2u);
     }
 }
 
 static void add_event(struct steward *steward, struct draft *draft) {
     char id[NODE_ID_TEXT_SIZE];
     struct node *newcomer = spare(steward, draft);
-    struct node *member = some_member(steward);
+    struct node *member = some_member(steward, draft->ring);
     uint32_t weight = (uint32_t)rng_between(&steward->rng, 1, 3);
     uint64_t choice = rng_below(&steward->rng, 100);
     if (choice < 45 && newcomer != NULL) {
@@ -108,8 +112,8 @@ static void add_event(struct steward *steward, struct draft *draft) {
         add_join(draft, newcomer, weight);
         return;
     }
-    bool are_few = ring_configured_replica_count(steward->cluster->ring) == 2;
-    if (choice >= (are_few ? 65 : 86) && steward->cluster->options.replica_count > 1) {
+    bool are_few = ring_configured_replica_count(draft->ring) == 2;
+    if (choice >= (are_few ? 65 : 86) && cluster_copies_min(steward->cluster) > 1) {
         add_replicas(draft, are_few);
         return;
     }
@@ -119,7 +123,7 @@ static void add_event(struct steward *steward, struct draft *draft) {
     draft->is_used[member->index] = true;
     node_id_to_text(member->id, id);
     if (steward->cluster->reconfigures && rng_chance(&steward->rng, 600000)) {
-        add(draft, " ZONE %s z%u", id, (unsigned)rng_below(&steward->rng, 4));
+        add(draft, " ZONE %s %sz%u", id, node_zone_prefix(member), (unsigned)rng_below(&steward->rng, 4));
     } else if (choice < 60 && newcomer != NULL) {
         add(draft, " REPLACE %s", id);
         add_join(draft, newcomer, weight);
@@ -133,14 +137,23 @@ static void add_event(struct steward *steward, struct draft *draft) {
 
 /* Several at once now and then: so partitions change more than one of their owners in one move. */
 static bool change(struct steward *steward) {
-    struct draft draft = {.members = (uint32_t)ring_preference_length(steward->cluster->ring)};
+    struct cluster *cluster = steward->cluster;
+    struct draft draft = {.region = cluster_has_regions(cluster) ? some_node(steward)->region : 0};
+    struct region region;
+    if ((cluster_serving_regions(cluster) >> draft.region & 1) == 0) {
+        return false;
+    }
+    bool is_named = ring_find_region(cluster->ring, sim_region_name(draft.region), &region);
+    draft.ring = ring_seen_from(cluster->ring, is_named ? region : ring_home(cluster->ring));
+    draft.members = (uint32_t)ring_preference_length(draft.ring);
     uint64_t events = rng_between(&steward->rng, 1, EVENTS_MOST);
     add(&draft, "GRAMME.MEMBERS CHANGE");
     for (uint64_t count = 0; count < events; count++) {
         add_event(steward, &draft);
     }
     add(&draft, "\r\n");
-    return send(steward, draft.line);
+    ring_free(draft.ring);
+    return steward_send(steward, draft.line);
 }
 
 bool steward_act(struct steward *steward) {
@@ -151,7 +164,7 @@ bool steward_act(struct steward *steward) {
     if (ring_phase(ring) == RING_REST) {
         return change(steward);
     }
-    return rng_chance(&steward->rng, 200000) && send(steward, "GRAMME.MEMBERS CHANGE ABORT\r\n");
+    return rng_chance(&steward->rng, 200000) && steward_send(steward, "GRAMME.MEMBERS CHANGE ABORT\r\n");
 }
 
 /* ---- machines ---- */
@@ -239,7 +252,7 @@ bool steward_is_done(const struct steward *steward) {
                                                   roster_version(node->shards[0].shard) == ring_version(cluster->ring));
         struct member_index member;
         bool is_to_start = node->standing == NODE_SPARE && ring_find_member(cluster->ring, node->id, &member);
-        if (!is_over || is_to_start) {
+        if (!is_over || is_to_start || steward->has_other_work) {
             return false;
         }
     }

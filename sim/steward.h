@@ -14,6 +14,7 @@ struct steward {
     struct sim_session session; /* of the command under way */
     uint64_t changed;           /* members that came or went */
     bool is_resting;            /* it begins nothing any more */
+    bool has_other_work;        /* sim/regions/region_changes.h */
     void (*node_gone)(void *self, struct node *node);
     void (*node_back)(void *self, struct node *node);
     void *self;
@@ -23,6 +24,8 @@ void steward_init(struct steward *steward, struct world *world, struct cluster *
 void steward_start(struct steward *steward);
 /* Asks for some change. False: there is nothing to ask, or nobody to ask it. */
 bool steward_act(struct steward *steward);
+/* Sends an inline command to some node. False if that node takes no clients. */
+bool steward_send(struct steward *steward, const char *line);
 void steward_stop(struct steward *steward);
 /* No node knows of a move that isn't over. */
 bool steward_is_done(const struct steward *steward);

@@ -119,6 +119,19 @@
     X(VOLATILE_EVICTS_ALL, "volatile-evicts-all", "a volatile policy evicts keys without a TTL")                       \
     X(BUDGET_MISSES_NODES, "budget-misses-nodes", "the tree nodes of collections do not count against maxmemory")      \
     X(FENCE_IGNORES_REDO, "fence-ignores-redo", "an epoch passes while a redo record from before it is kept")          \
+    X(SHIPMENT_GETS_NEW_EPOCH, "shipment-gets-new-epoch", "the receiver of a shipment gives its writes a new epoch")   \
+    X(PURGE_ASKS_ONE_REGION, "purge-asks-one-region", "a purge asks only the replicas of its own region")              \
+    X(DROP_LEAVES_NO_MARK, "drop-leaves-no-mark", "a write that cannot be shipped leaves no mark")                     \
+    X(NO_INHERITANCE, "no-inheritance", "the unshipped writes of a lost neighbour are not marked")                     \
+    X(START_MARKS_NOTHING, "start-marks-nothing", "a restarted node forgets its backlog")                              \
+    X(RECEIPT_BEFORE_DURABLE, "receipt-before-durable", "a receipt counts replicas that have not answered")            \
+    X(REGION_SERVES_UNFILLED, "region-serves-unfilled", "a new region serves before it is filled")                     \
+    X(SHIPMENT_SPLITS_BATCH, "shipment-splits-batch", "the keys of an atomic batch are shipped one by one")            \
+    X(SYNC_IGNORES_REFUSAL, "sync-ignores-refusal", "a sync succeeds although an object was refused")                  \
+    X(WAIT_IGNORES_BACKLOG, "wait-ignores-backlog", "WAIT counts remote replicas that lack the write")                 \
+    X(ALL_REGIONS_IS_LOCAL, "all-regions-is-local", "write-scope all-regions waits for one region")                    \
+    X(HOME_IS_IGNORED, "home-is-ignored", "every region coordinates a key that has a home region")                     \
+    X(REQUESTS_LEAVE_REGION, "requests-leave-region", "a healthy region forwards its requests")                        \
     X(REPAIR_OVERWRITES, "repair-overwrites", "read repair replaces the replica's object instead of merging")
 
 /* These break the rules of collections, and the model in models/collections must find them. */

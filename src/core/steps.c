@@ -109,7 +109,7 @@ static void shard_beat(struct shard *shard) {
     detection_beat(shard);
     redo_log_tick(shard);
     redos_tick(shard);
-    fence_beat(shard, oldest_label(shard));
+    fence_beat(shard, least(oldest_label(shard), shipping_oldest_epoch(shard)));
     reaper_beat(shard);
     cache_scan_continue(shard);
     eviction_tick(shard);

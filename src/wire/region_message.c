@@ -151,6 +151,7 @@ void message_encode_unshipped(struct buffer *buffer, const struct message_unship
     size_t begun = frame_begin(buffer, MESSAGE_UNSHIPPED);
     write_u64(buffer, message->sent.ns);
     write_varint(buffer, message->has_partition ? message->partition.value + 1U : 0);
+    write_u8(buffer, message->is_confirmation ? 1 : 0);
     for (size_t i = 0; i < LIMIT_REGIONS; i++) {
         write_varint(buffer, message->age_ns[i]);
     }
@@ -162,6 +163,7 @@ bool message_decode_unshipped(struct view body, struct message_unshipped *ret_me
     ret_message->sent.ns = read_u64(&reader);
     uint64_t partition = read_varint(&reader);
     ret_message->has_partition = partition > 0;
+    ret_message->is_confirmation = read_u8(&reader) != 0;
     ret_message->partition.value = (uint16_t)(partition > 0 ? partition - 1 : 0);
     for (size_t i = 0; i < LIMIT_REGIONS; i++) {
         ret_message->age_ns[i] = read_varint(&reader);

@@ -4,7 +4,8 @@
  *      RECEIPT     = varint id, u8* for each GROUP: the replicas that have stored it, or RECEIPT_RETRY
  *      SYNC        = varint id, u16 partition, u8 question, u8 flags, then a 16-byte root, or u64 first and last place
  *      SYNC_ANSWER = varint id, u8 verdict, u64 last place, u64* segments or entries
- *      UNSHIPPED   = u64 the sender's monotonic ns, varint partition + 1 (0: all), (varint age in ns)* for each region
+ *      UNSHIPPED   = u64 the sender's monotonic ns, varint partition + 1 (0: all), u8 is a confirmation,
+ *                    (varint age in ns)* for each region
  */
 #ifndef GRAMME_WIRE_REGION_MESSAGE_H
 #define GRAMME_WIRE_REGION_MESSAGE_H
@@ -88,10 +89,11 @@ bool message_decode_sync_answer(struct view body, struct message_sync_answer *re
 #define UNSHIPPED_AGE_UNKNOWN UINT64_MAX
 
 /* Without a partition, this is a report of the sender's oldest unshipped writes. With one, the receiver must ship that
- * partition to each region whose age is not 0. */
+ * partition to each region whose age is not 0, and returns the message as a confirmation. */
 struct message_unshipped {
     struct instant sent;
     bool has_partition;
+    bool is_confirmation;
     struct partition partition;
     uint64_t age_ns[LIMIT_REGIONS];
 };

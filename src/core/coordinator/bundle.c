@@ -55,7 +55,7 @@ bool bundle_add(struct shard *shard, struct member_index member, const struct me
 
 void bundle_ship(struct shard *shard, const struct message_put *put, struct instant since) {
     struct buffer *single = &shard->bundle->single;
-    if (!bundle_add(shard, shard->self, put)) {
+    if (MUTANT(SHIPMENT_SPLITS_BATCH) || !bundle_add(shard, shard->self, put)) {
         group_add_put(single, put);
         shipping_add(shard, put->partition, buffer_view(single), since);
         buffer_clear(single);

@@ -1,7 +1,9 @@
 #include "regions/inbox.h"
 
 #include "queues/waits.h"
+#include "base/mutant.h"
 #include "regions/shipping_state.h"
+#include "replica/label.h"
 #include "replica/replica_answers.h"
 
 enum { ANSWER_MS = 1500, SLOWEST_BYTES_PER_MS = 4096 };
@@ -54,7 +56,7 @@ static void send_receipt(struct shard *shard, const struct delivery *delivery) {
     unsigned stored = UINT8_MAX;
     bool is_fetching = false;
     for (const struct put_progress *put = puts_of(delivery); put < puts_of(delivery) + delivery->put_count; put++) {
-        stored &= put->stored;
+        stored &= MUTANT(RECEIPT_BEFORE_DURABLE) ? put->stored | put->awaited : put->stored;
         is_fetching = is_fetching || put->is_fetching;
         if (put->ends_group) {
             copies[groups++] = (uint8_t)(is_fetching ? RECEIPT_RETRY : __builtin_popcount(stored));
@@ -146,6 +148,7 @@ static struct partition renumber(struct shard *shard, struct delivery *delivery,
         }
         put.request = SHIPPING_WIRE_ID_BIT | (delivery->by_id.hash * SHIPMENT_PUTS_MAX + delivery->put_count);
         put.flags = 0;
+        put.fence = MUTANT(SHIPMENT_GETS_NEW_EPOCH) ? shard->label->now : put.fence;
         group_add_put(renumbered, &put);
     }
     return put.partition;
@@ -211,7 +214,7 @@ void inbox_receive(struct shard *shard, const struct source *source, struct view
     }
     buffer_clear(&inbox->group);
     buffer_shrink(&inbox->group, COMPRESS_BYTES_MOST);
-    if (--delivery->awaited == 0) {
+    if (--delivery->awaited == 0 || MUTANT(RECEIPT_BEFORE_DURABLE)) {
         finish(shard, delivery);
     }
 }

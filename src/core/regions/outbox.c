@@ -1,5 +1,6 @@
 #include "regions/outbox.h"
 
+#include "base/mutant.h"
 #include "regions/shipping_state.h"
 #include "replica/unsynced_batches.h"
 
@@ -103,7 +104,7 @@ void outbox_add_write(struct shard *shard, struct destination *to, struct partit
                       struct instant since) {
     struct outbox *outbox = &to->outbox;
     struct member_index receiver;
-    if (outbox->queues[OUTBOX_WRITES].bytes >= shard->options.budget.outbox_bytes ||
+    if (outbox->queues[OUTBOX_WRITES].bytes >= shard->load.budget.outbox_bytes ||
         !choose_receiver(shard, to, partition, &receiver)) {
         unshipped_mark_puts(shard, to, puts, since);
         return;
@@ -130,6 +131,14 @@ bool outbox_wants_objects(const struct outbox *outbox) {
 struct instant outbox_oldest(const struct outbox *outbox) {
     struct list_node *first = list_first(&outbox->writes);
     return first == NULL ? (struct instant){0} : CONTAINER_OF(first, struct entry, by_age)->since;
+}
+
+uint64_t outbox_sync_epoch(const struct outbox *outbox) {
+    const struct shipment *first = shipment_of(list_first(&outbox->queues[OUTBOX_SYNCS].shipments));
+    const struct entry *entry = first != NULL ? entry_of(list_first(&first->entries)) : NULL;
+    struct reader puts = reader_of(entry != NULL ? blob_view(&entry->puts) : VIEW(""));
+    struct message_put put;
+    return group_next_put(&puts, &put) ? put.fence : UINT64_MAX;
 }
 
 static void confirm_write(struct shard *shard, struct destination *to, const struct entry *entry, uint32_t copies) {

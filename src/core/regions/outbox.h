@@ -47,6 +47,8 @@ void outbox_add_object(struct shard *shard, struct destination *to, const struct
 bool outbox_wants_objects(const struct outbox *outbox);
 /* 0 if the outbox has no write. */
 struct instant outbox_oldest(const struct outbox *outbox);
+/* Of the first object of a sync that awaits its receipt, or UINT64_MAX. */
+uint64_t outbox_sync_epoch(const struct outbox *outbox);
 
 void outbox_send(struct shard *shard, struct destination *to);
 void outbox_tick(struct shard *shard, struct destination *to);

@@ -101,7 +101,7 @@ void shipping_peer_lost(struct shard *shard, struct member_index member) {
 
 void shipping_partition_lost(struct shard *shard, struct partition partition) {
     for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
-        unshipped_data_lost(to, partition);
+        unshipped_data_lost(shard, to, partition);
     }
 }
 
@@ -179,6 +179,23 @@ uint32_t shipping_partitions_to_fill(const struct shard *shard) {
         }
     }
     return count;
+}
+
+bool shipping_has_backlog(const struct shard *shard) {
+    bool has_backlog = false;
+    for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
+        has_backlog = has_backlog || shipping_progress_to(shard, to->region).unshipped_since.ns != 0;
+    }
+    return has_backlog;
+}
+
+uint64_t shipping_oldest_epoch(const struct shard *shard) {
+    uint64_t oldest = UINT64_MAX;
+    for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
+        uint64_t epoch = outbox_sync_epoch(&to->outbox);
+        oldest = epoch < oldest ? epoch : oldest;
+    }
+    return oldest;
 }
 
 void shipping_figures(const struct shard *shard, const struct figure_list *list) {

@@ -43,6 +43,10 @@ struct shipping_progress shipping_progress_to(const struct shard *shard, struct 
 uint32_t shipping_copies_since(const struct shard *shard, struct region region, struct instant since);
 /* The partitions that this shard still has to copy to regions that are being added. */
 uint32_t shipping_partitions_to_fill(const struct shard *shard);
+bool shipping_has_backlog(const struct shard *shard);
+/* The garbage-collection epoch of the oldest object that a sync has on its way, or UINT64_MAX. Later epochs wait for
+ * it, because an object that takes longer to cross than an epoch lasts would be refused every time. */
+uint64_t shipping_oldest_epoch(const struct shard *shard);
 void shipping_figures(const struct shard *shard, const struct figure_list *list);
 
 /* ---- events ---- */

@@ -1,7 +1,9 @@
 #include "regions/sync.h"
 
+#include "base/mutant.h"
 #include "regions/shipping_state.h"
 #include "replica/hint_count.h"
+#include "replica/hint_record.h"
 #include "replica/replica.h"
 #include "replica/trees.h"
 
@@ -24,6 +26,7 @@ struct sync {
     struct destination *to;
     struct partition partition;
     enum sync_state state;
+    enum storage_family family;
     uint8_t flags; /* enum sync_flag */
     struct segment_set wanted;
     struct region_replicas targets;
@@ -75,7 +78,13 @@ void syncs_release(struct syncs *syncs) {
 /* ---- one sync ---- */
 
 static const struct hash_tree *tree_of(const struct shard *shard, struct partition partition) {
-    return replica_role(shard, partition) == ROLE_HOLDER ? trees_known(shard, partition) : NULL;
+    return replica_role(shard, partition) == ROLE_HOLDER && !shard->has_failed_store ? trees_known(shard, partition)
+                                                                                     : NULL;
+}
+
+static bool can_scan(const struct shard *shard, enum storage_family family, struct partition partition) {
+    return family == STORAGE_HINTS ? replica_role(shard, partition) == ROLE_FALLBACK && !shard->has_failed_store
+                                   : tree_of(shard, partition) != NULL;
 }
 
 static bool ask(struct shard *shard, struct sync *sync, enum sync_question question) {
@@ -94,6 +103,9 @@ static bool ask(struct shard *shard, struct sync *sync, enum sync_question quest
 static void end(struct shard *shard, struct sync *sync, uint32_t copies) {
     struct syncs *syncs = &shard->shipping->syncs;
     struct sync_partition *partition = &sync->to->schedule.partitions[sync->partition.value];
+    if (copies > 0 && sync->family == STORAGE_HINTS) {
+        unshipped_data_lost(shard, sync->to, sync->partition); /* for the hints that were delivered before the scan */
+    }
     unshipped_settle(&sync->to->unshipped, sync->partition, copies > 0);
     partition->is_running = false;
     partition->not_before = instant_after_ms(shard_now(shard), copies > 0 ? 0 : RETRY_MS);
@@ -135,12 +147,14 @@ static void visit_next_target(struct shard *shard, struct sync *sync) {
     bool is_partial_fill = ring_region_state(shard->ring, sync->to->region) == REGION_FILLING &&
                            sync->targets_done < targets_wanted(shard, sync);
     uint32_t copies = sync->targets_done < sync->fewest_copies ? sync->targets_done : sync->fewest_copies;
-    sync->to->schedule.partitions[sync->partition.value].was_declined = sync->targets_done == 0;
+    sync->to->schedule.partitions[sync->partition.value].was_declined = sync->targets_done == 0 || is_partial_fill;
     end(shard, sync, is_partial_fill ? 0 : copies);
 }
 
 static void finish_target_if_shipped(struct shard *shard, struct sync *sync) {
-    if (sync->state == SHIPPING && sync->in_flight == 0) {
+    if (sync->state == SHIPPING && sync->in_flight == 0 && sync->family == STORAGE_HINTS) {
+        end(shard, sync, sync->fewest_copies);
+    } else if (sync->state == SHIPPING && sync->in_flight == 0) {
         (void)ask(shard, sync, SYNC_END_LEASE);
         sync->targets_done++;
         visit_next_target(shard, sync);
@@ -241,6 +255,24 @@ static bool is_on_its_way(struct shard *shard, struct view bytes) {
     return age_ms > -ON_ITS_WAY_MS && age_ms < ON_ITS_WAY_MS;
 }
 
+static void ship(struct shard *shard, struct sync *sync, struct view key, struct view object) {
+    const struct message_put put = replica_put_message(shard, shard->ring, sync->partition, key, object);
+    if (shard_traces_keys(shard)) {
+        shard_trace(shard, &(struct trace_record){.kind = TRACE_REPAIRED, .key = key, .peer = sync->target});
+    }
+    outbox_add_object(shard, sync->to, &put, sync->by_id.hash);
+    sync->in_flight++;
+    shard->shipping->objects_synced++;
+}
+
+static void ship_hint(struct shard *shard, struct sync *sync, const struct storage_scanned *scanned) {
+    struct hint_owners owners;
+    struct record record;
+    if (scanned->status == STORAGE_FOUND && hint_record_decode(scanned->record, &owners, &record)) {
+        ship(shard, sync, scanned->key, record.object_bytes);
+    }
+}
+
 static void ship_if_missing(struct shard *shard, struct sync *sync, const struct storage_scanned *scanned) {
     struct view object;
     if (!segment_set_has(&sync->differing, hash_tree_segment(scanned->hash)) ||
@@ -251,10 +283,7 @@ static void ship_if_missing(struct shard *shard, struct sync *sync, const struct
     bool is_there = sync->entries.size > 0 && bsearch(&entry, sync->entries.data, sync->entries.size / sizeof(entry),
                                                       sizeof(entry), compare_entries) != NULL;
     if (!is_there && ((sync->flags & SYNC_IS_ROUTINE) == 0 || !is_on_its_way(shard, object))) {
-        const struct message_put put = replica_put_message(shard, shard->ring, sync->partition, scanned->key, object);
-        outbox_add_object(shard, sync->to, &put, sync->by_id.hash);
-        sync->in_flight++;
-        shard->shipping->objects_synced++;
+        ship(shard, sync, scanned->key, object);
     }
 }
 
@@ -267,13 +296,16 @@ void syncs_on_scanned(struct shard *shard, uint64_t id, const struct scan_result
     if (sync == NULL) {
         return;
     }
-    for (uint32_t i = 0; i < result->count && tree_of(shard, sync->partition) != NULL; i++) {
-        if (result->records[i].status == STORAGE_DAMAGED) {
+    for (uint32_t i = 0; i < result->count && can_scan(shard, sync->family, sync->partition); i++) {
+        if (sync->family == STORAGE_HINTS) {
+            ship_hint(shard, sync, &result->records[i]);
+        } else if (result->records[i].status == STORAGE_DAMAGED) {
             trees_doubt(shard, sync->partition);
+        } else {
+            ship_if_missing(shard, sync, &result->records[i]);
         }
-        ship_if_missing(shard, sync, &result->records[i]);
     }
-    if (!result->has_succeeded || tree_of(shard, sync->partition) == NULL) {
+    if (!result->has_succeeded || !can_scan(shard, sync->family, sync->partition)) {
         fail(shard, sync);
     } else if (result->is_end) {
         bool is_at_end = sync->last_place == UINT64_MAX;
@@ -290,7 +322,8 @@ void syncs_on_shipped(struct shard *shard, uint64_t id, uint32_t copies) {
     continue_after(shard, 0);
     if (sync != NULL) {
         /* The sync goes on after a refusal, so that one object cannot hold back the rest of its partition. */
-        sync->fewest_copies = copies < sync->fewest_copies ? copies : sync->fewest_copies;
+        sync->fewest_copies =
+            copies < sync->fewest_copies && !MUTANT(SYNC_IGNORES_REFUSAL) ? copies : sync->fewest_copies;
         sync->in_flight--;
         finish_target_if_shipped(shard, sync);
     }
@@ -310,11 +343,15 @@ static void start_if_due(struct shard *shard, struct destination *to, struct par
     struct syncs *syncs = &shard->shipping->syncs;
     struct sync_partition *state = &to->schedule.partitions[partition.value];
     bool is_marked = to->unshipped.partitions[partition.value].waiting.since.ns != 0;
-    if ((!is_marked && !state->is_routine_due) || state->is_running || shard_now(shard).ns < state->not_before.ns ||
-        tree_of(shard, partition) == NULL || hint_count_may_hold(shard, partition)) {
+    if ((!is_marked && !state->is_routine_due) || state->is_running || shard_now(shard).ns < state->not_before.ns) {
         return;
     }
-    if (digest_equal(tree_of(shard, partition)->sum, (struct digest){0})) {
+    enum storage_family family = hint_count_may_hold(shard, partition) ? STORAGE_HINTS : STORAGE_OBJECTS;
+    if (!can_scan(shard, family, partition) ||
+        (family == STORAGE_HINTS && (!is_marked || shard->hint_count->partitions[partition.value].held == 0))) {
+        return;
+    }
+    if (family == STORAGE_OBJECTS && digest_equal(tree_of(shard, partition)->sum, (struct digest){0})) {
         (void)unshipped_take(&to->unshipped, partition);
         unshipped_settle(&to->unshipped, partition, true);
         state->is_routine_due = false;
@@ -332,6 +369,8 @@ static void start_if_due(struct shard *shard, struct destination *to, struct par
         .flags = (uint8_t)((is_marked ? 0 : SYNC_IS_ROUTINE) | (state->was_declined ? SYNC_INSISTS : 0)),
         .wanted = unshipped_take(&to->unshipped, partition)->segments,
         .targets = targets,
+        .family = family,
+        .last_place = UINT64_MAX,
         .fewest_copies = LIMIT_REPLICAS,
     };
     if (!is_marked) {
@@ -341,7 +380,12 @@ static void start_if_due(struct shard *shard, struct destination *to, struct par
     list_push_back(&syncs->all, &sync->node);
     state->is_running = true;
     to->schedule.running++;
-    visit_next_target(shard, sync);
+    if (family == STORAGE_HINTS) {
+        sync->target = shard->self;
+        await_scan(shard, sync);
+    } else {
+        visit_next_target(shard, sync);
+    }
 }
 
 void syncs_continue(struct shard *shard) {
@@ -354,7 +398,7 @@ void syncs_continue(struct shard *shard) {
     if (sync == NULL) {
         return;
     }
-    if (storage->scan(storage->self, STORAGE_OBJECTS, sync->partition, sync->place, sync->last_place,
+    if (storage->scan(storage->self, sync->family, sync->partition, sync->place, sync->last_place,
                       shard->options.scan_records, SYNC_SCAN_BYTES,
                       scan_token(SCAN_SHIPPING, sync->by_id.hash)) == STORAGE_PENDING) {
         sync->state = SCANNING;

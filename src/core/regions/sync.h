@@ -9,7 +9,9 @@
  * a long link. It ships every object whose hash the target does not list. After any failure it starts again.
  *
  * A sync for an unshipped mark visits a majority of the region's replicas, or all of them in a new region. A *routine*
- * sync visits one, and leaves out values that are probably on their way. */
+ * sync visits one, and leaves out values that are probably on their way.
+ *
+ * A fallback node has no tree to compare, so it ships all its hints for a marked partition. */
 #ifndef GRAMME_CORE_REGIONS_SYNC_H
 #define GRAMME_CORE_REGIONS_SYNC_H
 

@@ -1,5 +1,6 @@
 #include "regions/unshipped.h"
 
+#include "base/mutant.h"
 #include "regions/shipping_state.h"
 #include "replica/hint_count.h"
 #include "replica/replica.h"
@@ -14,13 +15,17 @@ static const struct instant unknown = {UNSHIPPED_SINCE_UNKNOWN};
 
 struct instant unshipped_since(const struct unshipped *unshipped, struct partition partition) {
     const struct unshipped_partition *marks = &unshipped->partitions[partition.value];
-    return earliest(marks->lost_since, earliest(marks->waiting.since, marks->syncing.since));
+    return earliest(marks->handover.since, earliest(marks->waiting.since, marks->syncing.since));
+}
+
+static void count_mark(struct unshipped *unshipped, struct partition partition, struct instant since) {
+    unshipped->count += unshipped_since(unshipped, partition).ns == 0 ? 1 : 0;
+    unshipped->oldest = earliest(unshipped->oldest, since);
 }
 
 static struct unshipped_mark *mark(struct unshipped *unshipped, struct partition partition, struct instant since) {
     struct unshipped_mark *waiting = &unshipped->partitions[partition.value].waiting;
-    unshipped->count += unshipped_since(unshipped, partition).ns == 0 ? 1 : 0;
-    unshipped->oldest = earliest(unshipped->oldest, since);
+    count_mark(unshipped, partition, since);
     waiting->since = earliest(waiting->since, since);
     return waiting;
 }
@@ -31,7 +36,7 @@ static void mark_whole(struct unshipped *unshipped, struct partition partition, 
 
 void unshipped_mark_puts(struct shard *shard, struct destination *to, struct view puts, struct instant since) {
     struct message_put put;
-    for (struct reader reader = reader_of(puts); group_next_put(&reader, &put);) {
+    for (struct reader reader = reader_of(puts); group_next_put(&reader, &put) && !MUTANT(DROP_LEAVES_NO_MARK);) {
         struct unshipped_mark *waiting = mark(&to->unshipped, put.partition, since);
         segment_set_add(&waiting->segments, hash_tree_segment(trees_place(shard, put.key)));
         waiting->bytes += put.key.size + put.object.size;
@@ -46,7 +51,7 @@ void unshipped_begin(struct shard *shard, struct destination *to) {
     partitions = partitions != NULL ? partitions : ARENA_ARRAY(&shard->permanent, struct unshipped_partition, count);
     memset(partitions, 0, count * sizeof(*partitions));
     to->unshipped = (struct unshipped){.partitions = partitions};
-    for (struct partition partition = {0}; partition.value < count; partition.value++) {
+    for (struct partition partition = {0}; partition.value < count && !MUTANT(START_MARKS_NOTHING); partition.value++) {
         enum replica_role role = replica_role(shard, partition);
         if (role == ROLE_HOLDER || role == ROLE_FORMER) {
             mark_whole(&to->unshipped, partition, unknown);
@@ -108,6 +113,21 @@ void unshipped_report(struct shard *shard, struct instant oldest_proposal) {
     }
 }
 
+/* The replicas to which this shard delivers hints and hands data off. They are remote if its region is leaving. */
+static struct region_replicas heirs_of(const struct shard *shard, struct partition partition) {
+    return ring_region_replicas(shard->ring, ring_region_of(shard->ring, ring_preference(shard->ring, partition)[0]),
+                                partition);
+}
+
+static void take_confirmation(struct shard *shard, struct destination *to, struct member_index from,
+                              const struct message_unshipped *message) {
+    struct unshipped_handover *handover = &to->unshipped.partitions[message->partition.value].handover;
+    const struct region_replicas replicas = heirs_of(shard, message->partition);
+    for (uint32_t i = 0; message->sent.ns >= handover->began.ns && i < replicas.count; i++) {
+        handover->confirmed |= member_index_equal(replicas.members[i], from) ? 1U << i : 0;
+    }
+}
+
 void unshipped_receive(struct shard *shard, struct lane *from, struct view body) {
     struct message_unshipped message;
     if (!message_decode_unshipped(body, &message) || message.partition.value >= ring_partition_count(shard->ring)) {
@@ -119,16 +139,28 @@ void unshipped_receive(struct shard *shard, struct lane *from, struct view body)
         uint64_t age_ns = message.age_ns[to->region.value];
         if (!message.has_partition) {
             from->shipped_until[to->region.value] = before(sent, age_ns);
+        } else if (age_ns != 0 && message.is_confirmation) {
+            take_confirmation(shard, to, from->peer->member, &message);
         } else if (age_ns != 0 && replica_role(shard, message.partition) != ROLE_NONE) {
             mark_whole(&to->unshipped, message.partition, before(sent, age_ns));
         }
     }
+    struct buffer *output = message.has_partition && !message.is_confirmation ? lane_open_output(shard, from, 0) : NULL;
+    if (output != NULL) {
+        message.is_confirmation = true;
+        message_encode_unshipped(output, &message);
+    }
 }
 
+static bool has_had_hints(const struct shard *shard, struct partition partition) {
+    return shard->hint_count->partitions[partition.value].changes > 0 || hint_count_may_hold(shard, partition);
+}
+
+/* A hint counts even after its delivery, because its replica may have lost contact with the coordinator before that. */
 static bool may_have_changed(const struct shard *shard, struct partition partition, struct instant since) {
     enum replica_role role = replica_role(shard, partition);
     if (role == ROLE_FALLBACK || role == ROLE_NONE) {
-        return role == ROLE_FALLBACK && hint_count_may_hold(shard, partition);
+        return role == ROLE_FALLBACK && has_had_hints(shard, partition);
     }
     return shard->trees->changed[partition.value].ns >= since.ns || hint_count_may_hold(shard, partition);
 }
@@ -141,57 +173,68 @@ void unshipped_inherit(struct shard *shard, struct member_index neighbour) {
             const struct lane *lane = lanes[peer_shard_of(shard, neighbour, partition)];
             struct instant since = lane != NULL ? lane->shipped_until[to->region.value] : unknown;
             since = since.ns != 0 ? since : unknown;
-            if (may_have_changed(shard, partition, since)) {
+            if (may_have_changed(shard, partition, since) && !MUTANT(NO_INHERITANCE)) {
                 mark_whole(&to->unshipped, partition, since);
             }
         }
     }
 }
 
-void unshipped_data_lost(struct destination *to, struct partition partition) {
+static void hand_over(struct shard *shard, struct unshipped_handover *handover, struct instant since) {
+    *handover = (struct unshipped_handover){.since = earliest(handover->since, since),
+                                            .began = shard_now(shard),
+                                            .ring_version = ring_version(shard->ring)};
+}
+
+void unshipped_data_lost(struct shard *shard, struct destination *to, struct partition partition) {
     struct instant since = earliest(unshipped_since(&to->unshipped, partition), outbox_oldest(&to->outbox));
     if (since.ns != 0) {
-        (void)mark(&to->unshipped, partition, since);
-        to->unshipped.partitions[partition.value].lost_since = since;
+        count_mark(&to->unshipped, partition, since);
+        hand_over(shard, &to->unshipped.partitions[partition.value].handover, since);
     }
 }
 
-/* Returns false if the partition has other replicas, and none of them is reachable. Those that are unreachable have
- * inherited the mark. */
-static bool pass_on(struct shard *shard, struct destination *to, struct partition partition, struct instant since) {
-    const struct region_replicas replicas = ring_region_replicas(shard->ring, ring_home(shard->ring), partition);
+/* A replica that is unreachable has inherited the mark, but one replica at least must confirm it. */
+static void pass_on(struct shard *shard, struct destination *to, struct partition partition) {
+    struct unshipped_handover *handover = &to->unshipped.partitions[partition.value].handover;
+    const struct region_replicas replicas = heirs_of(shard, partition);
     struct message_unshipped message = {.sent = shard_now(shard), .has_partition = true, .partition = partition};
     uint32_t others = 0;
-    uint32_t informed = 0;
-    message.age_ns[to->region.value] = age_of(shard, since);
+    uint32_t awaited = 0;
+    if (handover->ring_version != ring_version(shard->ring)) {
+        hand_over(shard, handover, handover->since);
+    }
+    message.age_ns[to->region.value] = age_of(shard, handover->since);
     for (uint32_t i = 0; i < replicas.count; i++) {
         bool is_other = !member_index_equal(replicas.members[i], shard->self);
-        struct buffer *output = is_other ? lane_output(shard, replicas.members[i], partition, 0) : NULL;
+        struct buffer *output = is_other && (handover->confirmed >> i & 1) == 0
+                                    ? lane_output(shard, replicas.members[i], partition, 0)
+                                    : NULL;
         others += is_other ? 1 : 0;
         if (output != NULL) {
             message_encode_unshipped(output, &message);
-            informed++;
+            awaited++;
         }
     }
     to->confirmed_at[0] = shard_now(shard);
-    return informed > 0 || others == 0;
+    if (awaited == 0 && (handover->confirmed != 0 || (others == 0 && !shard->has_failed_store))) {
+        *handover = (struct unshipped_handover){0};
+    }
 }
 
-/* A fallback node cannot sync. Once its hints are delivered, the replicas ship them. */
+/* The replicas take over from a fallback node that has delivered its hints, and from a node whose disk has failed. */
 static void tend(struct shard *shard, struct destination *to, struct partition partition) {
     static const struct segment_set none;
     struct unshipped_partition *marks = &to->unshipped.partitions[partition.value];
-    if (marks->lost_since.ns != 0 && pass_on(shard, to, partition, marks->lost_since)) {
-        marks->lost_since = (struct instant){0};
-    }
-    if (marks->waiting.since.ns == 0 || replica_role(shard, partition) != ROLE_FALLBACK ||
-        hint_count_may_hold(shard, partition)) {
-        return;
-    }
-    bool had_data = shard->hint_count->partitions[partition.value].changes > 0 ||
-                    memcmp(&marks->waiting.segments, &none, sizeof(none)) != 0;
-    if (!had_data || pass_on(shard, to, partition, marks->waiting.since)) {
+    if (marks->waiting.since.ns != 0 && (shard->has_failed_store || (replica_role(shard, partition) == ROLE_FALLBACK &&
+                                                                     !hint_count_may_hold(shard, partition)))) {
+        if (has_had_hints(shard, partition) || memcmp(&marks->waiting.segments, &none, sizeof(none)) != 0) {
+            hand_over(shard, &marks->handover, marks->waiting.since);
+        }
         marks->waiting = (struct unshipped_mark){0};
+    }
+    if (marks->handover.since.ns != 0) {
+        pass_on(shard, to, partition);
     }
 }
 
@@ -201,7 +244,6 @@ void unshipped_tick(struct shard *shard, struct destination *to) {
     *unshipped = (struct unshipped){.partitions = unshipped->partitions};
     for (struct partition partition = {0}; partition.value < partitions; partition.value++) {
         const struct unshipped_partition *marks = &unshipped->partitions[partition.value];
-        /* A mark that is passed on counts for one more tick, while it travels. */
         struct instant since = unshipped_since(unshipped, partition);
         unshipped->oldest = earliest(unshipped->oldest, since);
         unshipped->bytes += marks->waiting.bytes + marks->syncing.bytes;

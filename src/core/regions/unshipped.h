@@ -33,10 +33,18 @@ struct unshipped_mark {
     uint64_t bytes;
 };
 
+/* A mark for data that this shard no longer has. It lasts until all reachable replicas have confirmed it. */
+struct unshipped_handover {
+    struct instant since; /* 0: there is none */
+    struct instant began;
+    uint64_t ring_version;
+    uint32_t confirmed; /* a bit for each replica, in the order of that ring */
+};
+
 struct unshipped_partition {
     struct unshipped_mark waiting;
     struct unshipped_mark syncing; /* what the running sync has taken */
-    struct instant lost_since;     /* of writes that this replica may have lost, until its neighbours know */
+    struct unshipped_handover handover;
 };
 
 struct unshipped {
@@ -51,7 +59,8 @@ struct unshipped {
 void unshipped_begin(struct shard *shard, struct destination *to);
 void unshipped_mark_puts(struct shard *shard, struct destination *to, struct view puts, struct instant since);
 void unshipped_inherit(struct shard *shard, struct member_index neighbour);
-void unshipped_data_lost(struct destination *to, struct partition partition);
+/* Makes the other replicas responsible too for the partition's unshipped writes. */
+void unshipped_data_lost(struct shard *shard, struct destination *to, struct partition partition);
 
 /* A sync takes the partition's mark, and gives it back if it fails. */
 const struct unshipped_mark *unshipped_take(struct unshipped *unshipped, struct partition partition);

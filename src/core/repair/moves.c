@@ -163,13 +163,13 @@ static uint64_t drained(const struct shard *shard, uint64_t oldest) {
     return awaits_others && !lanes_reach_all(shard) ? before : oldest;
 }
 
-/* A node that leaves must take no hint and no redo record along. */
+/* A node that leaves must take no hint, redo record or unshipped mark along. */
 static bool has_left_all(const struct shard *shard) {
     if (MUTANT(FAREWELL_SAYS_NOTHING)) {
         return true;
     }
-    bool keeps_hints =
-        ring_is_leaving(shard->ring, shard->self) && (!hint_count_is_none(shard) || !redo_log_is_empty(shard));
+    bool keeps_hints = ring_is_leaving(shard->ring, shard->self) &&
+                       (!hint_count_is_none(shard) || !redo_log_is_empty(shard) || shipping_has_backlog(shard));
     return replica_former_count(shard) == 0 && shard->replica->former_is_closed && !keeps_hints;
 }
 
@@ -185,7 +185,8 @@ void moves_beat(struct shard *shard, uint64_t oldest) {
     if (ring_phase(shard->ring) == RING_JOINT && advance_all_have_drained(shard) &&
         shard->advance->own.filled < version) {
         fill(shard);
-        if (moves->filled == moves->to_fill && shipping_partitions_to_fill(shard) == 0) {
+        if (moves->filled == moves->to_fill &&
+            (shipping_partitions_to_fill(shard) == 0 || MUTANT(REGION_SERVES_UNFILLED))) {
             ask_barrier(shard);
         }
     } else if (ring_phase(shard->ring) == RING_SETTLING && shard->advance->own.clean < version && has_left_all(shard)) {

@@ -82,7 +82,8 @@ static bool is_complete(const struct shard *shard, const struct candidates *cand
     uint32_t count = ring_all_replicas(shard->ring, candidates->partition, list);
     uint64_t all = 0;
     for (uint32_t place = 0; place < count; place++) {
-        all |= ring_is_awaited(shard->ring, list[place]) ? UINT64_C(1) << place : 0;
+        bool is_skipped = MUTANT(PURGE_ASKS_ONE_REGION) && !ring_is_local(shard->ring, list[place]);
+        all |= ring_is_awaited(shard->ring, list[place]) && !is_skipped ? UINT64_C(1) << place : 0;
     }
     if (MUTANT(PRUNE_ALONE) && candidates->aim == PROOF_PRUNES) {
         return true;

@@ -1,0 +1,141 @@
+#include "sim/regions/locality.h"
+
+#include "members/flush.h"
+#include "shared/shard_state.h"
+#include "sim/regions/region_state.h"
+#include "wire/message.h"
+
+enum { RECOVERY_MS = 3000 };
+
+/* Half of the roles keep all their clients in one region, so that their isolation is checked without an excuse. */
+static void place_clients(struct region_run *run) {
+    struct workload *workload = run->workload;
+    for (int role = 0; role < CLIENT_ROLES; role++) {
+        const bool is_spread = role == CLIENT_USUAL || rng_chance(&run->plan.rng, 500000);
+        const uint32_t regions = is_spread ? run->locality.inhabited : 1U << region_draw(run, run->locality.inhabited);
+        for (struct client *client = workload->clients; client < workload->clients + workload->client_count; client++) {
+            client->region = client->role == (enum client_role)role ? region_draw(run, regions) : client->region;
+        }
+    }
+}
+
+void locality_init(struct region_run *run) {
+    locality_tick(run);
+}
+
+static bool serves_locally(const struct node *node) {
+    bool serves = node->is_up;
+    for (uint32_t i = 0; serves && i < node->shard_count; i++) {
+        const struct ring *ring = node->shards[i].shard->ring;
+        serves = ring_region_state(ring, ring_home(ring)) == REGION_SERVING;
+    }
+    return serves;
+}
+
+void locality_tick(struct region_run *run) {
+    struct locality *locality = &run->locality;
+    uint32_t inhabited = 0;
+    locality->flushed = run->history->flushes_pending > 0 ? run->world->now : locality->flushed;
+    for (const struct node *node = run->cluster->nodes; node < run->cluster->nodes + run->cluster->node_count; node++) {
+        struct instant *disturbed = &locality->disturbed[node->region];
+        if (node_takes_part(node)) {
+            const struct instant at =
+                serves_locally(node) && node != run->faults.relay ? node->started : run->world->now;
+            inhabited |= 1U << node->region;
+            *disturbed = at.ns > disturbed->ns ? at : *disturbed;
+        }
+    }
+    if (inhabited != locality->inhabited) {
+        locality->inhabited = inhabited;
+        place_clients(run);
+    }
+}
+
+/* ---- which regions use a key ---- */
+
+static void note_use(struct region_run *run, struct key_record *key, uint32_t region) {
+    key->recent_regions |= 1U << region;
+    if (__builtin_popcount(key->recent_regions) > 1) {
+        excuse_open(key, EXCUSE_OTHER_REGION, run->world->now);
+    }
+    if (!regions_have(key->regions, region)) {
+        key->regions |= 1U << region;
+        isolation_look_again(run->isolation);
+    }
+}
+
+/* The node's own region and, while that is being added or removed, the region that serves in its place. */
+static void note_use_at(struct region_run *run, struct key_record *key, const struct node *node) {
+    const struct ring *ring = node->shards[0].shard->ring;
+    note_use(run, key, node->region);
+    note_use(
+        run, key,
+        cluster_node_of(run->cluster, ring_member(ring, ring_preference(ring, (struct partition){0})[0])->id)->region);
+}
+
+void locality_on_sending(struct region_run *run, struct client *client) {
+    struct history *history = run->history;
+    const struct op_record *operation = &history->operations[client->operation];
+    for (uint32_t i = 0; i < operation->key_count; i++) {
+        note_use_at(run, &history->keys[operation->keys[i]], client->session.node);
+    }
+    for (uint32_t i = 0; operation->name == OP_LIST && i < history->key_count; i++) {
+        if (history->keys[i].is_solo && history->keys[i].owner == client->index) {
+            note_use_at(run, &history->keys[i], client->session.node);
+        }
+    }
+}
+
+static bool is_healthy(struct region_run *run, uint32_t region, struct instant since) {
+    if (run->plan.has_local_faults) {
+        return false;
+    }
+    locality_tick(run);
+    return instant_after_ms(run->locality.disturbed[region], RECOVERY_MS).ns < since.ns;
+}
+
+void locality_on_crossing(struct region_run *run, const struct node *from, const struct node *to, uint8_t kind,
+                          struct view body) {
+    struct message_operation message;
+    struct message_read read;
+    struct view name = kind == MESSAGE_OPERATION && message_decode_operation(body, &message) ? message.operation.key
+                       : kind == MESSAGE_READ && message_decode_read(body, &read)            ? read.key
+                                                                                             : (struct view){0};
+    struct key_record *key = name.size > 0 ? history_find_key(run->history, name) : NULL;
+    if (key == NULL) {
+        return;
+    }
+    world_trace(run->world, "node %u asks node %u, in another region, for %s", from->index, to->index, key->name);
+    note_use(run, key, to->region);
+    for (const struct client *client = run->workload->clients;
+         client < run->workload->clients + run->workload->client_count; client++) {
+        if (client->is_busy && operation_is_on(run->history, &run->history->operations[client->operation], key)) {
+            run->history->operations[client->operation].was_forwarded = true;
+        }
+    }
+    if (is_healthy(run, from->region, run->world->now) && ring_phase(run->cluster->ring) == RING_REST) {
+        account_report(run->elements->account, "a healthy region sends a request to another region", "regions",
+                       key->name, (struct dot){0}, 0);
+    }
+}
+
+/* ---- latency ---- */
+
+/* The other roles wait for each other's locks and items, which can take longer than a round trip. */
+static bool may_wait(const struct client *client, const struct op_record *operation) {
+    return client->role != CLIENT_USUAL || operation_is_flush(operation->name) || operation->name == OP_KEYSPACE ||
+           operation->name == OP_WAIT;
+}
+
+void locality_on_answer(struct region_run *run, struct client *client) {
+    struct op_record *operation = &run->history->operations[client->operation];
+    /* Increments in any database wait for the second round of a flush, and later commands on their keys behind them. */
+    const bool meets_flush =
+        instant_after_ms(run->locality.flushed, 2 * (uint64_t)FLUSH_ASKED_MS).ns >= client->sent.ns;
+    if (run->world->now.ns >= client->sent.ns + 2 * run->plan.delay_ns && !may_wait(client, operation) &&
+        is_healthy(run, run->cluster->nodes[operation->node].region, client->sent) &&
+        !excuse_grant(run->history, meets_flush ? EXCUSE_FLUSH : EXCUSE_NONE, operation)) {
+        account_report(run->elements->account, "a request in a healthy region took as long as a round trip to another",
+                       "regions", run->history->keys[operation->key].name, (struct dot){0}, operation->value_id);
+    }
+}

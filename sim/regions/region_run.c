@@ -1,0 +1,111 @@
+#include "sim/regions/region_run.h"
+
+#include "sim/final.h"
+#include "sim/regions/region_state.h"
+
+#include <stdlib.h>
+
+enum { TICK_MS = 40, SHIPPING_S_MAX = 40, SCRUB_S = 2 * SIM_SCRUB_PERIOD_MS / 1000, CONVERGENCE_S_MAX = 120 };
+
+static void tick(struct world *world, struct world_event *event) {
+    struct region_run *run = CONTAINER_OF(event, struct region_run, tick);
+    shipping_check_tick(run);
+    region_changes_tick(run);
+    locality_tick(run);
+    world_schedule(world, event, TICK_MS * NS_PER_MS);
+}
+
+static void on_crossing(void *self, struct node *from, struct node *to, uint8_t kind, struct view body) {
+    link_faults_on_crossing(self, to, kind);
+    locality_on_crossing(self, from, to, kind, body);
+}
+
+static void on_sending(void *self, struct client *client) {
+    locality_on_sending(self, client);
+}
+
+static void on_answered(void *self, struct client *client, const struct resp_reply *reply) {
+    locality_on_answer(self, client);
+    shipping_check_on_answer(self, client, reply);
+}
+
+static void limit_local_faults(struct region_run *run) {
+    uint32_t disabled = run->plan.has_local_faults ? 0 : UINT32_MAX;
+    if ((run->plan.faults & REGION_FAULT_BIT(LOSE)) != 0) { /* one remote copy must be enough */
+        disabled |= FAULT_BIT(WIPE) | FAULT_BIT(CORRUPT) | FAULT_BIT(FORGET) | FAULT_BIT(RESTORE);
+    }
+    for (int fault = 0; fault < FAULT_CLASSES; fault++) {
+        run->nemesis->enabled[fault] = run->nemesis->enabled[fault] && (disabled >> fault & 1) == 0;
+    }
+    run->nemesis->has_link_faults = (run->plan.faults & (REGION_FAULT_BIT(LINK) | REGION_FAULT_BIT(NARROW))) != 0;
+}
+
+struct region_run *region_run_new(const struct region_plan *plan, struct nemesis *nemesis, struct workload *workload,
+                                  struct element_account *elements, struct isolation *isolation) {
+    struct region_run *run = malloc(sizeof(*run));
+    ENSURE(run != NULL);
+    *run = (struct region_run){.plan = *plan,
+                               .world = nemesis->world,
+                               .cluster = nemesis->cluster,
+                               .history = workload->history,
+                               .nemesis = nemesis,
+                               .workload = workload,
+                               .elements = elements,
+                               .isolation = isolation,
+                               .tick.happen = tick};
+    limit_local_faults(run);
+    run->cluster->network.on_crossing = on_crossing;
+    run->cluster->network.observer = run;
+    workload->on_sending = on_sending;
+    workload->on_answered = on_answered;
+    workload->observer = run;
+    link_faults_heal(run);
+    locality_init(run);
+    world_schedule(run->world, &run->tick, TICK_MS * NS_PER_MS);
+    return run;
+}
+
+void region_run_free(struct region_run *run) {
+    if (run != NULL) {
+        run->cluster->network.on_crossing = NULL;
+        world_cancel(run->world, &run->tick);
+        shipping_check_release(&run->shipping);
+        free(run);
+    }
+}
+
+static void pass_ms(struct region_run *run, uint64_t ms) {
+    world_run(run->world, instant_after_ms(run->world->now, ms));
+}
+
+void region_run_faults(struct region_run *run, uint64_t time_ns) {
+    link_faults_start(run);
+    region_changes_start(run, time_ns);
+    pass_ms(run, time_ns / NS_PER_MS);
+    link_faults_heal(run);
+}
+
+void region_run_await_shipping(struct region_run *run) {
+    for (uint32_t waited = 0; waited < 4 * SHIPPING_S_MAX && !shipping_check_is_idle(run); waited++) {
+        pass_ms(run, 250);
+    }
+    if (!run->world->failed && !shipping_check_is_idle(run)) {
+        shipping_check_trace(run);
+        account_report(run->elements->account, "a node still reports a lag, although the other region is reachable",
+                       "liveness", "(any)", (struct dot){0}, 0);
+    }
+}
+
+/* Only a routine sync delivers a write in doubt, and a purge may need another one, so the limit is generous. */
+void region_run_await_convergence(struct region_run *run) {
+    region_run_await_shipping(run);
+    if (run->nemesis->fired[FAULT_CORRUPT] + run->nemesis->fired[FAULT_FORGET] > 0) {
+        pass_ms(run, SCRUB_S * UINT64_C(1000));
+    }
+    for (uint32_t waited = 0; waited < CONVERGENCE_S_MAX && !run->world->failed; waited++) {
+        pass_ms(run, 1000);
+        if (final_is_tidy(run->cluster, run->elements->account)) {
+            return;
+        }
+    }
+}

@@ -1,0 +1,39 @@
+/* What the modules of this folder share. Sets of regions have a bit for each of the simulator's region numbers. */
+#ifndef GRAMME_SIM_REGIONS_REGION_STATE_H
+#define GRAMME_SIM_REGIONS_REGION_STATE_H
+
+#include "sim/regions/link_faults.h"
+#include "sim/regions/locality.h"
+#include "sim/regions/region_changes.h"
+#include "sim/regions/region_run.h"
+#include "sim/regions/shipping_check.h"
+
+struct region_run {
+    struct region_plan plan;
+    struct world *world;
+    struct cluster *cluster;
+    struct history *history;
+    struct nemesis *nemesis;
+    struct workload *workload;
+    struct element_account *elements;
+    struct isolation *isolation;
+    struct link_faults faults;
+    struct region_changes changes;
+    struct locality locality;
+    struct shipping_check shipping;
+    struct world_event tick;
+};
+
+static inline bool regions_have(uint32_t regions, uint32_t region) {
+    return (regions >> region & 1) != 0;
+}
+
+static inline uint32_t region_draw(struct region_run *run, uint32_t regions) {
+    uint32_t region;
+    do {
+        region = (uint32_t)rng_below(&run->plan.rng, SIM_REGIONS_MAX);
+    } while (!regions_have(regions, region));
+    return region;
+}
+
+#endif
