@@ -17,7 +17,7 @@ import {listen, readJson, serve, sendPage} from './web.js';
 /**
  * What the shop shows.
  * @typedef {{cart: Record<string, number>, wishes: Record<string, string>, best: [string, number][],
- *     said: string, changes: number}} Shown
+ *     said: string, tookMs: number, changes: number}} Shown
  */
 
 const CART = 'cart:1'; // a real shop has one for each customer
@@ -32,12 +32,15 @@ export class Shop {
     constructor(redis) {
         this.redis = redis;
         this.said = ''; // the last command that changed something
-        this.changes = 0; // so many did
+        this.tookMs = 0;
+        this.changes = 0; // how many commands changed something
     }
 
     /** @param {string} command @param {(string | number)[]} words */
     async change(command, ...words) {
+        const began = performance.now();
         await this.redis.call(command, ...words);
+        this.tookMs = performance.now() - began;
         this.changes++;
         this.said = [command, ...words].map((word) => (/^[\w:-]+$/.test(String(word)) ? word : JSON.stringify(word))).join(' ');
     }
@@ -56,6 +59,7 @@ export class Shop {
             wishes,
             best: best.flatMap((item, at) => (at % 2 === 0 ? [[item, Number(best[at + 1])]] : [])),
             said: this.said,
+            tookMs: this.tookMs,
             changes: this.changes,
         };
     }

@@ -1,17 +1,16 @@
 #!/usr/bin/env node
-// One shop on the two sides of a network, and a switch that cuts it: `make shop`, or, with gramme in the PATH,
+// One shop in two cities, and a switch that cuts the network between them: `make shop`, or, with gramme in the PATH,
 //
 //     npm install
 //     node stage.js [--port 8000] [--redis-port 7101]
 //
-// Each side has two nodes of Gramme and a web server (shop.js) that asks one of them. The page at PORT shows both sides
+// Each city has three nodes of Gramme and a web server (shop.js) that asks one of them. The page at PORT shows both sides
 // next to each other; PORT+1 and PORT+2 are the two shops, each alone.
 
 import http from 'node:http';
 import {parseArgs} from 'node:util';
-import {Redis} from 'ioredis';
+import {Cities} from './cities.js';
 import {Shop, serveShop} from './shop.js';
-import {SIDES, Sides} from './sides.js';
 import {listen, readJson, sendPage, serve} from './web.js';
 
 /**
@@ -23,9 +22,9 @@ import {listen, readJson, sendPage, serve} from './web.js';
 const HEALING_SHOWN_MS = 1300; // it is often over sooner than anybody could see it
 
 class Stage {
-    /** @param {Sides} sides @param {{left: Shop, right: Shop}} shops */
-    constructor(sides, shops) {
-        this.sides = sides;
+    /** @param {Cities} cities @param {{left: Shop, right: Shop}} shops */
+    constructor(cities, shops) {
+        this.cities = cities;
         this.shops = shops;
         /** @type {Phase} */
         this.phase = 'together';
@@ -42,28 +41,27 @@ class Stage {
     }
 
     async show() {
-        const both = await this.both();
+        const [both, links] = await Promise.all([this.both(), this.cities.links()]);
         const isSeen = this.phase === 'healing' && Date.now() - this.healed > HEALING_SHOWN_MS;
-        if (isSeen && areOne(both) && (await this.sides.figures()).every(({keeps}) => keeps === 0)) {
+        if (isSeen && areOne(both) && links.every((link) => link['lag-ms'] === 0)) {
             this.phase = 'together';
         }
-        return {...both, phase: this.phase, before: this.before, apart: this.apart};
+        return {...both, links, phase: this.phase, before: this.before, apart: this.apart};
     }
 
     async cut() {
         if (this.phase !== 'cut') {
             this.before = await this.both();
             this.apart = undefined;
-            this.sides.links.cut();
+            await this.cities.network('separate');
             this.phase = 'cut';
-            await this.sides.until((figures) => figures.every(({reaches}) => reaches === SIDES.length / 2));
         }
     }
 
     async heal() {
         if (this.phase === 'cut') {
             this.apart = await this.both();
-            this.sides.links.heal();
+            await this.cities.network('heal');
             this.phase = 'healing';
             this.healed = Date.now();
         }
@@ -108,24 +106,20 @@ const {values} = parseArgs({options: {
     'redis-port': {type: 'string', default: '7101'},
 }});
 const port = Number(values.port);
-const sides = new Sides(process.env.GRAMME || 'gramme', Number(values['redis-port']));
-await sides.start().catch((error) => {
+const cities = new Cities(process.env.GRAMME || 'gramme', Number(values['redis-port']));
+await cities.ready().catch((error) => {
     console.error(`shop: ${error.message}`);
     process.exit(1);
 });
 for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM', 'SIGHUP'])) {
-    process.once(signal, () => sides.stop().then(() => process.exit(0)));
+    process.once(signal, () => cities.stop(signal === 'SIGINT').then(() => process.exit(0)));
 }
-const [left, right] = ['left', 'right'].map((side) => {
-    const redis = new Redis(sides.ports[SIDES.indexOf(side)], {commandTimeout: 5000});
-    redis.on('error', () => {}); // a request fails then, and says so
-    return new Shop(redis);
-});
+const [left, right] = [new Shop(cities.west), new Shop(cities.east)];
 const ports = [];
-for (const [at, server] of [serveStage(new Stage(sides, {left, right})), serveShop(left), serveShop(right)].entries()) {
+for (const [at, server] of [serveStage(new Stage(cities, {left, right})), serveShop(left), serveShop(right)].entries()) {
     // The status pages of `make run` use ports from 8001 on, so a page whose port is taken gets any free one.
     ports.push(await listen(server, port && port + at).catch(() => listen(server, 0)));
 }
-console.log(`both sides together:  http://127.0.0.1:${ports[0]}/`);
-console.log(`each side alone:      http://127.0.0.1:${ports[1]}/  and  http://127.0.0.1:${ports[2]}/`);
+console.log(`both cities together: http://127.0.0.1:${ports[0]}/`);
+console.log(`each city alone:      http://127.0.0.1:${ports[1]}/  and  http://127.0.0.1:${ports[2]}/`);
 console.log('Press Ctrl-C to stop the shop and delete its data.');

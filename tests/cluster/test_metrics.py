@@ -12,6 +12,8 @@ from harness import ROOT, Cluster, ReplyError, die_with_parent, eventually, free
 from test_monitor import ask
 
 EXAMPLES = os.path.join(ROOT, "examples", "monitoring")
+# test_region_operations.py checks that a cluster with regions has these.
+FAMILIES_OF_REGIONS = {"gramme_region_lag_seconds", "gramme_region_backlog_bytes", "gramme_region_received_bytes_total"}
 FAMILIES_OF_TLS = {"gramme_certificate_left_seconds"}
 KEYS = 50
 
@@ -163,7 +165,7 @@ def test_what_is_shipped():
     assert code == 0, said
     with Cluster(1) as cluster:
         text = ask(cluster.nodes[0], "/metrics").body
-    there = set(re.findall(r"^# TYPE (\S+)", text, re.MULTILINE)) | FAMILIES_OF_TLS
+    there = set(re.findall(r"^# TYPE (\S+)", text, re.MULTILINE)) | FAMILIES_OF_TLS | FAMILIES_OF_REGIONS
     for name, fewest in (("alerts.yml", 2), ("dashboard.json", 11)):
         used = set(re.findall(r"\b(?:gramme|process)_[a-z_]*[a-z]\b(?=[{ \[)])", read(name)))
         used = {re.sub(r"_(bucket|sum|count)$", "", metric) for metric in used}

@@ -12,7 +12,7 @@ from harness import BINARY, ROOT, Cluster, die_with_parent, eventually, run_test
 from members import Refused, address, gramme_cluster, refusal, told, wait_for_newcomers
 from regions import RegionCluster
 from test_findings import alerts_fire, problems_in, wait_for
-from test_metrics import promtool
+from test_metrics import FAMILIES_OF_REGIONS, promtool
 from test_monitor import ask
 from test_worst_days import KEYS, insist, missing, wait_healthy, write
 
@@ -141,6 +141,7 @@ def test_a_region_is_lost():
             node.kill()
         assert "REGION/" in operator.refusal(f"init {HOSTS[3]} --join /etc/gramme/gramme.conf")
 
+        write(east[1], KEYS[:20])
         east[1].kill()
         eventually(lambda: sum(each["reachable"] for each in told(east[0])["members"]) == 2, 60, "four are missed")
         assert "unreachable too" in operator.refusal(removal[0])
@@ -212,7 +213,8 @@ def test_a_separation_shows_everywhere():
             table = r"east +west +unknown +\d\d+\.\d s +\S+ KiB +unknown\nwest +east +unknown +unknown +unknown"
             eventually(lambda: re.search(table, refusal("status", address(east))[1]), 30, "status agrees")
             metrics = ask(east, "/metrics").body
-            assert set(re.findall(r"gramme_\w+", MANUAL)) <= set(re.findall(r"# TYPE (\S+)", metrics))
+            documented = set(re.findall(r"gramme_\w+", MANUAL))
+            assert FAMILIES_OF_REGIONS | documented <= set(re.findall(r"# TYPE (\S+)", metrics))
             assert promtool("check", "metrics", text=metrics)[0] == 0
 
             operator.run(heal)

@@ -5,6 +5,7 @@ import sys
 
 from browser import PHONE, browser
 from harness import Cluster, eventually, run_tests
+from regions import RegionCluster, ask
 
 SETTINGS = {"storage": "memory", "partitions": 64}
 
@@ -35,6 +36,19 @@ def test_members_and_one_that_dies():
         eventually(lambda: page.text("h1") == "Clients are not served.", 20, "it says that clients are not served")
         cluster.nodes[0].kill()
         eventually(lambda: "has not answered for" in page.text("h1"), 20, "it says that the node does not answer")
+
+
+def test_regions_and_their_separation():
+    with RegionCluster({"east": 1, "west": 1}, replicas=1, settings=SETTINGS) as cluster, browser() as page:
+        def lags():
+            return page.texts("#region-links [data-label=Lag]")
+        page.open(cluster.nodes[0])
+        eventually(lambda: lags() == ["none", "none"], 60, "neither region is behind")
+        assert page.texts("#region-links th") == ["east → west", "west → east"]
+        cluster.separate()
+        ask(cluster.nodes[0], "SET", "key", "value")
+        eventually(lambda: page.text("h1") == "Clients are served; region west is unreachable.", 60, "west is missed")
+        eventually(lambda: lags()[0].endswith(" s") and lags()[1] == "unknown", 60, "the lag grows")
 
 
 def test_what_clients_write_stays_text():

@@ -17,6 +17,7 @@ from harness import BINARY, ROOT, run_tests
 
 SHOP = os.path.join(ROOT, "examples", "shop")
 START_S = 60
+PORTS = 16  # four for the pages, and two for each node
 PHONE = {"width": 375, "height": 812, "deviceScaleFactor": 2, "mobile": True}
 TAB, ENTER = "\ue004", "\ue007"
 GREETING = "With <b>love</b> & tea"
@@ -27,7 +28,7 @@ class Stage:
     """The shop as `make shop` runs it, and a browser that shows both sides."""
 
     def __init__(self, ports: int = 0) -> None:
-        ports = ports or free_ports(8)
+        ports = ports or free_ports(PORTS)
         self.process = subprocess.Popen(["node", "stage.js", "--port", str(ports), "--redis-port", str(ports + 4)], cwd=SHOP,
                                         stdout=subprocess.PIPE, text=True, env={**os.environ, "GRAMME": BINARY},
                                         preexec_fn=die_with_parent)
@@ -67,6 +68,7 @@ class Stage:
 
     def picture(self, name: str) -> None:
         if _pictures:
+            self.until("document.getAnimations().every((each) => each.playState !== 'running')", "nothing moves")
             for scheme in ("light", "dark"):
                 self.browser.emulate("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
                 self.browser.screenshot(os.path.join(_pictures, f"{name}-{scheme}.png"))
@@ -74,6 +76,7 @@ class Stage:
 
 def test_two_carts_become_one() -> None:
     with Stage() as stage:
+        stage.until("parseInt(document.querySelector('#distance').textContent) >= 80", "the cities are far apart")
         stage.picture("begin")
         stage.put("left", "tea")
         eventually(lambda: stage.counts("tea") == (1, 1), 30, "the other side shows it too")
@@ -86,7 +89,7 @@ def test_two_carts_become_one() -> None:
         stage.put("right", "book")
         stage.browser.type(".side.right input[type=text]", GREETING + TAB)
         assert stage.counts("tea") == (3, 2) and stage.counts("book") == (0, 1), "neither side knows of the other"
-        assert stage.browser.text(".side.left .knows") == "3 changes behind", "a teapot, a book and a card"
+        eventually(lambda: stage.browser.text(".side.left .knows") == "3 changes behind", 30, "a teapot, a book and a card")
         stage.picture("cut")
         stage.switch("together")
         assert stage.counts("tea") == (4, 4) and stage.counts("book") == (1, 1)
@@ -117,7 +120,7 @@ def test_by_keyboard_on_a_phone() -> None:
 
 
 def test_two_browsers_and_one_cart() -> None:
-    ports = free_ports(8)
+    ports = free_ports(PORTS)
     # Another program, such as `make run`, has the first side's port.
     with socket.create_server(("127.0.0.1", ports + 1)), Stage(ports) as stage, Browser(560, 800) as other:
         assert stage.addresses[2] == f"http://127.0.0.1:{ports + 2}/"

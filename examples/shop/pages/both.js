@@ -7,7 +7,8 @@ import {Side, follow, make, picture, say} from './side.js';
  * @typedef {import('./side.js').Shown} Shown
  * @typedef {'left' | 'right'} Place
  * @typedef {{left: Shown, right: Shown}} Both
- * @typedef {Both & {phase: 'together' | 'cut' | 'healing', before?: Both, apart?: Both}} Stage
+ * @typedef {Both & {phase: 'together' | 'cut' | 'healing', before?: Both, apart?: Both,
+ *     links: import('../cities.js').Link[]}} Stage
  */
 
 const one = (/** @type {string} */ selector) => /** @type {HTMLElement} */ (document.querySelector(selector));
@@ -47,19 +48,19 @@ function storyOf({phase, before, apart, left, right}) {
     if (phase === 'cut') {
         const changed = places.filter((place) => before && told({left, right}[place]) !== told(before[place]));
         return [
-            'The two data centres cannot reach each other, but both keep selling. Add something to each cart.',
-            'Only one side saw that change. Now add something to the other cart.',
+            'The two cities cannot reach each other, but both keep selling. Add something to each cart.',
+            'Only one city saw that change. Now add something to the other cart.',
             'The two carts now differ. Heal the network to see them merge.',
         ][changed.length];
     }
     if (phase === 'healing') {
-        return 'The two sides are sending each other the changes that they missed…';
+        return 'The two cities are sending each other the changes that they missed…';
     }
     if (apart) {
-        return 'The carts have merged, with everything that was added on either side.';
+        return 'The carts have merged, with everything that was added in either city.';
     }
     return Object.keys(left.cart).length === 0
-        ? 'Your laptop and your phone share a cart but use different data centres. Add something to the cart on either one.'
+        ? 'You are in New York and share a cart with a friend in Dublin. Add something to it in either city.'
         : 'Both show the same cart. Now split the network between them.';
 }
 
@@ -130,18 +131,30 @@ function showMeeting(stage) {
     say(one('#rule'), ruleOf(rows));
 }
 
+/** The cluster's own measurements of the link. @param {Stage} stage */
+function distanceOf({phase, links}) {
+    const roundTripUs = links[0]['round-trip-us'];
+    const lagSeconds = Math.floor(Math.max(...links.map((link) => link['lag-ms'] ?? 0)) / 1000);
+    if (phase === 'cut') {
+        return lagSeconds > 0 ? `The oldest change has waited ${lagSeconds} s` : 'No connection';
+    }
+    return roundTripUs === null ? 'Connecting…' : `${Math.round(roundTripUs / 1000)} ms there and back`;
+}
+
 /** @param {Stage} stage */
 function show(stage) {
     document.body.dataset.phase = stage.phase;
     say(one('#story'), storyOf(stage));
     say(toggle, stage.phase === 'cut' ? 'Heal the network' : 'Split the network');
+    say(one('#distance'), distanceOf(stage));
     toggle.disabled = stage.phase === 'healing';
     for (const [at, place] of places.entries()) {
         const news = newsOf(stage, place);
         const missed = newsOf(stage, places[1 - at]);
         one(`.letters.${place}`).classList.toggle('some', news > 0);
         say(one(`.letters.${place} text`), String(news));
-        say(sides[place].knows, missed === 0 ? '' : `${missed} ${missed === 1 ? 'change' : 'changes'} behind`);
+        const saved = stage[place].changes === 0 ? '' : `saved in ${Math.ceil(stage[place].tookMs)} ms`;
+        say(sides[place].knows, missed === 0 ? saved : `${missed} ${missed === 1 ? 'change' : 'changes'} behind`);
         sides[place].show(stage[place], (item) => piecesOf(stage, place, item));
     }
     showMeeting(stage);
@@ -149,7 +162,7 @@ function show(stage) {
 
 const send = follow(show, (text) => say(one('#problem'), text));
 const sides = {
-    left: new Side(one('.side.left'), 'Your laptop', (order) => send('left', order)),
-    right: new Side(one('.side.right'), 'Your phone', (order) => send('right', order)),
+    left: new Side(one('.side.left'), 'New York', (order) => send('left', order)),
+    right: new Side(one('.side.right'), 'Dublin', (order) => send('right', order)),
 };
 toggle.addEventListener('click', () => send('network', {cut: document.body.dataset.phase !== 'cut'}));
