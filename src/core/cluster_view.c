@@ -5,6 +5,7 @@
 
 #include "base/limits.h"
 #include "base/mutant.h"
+#include "coordinator/region_choice.h"
 #include "front/text.h"
 #include "links/addresses.h"
 #include "links/detection.h"
@@ -56,6 +57,25 @@ static struct view cluster_name(struct node_id id, char text[NODE_ID_TEXT_SIZE +
 }
 
 /* ---- who serves what ---- */
+
+/* Cluster clients connect to every node that they hear of, so other regions are left out unless they serve this one. */
+static bool is_listed(const struct shard *shard, struct member_index member) {
+    return ring_is_present(shard->ring, member) &&
+           (ring_is_local(shard->ring, member) ||
+            ring_region_of(shard->ring, member).value == region_serving(shard->ring).value);
+}
+
+static bool is_listed_and_alive(const struct shard *shard, struct member_index member) {
+    return is_listed(shard, member) && peer_is_alive(shard, member);
+}
+
+static uint32_t count_members(const struct shard *shard, bool (*counts)(const struct shard *, struct member_index)) {
+    uint32_t count = 0;
+    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+        count += counts(shard, member) ? 1 : 0;
+    }
+    return count;
+}
 
 struct slot_range {
     uint16_t first;
@@ -158,10 +178,10 @@ static void reply_shard(struct shard *shard, struct member_index member, const s
 static void reply_shards(struct shard *shard, uint32_t port_offset, int protocol, struct buffer *reply) {
     struct slot_range *ranges;
     size_t count = slot_ranges(shard, &ranges);
-    resp_write_array(reply, lanes_reachable_members(shard));
+    resp_write_array(reply, count_members(shard, is_listed_and_alive));
     for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
         struct member_index member = {index};
-        if (peer_is_alive(shard, member)) {
+        if (is_listed_and_alive(shard, member)) {
             reply_shard(shard, member, ranges, count, port_offset, protocol, reply);
         }
     }
@@ -207,7 +227,7 @@ static void reply_nodes(struct shard *shard, uint32_t port_offset, int protocol,
     size_t count = slot_ranges(shard, &ranges);
     buffer_clear(&shard->encoded);
     for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
-        if (ring_is_present(shard->ring, (struct member_index){index})) {
+        if (is_listed(shard, (struct member_index){index})) {
             append_node_line(shard, (struct member_index){index}, ranges, count, port_offset, &shard->encoded);
         }
     }
@@ -216,7 +236,7 @@ static void reply_nodes(struct shard *shard, uint32_t port_offset, int protocol,
 
 static void reply_info(struct shard *shard, int protocol, struct buffer *reply) {
     uint32_t served = served_slots(shard);
-    uint64_t members = ring_present_count(shard->ring);
+    uint64_t members = count_members(shard, is_listed);
     struct buffer *text = &shard->encoded;
     buffer_clear(text);
     buffer_append_view(text, served == SLOT_COUNT ? VIEW("cluster_state:ok\r\n") : VIEW("cluster_state:fail\r\n"));

@@ -5,8 +5,10 @@
 #include "coordinator/delegation.h"
 #include "coordinator/eviction.h"
 #include "coordinator/old_formats.h"
+#include "coordinator/region_choice.h"
 #include "coordinator/router.h"
 #include "coordinator/router_choice.h"
+#include "coordinator/write_scope.h"
 #include "core/cluster_view.h"
 #include "core/counters.h"
 #include "core/figures.h"
@@ -36,6 +38,7 @@
 #include "queries/census.h"
 #include "queries/listing.h"
 #include "queries/publish.h"
+#include "queries/remote_copies.h"
 #include "queues/item_leases.h"
 #include "queues/waits.h"
 #include "repair/exchange.h"
@@ -187,6 +190,15 @@ static uint8_t port_least_write_quorum(void *self) {
     return least;
 }
 
+static bool port_has_other_regions(void *self) {
+    const struct ring *ring = shard_ring(self);
+    uint32_t count = 0;
+    for (struct region region = {0}; region.value < ring_region_count(ring); region.value++) {
+        count += ring_region_state(ring, region) != REGION_EMPTY ? 1 : 0;
+    }
+    return count > 1;
+}
+
 static bool port_all_speak(void *self, uint16_t protocol) {
     return lanes_all_speak(self, protocol);
 }
@@ -230,6 +242,7 @@ static void shard_open_front(struct shard *shard) {
         .sleep = shard->options.debug_commands && shard->options.driver.sleep != NULL ? port_sleep : NULL,
         .all_speak = port_all_speak,
         .least_write_quorum = port_least_write_quorum,
+        .has_other_regions = port_has_other_regions,
         .keyspaces = port_keyspaces,
         .default_keyspace = port_default_keyspace,
         .backup = port_backup,
@@ -268,6 +281,7 @@ static void partition_lost(struct shard *shard, struct partition partition) {
 static void adopt(struct shard *shard, struct ring *ring) {
     struct ring *before = shard->ring;
     shard->ring = ring;
+    region_rings_clear(shard);
     shard_trace_peer(shard, TRACE_MEMBERSHIP, shard->self, NULL);
     replica_adopt(shard, ring_version(before), shard->moves->is_filled);
     filling_adopt(shard);
@@ -349,6 +363,9 @@ struct whole {
     struct listing listing;
     struct publish publish;
     struct conversions conversions;
+    struct region_rings region_rings;
+    struct scoped_replies scoped_replies;
+    struct remote_copies remote_copies;
 };
 
 static struct shard *take_whole(struct arena *permanent) {
@@ -410,6 +427,9 @@ static struct shard *take_whole(struct arena *permanent) {
     shard->listing = &whole->listing;
     shard->publish = &whole->publish;
     shard->conversions = &whole->conversions;
+    shard->region_rings = &whole->region_rings;
+    shard->scoped_replies = &whole->scoped_replies;
+    shard->remote_copies = &whole->remote_copies;
     return shard;
 }
 
@@ -447,6 +467,9 @@ static void answer(struct shard *shard, const struct origin *origin, const struc
     case ORIGIN_DELEGATION:
         delegation_answered(shard, origin->token, result);
         break;
+    case ORIGIN_REMOTE_COPIES:
+        remote_copies_on_poll(shard, origin->token, result);
+        break;
     case ORIGIN_EVICTION:
         eviction_answered(shard, origin->token, result);
         break;
@@ -478,6 +501,8 @@ static struct shard_calls calls_up(void) {
                                 .apply_script = script_apply,
                                 .scripts_ended = script_end_batch,
                                 .list = census_asked,
+                                .await_copies = remote_copies_await,
+                                .shipped = write_scope_on_receipt,
                                 .record_dropped = catch_ups_abandon,
                                 .generation_stored = staging_on_stored,
                                 .intercept_start = delegation_intercepts,
@@ -492,6 +517,8 @@ static struct shard_calls calls_up(void) {
 static void requests_init(struct shard *shard) {
     router_init(shard);
     coordinator_init(shard);
+    write_scope_init(shard);
+    remote_copies_init(shard);
     waits_init(shard);
     held_replies_init(shard->held_replies);
     item_leases_init(shard);
@@ -595,6 +622,9 @@ void shard_free(struct shard *shard) {
     lanes_release(shard);
     router_release(shard);
     coordinator_release(shard);
+    write_scope_release(shard);
+    remote_copies_release(shard);
+    region_rings_clear(shard);
     waits_release(shard);
     held_replies_release(shard->held_replies);
     item_leases_release(shard);

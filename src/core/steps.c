@@ -29,6 +29,7 @@
 #include "members/witness.h"
 #include "queries/listing.h"
 #include "queries/publish.h"
+#include "queries/remote_copies.h"
 #include "queues/item_leases.h"
 #include "queues/waits.h"
 #include "regions/shipping.h"
@@ -136,6 +137,18 @@ static void shard_beat(struct shard *shard) {
     timers_schedule(&shard->timers, &shard->heartbeat.timer, instant_after_ms(shard_now(shard), HEARTBEAT_MS));
 }
 
+static void on_alarm_of_waiting_client(struct shard *shard, struct alarm *alarm) {
+    if (alarm->kind == ALARM_LISTING) {
+        listing_on_late(shard, alarm);
+    } else if (alarm->kind == ALARM_WAIT) {
+        waits_on_alarm(shard, alarm);
+    } else if (alarm->kind == ALARM_HELD_REPLIES) {
+        held_replies_on_alarm(shard, alarm);
+    } else {
+        remote_copies_on_alarm(shard, alarm);
+    }
+}
+
 static void on_alarm(struct shard *shard, struct alarm *alarm) {
     switch (alarm->kind) {
     case ALARM_HEARTBEAT:
@@ -151,6 +164,7 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
     case ALARM_REQUEST_HEDGE:
     case ALARM_DEFERRED_REQUESTS:
     case ALARM_READ_BATCH:
+    case ALARM_SCOPED_REPLY:
         coordinator_on_alarm(shard, alarm);
         break;
     case ALARM_EVERYONE:
@@ -172,13 +186,10 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
         eviction_on_alarm(shard);
         break;
     case ALARM_LISTING:
-        listing_on_late(shard, alarm);
-        break;
     case ALARM_WAIT:
-        waits_on_alarm(shard, alarm);
-        break;
     case ALARM_HELD_REPLIES:
-        held_replies_on_alarm(shard, alarm);
+    case ALARM_REMOTE_COPIES:
+        on_alarm_of_waiting_client(shard, alarm);
         break;
     case ALARM_TRANSACTION:
     case ALARM_LOCK_LEASES:

@@ -72,6 +72,7 @@ struct front_port {
     bool (*all_speak)(void *self, uint16_t protocol);
     /* WAIT: the least write quorum of all keyspaces. */
     uint8_t (*least_write_quorum)(void *self);
+    bool (*has_other_regions)(void *self); /* NULL: never */
     /* GRAMME.KEYSPACES: appends the whole reply. */
     void (*keyspaces)(void *self, int protocol, struct buffer *reply);
     /* CONFIG GET and SET of maxmemory and its policy. NULL in a front without a shard. */

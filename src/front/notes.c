@@ -242,12 +242,15 @@ static const struct command_note table[] = {
 
     {"gramme.get", ONE, "Takes `key [R n] [PR n]`. Tombstones are not returned."},
     {"gramme.put", ONE,
-     "Takes `key value [CONTEXT c] [W n] [PW n] [EX seconds | PX milliseconds]`, and returns the new context. Versions "
+     "Takes `key value [CONTEXT c] [W n] [PW n] [SCOPE all-regions] [EX seconds | PX milliseconds]`, and returns the "
+     "new context. Versions "
      "that the context does not cover remain as siblings."},
-    {"gramme.del", ONE, "Takes `key [CONTEXT c] [W n] [PW n]`. Versions that the context does not cover survive."},
+    {"gramme.del", ONE,
+     "Takes `key [CONTEXT c] [W n] [PW n] [SCOPE all-regions]`. Versions that the context does not cover survive."},
     {"gramme.hget", COST_CONSTANT, "Takes `key field [R n] [PR n]`, and returns null if the field does not exist."},
     {"gramme.hset", COST_CONSTANT,
-     "Takes `key field value [CONTEXT c] [W n] [PW n]`. Versions of the field that the context does not cover remain "
+     "Takes `key field value [CONTEXT c] [W n] [PW n] [SCOPE all-regions]`. Versions of the field that the context "
+     "does not cover remain "
      "as siblings."},
     {"gramme.explain", ONE,
      "Takes `key`, and also shows the key's slot and partition. `gramme key explain` formats the reply."},
@@ -255,7 +258,8 @@ static const struct command_note table[] = {
     {"gramme.keyspace|set", MEMBERS,
      "Takes a prefix and any of `read-quorum n`, `write-quorum n`, `primary-read-quorum n`, `primary-write-quorum n`, "
      "`maxmemory bytes`, `maxmemory-policy name`, "
-     "`conflict siblings|lww` and `durability sync|interval|none`. " NEEDS_ALL},
+     "`conflict siblings|lww`, `durability sync|interval|none`, `write-scope local|all-regions`, "
+     "`home-region name|none`, `home-unreachable refuse|local` and `region-failover yes|no`. " NEEDS_ALL},
     {"gramme.keyspace|del", MEMBERS, "Takes a prefix. " NEEDS_ALL},
     {"gramme.members", MEMBERS,
      "Returns this node's view as JSON, including staged changes. It does not wait for other members."},
@@ -300,9 +304,11 @@ static const struct command_note table[] = {
     {"latency|latest", ONE, ONE_EVENT},
     {"latency|reset", ONE, NOTE_NONE},
     {"wait", ONE,
-     "Never waits for more replicas. It returns W - 1, because every acknowledged write is already on W nodes. W is "
+     "Never waits for more replicas in its own region. "
+     "It returns W - 1, because every acknowledged write is already on W nodes. W is "
      "the smallest write quorum of any keyspace, or a smaller one that this connection has asked for. To make a write "
-     "reach more replicas, use `GRAMME.PUT` with `W`."},
+     "reach more replicas, use `GRAMME.PUT` with `W`. With several [regions](../guide/regions.md), a client that "
+     "asks for more than W - 1 waits for copies in other regions, which are added to the reply."},
     {"command", COMMANDS, NOTE_NONE},
     {"command|count", ONE, NOTE_NONE},
     {"command|docs", COMMANDS, "Does not include arguments or history."},

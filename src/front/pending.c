@@ -121,6 +121,7 @@ void pending_submit(struct front *front, struct pending *pending, uint32_t part,
     uint64_t session_id = pending->session_id;
     ENSURE(pending->submitted < pending->parts);
     pending->submitted++;
+    pending->writes |= operation_writes_key(operation);
     uint64_t token = flight_begin(&front->flights, pending, part);
     if (pending->uses_queue) {
         transaction_queue_submit(front, &submitted, token);
@@ -145,6 +146,7 @@ static void stand_in_line(struct front *front, struct pending *pending, uint32_t
     const struct operation kept = with_deadline(front, operation);
     ENSURE(pending->submitted < pending->parts);
     pending->submitted++;
+    pending->writes |= operation_writes_key(operation);
     buffer_clear(&keys->encoded);
     operation_encode(&keys->encoded, &kept);
     const struct key_waiter waiter = {
@@ -335,6 +337,10 @@ void pending_begin_chain(struct front *front, struct pending *pending, const str
 
 void pending_sleep(struct front *front, struct pending *pending) {
     pending->is_asleep = true;
+    pending_block(front, pending);
+}
+
+void pending_block(struct front *front, struct pending *pending) {
     if (!pending->is_blocked) {
         pending->is_blocked = true;
         map_insert(&front->blocked, &pending->blocked, pending->session_id);
@@ -385,7 +391,22 @@ static void limit_reads_on_copies(struct answer *answer) {
     }
 }
 
+static bool outcome_is_good(enum outcome outcome) {
+    return outcome == OUTCOME_DONE || outcome == OUTCOME_UNCHANGED;
+}
+
+static void add_write(struct write_span *span, const struct pending *pending, const struct result *result) {
+    span->since = span->since.ns == 0 || pending->begun.ns < span->since.ns ? pending->begun : span->since;
+    span->regions |= result->regions;
+    span->has_own_region |= result->regions == 0;
+}
+
 void pending_answer(struct front *front, struct flight *flight, struct answer *answer) {
+    struct session *session = flight->pending->session;
+    if (flight->pending->writes && session != NULL && outcome_is_good(answer->result->outcome)) {
+        add_write(&session->writes.all, flight->pending, answer->result);
+        add_write(&session->writes.uncounted, flight->pending, answer->result);
+    }
     if (answer->result->object.size > flight->pending->largest_result_bytes) {
         flight->pending->largest_result_bytes = answer->result->object.size;
     }
@@ -590,12 +611,16 @@ void answer_relay(struct answer *answer, struct view reply) {
 static struct view outcome_text(enum outcome outcome, struct view detail) {
     switch (outcome) {
     case OUTCOME_NOREPLICAS:
-        return VIEW("NOREPLICAS too few of the key's replicas are reachable; nothing was done");
+        return view_starts_with(detail, VIEW("NOREPLICAS "))
+                   ? detail
+                   : VIEW("NOREPLICAS too few of the key's replicas are reachable; nothing was done");
     case OUTCOME_INDOUBT:
         return VIEW(
             "INDOUBT the write may or may not have been applied: too few of the key's replicas confirmed it in time");
     case OUTCOME_NOQUORUM:
-        return VIEW("NOQUORUM too few of the key's replicas answered in time");
+        return view_starts_with(detail, VIEW("NOQUORUM "))
+                   ? detail
+                   : VIEW("NOQUORUM too few of the key's replicas answered in time");
     case OUTCOME_BUSY:
         return view_starts_with(detail, VIEW("BUSY "))
                    ? detail
@@ -607,10 +632,6 @@ static struct view outcome_text(enum outcome outcome, struct view detail) {
         break;
     }
     return VIEW("ERR internal error: the operation ended with an unknown outcome");
-}
-
-static bool outcome_is_good(enum outcome outcome) {
-    return outcome == OUTCOME_DONE || outcome == OUTCOME_UNCHANGED;
 }
 
 bool answer_is_good(struct answer *answer) {

@@ -74,6 +74,7 @@ struct pending {
     bool is_asleep;  /* nothing is in flight, and something else lets it go on */
     bool is_muted;   /* its reply is dropped (CLIENT REPLY) */
     bool uses_queue; /* its operation goes through transaction_queue.h */
+    bool writes;     /* one of its operations does */
     int protocol;    /* of the session when the command came */
     struct tally tally;
     struct blob detail; /* of the worst failure, when that is REFUSED */
@@ -114,6 +115,8 @@ void pending_submit_in_turn(struct front *front, struct pending *pending, uint32
 struct pending *pending_begin_apart(struct front *front, const struct pending_kind *kind);
 /* Begins a chain of which no part was submitted: its next() says what comes first, if anything does. */
 void pending_begin_chain(struct front *front, struct pending *pending, const struct turn *turn);
+/* From now on its client counts as blocked, and CLIENT UNBLOCK finds it. */
+void pending_block(struct front *front, struct pending *pending);
 /* Nothing is in flight: next() has said that it must wait for others. */
 void pending_sleep(struct front *front, struct pending *pending);
 /* Goes on with one that sleeps: with its next operation, or to its end. That it slept is not counted as time

@@ -23,6 +23,7 @@
 #include "front/texts.h"
 #include "front/transaction_queue.h"
 #include "wire/resp.h"
+#include "wire/wait_message.h"
 
 enum {
     OUTPUT_PAUSE_BYTES = 1024 * 1024, /* unsent output at which a session's further commands wait */
@@ -154,6 +155,13 @@ enum reply_mode {
     REPLIES_SKIP,      /* ... which is this one */
 };
 
+/* What WAIT has to cover. */
+struct session_writes {
+    struct write_span all;
+    struct write_span uncounted; /* since the last WAIT that got the remote copies it asked for */
+    uint8_t counted_copies;      /* of the others */
+};
+
 struct session {
     struct list_node link;
     void *handle;
@@ -206,6 +214,7 @@ struct session {
     bool is_guarded;         /* session_guard() */
     bool is_uncounted;       /* front_leave_uncounted() */
     uint8_t least_quorum;    /* that a write of it asked for; 0: none did */
+    struct session_writes writes;
     struct instant opened;
     struct instant last_input;
     const struct command *last_command;

@@ -112,6 +112,18 @@ bool keyspace_table_limits_memory(const struct keyspace_table *table) {
     return false;
 }
 
+static bool has_region_options(const struct keyspace_table *table) {
+    bool has_any = false;
+    for (size_t i = 0; i < table->count; i++) {
+        has_any = has_any || !region_options_are_default(&table->keyspaces[i].regions);
+    }
+    return has_any;
+}
+
+bool keyspace_table_is_extended(const struct keyspace_table *table) {
+    return keyspace_table_limits_memory(table) || has_region_options(table);
+}
+
 static bool is_legal(const struct keyspace *keyspace) {
     return keyspace->policy <= EVICT_VOLATILE_TTL && keyspace->read_quorum >= 1 &&
            keyspace->read_quorum <= LIMIT_REPLICAS && keyspace->write_quorum >= 1 &&
@@ -128,8 +140,11 @@ void keyspace_table_encode(struct buffer *buffer, const struct keyspace_table *t
     for (size_t i = 0; i < table->count; i++) {
         write_keyspace(buffer, &table->keyspaces[i]);
     }
-    for (size_t i = 0; i < table->count && keyspace_table_limits_memory(table); i++) {
+    for (size_t i = 0; i < table->count && keyspace_table_is_extended(table); i++) {
         write_budget(buffer, &table->keyspaces[i]);
+    }
+    for (size_t i = 0; i < table->count && has_region_options(table); i++) {
+        region_options_write(buffer, &table->keyspaces[i].regions);
     }
 }
 
@@ -150,7 +165,12 @@ bool keyspace_table_decode(struct view bytes, struct keyspace_table *ret_table) 
         read_budget(&reader, &table.keyspaces[i]);
         reader.failed = reader.failed || !is_legal(&table.keyspaces[i]);
     }
-    if (!reader_finished(&reader) || count == 0 || has_budgets != keyspace_table_limits_memory(&table)) {
+    bool has_regions = reader_left(&reader) > 0;
+    for (size_t i = 0; has_regions && i < table.count; i++) {
+        table.keyspaces[i].regions = region_options_read(&reader);
+    }
+    if (!reader_finished(&reader) || count == 0 || has_budgets != keyspace_table_is_extended(&table) ||
+        has_regions != has_region_options(&table)) {
         return false;
     }
     *ret_table = table;
@@ -174,8 +194,12 @@ void keyspace_change_encode(struct buffer *buffer, const struct keyspace_change 
     write_u8(buffer, change->removes ? 1 : 0);
     write_keyspace(buffer, &change->keyspace);
     if (!change->removes && ((uint8_t)change->keyspace.policy != KEYSPACE_UNCHANGED ||
-                             change->keyspace.max_bytes != KEYSPACE_BYTES_UNCHANGED)) {
+                             change->keyspace.max_bytes != KEYSPACE_BYTES_UNCHANGED || change->region_options != 0)) {
         write_budget(buffer, &change->keyspace);
+    }
+    if (!change->removes && change->region_options != 0) {
+        write_u8(buffer, change->region_options);
+        region_options_write(buffer, &change->keyspace.regions);
     }
 }
 
@@ -187,6 +211,10 @@ bool keyspace_change_decode(struct view bytes, struct keyspace_change *ret_chang
     change.keyspace.max_bytes = KEYSPACE_BYTES_UNCHANGED;
     if (reader_left(&reader) > 0) {
         read_budget(&reader, &change.keyspace);
+    }
+    if (reader_left(&reader) > 0) {
+        change.region_options = read_u8(&reader);
+        change.keyspace.regions = region_options_read(&reader);
     }
     if (!is_read || !reader_finished(&reader)) {
         return false;
@@ -208,7 +236,8 @@ static void take_number(uint8_t *number, uint8_t said) {
     *number = said == KEYSPACE_UNCHANGED ? *number : said;
 }
 
-static const char *set(struct keyspace_table *table, const struct keyspace *said, uint32_t replicas) {
+static const char *set(struct keyspace_table *table, const struct keyspace_change *change, uint32_t replicas) {
+    const struct keyspace *said = &change->keyspace;
     struct keyspace *keyspace = find(table, keyspace_prefix(said));
     if (keyspace == NULL) {
         if (table->count == LIMIT_KEYSPACES) {
@@ -230,6 +259,7 @@ static const char *set(struct keyspace_table *table, const struct keyspace *said
     keyspace->durability = (uint8_t)said->durability == KEYSPACE_UNCHANGED ? keyspace->durability : said->durability;
     keyspace->policy = (uint8_t)said->policy == KEYSPACE_UNCHANGED ? keyspace->policy : said->policy;
     keyspace->max_bytes = said->max_bytes == KEYSPACE_BYTES_UNCHANGED ? keyspace->max_bytes : said->max_bytes;
+    region_options_take(&keyspace->regions, &said->regions, change->region_options);
     /* A cluster with fewer members than N has quorums above that already, and can still change other settings. */
     if ((said->read_quorum != KEYSPACE_UNCHANGED && said->read_quorum > replicas) ||
         (said->write_quorum != KEYSPACE_UNCHANGED && said->write_quorum > replicas)) {
@@ -260,8 +290,7 @@ static const char *remove_one(struct keyspace_table *table, struct view prefix) 
 
 const char *keyspace_table_change(struct keyspace_table *table, const struct keyspace_change *change,
                                   uint32_t replicas) {
-    return change->removes ? remove_one(table, keyspace_prefix(&change->keyspace))
-                           : set(table, &change->keyspace, replicas);
+    return change->removes ? remove_one(table, keyspace_prefix(&change->keyspace)) : set(table, change, replicas);
 }
 
 struct digest keyspace_table_digest(const struct keyspace_table *table) {
@@ -276,6 +305,9 @@ struct digest keyspace_table_digest(const struct keyspace_table *table) {
     }
     for (size_t i = 0; i < table->count && keyspace_table_limits_memory(table); i++) {
         write_budget(&text, sorted[i]);
+    }
+    for (size_t i = 0; i < table->count && has_region_options(table); i++) {
+        region_options_write(&text, &sorted[i]->regions);
     }
     struct digest digest = hash128(buffer_view(&text));
     buffer_release(&text);

@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/limits.h"
 #include "base/view.h"
+#include "ring/region_options.h"
 
 enum durability {
     DURABILITY_SYNC,     /* acknowledged means fsynced on W nodes */
@@ -51,6 +52,7 @@ struct keyspace {
     enum durability durability;
     enum eviction_policy policy;
     uint64_t max_bytes; /* `maxmemory`: the budget of its keys on each node; 0: none */
+    struct region_options regions;
 };
 
 static inline bool keyspace_is_cache(const struct keyspace *keyspace) {
@@ -73,6 +75,8 @@ void keyspace_table_init(struct keyspace_table *table);
 /* False when the table is full, the prefix is too long or there already. */
 bool keyspace_table_add(struct keyspace_table *table, const struct keyspace *keyspace);
 bool keyspace_table_limits_memory(const struct keyspace_table *table);
+/* Whether releases before 0.3.0 cannot decode it. */
+bool keyspace_table_is_extended(const struct keyspace_table *table);
 struct view keyspace_prefix(const struct keyspace *keyspace);
 /* `key` is a stored key, which may name a database or a page; `name` is a key as a client writes it. */
 const struct keyspace *keyspace_of_key(const struct keyspace_table *table, struct view key);
@@ -93,6 +97,7 @@ enum { KEYSPACE_UNCHANGED = 0xff };
 struct keyspace_change {
     bool removes;
     struct keyspace keyspace; /* numbers and choices: KEYSPACE_UNCHANGED where they aren't said */
+    uint8_t region_options;   /* a bit for each one that it sets */
 };
 
 /* A change of the default keyspace that changes nothing yet. */

@@ -66,6 +66,8 @@ struct config_discovery {
     uint32_t generation;
 };
 
+enum { CONFIG_SETTINGS_MAX = 96 };
+
 struct config_region {
     char name[REGION_NAME_SIZE];
     uint32_t replicas;
@@ -116,11 +118,11 @@ struct config {
     bool insecure_bind;
     bool debug_commands;
     enum config_empty_folder empty_folder;
-    bool accepts_older_data;   /* its folder, though others remember a later one of this node (members/witness.h) */
-    struct buffer users;       /* sized names, and sized rules of each, as they were said; owned */
-    struct buffer password;    /* the same of `default`, by requirepass */
-    uint64_t said;             /* a bit for each setting that the file has (server/config/settings.c) */
-    uint64_t from_environment; /* a bit for each setting that the environment has */
+    bool accepts_older_data; /* its folder, though others remember a later one of this node (members/witness.h) */
+    struct buffer users;     /* sized names, and sized rules of each, as they were said; owned */
+    struct buffer password;  /* the same of `default`, by requirepass */
+    bool is_set[CONFIG_SETTINGS_MAX]; /* whether the file has each setting (server/config/settings.c) */
+    uint64_t from_environment;        /* a bit for each setting that the environment has */
 };
 
 static inline bool config_has_discovery(const struct config *config) {

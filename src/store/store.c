@@ -332,7 +332,7 @@ static enum storage_status remember_keyspaces(void *self, struct view table, uin
     uint8_t key[METADATA_SHARD_KEY_BYTES];
     struct keyspace_table decoded;
     bool needs_mark =
-        store->needs_mark && keyspace_table_decode(table, &decoded) && keyspace_table_limits_memory(&decoded);
+        store->needs_mark && keyspace_table_decode(table, &decoded) && keyspace_table_is_extended(&decoded);
     if (store->group.failed || (needs_mark && !mark_format_2(store))) {
         return STORAGE_ERROR;
     }

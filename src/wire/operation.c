@@ -7,8 +7,12 @@ enum {
     HAS_EXPIRY = 1 << 3,
     HAS_OFFSET = 1 << 4,
     HAS_ADDEND = 1 << 5,
-    HAS_KNOWN = HAS_VALUE | HAS_CONTEXT | HAS_TARGET | HAS_EXPIRY | HAS_OFFSET | HAS_ADDEND,
+    HAS_ALL_REGIONS = 1 << 6,
+    HAS_KNOWN = HAS_VALUE | HAS_CONTEXT | HAS_TARGET | HAS_EXPIRY | HAS_OFFSET | HAS_ADDEND | HAS_ALL_REGIONS,
 };
+
+/* In the byte of a result's outcome. */
+enum { HAS_REGIONS = 1 << 7 };
 
 static const uint32_t known_flags =
     OPERATION_PLAIN | OPERATION_TOMBSTONE | OPERATION_IF_ABSENT | OPERATION_IF_PRESENT | OPERATION_RETURN_OLD |
@@ -22,7 +26,8 @@ void operation_encode(struct buffer *buffer, const struct operation *operation) 
     uint8_t has =
         (uint8_t)((operation->value.size > 0 ? HAS_VALUE : 0) | (operation->context.size > 0 ? HAS_CONTEXT : 0) |
                   (operation_has_target(operation) ? HAS_TARGET : 0) | (operation->expires_at_ms > 0 ? HAS_EXPIRY : 0) |
-                  (operation->offset > 0 ? HAS_OFFSET : 0) | (operation->addend != 0 ? HAS_ADDEND : 0));
+                  (operation->offset > 0 ? HAS_OFFSET : 0) | (operation->addend != 0 ? HAS_ADDEND : 0) |
+                  (operation->awaits_all_regions ? HAS_ALL_REGIONS : 0));
     write_u8(buffer, (uint8_t)operation->kind);
     write_u8(buffer, has);
     write_u8(buffer, operation->read_quorum);
@@ -83,12 +88,13 @@ bool operation_decode(struct reader *reader, struct operation *ret_operation) {
     if ((has & HAS_ADDEND) != 0) {
         operation.addend = (int64_t)read_u64(reader);
     }
-    if (reader->failed || kind < OPERATION_READ || kind > OPERATION_MERGE || (has & ~HAS_KNOWN) != 0 ||
+    if (reader->failed || kind < OPERATION_READ || kind > OPERATION_WAIT || (has & ~HAS_KNOWN) != 0 ||
         (flags & ~(uint64_t)known_flags) != 0 || deadline_ms > UINT32_MAX || stamp_ms > UINT32_MAX) {
         return false;
     }
     operation.kind = (enum operation_kind)kind;
     operation.flags = (uint32_t)flags;
+    operation.awaits_all_regions = (has & HAS_ALL_REGIONS) != 0;
     operation.deadline_ms = (uint32_t)deadline_ms;
     operation.stamp_ms = (uint32_t)stamp_ms;
     *ret_operation = operation;
@@ -96,7 +102,10 @@ bool operation_decode(struct reader *reader, struct operation *ret_operation) {
 }
 
 void result_encode(struct buffer *buffer, const struct result *result) {
-    write_u8(buffer, (uint8_t)result->outcome);
+    write_u8(buffer, (uint8_t)((uint8_t)result->outcome | (result->regions != 0 ? HAS_REGIONS : 0)));
+    if (result->regions != 0) {
+        write_u8(buffer, result->regions);
+    }
     write_sized(buffer, result->object);
     write_sized(buffer, result->context);
     write_sized(buffer, result->detail);
@@ -104,7 +113,9 @@ void result_encode(struct buffer *buffer, const struct result *result) {
 
 bool result_decode(struct reader *reader, struct result *ret_result) {
     uint8_t outcome = read_u8(reader);
-    struct result result = {.outcome = (enum outcome)outcome};
+    struct result result = {.regions = (outcome & HAS_REGIONS) != 0 ? read_u8(reader) : 0};
+    outcome = result.regions != 0 ? (uint8_t)(outcome - HAS_REGIONS) : outcome;
+    result.outcome = (enum outcome)outcome;
     result.object = read_sized(reader);
     result.context = read_sized(reader);
     result.detail = read_sized(reader);

@@ -25,6 +25,7 @@ enum operation_kind {
      * the record's epoch. */
     OPERATION_REDO = 13,
     OPERATION_MERGE = 14,
+    OPERATION_WAIT = 15, /* `value` asks for the remote copies of writes (wire/wait_message.h); never sent */
 };
 
 enum operation_flag {
@@ -110,6 +111,7 @@ struct operation {
     uint8_t write_quorum;         /* 0: the keyspace's */
     uint8_t primary_read_quorum;  /* at least so many of the R are owners; the keyspace may ask more */
     uint8_t primary_write_quorum; /* the same of the W */
+    bool awaits_all_regions;      /* whatever the keyspace's write-scope is; only in a cluster with regions */
     uint32_t deadline_ms;         /* what is left of it */
     uint32_t stamp_ms;      /* PUT: what is left of the time in which it may be stamped; 0: as long as the deadline */
     uint64_t expires_at_ms; /* PUT, EXPIRE: 0 never (EXPIRE: persist) */
@@ -134,6 +136,7 @@ enum outcome {
 
 struct result {
     enum outcome outcome;
+    uint8_t regions; /* a bit for each region that has coordinated a part of it; 0: only that of the answering node */
     struct view object;  /* encoded. LIST: the answer. READ, EXPIRE: merged; PUT with a condition or RETURN_OLD: the
                             object before. Empty: absent. EDIT: what it tells */
     struct view context; /* PUT without PLAIN: the encoded context to give the client */
@@ -146,6 +149,11 @@ enum { OPERATION_EVICTS = OPERATION_TOMBSTONE | OPERATION_IF_PRESENT | OPERATION
 
 static inline bool operation_evicts(const struct operation *operation) {
     return (operation->flags & OPERATION_EVICTS) == OPERATION_EVICTS;
+}
+
+static inline bool operation_writes_key(const struct operation *operation) {
+    return operation->kind == OPERATION_PUT || operation->kind == OPERATION_EXPIRE ||
+           operation->kind == OPERATION_RESTORE;
 }
 
 /* Whether it goes to the node that `target` names, and to no other. */

@@ -22,6 +22,7 @@
 #include "wire/script_message.h"
 #include "wire/script_report.h"
 #include "wire/share_message.h"
+#include "wire/wait_message.h"
 #include "wire/users_message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -323,6 +324,10 @@ static void check_script_report(struct view bytes) {
 static void check_operation(struct view body) {
     struct message_operation message;
     check_script_report(body);
+    struct shipping_report report;
+    if (shipping_report_decode(body, &report)) {
+        ENSURE(report.region_count <= LIMIT_REGIONS);
+    }
     if (message_decode_operation(body, &message)) {
         const struct operation *operation = &message.operation;
         check_share_ask(operation->value);

@@ -267,13 +267,27 @@ static void use_defaults(struct rig_options *options) {
 }
 
 static void make_ring(struct rig *rig) {
+    static const char *const regions[] = {"east", "west"};
     membership_init(&rig->birth);
+    for (uint32_t i = 0; rig->options.has_regions && i < 2; i++) {
+        struct membership_event event = {.lamport = 1,
+                                         .issuer.bytes = {'A'},
+                                         .kind = MEMBERSHIP_REGION,
+                                         .member.id.bytes = {'A'},
+                                         .replica_count = rig->options.replicas};
+        (void)snprintf(event.member.zone, sizeof(event.member.zone), "%s", regions[i]);
+        assert_int_equal(membership_add(&rig->birth, &event), MEMBERSHIP_ADDED);
+    }
     for (uint32_t i = 0; i < rig->options.members; i++) {
         struct membership_event event = {.lamport = i + 1, .kind = MEMBERSHIP_JOIN, .member.weight = 1};
         rig->ids[i].bytes[0] = (uint8_t)('A' + i);
         event.issuer = rig->ids[i];
         event.member.id = rig->ids[i];
         (void)snprintf(event.member.zone, sizeof(event.member.zone), "zone%u", i);
+        if (rig->options.has_regions) {
+            (void)snprintf(event.member.zone, sizeof(event.member.zone), "%s/zone%u",
+                           regions[2 * i / rig->options.members], i);
+        }
         (void)snprintf(event.member.client_address, sizeof(event.member.client_address), "10.0.0.%u:7000", i + 1);
         (void)snprintf(event.member.peer_address, sizeof(event.member.peer_address), "10.0.0.%u:17000", i + 1);
         assert_int_equal(membership_add(&rig->birth, &event), MEMBERSHIP_ADDED);
@@ -293,6 +307,7 @@ static void start_shard(struct rig *rig, struct shard_options options) {
 }
 
 static void make_shard(struct rig *rig) {
+    const uint64_t run = rig->options.has_regions ? PEER_RUN + rig->options.self : 7; /* WAIT compares incarnations */
     struct shard_options options = {
         .ring = rig->ring,
         .log = &rig->birth,
@@ -307,9 +322,9 @@ static void make_shard(struct rig *rig) {
         .secrets = rig->secrets,
         .seed = rig->options.seed != 0 ? rig->options.seed : 42,
         .protocol = rig->options.protocol,
-        .run = 7,
+        .run = run,
         .clock_floor = rig->options.clock_floor,
-        .lineage = {.store = 5, .count = 2, .runs = {{.run = 5, .bound = {1000}}, {.run = 7}}},
+        .lineage = {.store = 5, .count = 2, .runs = {{.run = 5, .bound = {1000}}, {.run = run}}},
         .fence_floor = rig->options.fence_unknown ? LABEL_UNKNOWN : LABEL_FIRST,
         .was_clean = !rig->options.was_unclean,
         .may_lack_unsynced = rig->options.was_unclean,
@@ -377,6 +392,7 @@ struct rig *rig_new(struct rig_options options) {
     rig->keyspaces.keyspaces[0].durability = options.durability;
     rig->keyspaces.keyspaces[0].policy = options.policy;
     rig->keyspaces.keyspaces[0].max_bytes = options.max_bytes;
+    rig->keyspaces.keyspaces[0].regions = options.region_options;
     memset(rig->secrets.cluster.bytes, 'c', sizeof(rig->secrets.cluster.bytes));
     memset(rig->secrets.current.bytes, 's', sizeof(rig->secrets.current.bytes));
     make_ring(rig);

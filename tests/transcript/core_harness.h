@@ -47,6 +47,8 @@ enum {
     RIG_HOLDS = 64
 };
 
+enum { PEER_RUN = 1000 /* the incarnation of A, as its peers see it; those of the others count on */ };
+
 enum { RIG_OUTLINE_BYTES = 4096 };
 
 enum { RIG_HOLD_REQUEST = 1000 /* the id of a peer's first HOLD; those that follow count on */ };
@@ -64,6 +66,8 @@ struct rig_options {
     enum durability durability;
     enum eviction_policy policy;
     uint64_t max_bytes;
+    bool has_regions; /* "east" has the first half of the members, and "west" the second */
+    struct region_options region_options;
     bool was_unclean;
     bool is_refilling;     /* its store is new */
     struct view data_loss; /* the report that its store has */

@@ -163,6 +163,8 @@ static const char *verb_of(const struct operation *operation) {
         return "users";
     case OPERATION_REDO:
         return operation->offset == 0 ? "store-redo" : "drop-redo";
+    case OPERATION_WAIT:
+        return "wait";
     case OPERATION_MERGE:
         return "merge";
     case OPERATION_PUT:

@@ -15,6 +15,8 @@
 #include "wire/group_message.h"
 #include "wire/eviction_message.h"
 #include "wire/missed_message.h"
+#include "wire/region_message.h"
+#include "wire/region_report.h"
 #include "wire/moving_message.h"
 #include "wire/question_message.h"
 #include "wire/recovery_message.h"
@@ -22,8 +24,6 @@
 #include "wire/witness_message.h"
 
 #include <stdio.h>
-
-enum { PEER_RUN = 1000 };
 
 static size_t index_of(char peer) {
     return (size_t)(peer - 'A');
@@ -153,6 +153,7 @@ static void take_frame(struct rig *rig, struct fake_link *fake, const struct fra
     case MESSAGE_PROBE_NACK:
     case MESSAGE_FENCE:
     case MESSAGE_STORES_BEFORE:
+    case MESSAGE_REGION_REPORT:
         break;
     case MESSAGE_GOSSIP_SUMMARY:
     case MESSAGE_GOSSIP_DIGEST:
@@ -169,6 +170,11 @@ static void take_frame(struct rig *rig, struct fake_link *fake, const struct fra
         break;
     case MESSAGE_EVICTED:
     case MESSAGE_USED:
+    case MESSAGE_SHIPMENT:
+    case MESSAGE_RECEIPT:
+    case MESSAGE_SYNC:
+    case MESSAGE_SYNC_ANSWER:
+    case MESSAGE_UNSHIPPED:
         keep_message(rig, fake, frame);
         break;
     case MESSAGE_MISSED:

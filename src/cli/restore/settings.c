@@ -136,7 +136,7 @@ static void restore_users(const struct restore_settings *settings) {
 
 /* ---- keyspaces ---- */
 
-enum keyspace_part { KEYSPACE_RULES, KEYSPACE_BUDGET };
+enum keyspace_part { KEYSPACE_RULES, KEYSPACE_BUDGET, KEYSPACE_REGIONS };
 
 struct replica_counts {
     uint64_t before;
@@ -176,8 +176,24 @@ static bool has_text(const struct resp_reply *found, const char *name, const cha
     return view_equal(reply_field(found, name)->text, view_of_string(text));
 }
 
+/* GRAMME.KEYSPACES leaves these options out if all have their defaults. */
+static bool lists_region_options(const struct resp_reply *found) {
+    return reply_field(found, region_option_names[0])->text.size > 0;
+}
+
+static bool has_region_options(const struct resp_reply *found, const struct region_options *options) {
+    bool are_equal = true;
+    for (size_t i = 0; i < REGION_OPTION_COUNT; i++) {
+        are_equal = are_equal && has_text(found, region_option_names[i], region_option_text(options, i));
+    }
+    return are_equal || (region_options_are_default(options) && !lists_region_options(found));
+}
+
 /* Higher quorums will do, and so will any maxmemory, because the new machines may have another size. */
 static bool is_equivalent(const struct resp_reply *found, const struct keyspace *keyspace, enum keyspace_part part) {
+    if (part == KEYSPACE_REGIONS) {
+        return has_region_options(found, &keyspace->regions);
+    }
     if (part == KEYSPACE_BUDGET) {
         return !keyspace_limits_memory(keyspace) ||
                (has_text(found, "maxmemory-policy", policy_names[keyspace->policy]) &&
@@ -193,7 +209,12 @@ static bool is_equivalent(const struct resp_reply *found, const struct keyspace 
 
 static void set_keyspace(struct restore *sender, const struct keyspace *keyspace, enum keyspace_part part) {
     char text[240];
-    if (part == KEYSPACE_BUDGET) {
+    if (part == KEYSPACE_REGIONS) {
+        const struct region_options *options = &keyspace->regions;
+        (void)snprintf(text, sizeof(text), "write-scope %s home-region %s home-unreachable %s region-failover %s",
+                       write_scope_names[options->scope], region_option_text(options, REGION_OPTION_HOME),
+                       home_outage_names[options->outage], failover_names[options->failover]);
+    } else if (part == KEYSPACE_BUDGET) {
         (void)snprintf(text, sizeof(text), "maxmemory %llu maxmemory-policy %s",
                        (unsigned long long)keyspace->max_bytes, policy_names[keyspace->policy]);
     } else {
@@ -215,6 +236,9 @@ static bool is_lacking(const struct resp_reply *present, const struct keyspace_t
     if (present->count == 0 || (index == 0 && table->version == 0)) {
         return false;
     }
+    if (part == KEYSPACE_REGIONS) {
+        return found != &reply_null && !lists_region_options(found);
+    }
     if (part == KEYSPACE_BUDGET) {
         return found != &reply_null && reply_field(found, "maxmemory")->integer == 0 &&
                !text_contains(reply_field(found, "maxmemory-policy")->text, "-");
@@ -235,11 +259,11 @@ static void restore_keyspaces(const struct restore_settings *settings, enum keys
     for (size_t i = 0; table != NULL && i < table->count; i++) {
         const struct keyspace keyspace = adapt(table->keyspaces[i], replicas);
         bool differs = !is_equivalent(find_keyspace(&present, &keyspace), &keyspace, part);
-        if (settings->mode == SETTINGS_OVERWRITE ||
+        if ((settings->mode == SETTINGS_OVERWRITE && (differs || part != KEYSPACE_REGIONS)) ||
             (differs && settings->mode == SETTINGS_ADD && is_lacking(&present, table, i, part))) {
             set_keyspace(settings->sender, &keyspace, part);
         } else if (differs) {
-            const char *kind = part == KEYSPACE_RULES ? "keyspaces" : "budgets";
+            const char *kind = part == KEYSPACE_BUDGET ? "budgets" : "keyspaces";
             finding = finding != NULL ? finding : report_differences(settings, kind, table->version > 0);
             finding_add_item(finding, finding_text(i == 0 ? VIEW("(default)") : keyspace_prefix(&keyspace)));
         }
@@ -256,6 +280,7 @@ void restore_settings_before_keys(const struct restore_settings *settings) {
 void restore_settings_after_keys(const struct restore_settings *settings) {
     if (settings->mode != SETTINGS_IGNORE) {
         restore_keyspaces(settings, KEYSPACE_BUDGET);
+        restore_keyspaces(settings, KEYSPACE_REGIONS);
         restore_users(settings);
     }
 }

@@ -338,7 +338,8 @@ static bool may_use_read_of(const struct shard *shard, const struct request *lea
     const struct operation *other = &follower->operation;
     bool has_same_quorums = one->read_quorum == other->read_quorum && one->write_quorum == other->write_quorum &&
                             one->primary_read_quorum == other->primary_read_quorum &&
-                            one->primary_write_quorum == other->primary_write_quorum;
+                            one->primary_write_quorum == other->primary_write_quorum &&
+                            one->awaits_all_regions == other->awaits_all_regions;
     return has_same_quorums && follower->id < leader->read.first_late &&
            shard_now(shard).ns < follower->version_until.ns;
 }

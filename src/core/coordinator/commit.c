@@ -161,11 +161,14 @@ static void send_put(struct shard *shard, struct request *request, struct partic
     participant_mark_asked(shard, participant);
 }
 
-static void send_to_regions(struct shard *shard, const struct request *request, struct view object,
-                            struct instant since) {
+static void send_to_regions(struct shard *shard, struct request *request, struct view object, struct instant since) {
+    if (write_scope_is_all_regions(shard, &request->operation)) {
+        request->write.receipts = (struct write_receipts){.put = request_wire_id(request)};
+    }
     if (shipping_is_on(shard) && object.size > 0) {
-        const struct message_put put =
+        struct message_put put =
             replica_put_message(shard, request->ring, request->partition, request->operation.key, object);
+        put.request = request->write.receipts.put;
         bundle_ship(shard, &put, since);
     }
 }

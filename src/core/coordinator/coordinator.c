@@ -335,6 +335,8 @@ void coordinator_on_alarm(struct shard *shard, struct alarm *alarm) {
         request_start_deferred(shard);
     } else if (alarm->kind == ALARM_READ_BATCH) {
         read_batches_on_alarm(shard, alarm);
+    } else if (alarm->kind == ALARM_SCOPED_REPLY) {
+        write_scope_on_alarm(shard, alarm);
     } else if (alarm->kind == ALARM_REQUEST_DEADLINE) {
         on_deadline(shard, CONTAINER_OF(alarm, struct request, deadline));
     } else {

@@ -229,6 +229,13 @@ static void answer(struct shard *shard, const struct request *request, struct re
     if (result.outcome == OUTCOME_DONE && request->write.removed_item.size > 0) {
         item_leases_end(shard, key, blob_view(&request->write.removed_item));
     }
+    if (result.outcome == OUTCOME_NOREPLICAS && write_scope_is_out_of_reach(shard, &request->operation)) {
+        result.detail = VIEW(WRITE_SCOPE_REFUSAL);
+    }
+    if (is_success(result.outcome) && request->write.receipts.put != 0) {
+        write_scope_hold(shard, request, &result);
+        return;
+    }
     bool wakes_mover = waits_has_mover(shard, key);
     if (!held_replies_take(shard, &request->operation, request->begun, wakes_mover, &request->origin, &result)) {
         origin_answer(shard, &request->origin, &result);
@@ -240,6 +247,7 @@ void request_finish_followers(struct shard *shard, struct request *leader, const
     while ((node = list_take_first(&leader->write.followers)) != NULL) {
         struct request *follower = CONTAINER_OF(node, struct request, waiting);
         const struct result own = is_success(result->outcome) ? kept_reply(follower) : *result;
+        follower->write.receipts = leader->write.receipts;
         request_finish(shard, follower, &own);
     }
 }

@@ -14,18 +14,6 @@ static bool needs_only_record(const struct request *request) {
            !request_has(request, OPERATION_ON_TYPE | OPERATION_WHOLE);
 }
 
-int old_formats_find_replica(const struct shard *shard, struct partition partition) {
-    const struct member_index *replicas = ring_preference(shard->ring, partition);
-    for (int place = 0; place < (int)ring_replica_count(shard->ring); place++) {
-        uint16_t version = shard->peers[replicas[place].value].version;
-        if (version >= PROTOCOL_WITH_PAGES && version < PROTOCOL_WITH_TREES &&
-            !member_index_equal(replicas[place], shard->self) && peer_is_reachable(shard, replicas[place], partition)) {
-            return place;
-        }
-    }
-    return -1;
-}
-
 static struct operation remaining_operation(const struct shard *shard, const struct request *request) {
     struct operation operation = request->operation;
     operation.deadline_ms = request_left_ms(shard, request, operation.deadline_ms);
@@ -38,7 +26,7 @@ static struct operation remaining_operation(const struct shard *shard, const str
 static void refuse_lock(struct shard *shard, struct request *request) {
     const struct lane *lane = request->origin.source.lane;
     if (lane != NULL && lane->peer->version < PROTOCOL_WITH_TREES &&
-        old_formats_find_replica(shard, request->partition) >= 0) {
+        router_choose_old_release(shard, request->partition) >= 0) {
         request_finish_with(shard, request, OUTCOME_NOREPLICAS, "");
     } else {
         request_refuse(shard, request, VIEW(OLD_FORMAT_AWAITS_UPGRADE));

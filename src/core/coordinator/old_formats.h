@@ -20,7 +20,5 @@ bool old_formats_intercept(struct shard *shard, struct request *request, const s
  * session can run the commands one by one instead, as release 0.2.0 does. */
 bool old_formats_forward_transaction(struct shard *shard, const struct operation *operation,
                                      const struct origin *origin, struct view paged_key);
-/* The place of the first reachable replica that can serve pages, or -1. */
-int old_formats_find_replica(const struct shard *shard, struct partition partition);
 
 #endif

@@ -40,6 +40,7 @@
 #include "coordinator/apply.h"
 #include "coordinator/coordinator_state.h"
 #include "coordinator/quorum.h"
+#include "coordinator/write_scope.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 
@@ -118,6 +119,7 @@ struct request_write {
     struct blob whole;        /* what any node can merge, if the replicas got less or the key has a collection part */
     struct blob proposal;     /* the encoded delta of an optimistic write */
     struct blob removed_item; /* a list item whose lease ends when the write succeeds */
+    struct write_receipts receipts;
 };
 
 struct request_lock {

@@ -75,6 +75,18 @@ int router_choose_owner(const struct shard *shard, const struct ring *ring, cons
     return chosen;
 }
 
+int router_choose_old_release(const struct shard *shard, struct partition partition) {
+    const struct member_index *replicas = ring_preference(shard->ring, partition);
+    for (int place = 0; place < (int)ring_replica_count(shard->ring); place++) {
+        uint16_t version = shard->peers[replicas[place].value].version;
+        if (version >= PROTOCOL_WITH_PAGES && version < PROTOCOL_WITH_TREES &&
+            !member_index_equal(replicas[place], shard->self) && peer_is_reachable(shard, replicas[place], partition)) {
+            return place;
+        }
+    }
+    return -1;
+}
+
 bool router_is_first(const struct shard *shard, struct partition partition) {
     const struct operation any = {.kind = OPERATION_PUT, .flags = OPERATION_HOLD};
     int place = router_choose_owner(shard, shard->ring, &any, partition, 0);

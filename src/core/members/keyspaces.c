@@ -107,6 +107,20 @@ void keyspaces_asked(struct shard *shard, uint64_t id, struct view bytes) {
 
 /* ---- a change ---- */
 
+/* A cluster without regions accepts any home, so that it can be restored from the backup of one that has them. */
+static const char *region_options_problem(const struct shard *shard, const struct keyspace_change *change) {
+    struct view name = view_of_string(change->keyspace.regions.home);
+    struct region home;
+    if (change->region_options != 0 && !lanes_all_speak(shard, PROTOCOL_WITH_REGIONS)) {
+        return "ERR a member of the cluster runs a version without regions: upgrade all nodes first";
+    }
+    bool is_valid =
+        name.size == 0 || !ring_has_regions(shard->ring) ||
+        (ring_find_region(shard->ring, name, &home) && ring_region_state(shard->ring, home) == REGION_SERVING);
+    return is_valid ? NULL
+                    : "ERR home-region must be a serving region of this cluster; 'gramme cluster status' lists them";
+}
+
 void keyspaces_begin(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     struct keyspace_change change;
     struct keyspace_table table = *shard->options.keyspaces;
@@ -116,6 +130,7 @@ void keyspaces_begin(struct shard *shard, const struct operation *operation, con
     if (problem == NULL && keyspace_table_limits_memory(&table) && !lanes_all_speak(shard, PROTOCOL_WITH_EVICTION)) {
         problem = "ERR a member of the cluster runs a version without maxmemory: upgrade all nodes first";
     }
+    problem = problem != NULL ? problem : region_options_problem(shard, &change);
     if (problem != NULL) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, problem);
         return;
@@ -139,7 +154,8 @@ static void describe_number(struct buffer *reply, struct view name, uint64_t num
 }
 
 static void describe(const struct keyspace *keyspace, int protocol, struct buffer *reply) {
-    resp_write_map(reply, keyspace_limits_memory(keyspace) ? 9 : 7, protocol);
+    size_t region_options = region_options_are_default(&keyspace->regions) ? 0 : REGION_OPTION_COUNT;
+    resp_write_map(reply, (keyspace_limits_memory(keyspace) ? 9 : 7) + region_options, protocol);
     resp_write_bulk(reply, VIEW("prefix"));
     resp_write_bulk(reply, view_of(keyspace->prefix, keyspace->prefix_bytes));
     describe_number(reply, VIEW("read-quorum"), keyspace->read_quorum);
@@ -154,6 +170,10 @@ static void describe(const struct keyspace *keyspace, int protocol, struct buffe
         describe_number(reply, VIEW("maxmemory"), keyspace->max_bytes);
         resp_write_bulk(reply, VIEW("maxmemory-policy"));
         resp_write_bulk(reply, view_of_string(policy_names[keyspace->policy]));
+    }
+    for (size_t option = 0; option < region_options; option++) {
+        resp_write_bulk(reply, view_of_string(region_option_names[option]));
+        resp_write_bulk(reply, view_of_string(region_option_text(&keyspace->regions, option)));
     }
 }
 

@@ -1,9 +1,12 @@
 #include "queries/census.h"
 
 #include "base/mutant.h"
+#include "coordinator/region_choice.h"
 #include "coordinator/router.h"
 #include "front/threads.h"
 #include "links/lane.h"
+#include "queries/publish.h"
+#include "regions/shipping_report.h"
 #include "replica/trees.h"
 #include "shared/shard_state.h"
 
@@ -16,7 +19,7 @@ struct census {
     uint32_t most;
     struct blob text;  /* THREADS */
     struct ring *ring; /* retained: who owns what goes by one placement */
-    bool is_for_other; /* node: only this one's shards are asked */
+    bool is_for_other; /* node or module, which gets the answers as they are */
     struct instant deadline;
     struct position from;
     uint32_t window;       /* partitions, from that one on */
@@ -47,11 +50,12 @@ void census_release(struct shard *shard) {
 
 static struct census *census_new(struct shard *shard, const struct operation *operation, const struct origin *origin,
                                  enum share_question question) {
+    const bool is_scan = question != SHARE_THREADS && origin->source.lane == NULL;
     struct census *census = pool_take(&shard->listing->census_pool);
     *census = (struct census){.id = ++shard->listing->next_id,
                               .origin = *origin,
                               .question = question,
-                              .ring = ring_retain(shard->ring),
+                              .ring = ring_retain(is_scan ? region_choose_for_scan(shard) : shard->ring),
                               .deadline = instant_after_ms(shard_now(shard), operation->deadline_ms)};
     buffer_init(&census->answers);
     list_push_back(&shard->listing->censuses, &census->link);
@@ -204,15 +208,17 @@ struct thread_rule {
     uint16_t protocol; /* who speaks less is not asked, ... */
     bool needs_all;    /* ... and then nobody is */
     bool takes_first;
+    bool reaches_all_regions;
 };
 
 static const struct thread_rule thread_rules[] = {
     {.question = THREAD_CHANNELS, .protocol = PROTOCOL_WITH_SHARES, .needs_all = true},
-    {.question = THREAD_TEXT, .protocol = PROTOCOL_WITH_GROUPS},
-    {.question = THREAD_NO_TEXTS, .protocol = PROTOCOL_WITH_GROUPS},
+    {.question = THREAD_TEXT, .protocol = PROTOCOL_WITH_GROUPS, .reaches_all_regions = true},
+    {.question = THREAD_NO_TEXTS, .protocol = PROTOCOL_WITH_GROUPS, .reaches_all_regions = true},
     {.question = THREAD_TEXT_WANTED, .protocol = PROTOCOL_WITH_GROUPS, .takes_first = true},
     {.question = THREAD_TEXTS_KNOWN, .protocol = PROTOCOL_WITH_GROUPS},
     {.question = THREAD_KILL_SCRIPTS, .protocol = PROTOCOL_WITH_LONG_SCRIPTS},
+    {.question = THREAD_SHIPPING, .protocol = PROTOCOL_WITH_REGIONS},
 };
 
 static const struct thread_rule *rule_of(struct view text) {
@@ -446,7 +452,8 @@ static void refuse_short(struct shard *shard, struct census *census) {
     bool has_missing = false;
     for (size_t index = 0; index < ring_member_count(census->ring); index++) {
         struct member_index member = {(uint16_t)index};
-        bool is_awaited = ring_is_awaited(census->ring, member);
+        bool is_awaited = ring_is_awaited(census->ring, member) &&
+                          ring_region_of(census->ring, member).value == region_serving(census->ring).value;
         has_missing = has_missing || (is_awaited && !peer_is_alive(shard, member));
         has_old = has_old || (is_awaited && peer_is_alive(shard, member) && !understands(shard, member));
     }
@@ -559,8 +566,12 @@ void census_answered(struct shard *shard, uint64_t id, const struct result *resu
 static void answer_question(struct shard *shard, const struct share_ask *ask, const struct origin *origin) {
     struct buffer answer;
     buffer_init(&answer);
-    bool is_known = rule_of(ask->text) != NULL &&
-                    front_asked(shard->front, ask->text, shard_now(shard), shard_wall(shard), &shard->scratch, &answer);
+    bool is_known = rule_of(ask->text) != NULL;
+    if (is_known && ask->text.data[0] == THREAD_SHIPPING) {
+        shipping_report_write(shard, ask->text.size > 1 && ask->text.data[1] != 0, &answer);
+    } else if (is_known) {
+        is_known = front_asked(shard->front, ask->text, shard_now(shard), shard_wall(shard), &shard->scratch, &answer);
+    }
     buffer_clear(&shard->encoded);
     write_sized(&shard->encoded, buffer_view(&answer));
     buffer_release(&answer);
@@ -608,7 +619,7 @@ static uint32_t window_of(const struct shard *shard, const struct census *census
 }
 
 /* This node's threads in any case, even while it leaves. */
-static void ask_all_threads(struct shard *shard, struct census *census) {
+static void ask_all_threads(struct shard *shard, struct census *census, struct region region) {
     uint64_t id = census->id;
     struct share_ask ask = ask_of(census, (struct view){0});
     const struct thread_rule *rule = rule_of(ask.text);
@@ -625,11 +636,37 @@ static void ask_all_threads(struct shard *shard, struct census *census) {
     for (size_t index = 0; index < ring_member_count(census->ring); index++) {
         struct member_index member = {(uint16_t)index};
         bool is_self = member_index_equal(member, shard->self);
-        if (is_self || (peer_is_alive(shard, member) && speaks(shard, member, rule->protocol))) {
+        if (ring_region_of(census->ring, member).value == region.value &&
+            (is_self || (peer_is_alive(shard, member) && speaks(shard, member, rule->protocol)))) {
             ask_member(shard, census, member, &ask);
         }
     }
     census_answered(shard, id, NULL);
+}
+
+void census_ask_region(struct shard *shard, struct region region, struct view question, const struct origin *origin) {
+    struct census *census =
+        census_new(shard, &(struct operation){.deadline_ms = shard->options.deadline_ms}, origin, SHARE_THREADS);
+    census->is_for_other = true;
+    census->text = blob_copy(&shard->blobs, question);
+    ask_all_threads(shard, census, region);
+}
+
+static bool reaches_all_regions(const struct share_ask *ask) {
+    const struct thread_rule *rule = ask->question == SHARE_THREADS ? rule_of(ask->text) : NULL;
+    return rule != NULL && rule->reaches_all_regions;
+}
+
+static void send_to_other_regions(struct shard *shard, const struct census *census) {
+    const struct share_ask ask = ask_of(census, (struct view){0});
+    struct member_index gateway;
+    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+        if (reaches_all_regions(&ask) && publish_find_gateway(shard, region, &gateway)) {
+            struct operation operation = operation_of(shard, census, &ask);
+            operation.deadline_ms = shard->options.deadline_ms;
+            router_ask_member(shard, &operation, &(struct origin){.kind = ORIGIN_NOBODY}, gateway);
+        }
+    }
 }
 
 static void begin(struct shard *shard, const struct operation *operation, const struct listing_ask *ask,
@@ -642,7 +679,8 @@ static void begin(struct shard *shard, const struct operation *operation, const 
     census->most = ask->question == LISTING_RANDOM ? 1 : ask->most;
     if (question == SHARE_THREADS) {
         census->text = blob_copy(&shard->blobs, ask->text);
-        ask_all_threads(shard, census);
+        send_to_other_regions(shard, census);
+        ask_all_threads(shard, census, ring_home(shard->ring));
         return;
     }
     census->from = position_of_cursor(shard, ask->cursor);
@@ -672,7 +710,10 @@ static void serve(struct shard *shard, const struct operation *operation, const 
     struct share_ask share;
     bool is_of_other = origin->source.lane != NULL;
     if (share_ask_decode(operation->value, &share)) {
-        if (is_of_other) {
+        if (is_of_other && reaches_all_regions(&share) &&
+            !ring_is_local(shard->ring, origin->source.lane->peer->member)) {
+            census_ask_region(shard, ring_home(shard->ring), share.text, origin);
+        } else if (is_of_other) {
             begin_for_other(shard, operation, &share, origin);
         } else {
             answer_share(shard, &share, origin);

@@ -16,17 +16,21 @@
  * the first call to the last is told, once, whoever dies or comes back meanwhile and whichever node is asked next. How
  * many partitions one question is about goes by how many keys this node has in its own.
  *
- * The same way leads to all threads of the cluster, for PUBSUB and for the texts of scripts. */
+ * The same way leads to all threads of this region, for PUBSUB and for the texts of scripts. SCRIPT LOAD and SCRIPT
+ * FLUSH also go to one node of each other region, which passes them on. The client does not wait for that. */
 #ifndef GRAMME_CORE_QUERIES_CENSUS_H
 #define GRAMME_CORE_QUERIES_CENSUS_H
 
 #include "queries/listing.h"
+#include "ring/regions.h"
 
 void census_init(struct shard *shard);
 void census_release(struct shard *shard);
 
 /* An OPERATION_LIST of any kind: of a front, of another shard, of another node. */
 void census_asked(struct shard *shard, const struct operation *operation, const struct origin *origin);
+/* Asks the threads of the region's reachable nodes. The result's object has their sized answers. */
+void census_ask_region(struct shard *shard, struct region region, struct view question, const struct origin *origin);
 /* One of those who were asked has answered, or will not. */
 void census_answered(struct shard *shard, uint64_t id, const struct result *result);
 

@@ -15,11 +15,40 @@ static struct buffer *output_to(struct shard *shard, struct member_index member)
     return is_full ? NULL : output;
 }
 
-static void tell_members(struct shard *shard, const struct message_publish *message) {
+/* A gateway is kept while it is reachable, so that messages keep their order. */
+bool publish_find_gateway(struct shard *shard, struct region region, struct member_index *ret_gateway) {
+    struct member_index *gateway = &shard->publish->gateways[region.value];
+    const size_t members = region.value == ring_home(shard->ring).value ? 0 : ring_member_count(shard->ring);
+    for (size_t step = 0; step < members; step++) {
+        if (ring_region_of(shard->ring, *gateway).value == region.value && peer_is_alive(shard, *gateway)) {
+            *ret_gateway = *gateway;
+            return true;
+        }
+        gateway->value = (uint16_t)((gateway->value + 1U) % members);
+    }
+    return false;
+}
+
+static void tell_other_regions(struct shard *shard, const struct message_publish *message) {
+    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+        struct member_index gateway;
+        struct buffer *output = NULL;
+        if (publish_find_gateway(shard, region, &gateway)) {
+            output = output_to(shard, gateway);
+        } else if (region.value != ring_home(shard->ring).value) {
+            shard->publish->dropped += ring_region_state(shard->ring, region) != REGION_EMPTY ? 1 : 0;
+        }
+        if (output != NULL) {
+            message_encode_publish(output, MESSAGE_PUBLISH, message);
+        }
+    }
+}
+
+static void tell_neighbours(struct shard *shard, const struct message_publish *message) {
     for (size_t index = 0; index < ring_member_count(shard->ring); index++) {
         struct member_index member = {(uint16_t)index};
         bool is_other = ring_is_awaited(shard->ring, member) && !member_index_equal(member, shard->self);
-        struct buffer *output = is_other ? output_to(shard, member) : NULL;
+        struct buffer *output = is_other && ring_is_local(shard->ring, member) ? output_to(shard, member) : NULL;
         if (output != NULL) {
             message_encode_publish(output, MESSAGE_PUBLISH, message);
         }
@@ -40,7 +69,8 @@ void publish_spread(void *self, bool is_sharded, struct view channel, struct vie
     struct message_publish message = {.is_sharded = is_sharded, .channel = channel, .payload = payload};
     shard->publish->spread++;
     if (shard_is_first(shard)) {
-        tell_members(shard, &message);
+        tell_other_regions(shard, &message);
+        tell_neighbours(shard, &message);
         tell_shards(shard, &message, 0);
     } else {
         message_encode_publish(mail_output(shard, 0), MESSAGE_PUBLISH, &message);
@@ -64,7 +94,10 @@ void publish_receive(struct shard *shard, const struct source *source, uint8_t k
     (void)front_deliver(shard->front, message.is_sharded, message.channel, message.payload);
     if (kind == MESSAGE_PUBLISH && shard_is_first(shard)) {
         if (is_mail) {
-            tell_members(shard, &message);
+            tell_other_regions(shard, &message);
+        }
+        if (is_mail || !ring_is_local(shard->ring, source->lane->peer->member)) {
+            tell_neighbours(shard, &message);
         }
         tell_shards(shard, &message, is_mail ? source->shard : 0);
     }

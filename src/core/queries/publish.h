@@ -5,12 +5,15 @@
  *          listeners                listeners + mail to its shards       listeners                     listeners
  *
  * It is told once, to those whose links are up and take it in, and kept nowhere: at most once, as in Redis. What one
- * connection publishes comes in its order to each that listens. */
+ * connection publishes comes in its order to each that listens.
+ *
+ * Another region gets a message once, at its *gateway*, which passes it on to that region's other nodes. */
 #ifndef GRAMME_CORE_QUERIES_PUBLISH_H
 #define GRAMME_CORE_QUERIES_PUBLISH_H
 
 #include "base/figure.h"
 #include "base/view.h"
+#include "ring/regions.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -23,7 +26,11 @@ enum { PUBLISH_OUTPUT_MOST = 32 * 1024 * 1024 }; /* waiting to be sent to one me
 struct publish {
     uint64_t spread;  /* from sessions of this shard */
     uint64_t dropped; /* first shards: once for each member that was not told */
+    struct member_index gateways[LIMIT_REGIONS];
 };
+
+/* False for this node's own region, and for one that is unreachable. */
+bool publish_find_gateway(struct shard *shard, struct region region, struct member_index *ret_gateway);
 
 /* The front's: what listens at this shard has been told already. */
 void publish_spread(void *shard, bool is_sharded, struct view channel, struct view payload);

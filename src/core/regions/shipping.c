@@ -8,6 +8,7 @@ static void turn_on(struct shard *shard) {
     struct shipping *shipping = ARENA_ARRAY(&shard->permanent, struct shipping, 1);
     memset(shipping, 0, sizeof(*shipping));
     shard->shipping = shipping;
+    shipping->neighbour_lost_at = shard_now(shard);
     compressor_init(&shipping->compressor);
     buffer_init(&shipping->groups);
     for (size_t i = 0; i < LIMIT_REGIONS; i++) {
@@ -91,6 +92,7 @@ void shipping_peer_lost(struct shard *shard, struct member_index member) {
     }
     struct destination *to = &shard->shipping->destinations[ring_region_of(shard->ring, member).value];
     if (ring_is_local(shard->ring, member)) {
+        shard->shipping->neighbour_lost_at = shard_now(shard);
         unshipped_inherit(shard, member);
         inbox_peer_lost(shard, member);
     } else if (to->is_active) {
@@ -158,16 +160,6 @@ struct shipping_progress shipping_progress_to(const struct shard *shard, struct 
         .backlog_bytes = to->outbox.queues[OUTBOX_WRITES].bytes + to->unshipped.bytes,
         .unshipped_partitions = to->unshipped.count,
     };
-}
-
-uint32_t shipping_copies_since(const struct shard *shard, struct region region, struct instant since) {
-    for (uint32_t copies = 0; shipping_is_on(shard) && copies < LIMIT_REPLICAS; copies++) {
-        struct instant at = shard->shipping->destinations[region.value].confirmed_at[copies];
-        if (at.ns != 0 && at.ns >= since.ns) {
-            return copies;
-        }
-    }
-    return LIMIT_REPLICAS;
 }
 
 uint32_t shipping_partitions_to_fill(const struct shard *shard) {

@@ -38,9 +38,6 @@ struct shipping_progress {
 };
 
 struct shipping_progress shipping_progress_to(const struct shard *shard, struct region region);
-/* The fewest replicas in that region that have stored a write which was confirmed at `since` or later. It is 0 if
- * this shard has left a write to a neighbour, and LIMIT_REPLICAS if there was no write. */
-uint32_t shipping_copies_since(const struct shard *shard, struct region region, struct instant since);
 /* The partitions that this shard still has to copy to regions that are being added. */
 uint32_t shipping_partitions_to_fill(const struct shard *shard);
 bool shipping_has_backlog(const struct shard *shard);

@@ -17,7 +17,14 @@ struct destination {
     struct unshipped unshipped;
     struct sync_schedule schedule;
     struct instant confirmed_at[LIMIT_REPLICAS + 1]; /* when a write was last confirmed with that many copies */
+    struct instant recount_began;                    /* shipping_report.h */
+    struct instant recounted_until;
 };
+
+static inline bool destination_is_recounting(const struct destination *to) {
+    return to->unshipped.oldest.ns != 0 && to->unshipped.oldest.ns <= to->recount_began.ns &&
+           to->recounted_until.ns < to->recount_began.ns;
+}
 
 struct shipping {
     struct destination destinations[LIMIT_REGIONS];
@@ -25,7 +32,8 @@ struct shipping {
     struct syncs syncs;
     struct sync_target target;
     struct compressor compressor;
-    struct buffer groups; /* of the shipment that is being encoded */
+    struct buffer groups;             /* of the shipment that is being encoded */
+    struct instant neighbour_lost_at; /* or when this shard began to ship */
     uint64_t writes_shipped, writes_deferred, objects_synced, bytes_sent, syncs_done;
 };
 

@@ -133,7 +133,7 @@ static uint32_t targets_wanted(const struct shard *shard, const struct sync *syn
         return 1;
     }
     bool is_new = ring_region_state(shard->ring, sync->to->region) == REGION_FILLING;
-    return is_new ? sync->targets.current : sync->targets.current / 2 + 1;
+    return is_new || destination_is_recounting(sync->to) ? sync->targets.current : sync->targets.current / 2 + 1;
 }
 
 static void visit_next_target(struct shard *shard, struct sync *sync) {

@@ -51,12 +51,18 @@ void unshipped_begin(struct shard *shard, struct destination *to) {
     partitions = partitions != NULL ? partitions : ARENA_ARRAY(&shard->permanent, struct unshipped_partition, count);
     memset(partitions, 0, count * sizeof(*partitions));
     to->unshipped = (struct unshipped){.partitions = partitions};
-    for (struct partition partition = {0}; partition.value < count && !MUTANT(START_MARKS_NOTHING); partition.value++) {
+    if (!MUTANT(START_MARKS_NOTHING)) {
+        unshipped_mark_all(shard, to, unknown);
+    }
+}
+
+void unshipped_mark_all(struct shard *shard, struct destination *to, struct instant since) {
+    for (struct partition partition = {0}; partition.value < ring_partition_count(shard->ring); partition.value++) {
         enum replica_role role = replica_role(shard, partition);
         if (role == ROLE_HOLDER || role == ROLE_FORMER) {
-            mark_whole(&to->unshipped, partition, unknown);
+            mark_whole(&to->unshipped, partition, since);
         } else if (role == ROLE_FALLBACK && hint_count_may_hold(shard, partition)) {
-            (void)mark(&to->unshipped, partition, unknown); /* without segments, because there may be no hints */
+            (void)mark(&to->unshipped, partition, since); /* without segments, because there may be no hints */
         }
     }
 }

@@ -57,6 +57,7 @@ struct unshipped {
 
 /* Marks all that this shard stores. */
 void unshipped_begin(struct shard *shard, struct destination *to);
+void unshipped_mark_all(struct shard *shard, struct destination *to, struct instant since);
 void unshipped_mark_puts(struct shard *shard, struct destination *to, struct view puts, struct instant since);
 void unshipped_inherit(struct shard *shard, struct member_index neighbour);
 /* Makes the other replicas responsible too for the partition's unshipped writes. */

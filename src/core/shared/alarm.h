@@ -30,6 +30,8 @@ enum alarm_kind {
     ALARM_COLLECTION_STEP,
     ALARM_LONG_TASK,
     ALARM_SHIPPING,
+    ALARM_SCOPED_REPLY,
+    ALARM_REMOTE_COPIES,
 };
 
 struct alarm {

@@ -42,9 +42,9 @@ static bool brings_values(const struct operation *operation) {
             ((operation->flags & may_not) == 0 || (operation->flags & OPERATION_MAY_SKIP_READ) != 0));
 }
 
-/* What threads keep in memory, and answer at once. */
+/* These need no storage. */
 static bool is_for_threads(const struct operation *operation) {
-    return operation->kind == OPERATION_THREAD ||
+    return operation->kind == OPERATION_THREAD || operation->kind == OPERATION_WAIT ||
            (operation->kind == OPERATION_LIST && operation->value.size > 0 &&
             (operation->value.data[0] == LISTING_THREADS || operation->value.data[0] == SHARE_THREADS));
 }

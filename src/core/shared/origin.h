@@ -19,19 +19,20 @@ struct source {
 
 /* Every kind but the first is in this shard. */
 enum origin_kind {
-    ORIGIN_MESSAGE,      /* another node, or another shard of this node */
-    ORIGIN_NOBODY,       /* the result is not needed */
-    ORIGIN_CLIENT,       /* a client's session */
-    ORIGIN_RELAY,        /* a forwarded operation that this node coordinates after all (coordinator/router.h) */
-    ORIGIN_CENSUS,       /* a cluster-wide scan (queries/census.h) */
-    ORIGIN_TRANSACTION,  /* transactions/transactions.h */
-    ORIGIN_TRANSFER,     /* transactions/transfer.h */
-    ORIGIN_ATOMIC_BATCH, /* transactions/atomic_batch.h */
-    ORIGIN_REDO,         /* transactions/redo.h */
-    ORIGIN_ITEM_REMOVAL, /* queues/item_leases.h */
-    ORIGIN_EVICTION,     /* coordinator/eviction.h */
-    ORIGIN_CONVERSION,   /* upgrade/conversion.h */
-    ORIGIN_DELEGATION,   /* coordinator/delegation.h */
+    ORIGIN_MESSAGE,       /* another node, or another shard of this node */
+    ORIGIN_NOBODY,        /* the result is not needed */
+    ORIGIN_CLIENT,        /* a client's session */
+    ORIGIN_RELAY,         /* a forwarded operation that this node coordinates after all (coordinator/router.h) */
+    ORIGIN_CENSUS,        /* a cluster-wide scan (queries/census.h) */
+    ORIGIN_TRANSACTION,   /* transactions/transactions.h */
+    ORIGIN_TRANSFER,      /* transactions/transfer.h */
+    ORIGIN_ATOMIC_BATCH,  /* transactions/atomic_batch.h */
+    ORIGIN_REDO,          /* transactions/redo.h */
+    ORIGIN_ITEM_REMOVAL,  /* queues/item_leases.h */
+    ORIGIN_EVICTION,      /* coordinator/eviction.h */
+    ORIGIN_CONVERSION,    /* upgrade/conversion.h */
+    ORIGIN_DELEGATION,    /* coordinator/delegation.h */
+    ORIGIN_REMOTE_COPIES, /* queries/remote_copies.h */
 };
 
 struct origin {

@@ -58,6 +58,8 @@ struct shard_calls {
     void (*scripts_ended)(struct shard *shard);
     /* Serves OPERATION_LIST (queries/census.h). */
     void (*list)(struct shard *shard, const struct operation *operation, const struct origin *origin);
+    /* Serves OPERATION_WAIT (queries/remote_copies.h). */
+    void (*await_copies)(struct shard *shard, const struct operation *operation, const struct origin *origin);
     /* The key's record is being deleted, so what its catch-ups have merged no longer counts (replica/catch_ups.h). */
     void (*record_dropped)(struct shard *shard, struct view key);
     /* A record has been stored with tree nodes of that generation (replica/staging.h). */
@@ -176,6 +178,9 @@ struct shard {
     struct listing *listing;
     struct publish *publish;
     struct conversions *conversions;
+    struct region_rings *region_rings;
+    struct scoped_replies *scoped_replies;
+    struct remote_copies *remote_copies;
     struct shipping *shipping; /* NULL until there is a second region */
 };
 

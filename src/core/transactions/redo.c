@@ -1,7 +1,9 @@
 #include "transactions/redo.h"
 
 #include "base/mutant.h"
+#include "coordinator/region_choice.h"
 #include "coordinator/router.h"
+#include "coordinator/write_scope.h"
 #include "links/lane.h"
 #include "links/progress.h"
 #include "orset/part.h"
@@ -56,6 +58,7 @@ struct redo {
     struct buffer piece_starts; /* size_t offsets into `entries`, of all pieces but the first */
     struct buffer is_written;   /* a byte for each entry */
     uint32_t unwritten;
+    uint8_t regions; /* that have coordinated its merges, as in `struct result` */
 
     struct keeper keepers[KEEPERS_MAX];
     uint32_t keeper_count;
@@ -362,11 +365,11 @@ static enum progress_made advance_storing(struct shard *shard, struct redo *redo
 
 static void inspect_replicas(struct shard *shard, struct redo *redo) {
     struct view key = redo->header.condition.key;
-    const struct member_index *replicas = ring_preference(shard->ring, ring_partition_of_key(shard->ring, key));
+    const struct ring *ring = region_choose_for_lock(shard, key);
+    const struct member_index *replicas = ring_preference(ring, ring_partition_of_key(shard->ring, key));
     const struct origin origin = origin_of(redo, 0);
-    redo->round =
-        (struct round){.is_open = true, .awaited = ring_replica_count(shard->ring), .begun = shard_now(shard)};
-    for (uint32_t i = 0; i < ring_replica_count(shard->ring); i++) {
+    redo->round = (struct round){.is_open = true, .awaited = ring_replica_count(ring), .begun = shard_now(shard)};
+    for (uint32_t i = 0; i < ring_replica_count(ring); i++) {
         const struct operation operation = {
             .kind = OPERATION_INSPECT,
             .key = key,
@@ -400,13 +403,13 @@ static enum progress_made advance_checking(struct shard *shard, struct redo *red
     if (has_condition && (!round->is_open || round->awaited > 0)) {
         return MUST_WAIT;
     }
-    if (!has_condition || round->replicas_with >= write_quorum_of(shard, redo)) {
+    const uint32_t replicas = ring_replica_count(region_choose_for_lock(shard, redo->header.condition.key));
+    if (!has_condition || round->replicas_with >= redo->header.write_quorum || round->replicas_with >= replicas) {
         enter(shard, redo, STATE_MERGING);
         return STATE_ENDED;
     }
     uint64_t install_ms = INSTALL_MS + (uint64_t)INSTALL_DEADLINES * shard->options.deadline_ms;
-    if (round->replicas_without >= ring_replica_count(shard->ring) &&
-        round->begun.ns > instant_after_ms(redo->begun, install_ms).ns) {
+    if (round->replicas_without >= replicas && round->begun.ns > instant_after_ms(redo->begun, install_ms).ns) {
         return RECORD_ENDED;
     }
     round->is_open = false;
@@ -421,9 +424,12 @@ static struct reader entries_from(const struct redo *redo, size_t offset) {
 static void send_merge(struct shard *shard, const struct redo *redo, const struct redo_entry *entry,
                        const struct origin *origin) {
     const uint64_t label = htole64(redo->header.label);
+    const bool has_client = redo->is_owned || redo->waiter.kind != ORIGIN_NOBODY;
+    const struct operation write = {.kind = OPERATION_PUT, .key = entry->key};
     const struct operation operation = {
         .kind = OPERATION_MERGE,
         .write_quorum = redo->client_write_quorum,
+        .awaits_all_regions = has_client && write_scope_is_all_regions(shard, &write),
         .key = entry->key,
         .value = entry->delta,
         .context = view_of(&label, sizeof(label)),
@@ -487,10 +493,12 @@ static void answer_waiter(struct shard *shard, struct redo *redo, enum outcome o
 
 static void end(struct shard *shard, struct redo *redo) {
     const struct origin waiter = redo->waiter;
-    enum outcome outcome = redo->state == STATE_MERGING ? OUTCOME_DONE : OUTCOME_INDOUBT;
+    const struct result result = {.outcome = redo->state == STATE_MERGING ? OUTCOME_DONE : OUTCOME_INDOUBT,
+                                  .regions = redo->regions,
+                                  .detail = VIEW("")};
     drop_everywhere(shard, redo);
     redo_free(shard, redo);
-    origin_answer_outcome(shard, &waiter, outcome, "");
+    origin_answer(shard, &waiter, &result);
 }
 
 /* The waiter may free the record, so it is answered last. */
@@ -522,6 +530,7 @@ void redos_answered(struct shard *shard, uint64_t token, const struct result *re
     if (redo == NULL || origin_of(redo, index).token != token) {
         return;
     }
+    redo->regions |= regions_of_result(shard, result);
     if (redo->state == STATE_DECIDED) { /* an early merge, for which nothing waits */
         if (result->outcome == OUTCOME_DONE) {
             redo_mark_written(redo, index);

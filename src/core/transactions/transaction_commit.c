@@ -3,8 +3,10 @@
 #include "base/mutant.h"
 #include "coordinator/commit.h"
 #include "coordinator/router.h"
+#include "coordinator/write_scope.h"
 #include "links/progress.h"
 #include "members/flush.h"
+#include "regions/shipping.h"
 #include "replica/label.h"
 #include "shared/shard_state.h"
 #include "transactions/atomic_batch.h"
@@ -439,6 +441,18 @@ static bool keeps_record(struct shard *shard, struct transaction *transaction) {
     return true;
 }
 
+/* Restarting would only repeat the transaction until its deadline. */
+static void check_write_scope(struct shard *shard, struct transaction *transaction) {
+    for (const struct transaction_key *key = first_key(transaction); key != NULL; key = next_key(key)) {
+        const struct operation write = {.kind = OPERATION_PUT, .key = blob_view(&key->name)};
+        if (is_changed(key) && write_scope_is_out_of_reach(shard, &write)) {
+            refuse(shard, transaction, OUTCOME_NOREPLICAS, WRITE_SCOPE_REFUSAL);
+            transaction->must_restart = false;
+            return;
+        }
+    }
+}
+
 void transaction_commit_begin(struct shard *shard, struct transaction *transaction) {
     struct transaction_commit *commit = &transaction->commit;
     transaction->phase = PHASE_COMMITTING;
@@ -450,6 +464,9 @@ void transaction_commit_begin(struct shard *shard, struct transaction *transacti
     }
     if (!transaction_commit_has_record(transaction) && !partitions_fit_messages(transaction)) {
         refuse(shard, transaction, OUTCOME_REFUSED, LIMIT_ERROR_SLOT_WRITES);
+    }
+    if (shipping_is_on(shard)) {
+        check_write_scope(shard, transaction);
     }
     if (has_failed(transaction)) {
         return;

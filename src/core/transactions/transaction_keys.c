@@ -1,6 +1,7 @@
 #include "transactions/transaction_keys.h"
 
 #include "coordinator/locks.h"
+#include "coordinator/region_choice.h"
 #include "ring/database.h"
 #include "shared/shard_state.h"
 #include "version/object_codec.h"
@@ -26,11 +27,13 @@ static struct transaction_key *find_key(const struct shard *shard, const struct 
     return NULL;
 }
 
+/* Keys of one partition that different regions coordinate count as keys of different partitions. */
 static void link_in_partition(struct shard *shard, struct transaction_key *key) {
     key->partition = ring_partition_of_key(shard->ring, blob_view(&key->name));
+    const struct region region = ring_home(region_choose_for_lock(shard, blob_view(&key->name)));
+    const uint64_t number = key->transaction->number * LIMIT_REGIONS + region.value;
     /* An odd factor keeps the numbers distinct, and spreads them over the buckets. */
-    uint64_t id =
-        (key->transaction->number * PARTITION_COUNT_MOST + key->partition.value) * UINT64_C(0x9e3779b97f4a7c15);
+    uint64_t id = (number * PARTITION_COUNT_MOST + key->partition.value) * UINT64_C(0x9e3779b97f4a7c15);
     id ^= id >> 32;
     struct map_node *node = map_first(&shard->transactions->partitions, id);
     if (node == NULL) {

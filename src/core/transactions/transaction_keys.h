@@ -118,6 +118,7 @@ struct transaction {
     bool must_restart;     /* a lock has ended */
     bool has_written;
     bool is_in_doubt;
+    uint8_t regions;      /* in which it has locked or written keys, as in `struct result` */
     enum outcome failure; /* DONE: none */
     struct blob detail;
     struct transaction_commit commit;
@@ -148,7 +149,7 @@ struct held_message transaction_key_decode(const struct transaction_key *key, st
 void transaction_key_keep_read(struct shard *shard, struct transaction_key *key, struct view bytes);
 
 static inline bool transaction_keys_share_holder(const struct transaction_key *a, const struct transaction_key *b) {
-    return a->partition.value == b->partition.value && node_id_equal(a->holder, b->holder);
+    return a->first_in_partition == b->first_in_partition && node_id_equal(a->holder, b->holder);
 }
 
 /* Whether the transaction converts the counters of release 0.2.0 (upgrade/conversion.h). */

@@ -2,6 +2,7 @@
 
 #include "coordinator/locks.h"
 #include "coordinator/old_formats.h"
+#include "coordinator/region_choice.h"
 #include "coordinator/router.h"
 #include "links/lane.h"
 #include "links/progress.h"
@@ -184,6 +185,7 @@ static void free_and_answer(struct shard *shard, struct transaction *transaction
     struct blob detail = transaction->detail;
     const struct result result = {
         .outcome = transaction->failure,
+        .regions = transaction->regions,
         .object = transaction->failure == OUTCOME_DONE ? blob_view(&reply) : (struct view){0},
         .detail = blob_view(&detail),
     };
@@ -564,6 +566,7 @@ void transactions_answered(struct shard *shard, uint64_t token, const struct res
         return;
     }
     transaction->awaited--;
+    transaction->regions |= regions_of_result(shard, result);
     transaction->leases.work += transaction->phase == PHASE_LOCKING && result->outcome == OUTCOME_DONE ? 1 : 0;
     if (key->is_question) {
         take_told(shard, key, result);
@@ -592,6 +595,7 @@ static void commit_transfer(struct shard *shard, struct transaction *transaction
 static void end_transfer_round(struct shard *shard, struct transaction *transaction) {
     enum transfer_state state = transfer_end_round(shard, transaction->transfer);
     transaction->until = transfer_deadline(transaction->transfer);
+    router_send_still_working(shard, &transaction->origin);
     if (state == TRANSFER_FAILED) {
         end_with(shard, transaction, OUTCOME_REFUSED, transfer_error(transaction->transfer));
     } else if (state == TRANSFER_FINISHED) {

@@ -1,6 +1,7 @@
 #include "transactions/transfer.h"
 
 #include "coordinator/apply_collection.h"
+#include "coordinator/region_choice.h"
 #include "coordinator/router.h"
 #include "coordinator/transfer_steps.h"
 #include "links/lane.h"
@@ -82,9 +83,9 @@ static struct staging_replica *find_replica(struct staging_replicas *replicas, s
 static const struct member_index *owners_of(const struct shard *shard, struct view key, uint32_t placement,
                                             uint32_t *ret_count) {
     struct partition partition = ring_partition_of_key(shard->ring, key);
-    *ret_count = ring_replica_count(shard->ring);
-    return placement == 0 ? ring_preference(shard->ring, partition)
-                          : ring_other_owners(shard->ring, partition, ret_count);
+    const struct ring *ring = region_choose_for_lock(shard, key);
+    *ret_count = ring_replica_count(ring);
+    return placement == 0 ? ring_preference(ring, partition) : ring_other_owners(ring, partition, ret_count);
 }
 
 static struct staging_replicas reachable_replicas(const struct shard *shard, struct view key) {

@@ -43,43 +43,6 @@ void run_reset(struct call *call) {
     resp_write_raw(call->reply, VIEW("+RESET\r\n"));
 }
 
-/* Of any key: in a small cluster fewer than its keyspace wants. */
-static int count_owners(const struct front *front) {
-    struct placement placement;
-    int owners = 0;
-    size_t count = front->port.placement(front->port.self, (struct view){0}, &placement);
-    for (size_t i = 0; i < count; i++) {
-        owners += placement.replicas[i].is_owner ? 1 : 0;
-    }
-    return owners > 0 ? owners : 1;
-}
-
-/* WAIT replicas timeout: behind all writes of the connection that are under way. Nothing more would come of waiting:
- * who else has them is not known. */
-void run_wait(struct call *call) {
-    int64_t replicas;
-    int64_t timeout;
-    if (!call_integer(call, 1, &replicas)) {
-        return;
-    }
-    if (!view_to_int64(call->arguments[2], &timeout)) {
-        call_error(call, VIEW("ERR timeout is not an integer or out of range"));
-        return;
-    }
-    if (timeout < 0) {
-        call_error(call, VIEW("ERR timeout is negative"));
-        return;
-    }
-    if (call_must_wait_alone(call)) {
-        return;
-    }
-    uint8_t quorum = call->front->port.least_write_quorum(call->front->port.self);
-    uint8_t asked = call->session->least_quorum;
-    quorum = asked != 0 && asked < quorum ? asked : quorum;
-    int owners = count_owners(call->front);
-    resp_write_integer(call->reply, (quorum < owners ? quorum : owners) - 1);
-}
-
 void run_nothing(struct call *call) {
     call_ok(call);
 }

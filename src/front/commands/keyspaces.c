@@ -119,6 +119,16 @@ static bool read_option(struct call *call, size_t argument, struct keyspace *key
     return false;
 }
 
+static bool read_region_option(struct call *call, size_t option, struct view value, struct keyspace_change *change) {
+    const char *expected = region_option_set(&change->keyspace.regions, option, value);
+    if (expected != NULL) {
+        CALL_ERROR_OF(call, VIEW("ERR "), view_of_string(region_option_names[option]), VIEW(" must be "),
+                      view_of_string(expected));
+    }
+    change->region_options |= (uint8_t)(1U << option);
+    return expected == NULL;
+}
+
 void submit_keyspace_change(struct call *call, const struct keyspace_change *change) {
     struct buffer *encoding = &call->front->encoding;
     if (call_must_wait_alone(call)) {
@@ -154,7 +164,9 @@ void run_gramme_keyspace_set(struct call *call) {
         return;
     }
     for (size_t i = 3; i < call->count; i += 2) {
-        if (!read_option(call, i, &change.keyspace)) {
+        size_t option = region_option_find(call->arguments[i]);
+        if (option < REGION_OPTION_COUNT ? !read_region_option(call, option, call->arguments[i + 1], &change)
+                                         : !read_option(call, i, &change.keyspace)) {
             return;
         }
     }

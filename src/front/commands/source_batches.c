@@ -36,13 +36,13 @@ static size_t list_end(const struct answer *answer) {
 
 /* ---- kept members ---- */
 
-struct member {
+struct source_member {
     uint32_t source;
     struct view name;
     struct view score; /* empty in a set */
 };
 
-static void keep(struct source_batches *batches, struct answer *answer, struct member member) {
+static void keep(struct source_batches *batches, struct answer *answer, struct source_member member) {
     struct buffer *piece = &answer->front->encoding;
     buffer_clear(piece);
     write_varint(piece, member.source);
@@ -52,9 +52,9 @@ static void keep(struct source_batches *batches, struct answer *answer, struct m
     batches->kept_count++;
 }
 
-static struct member next_member(struct reader *pieces) {
+static struct source_member next_member(struct reader *pieces) {
     struct reader piece = reader_of(read_sized(pieces));
-    struct member member = {.source = (uint32_t)read_varint(&piece)};
+    struct source_member member = {.source = (uint32_t)read_varint(&piece)};
     member.name = read_sized(&piece);
     member.score = read_bytes(&piece, reader_left(&piece));
     return member;
@@ -93,7 +93,8 @@ static struct view *candidates_of(const struct source_batches *batches, struct a
     struct view *arguments = NULL;
     size_t count = 0;
     for (struct reader batch = batch_of(batches, answer); count < 2 || reader_left(&batch) > 0;) {
-        struct member member = count < 2 ? (struct member){.source = batches->driver} : next_member(&batch);
+        struct source_member member =
+            count < 2 ? (struct source_member){.source = batches->driver} : next_member(&batch);
         if (member.source == batches->driver) {
             arguments = arena_grow(answer->arena, arguments, count, sizeof(*arguments));
             arguments[count++] = member.name;
@@ -138,7 +139,7 @@ static bool take_scan(struct source_batches *batches, struct answer *answer, con
     const struct resp_reply *found = &reply->items[1];
     for (size_t i = 0; i + step <= found->count; i += step) {
         struct view score = step == 2 ? score_of(&found->items[i + 1], answer->arena) : (struct view){0};
-        keep(batches, answer, (struct member){source.index, found->items[i].text, score});
+        keep(batches, answer, (struct source_member){source.index, found->items[i].text, score});
     }
     return true;
 }
@@ -152,7 +153,7 @@ static bool take_lookup(struct source_batches *batches, struct answer *answer, c
     bool stays = false;
     answer->pending->pieces_bytes = batches->batch_start;
     while (reader_left(&batch) > 0) {
-        struct member member = next_member(&batch);
+        struct source_member member = next_member(&batch);
         batches->kept_count--;
         if (member.source != batches->driver) {
             if (stays) {
@@ -171,7 +172,7 @@ static bool take_lookup(struct source_batches *batches, struct answer *answer, c
         }
         if (stays && is_found && !batches->only_counts) {
             struct view score = source.kind == VALUE_SCORE ? score_of(item, answer->arena) : (struct view){0};
-            keep(batches, answer, (struct member){source.index, member.name, score});
+            keep(batches, answer, (struct source_member){source.index, member.name, score});
         }
     }
     return true;
@@ -295,7 +296,7 @@ bool source_batches_begin(struct source_batches *batches, struct answer *answer,
     struct item_list members =
         collection_list(collection_of(&call->sources[batches->driver], kind, call->now, answer->arena));
     for (uint32_t i = 0; i < members.count; i++) {
-        keep(batches, answer, (struct member){batches->driver, members.items[i]->name, members.items[i]->bytes});
+        keep(batches, answer, (struct source_member){batches->driver, members.items[i]->name, members.items[i]->bytes});
     }
     return look_up(batches, answer, 0, ret_operation);
 }
@@ -303,7 +304,7 @@ bool source_batches_begin(struct source_batches *batches, struct answer *answer,
 /* ---- the end ---- */
 
 /* The values get no hashes and their object no context, because only collection_of() reads them. */
-static void add_value(struct object *source, struct member member, struct arena *arena) {
+static void add_value(struct object *source, struct source_member member, struct arena *arena) {
     size_t capacity = VARINT_BYTES_MOST + member.name.size + member.score.size;
     struct buffer bytes = {.data = arena_take(arena, capacity), .capacity = capacity};
     struct value *values = arena_grow(arena, (struct value *)source->values, source->value_count, sizeof(*values));
@@ -326,7 +327,7 @@ void source_batches_reduce(const struct source_batches *batches, struct answer *
         sources[i] = i == batches->driver || sources[i].collection != NULL ? object_empty() : sources[i];
     }
     for (struct reader pieces = pending_pieces(answer->pending); reader_left(&pieces) > 0;) {
-        struct member member = next_member(&pieces);
+        struct source_member member = next_member(&pieces);
         add_value(&sources[member.source], member, answer->arena);
     }
     answer->pending->pieces_bytes = 0;

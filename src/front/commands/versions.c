@@ -3,6 +3,7 @@
  * seen and leaves the rest, and is answered with the context to write with next. GRAMME.HGET and GRAMME.HSET do the
  * same for a field of a hash, whose contexts are of that field alone. */
 #include "front/commands/commands.h"
+#include "ring/keyspace.h"
 #include "types/collection.h"
 #include "types/type_call.h"
 #include "version/object_codec.h"
@@ -201,6 +202,17 @@ static bool read_context(struct call *call, size_t argument, struct view key, st
     return true;
 }
 
+/* A request can widen its keyspace's scope, but not narrow it. */
+static bool read_scope(struct call *call, size_t argument, struct operation *operation) {
+    const struct front_port *port = &call->front->port;
+    if (!call_is(call, argument, view_of_string(write_scope_names[WRITE_SCOPE_ALL_REGIONS]))) {
+        call_error(call, VIEW("ERR SCOPE must be all-regions"));
+        return false;
+    }
+    operation->awaits_all_regions = port->has_other_regions != NULL && port->has_other_regions(port->self);
+    return true;
+}
+
 /* `key`: as its contexts name it. */
 static bool read_write_options(struct call *call, size_t first, struct view key, struct operation *operation) {
     bool may_expire = (operation->flags & (OPERATION_TOMBSTONE | OPERATION_ON_TYPE)) == 0;
@@ -214,6 +226,8 @@ static bool read_write_options(struct call *call, size_t first, struct view key,
             is_good = call_quorum(call, i, &operation->write_quorum);
         } else if (call_is(call, i, VIEW("pw"))) {
             is_good = call_quorum(call, i, &operation->primary_write_quorum);
+        } else if (call_is(call, i, VIEW("scope"))) {
+            is_good = read_scope(call, i + 1, operation);
         } else if (may_expire && call_is(call, i, VIEW("ex"))) {
             is_good = call_expiry(call, i + 1, TIME_SECONDS, &operation->expires_at_ms);
         } else if (may_expire && call_is(call, i, VIEW("px"))) {

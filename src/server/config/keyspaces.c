@@ -7,6 +7,7 @@
 const char *const keyspace_option_names[] = {
     "read-quorum", "write-quorum", "primary-read-quorum", "primary-write-quorum",
     "conflict",    "durability",   "maxmemory",           "maxmemory-policy",
+    "write-scope", "home-region",  "home-unreachable",    "region-failover",
     NULL};
 
 /* The index in keyspace_option_names, which is that of its NULL for an unknown name. */
@@ -24,6 +25,13 @@ bool fits_keyspace(const struct words *words) {
         fits = keyspace_option_names[option_of(words->word[i].text)] != NULL;
     }
     return fits;
+}
+
+bool parse_region_option(struct parser *parser, struct keyspace_line *keyspace, size_t option, struct view value) {
+    const char *expected = region_option_set(&keyspace->regions, option, value);
+    keyspace->region_options |= 1U << option;
+    return expected == NULL ||
+           parser_fail(parser, "%s must be %s, not '%.*s'", region_option_names[option], expected, SHOWN(value));
 }
 
 static bool parse_keyspace_option(struct parser *parser, struct keyspace_line *keyspace, struct view name,
@@ -54,6 +62,12 @@ static bool parse_keyspace_option(struct parser *parser, struct keyspace_line *k
                    : parse_choice(parser, "maxmemory-policy", value, policy_names, &keyspace->policy);
     default:
         break;
+    }
+    size_t region_option = region_option_find(name);
+    if (region_option < REGION_OPTION_COUNT) {
+        return (keyspace->region_options >> region_option & 1) != 0
+                   ? parser_fail(parser, "'%.*s' is set twice", SHOWN(name))
+                   : parse_region_option(parser, keyspace, region_option, value);
     }
     const char *meant = suggest(name, keyspace_option_names);
     return parser_fail(parser, "unknown keyspace option '%.*s'%s%s%s", SHOWN(name),
@@ -129,7 +143,9 @@ static struct keyspace keyspace_from_line(const struct parser *parser, const str
         .durability = (enum durability)(line->durability != NOT_SAID ? line->durability : defaults->durability),
         .policy = line->policy != NOT_SAID ? (enum eviction_policy)line->policy : EVICT_NOTHING,
         .max_bytes = line->max_bytes,
+        .regions = defaults->regions,
     };
+    region_options_take(&keyspace.regions, &line->regions, line->region_options);
     if (line->prefix.size > 0) {
         memcpy(keyspace.prefix, line->prefix.data, line->prefix.size);
     }
@@ -154,6 +170,16 @@ static bool check_quorums(struct parser *parser, const struct keyspace *keyspace
                          keyspace->write_quorum);
 }
 
+/* A node without region lines learns the regions only later. */
+static bool check_home(struct parser *parser, const struct keyspace *keyspace, size_t line) {
+    bool is_valid = keyspace->regions.home[0] == '\0' || parser->config.region_count == 0;
+    for (size_t i = 0; i < parser->config.region_count; i++) {
+        is_valid = is_valid || strcmp(parser->config.regions[i].name, keyspace->regions.home) == 0;
+    }
+    parser->line = is_valid ? parser->line : line;
+    return is_valid || parser_fail(parser, "home-region %s is not defined by a region line", keyspace->regions.home);
+}
+
 bool finish_keyspaces(struct parser *parser) {
     struct keyspace_table *table = &parser->config.keyspaces;
     keyspace_table_init(table);
@@ -161,14 +187,15 @@ bool finish_keyspaces(struct parser *parser) {
     const size_t lines[QUORUM_COUNT] = {
         settings_line_of(parser, "read-quorum"), settings_line_of(parser, "write-quorum"),
         settings_line_of(parser, "primary-read-quorum"), settings_line_of(parser, "primary-write-quorum")};
-    if (!check_quorums(parser, &table->keyspaces[0], lines)) {
+    if (!check_quorums(parser, &table->keyspaces[0], lines) ||
+        !check_home(parser, &table->keyspaces[0], settings_line_of(parser, "home-region"))) {
         return false;
     }
     for (size_t i = 0; i < parser->keyspace_count; i++) {
         const struct keyspace_line *line = &parser->keyspaces[i];
         struct keyspace keyspace = keyspace_from_line(parser, line);
         const size_t own[QUORUM_COUNT] = {line->line, line->line, line->line, line->line};
-        if (!check_quorums(parser, &keyspace, own)) {
+        if (!check_quorums(parser, &keyspace, own) || !check_home(parser, &keyspace, line->line)) {
             return false;
         }
         bool added = keyspace_table_add(table, &keyspace);

@@ -9,7 +9,7 @@
 
 enum { QUORUM_READ, QUORUM_WRITE, QUORUM_PRIMARY_READ, QUORUM_PRIMARY_WRITE, QUORUM_COUNT };
 
-enum { NOT_SAID = -1, SETTINGS_MOST = 64, MEMBER_WEIGHT_MAX = 1000 };
+enum { NOT_SAID = -1, SETTINGS_MOST = CONFIG_SETTINGS_MAX, MEMBER_WEIGHT_MAX = 1000 };
 
 /* A setting from the environment counts as this line plus its index. No file has that many lines. */
 enum { FIRST_ENVIRONMENT_LINE = 1 << 30 };
@@ -26,6 +26,8 @@ struct keyspace_line {
     int durability;
     int policy;
     uint64_t max_bytes;
+    struct region_options regions;
+    unsigned region_options; /* a bit for each one that the line sets */
 };
 
 /* The first name that the cluster agrees on and that looks as if something had got into it: a quote, a special blank.
@@ -80,6 +82,7 @@ bool fits_region(const struct words *words);
 bool fits_seed(const struct words *words);
 
 bool parse_keyspace(struct parser *parser);
+bool parse_region_option(struct parser *parser, struct keyspace_line *keyspace, size_t option, struct view value);
 bool parse_member(struct parser *parser);
 bool parse_region(struct parser *parser);
 bool parse_seed(struct parser *parser);

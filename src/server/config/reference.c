@@ -104,6 +104,16 @@ static const struct description consistency[] = {
              "SET` changes it on all nodes. See [Running a cache](../guide/cache.md)."},
     {"maxmemory-policy", .text = "Which keys a node evicts at `maxmemory`. The `volatile` policies evict only keys "
                                  "that have a TTL. If there is no key to evict, writes fail with `-BUSY`."},
+    {"write-scope", .text = "With `all-regions`, a write is acknowledged only when W replicas in every region have "
+                            "stored it. See [Regions](../guide/regions.md)."},
+    {"home-region", .text = "The region that coordinates all commands on the keys, so that locks and queues are "
+                            "exclusive across regions. Clients in other regions wait for the round trip."},
+    {"home-unreachable",
+     .text = "What a node does when it cannot reach a quorum in the home region. With `refuse`, commands fail. With "
+             "`local`, they run in the node's own region and are exclusive only there."},
+    {"region-failover",
+     .text = "Whether a node forwards commands to the nearest other region when it cannot reach a quorum in its own. "
+             "That region may lack the latest writes, so a keyspace with a primary quorum never fails over."},
     {"keyspace", .syntax = "keyspace PREFIX [OPTION VALUE ...]",
      .text =
          "Gives the keys that start with `PREFIX` their own options, for example `keyspace cache: write-quorum 1 "

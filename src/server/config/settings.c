@@ -225,6 +225,11 @@ static bool read_text(struct parser *parser, const struct setting *setting, stru
     return parse_text(parser, setting->name, word, (char *)parser + setting->place.at, setting->place.size);
 }
 
+static bool read_home(struct parser *parser, const struct setting *setting, struct view word) {
+    (void)setting;
+    return parse_region_option(parser, &parser->defaults, REGION_OPTION_HOME, word);
+}
+
 static void show_text(const struct setting *setting, const void *value, char text[CONFIG_PATH_SIZE]) {
     ENSURE(setting->place.size <= CONFIG_PATH_SIZE);
     memcpy(text, value, setting->place.size);
@@ -275,6 +280,11 @@ static const struct setting settings[] = {
     {"durability", CHOICE(defaults.durability, durability_names, DURABILITY_SYNC), AS_BECAME(durability)},
     {"maxmemory", SIZE(defaults.max_bytes, 0, 0), AS_BECAME(max_bytes), .is_live = true},
     {"maxmemory-policy", CHOICE(defaults.policy, policy_names, EVICT_NOTHING), AS_BECAME(policy), .is_live = true},
+    {"write-scope", CHOICE(defaults.regions.scope, write_scope_names, 0), AS_BECAME(regions.scope)},
+    {"home-region", .read = read_home, .show = show_text, .place = {PLACE(defaults.regions.home)},
+     AS_BECAME(regions.home)},
+    {"home-unreachable", CHOICE(defaults.regions.outage, home_outage_names, 0), AS_BECAME(regions.outage)},
+    {"region-failover", CHOICE(defaults.regions.failover, failover_names, 0), AS_BECAME(regions.failover)},
     {"keyspace", .read_line = parse_keyspace, .fits_line = fits_keyspace},
     {"requirepass", .read_line = parse_no_line},
     {"user", .read_line = parse_no_line},
@@ -329,7 +339,7 @@ static const struct setting settings[] = {
 };
 
 enum { SETTING_COUNT = sizeof(settings) / sizeof(settings[0]) };
-_Static_assert(SETTING_COUNT <= (int)SETTINGS_MOST, "as many bits as struct config has for what was said");
+_Static_assert(SETTING_COUNT <= (int)SETTINGS_MOST, "struct config has an entry for each setting");
 
 void settings_init(struct parser *parser) {
     for (size_t i = 0; i < SETTING_COUNT; i++) {
@@ -439,7 +449,7 @@ bool settings_read_line(struct parser *parser) {
         return parser_fail(parser, "'%s' is set twice, first in line %zu", setting->name, parser->set_in[at]);
     }
     parser->set_in[at] = parser->line;
-    parser->config.said |= UINT64_C(1) << at;
+    parser->config.is_set[at] = true;
     if (!has_one_value(setting, words)) {
         return parser_fail(parser, "'%s' takes one value, not %zu (put a value that contains spaces in double quotes)",
                            setting->name, words->count - 1);
@@ -506,6 +516,8 @@ static void format_values(const struct setting *setting, char text[SETTING_FACT_
         snprintf(text, SETTING_FACT_BYTES, "a number of microseconds, or `-1`");
     } else if (setting->read == read_path) {
         snprintf(text, SETTING_FACT_BYTES, "a path of up to %zu bytes", setting->place.size - 1);
+    } else if (setting->read == read_home) {
+        snprintf(text, SETTING_FACT_BYTES, "`none`, or the name of a region");
     } else if (setting->read == read_address) {
         snprintf(text, SETTING_FACT_BYTES, "`HOST:PORT` or `[IPV6]:PORT`");
     } else if (setting->read == read_hex16 || setting->read == read_secret) {
@@ -559,8 +571,7 @@ void config_describe(const struct config *config, bool with_live,
 
 void config_hints(const struct config *config, void (*emit)(void *context, struct view hint), void *context) {
     for (size_t i = 0; i < SETTING_COUNT; i++) {
-        bool is_said = (config->said & UINT64_C(1) << i) != 0;
-        if (settings[i].hint != NULL && !is_said) {
+        if (settings[i].hint != NULL && !config->is_set[i]) {
             emit(context, view_of_string(settings[i].hint));
         }
     }

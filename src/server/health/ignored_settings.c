@@ -8,7 +8,7 @@
 static bool is_set(const struct config *config, const char *name) {
     for (size_t index = 0; settings_name_at(index) != NULL; index++) {
         if (strcmp(settings_name_at(index), name) == 0) {
-            return (config->said >> index & 1) != 0;
+            return config->is_set[index];
         }
     }
     return false;
@@ -88,6 +88,10 @@ static const char *keyspace_difference(const struct keyspace *a, const struct ke
         {"durability", a->durability != b->durability},
         {"maxmemory", a->max_bytes != b->max_bytes},
         {"maxmemory-policy", a->policy != b->policy},
+        {"write-scope", a->regions.scope != b->regions.scope},
+        {"home-region", strcmp(a->regions.home, b->regions.home) != 0},
+        {"home-unreachable", a->regions.outage != b->regions.outage},
+        {"region-failover", a->regions.failover != b->regions.failover},
     };
     for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
         if (settings[i].differs && (only_set_in == NULL || is_set(only_set_in, settings[i].name))) {

@@ -150,7 +150,7 @@ static void changes_with_unknown_bits_do_not(void **state) {
     struct fixture *fixture = *state;
     const struct operation strange[] = {
         {.kind = OPERATION_PUT, .flags = UINT32_C(1) << 31},
-        {.kind = OPERATION_MERGE + 1},
+        {.kind = OPERATION_WAIT + 1},
         {.kind = (enum operation_kind)0},
     };
     for (size_t i = 0; i < sizeof(strange) / sizeof(strange[0]); i++) {

@@ -1,0 +1,155 @@
+#include "coordinator/write_scope.h"
+
+#include "coordinator/region_choice.h"
+#include "coordinator/request.h"
+#include "links/lane.h"
+#include "links/progress.h"
+#include "regions/shipping.h"
+
+struct scoped_reply {
+    struct map_node node;
+    struct alarm alarm;
+    struct origin origin;
+    struct partition partition;
+    uint32_t write_quorum;
+    struct write_receipts receipts;
+    struct request_reply reply;
+};
+
+void write_scope_init(struct shard *shard) {
+    map_init(&shard->scoped_replies->by_put, 0);
+    pool_init(&shard->scoped_replies->pool, sizeof(struct scoped_reply), 64);
+}
+
+void write_scope_release(struct shard *shard) {
+    map_release(&shard->scoped_replies->by_put);
+    pool_release(&shard->scoped_replies->pool);
+}
+
+/* A MERGE finishes a transaction that is decided, so it waits only if its sender asks it to. */
+bool write_scope_is_all_regions(const struct shard *shard, const struct operation *operation) {
+    if (!shipping_is_on(shard)) {
+        return false;
+    }
+    bool is_for_client =
+        operation_writes_key(operation) && !operation_evicts(operation) && (operation->flags & OPERATION_UPKEEP) == 0;
+    return operation->awaits_all_regions ||
+           (is_for_client &&
+            keyspace_of_key(shard->options.keyspaces, operation->key)->regions.scope == WRITE_SCOPE_ALL_REGIONS);
+}
+
+static uint32_t write_quorum_of(const struct shard *shard, const struct operation *operation) {
+    return operation->write_quorum != 0 ? operation->write_quorum
+                                        : keyspace_of_key(shard->options.keyspaces, operation->key)->write_quorum;
+}
+
+static uint32_t copies_needed(const struct shard *shard, struct region region, struct partition partition,
+                              uint32_t write_quorum) {
+    if (region.value == ring_home(shard->ring).value || ring_region_state(shard->ring, region) != REGION_SERVING) {
+        return 0;
+    }
+    uint32_t replicas = ring_region_replicas(shard->ring, region, partition).current;
+    return replicas > 0 && replicas < write_quorum ? replicas : write_quorum;
+}
+
+bool write_scope_is_out_of_reach(const struct shard *shard, const struct operation *operation) {
+    if (!write_scope_is_all_regions(shard, operation)) {
+        return false;
+    }
+    const struct partition partition = ring_partition_of_key(shard->ring, operation->key);
+    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+        const struct region_replicas replicas = ring_region_replicas(shard->ring, region, partition);
+        uint32_t reachable = 0;
+        for (uint32_t i = 0; i < replicas.current; i++) {
+            reachable += peer_is_alive(shard, replicas.members[i]) ? 1 : 0;
+        }
+        if (reachable < copies_needed(shard, region, partition, write_quorum_of(shard, operation))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+uint32_t write_scope_delay_ms(const struct shard *shard, const struct operation *operation) {
+    uint8_t regions = write_scope_is_all_regions(shard, operation) ? ring_region_count(shard->ring) : 0;
+    uint32_t longest_ms = 0;
+    for (struct region region = {0}; region.value < regions; region.value++) {
+        uint32_t ms = region_round_trip_ms(shard, region, ring_partition_of_key(shard->ring, operation->key));
+        longest_ms = ms > longest_ms ? ms : longest_ms;
+    }
+    return longest_ms;
+}
+
+/* ---- held replies ---- */
+
+/* A region sends one receipt, so one with too few copies is final. */
+static enum quorum_verdict judge(const struct shard *shard, const struct scoped_reply *held) {
+    enum quorum_verdict verdict = QUORUM_SUCCEEDED;
+    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+        uint32_t copies = held->receipts.copies[region.value];
+        if (verdict != QUORUM_IN_DOUBT && copies < copies_needed(shard, region, held->partition, held->write_quorum)) {
+            verdict = copies == 0 ? QUORUM_PENDING : QUORUM_IN_DOUBT;
+        }
+    }
+    return verdict;
+}
+
+/* Replies leave only from the alarm, because answering one can add writes to the outbox that is taking a receipt. */
+static void answer_soon_if_decided(struct shard *shard, struct scoped_reply *held) {
+    if (judge(shard, held) != QUORUM_PENDING) {
+        timers_schedule(&shard->timers, &held->alarm.timer, shard_now(shard));
+    }
+}
+
+void write_scope_hold(struct shard *shard, const struct request *request, const struct result *result) {
+    const struct operation *operation = &request->operation;
+    struct scoped_reply *held = pool_take(&shard->scoped_replies->pool);
+    *held = (struct scoped_reply){
+        .alarm.kind = ALARM_SCOPED_REPLY,
+        .origin = request->origin,
+        .partition = request->partition,
+        .write_quorum = write_quorum_of(shard, operation),
+        .receipts = request->write.receipts,
+        .reply = {result->outcome, blob_copy(&shard->blobs, result->object), blob_copy(&shard->blobs, result->context)},
+    };
+    uint64_t limit_ms =
+        progress_pace_ms(request->bytes.size) + shard->options.deadline_ms + write_scope_delay_ms(shard, operation);
+    load_began(shard, held->reply.object.size);
+    map_insert(&shard->scoped_replies->by_put, &held->node, held->receipts.put >> WIRE_ID_SHIFT);
+    timers_schedule(&shard->timers, &held->alarm.timer, instant_after_ms(shard_now(shard), limit_ms));
+    answer_soon_if_decided(shard, held);
+}
+
+/* A receipt can overtake the local quorum, and all requests of a batch wait for the same one. */
+void write_scope_on_receipt(struct shard *shard, uint64_t put, struct region region, uint32_t copies) {
+    struct request *request = request_find(shard, put >> WIRE_ID_SHIFT);
+    if (request != NULL && request->write.receipts.put == put) {
+        request->write.receipts.copies[region.value] = (uint8_t)copies;
+    }
+    for (struct map_node *node = map_first(&shard->scoped_replies->by_put, put >> WIRE_ID_SHIFT); node != NULL;
+         node = map_next(node)) {
+        struct scoped_reply *held = CONTAINER_OF(node, struct scoped_reply, node);
+        if (held->receipts.put == put) {
+            held->receipts.copies[region.value] = (uint8_t)copies;
+            answer_soon_if_decided(shard, held);
+        }
+    }
+}
+
+void write_scope_on_alarm(struct shard *shard, struct alarm *alarm) {
+    struct scoped_reply *held = CONTAINER_OF(alarm, struct scoped_reply, alarm);
+    struct request_reply *reply = &held->reply;
+    map_remove(&shard->scoped_replies->by_put, &held->node);
+    load_ended(shard, reply->object.size);
+    if (judge(shard, held) == QUORUM_SUCCEEDED) {
+        const struct result result = {
+            .outcome = reply->outcome, .object = blob_view(&reply->object), .context = blob_view(&reply->context)};
+        origin_answer(shard, &held->origin, &result);
+    } else {
+        shard->coordinator->in_doubt++;
+        origin_answer_outcome(shard, &held->origin, OUTCOME_INDOUBT, "");
+    }
+    blob_give(&shard->blobs, &reply->object);
+    blob_give(&shard->blobs, &reply->context);
+    pool_give(&shard->scoped_replies->pool, held);
+}

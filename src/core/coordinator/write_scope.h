@@ -1,0 +1,47 @@
+/* `write-scope all-regions`: the reply to a write waits until W replicas of every serving region have stored it.
+ *
+ * The request itself ends at its local quorum and unlocks its key, so a hot key is not limited to one write for each
+ * round trip. Only its reply is held:
+ *
+ *      local quorum --> held --a receipt with W copies from every region--> the reply
+ *                         +----a receipt with fewer copies, or the deadline--> INDOUBT */
+#ifndef GRAMME_CORE_COORDINATOR_WRITE_SCOPE_H
+#define GRAMME_CORE_COORDINATOR_WRITE_SCOPE_H
+
+#include "base/map.h"
+#include "base/pool.h"
+#include "ring/regions.h"
+#include "shared/alarm.h"
+#include "shared/origin.h"
+
+#define WRITE_SCOPE_REFUSAL                                                                                            \
+    "NOREPLICAS write-scope is all-regions, and too few replicas of another region are reachable; nothing was done"
+
+struct request;
+
+/* What the other regions have reported about the latest round of a write. */
+struct write_receipts {
+    uint64_t put; /* the request id that was shipped; 0: no receipts are awaited */
+    uint8_t copies[LIMIT_REGIONS];
+};
+
+struct scoped_replies {
+    struct map by_put;
+    struct pool pool;
+};
+
+void write_scope_init(struct shard *shard);
+void write_scope_release(struct shard *shard);
+
+bool write_scope_is_all_regions(const struct shard *shard, const struct operation *operation);
+/* Whether the write must wait for a region in which fewer than W of the key's replicas are reachable. */
+bool write_scope_is_out_of_reach(const struct shard *shard, const struct operation *operation);
+/* How much longer the write is expected to take because of its scope. */
+uint32_t write_scope_delay_ms(const struct shard *shard, const struct operation *operation);
+
+/* Takes the result of a request that has succeeded locally and awaits receipts, and answers in a later step. */
+void write_scope_hold(struct shard *shard, const struct request *request, const struct result *result);
+void write_scope_on_receipt(struct shard *shard, uint64_t put, struct region region, uint32_t copies);
+void write_scope_on_alarm(struct shard *shard, struct alarm *alarm);
+
+#endif

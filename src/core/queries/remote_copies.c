@@ -1,0 +1,282 @@
+#include "queries/remote_copies.h"
+
+#include "coordinator/region_choice.h"
+#include "front/threads.h"
+#include "queries/census.h"
+#include "regions/shipping.h"
+#include "wire/wait_message.h"
+
+/* A client that has waited long is polled for less often. */
+enum { POLL_MS_MIN = 5, POLL_MS_MAX = 100, WAITED_DIVISOR = 8 };
+
+/* What a WAIT has learnt so far. Its session keeps this between two operations. */
+struct wait_progress {
+    struct instant began;
+    uint64_t first_poll;
+    uint8_t copies[LIMIT_REGIONS]; /* by coordinating region */
+    bool wants_recount;
+    struct instant barriers[]; /* by member; 0: it has not answered yet */
+};
+
+struct waiter {
+    struct list_node node;
+    struct alarm alarm;
+    struct origin origin;
+    struct wait_question question; /* its `regions` include this node's own, if that counts */
+    struct blob progress;
+    size_t barrier_count;
+};
+
+static struct waiter *next_waiter(const struct shard *shard, const struct waiter *previous) {
+    const struct list *waiters = &shard->remote_copies->waiters;
+    struct list_node *node = previous == NULL ? list_first(waiters) : list_next(waiters, &previous->node);
+    return node == NULL ? NULL : CONTAINER_OF(node, struct waiter, node);
+}
+
+static struct wait_progress *progress_of(const struct waiter *waiter) {
+    return (struct wait_progress *)(void *)waiter->progress.data;
+}
+
+static bool wrote_in(const struct waiter *waiter, size_t region) {
+    return (waiter->question.writes.regions >> region & 1) != 0;
+}
+
+static uint8_t copies_of(const struct waiter *waiter) {
+    uint8_t fewest = UINT8_MAX;
+    for (size_t region = 0; region < LIMIT_REGIONS; region++) {
+        uint8_t copies = progress_of(waiter)->copies[region];
+        fewest = wrote_in(waiter, region) && copies < fewest ? copies : fewest;
+    }
+    return fewest;
+}
+
+void remote_copies_init(struct shard *shard) {
+    list_init(&shard->remote_copies->waiters);
+    pool_init(&shard->remote_copies->pool, sizeof(struct waiter), 32);
+    shard->remote_copies->next_poll.kind = ALARM_REMOTE_COPIES;
+}
+
+void remote_copies_release(struct shard *shard) {
+    pool_release(&shard->remote_copies->pool);
+}
+
+/* ---- the answers to a poll ---- */
+
+/* The reports of one node's shards, on that node's clock. */
+struct node_reports {
+    uint32_t count;
+    uint32_t shard_count;
+    struct instant now;
+    struct instant unshipped_since[LIMIT_REGIONS]; /* UINT64_MAX: nothing is unshipped */
+};
+
+/* Its own instants are on this node's clock, and err on the late side. */
+struct poll {
+    struct region region;
+    struct node_reports *nodes; /* by member */
+    uint64_t processes;
+    uint64_t neighbours;
+    bool is_inconsistent;
+    uint32_t answered;
+    uint32_t absent;
+    struct instant neighbour_lost_at;
+    struct instant confirmed_at[LIMIT_REGIONS][LIMIT_REPLICAS];
+};
+
+static void keep_latest(const struct shard *shard, const struct shipping_report *report, struct instant reported,
+                        struct instant *latest) {
+    uint64_t age_ns = report->now.ns - reported.ns;
+    if (reported.ns != 0 && age_ns < shard_now(shard).ns - latest->ns) {
+        latest->ns = shard_now(shard).ns - age_ns;
+    }
+}
+
+static void add_report(const struct shard *shard, struct poll *poll, struct node_reports *node,
+                       const struct shipping_report *report) {
+    poll->is_inconsistent |= poll->answered > 0 && report->neighbours != poll->neighbours;
+    poll->neighbours = report->neighbours;
+    if (node->count++ == 0) {
+        poll->answered++;
+        poll->processes ^= report->process;
+        node->shard_count = report->shard_count;
+        memset(node->unshipped_since, UINT8_MAX, sizeof(node->unshipped_since));
+    }
+    node->now = report->now.ns > node->now.ns ? report->now : node->now;
+    keep_latest(shard, report, report->neighbour_lost_at, &poll->neighbour_lost_at);
+    for (size_t to = 0; to < LIMIT_REGIONS; to++) {
+        uint64_t since_ns = to < report->region_count ? report->to[to].unshipped_since.ns : UNSHIPPED_SINCE_UNKNOWN;
+        if (since_ns != 0 && since_ns < node->unshipped_since[to].ns) {
+            node->unshipped_since[to].ns = since_ns;
+        }
+        for (size_t copies = 0; copies < LIMIT_REPLICAS; copies++) {
+            keep_latest(shard, report, report->to[to].confirmed_at[copies], &poll->confirmed_at[to][copies]);
+        }
+    }
+}
+
+/* False if the answers prove nothing. */
+static bool read_poll(struct shard *shard, struct view answers, struct poll *poll) {
+    const size_t members = ring_member_count(shard->ring);
+    struct shipping_report report;
+    struct member_index member;
+    struct view bytes;
+    poll->nodes = ARENA_ARRAY(&shard->scratch, struct node_reports, members);
+    memset(poll->nodes, 0, members * sizeof(*poll->nodes));
+    for (struct reader reader = reader_of(answers); threads_read(&reader, &bytes);) {
+        if (!shipping_report_decode(bytes, &report) || !ring_find_member(shard->ring, report.node, &member)) {
+            return false;
+        }
+        add_report(shard, poll, &poll->nodes[member.value], &report);
+    }
+    for (member.value = 0; member.value < members; member.value++) {
+        const struct node_reports *node = &poll->nodes[member.value];
+        bool is_expected =
+            ring_is_present(shard->ring, member) && ring_region_of(shard->ring, member).value == poll->region.value;
+        poll->absent += is_expected && node->count == 0 ? 1 : 0;
+        poll->is_inconsistent |= node->count != node->shard_count;
+    }
+    return poll->answered > 0 && !poll->is_inconsistent && poll->processes == poll->neighbours;
+}
+
+/* ---- counting ---- */
+
+/* Nodes that this node's whole region had lost before the first write cannot have stored any of them. */
+static bool covers_writes(const struct shard *shard, const struct poll *poll, const struct wait_question *question) {
+    bool is_local = poll->region.value == ring_home(shard->ring).value;
+    return (poll->absent < question->write_quorum &&
+            poll->absent < ring_region_configured_replicas(shard->ring, poll->region)) ||
+           (is_local && poll->neighbour_lost_at.ns < question->writes.since.ns);
+}
+
+/* Returns a bit for each region to which a node has not shipped up to its barrier. A reboot can set a clock back. */
+static unsigned find_regions_behind(const struct poll *poll, const struct waiter *waiter) {
+    unsigned behind = 0;
+    for (size_t member = 0; member < waiter->barrier_count; member++) {
+        const struct node_reports *node = &poll->nodes[member];
+        struct instant *barrier = &progress_of(waiter)->barriers[member];
+        if (node->count > 0 && (barrier->ns == 0 || node->now.ns < barrier->ns)) {
+            *barrier = node->now;
+        }
+        for (unsigned to = 0; node->count > 0 && to < LIMIT_REGIONS; to++) {
+            behind |= node->unshipped_since[to].ns <= barrier->ns ? 1U << to : 0;
+        }
+    }
+    return behind;
+}
+
+static void count_copies(const struct shard *shard, const struct poll *poll, const struct waiter *waiter) {
+    struct wait_progress *progress = progress_of(waiter);
+    const unsigned uncounted = find_regions_behind(poll, waiter) | 1U << poll->region.value;
+    uint32_t total = 0;
+    uint32_t possible = 0;
+    for (struct region to = {0}; to.value < ring_region_count(shard->ring); to.value++) {
+        /* The neighbour that took a mark over may have answered before it did so. */
+        bool has_moved_mark =
+            poll->confirmed_at[to.value][0].ns >= shard->remote_copies->poll_began[poll->region.value].ns;
+        if ((uncounted >> to.value & 1) != 0 || has_moved_mark ||
+            ring_region_state(shard->ring, to) != REGION_SERVING) {
+            continue;
+        }
+        const uint32_t replicas = ring_region_replicas(shard->ring, to, (struct partition){0}).current;
+        uint32_t copies = 1;
+        while (copies < replicas && poll->confirmed_at[to.value][copies].ns < waiter->question.writes.since.ns) {
+            copies++;
+        }
+        total += copies;
+        possible += replicas;
+    }
+    progress->wants_recount |= total < waiter->question.remote_copies && possible >= waiter->question.remote_copies;
+    if (total > progress->copies[poll->region.value]) {
+        progress->copies[poll->region.value] = (uint8_t)total;
+    }
+}
+
+void remote_copies_on_poll(struct shard *shard, uint64_t token, const struct result *result) {
+    struct poll poll = {.region = {(uint8_t)token}};
+    const uint64_t number = shard->remote_copies->open_poll[token];
+    shard->remote_copies->open_poll[token] = 0;
+    if (!read_poll(shard, result->object, &poll)) {
+        return;
+    }
+    for (struct waiter *waiter = NULL; (waiter = next_waiter(shard, waiter)) != NULL;) {
+        if (wrote_in(waiter, token) && number >= progress_of(waiter)->first_poll &&
+            waiter->barrier_count == ring_member_count(shard->ring) && covers_writes(shard, &poll, &waiter->question)) {
+            count_copies(shard, &poll, waiter);
+        }
+        if (copies_of(waiter) >= waiter->question.remote_copies) {
+            timers_schedule(&shard->timers, &waiter->alarm.timer, shard_now(shard));
+        }
+    }
+}
+
+/* ---- waiting ---- */
+
+static void schedule_poll(struct shard *shard, const struct waiter *waiter) {
+    struct remote_copies *state = shard->remote_copies;
+    uint64_t ms = (shard_now(shard).ns - progress_of(waiter)->began.ns) / NS_PER_MS / WAITED_DIVISOR;
+    struct instant due = instant_after_ms(shard_now(shard), ms < POLL_MS_MIN   ? POLL_MS_MIN
+                                                            : ms > POLL_MS_MAX ? POLL_MS_MAX
+                                                                               : ms);
+    if (!timer_is_scheduled(&state->next_poll.timer) || due.ns < state->next_poll.timer.due.ns) {
+        timers_schedule(&shard->timers, &state->next_poll.timer, due);
+    }
+}
+
+static void begin_polls(struct shard *shard) {
+    struct remote_copies *state = shard->remote_copies;
+    uint8_t question[] = {THREAD_SHIPPING, 0};
+    unsigned regions = 0;
+    for (struct waiter *waiter = NULL; (waiter = next_waiter(shard, waiter)) != NULL;) {
+        regions |= waiter->question.writes.regions;
+        question[1] = progress_of(waiter)->wants_recount ? 1 : question[1];
+        schedule_poll(shard, waiter);
+    }
+    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+        if ((regions >> region.value & 1) != 0 && state->open_poll[region.value] == 0) {
+            state->open_poll[region.value] = ++state->polls;
+            state->poll_began[region.value] = shard_now(shard);
+            census_ask_region(shard, region, view_of(question, sizeof(question)),
+                              &(struct origin){.kind = ORIGIN_REMOTE_COPIES, .token = region.value});
+        }
+    }
+}
+
+void remote_copies_await(struct shard *shard, const struct operation *operation, const struct origin *origin) {
+    struct waiter *waiter = pool_take(&shard->remote_copies->pool);
+    *waiter = (struct waiter){
+        .alarm.kind = ALARM_REMOTE_COPIES, .origin = *origin, .barrier_count = ring_member_count(shard->ring)};
+    waiter->progress =
+        blob_take(&shard->blobs, sizeof(struct wait_progress) + waiter->barrier_count * sizeof(struct instant));
+    ENSURE(operation->value.size == sizeof(waiter->question) && operation->context.size <= waiter->progress.size);
+    memcpy(&waiter->question, operation->value.data, sizeof(waiter->question));
+    memset(waiter->progress.data, 0, waiter->progress.size);
+    progress_of(waiter)->began = shard_now(shard);
+    progress_of(waiter)->first_poll = shard->remote_copies->polls + 1;
+    if (operation->context.size > 0) {
+        memcpy(waiter->progress.data, operation->context.data, operation->context.size);
+    }
+    struct write_span *writes = &waiter->question.writes;
+    if (writes->has_own_region || writes->regions == 0) {
+        struct region own = writes->has_own_region ? ring_home(shard->ring) : region_serving(shard->ring);
+        writes->regions |= (uint8_t)(1U << own.value);
+    }
+    list_push_back(&shard->remote_copies->waiters, &waiter->node);
+    timers_schedule(&shard->timers, &waiter->alarm.timer, instant_after_ms(shard_now(shard), waiter->question.time_ms));
+    schedule_poll(shard, waiter);
+}
+
+void remote_copies_on_alarm(struct shard *shard, struct alarm *alarm) {
+    if (alarm == &shard->remote_copies->next_poll) {
+        begin_polls(shard);
+        return;
+    }
+    struct waiter *waiter = CONTAINER_OF(alarm, struct waiter, alarm);
+    const uint8_t copies = copies_of(waiter);
+    const struct result result = {.outcome = shard->is_leaving ? OUTCOME_UNCHANGED : OUTCOME_DONE,
+                                  .object = view_of(&copies, 1),
+                                  .context = blob_view(&waiter->progress)};
+    list_remove(&waiter->node);
+    origin_answer(shard, &waiter->origin, &result);
+    blob_give(&shard->blobs, &waiter->progress);
+    pool_give(&shard->remote_copies->pool, waiter);
+}

@@ -1,0 +1,127 @@
+/* WAIT replicas timeout. An acknowledged write is on W nodes of its region, and no further copies there are tracked.
+ * Any count above W - 1 is therefore of copies in other regions (queries/remote_copies.h). */
+#include "front/commands/blocking.h"
+#include "front/commands/commands.h"
+
+/* The command asks again after this time, so that it notices a closed connection or CLIENT UNBLOCK. */
+enum { TURN_MS = 250 };
+
+struct wait {
+    struct blocking blocking;
+    struct wait_question question;
+    uint8_t remote_copies;
+    uint8_t earlier_copies; /* of the writes that the question leaves out */
+};
+
+static struct wait *wait_of(const struct pending *pending) {
+    return (struct wait *)(void *)pending->extra.data;
+}
+
+static void gather_copies(struct answer *answer) {
+    struct wait *wait = wait_of(answer->pending);
+    const struct view copies = answer->result->object;
+    answer_count(answer);
+    if (copies.size == 1) {
+        wait->remote_copies = copies.data[0] < wait->earlier_copies ? copies.data[0] : wait->earlier_copies;
+    }
+    wait->blocking.is_over |=
+        answer->result->outcome != OUTCOME_DONE || wait->remote_copies >= wait->question.remote_copies;
+}
+
+static bool ask_for_copies(struct answer *answer, struct operation *ret_operation) {
+    struct wait *wait = wait_of(answer->pending);
+    const uint64_t until_ns = wait->blocking.until.ns != 0 ? wait->blocking.until.ns : UINT64_MAX;
+    if (wait->blocking.is_over || answer->front->now.ns >= until_ns) {
+        return false;
+    }
+    const uint64_t left_ms = (until_ns - answer->front->now.ns - 1) / NS_PER_MS + 1;
+    const uint32_t turn_ms =
+        answer->front->options.deadline_ms < TURN_MS ? answer->front->options.deadline_ms : TURN_MS;
+    wait->question.time_ms = left_ms < turn_ms ? (uint32_t)left_ms : turn_ms;
+    *ret_operation = (struct operation){
+        .kind = OPERATION_WAIT,
+        .flags = OPERATION_WAITS,
+        .value = arena_copy(answer->arena, view_of(&wait->question, sizeof(wait->question))),
+        .context = arena_copy(answer->arena, answer->result->context),
+    };
+    return true;
+}
+
+static void finish_wait(struct answer *answer) {
+    const struct wait *wait = wait_of(answer->pending);
+    struct session_writes *writes = &answer->pending->session->writes;
+    if (wait->remote_copies >= wait->question.remote_copies) {
+        writes->uncounted = (struct write_span){0};
+        writes->counted_copies = wait->remote_copies;
+    }
+    if (answer_all_good(answer) && !blocking_was_refused(answer)) {
+        resp_write_integer(answer->reply, wait->question.write_quorum - 1 + wait->remote_copies);
+    }
+}
+
+static const struct pending_kind wait_kind = {
+    .gather = gather_copies, .next = ask_for_copies, .finish = finish_wait, .is_alone = true};
+
+static void wait_for_regions(struct call *call, const struct blocking *blocking, uint32_t write_quorum,
+                             int64_t copies) {
+    const struct session_writes *writes = &call->session->writes;
+    const bool is_counted_in_part = writes->counted_copies >= copies;
+    const struct write_span *span = is_counted_in_part ? &writes->uncounted : &writes->all;
+    struct pending *pending = pending_begin(call->front, call->session, &wait_kind, 0);
+    pending->extra = blob_take(&call->front->blobs, sizeof(struct wait));
+    struct wait *wait = wait_of(pending);
+    memset(wait, 0, sizeof(*wait)); /* the question's padding is checksummed on its way to another shard */
+    wait->blocking = *blocking;
+    wait->earlier_copies = is_counted_in_part ? writes->counted_copies : UINT8_MAX;
+    wait->question.writes.since = span->since.ns != 0 ? span->since : call->turn->now;
+    wait->question.writes.regions = span->regions;
+    wait->question.writes.has_own_region = span->has_own_region;
+    wait->question.remote_copies = copies < UINT8_MAX ? (uint32_t)copies : UINT8_MAX;
+    wait->question.write_quorum = write_quorum;
+    pending_block(call->front, pending);
+    pending_begin_chain(call->front, pending, call->turn);
+}
+
+/* A small cluster has fewer replicas than its keyspaces ask for. */
+static uint32_t least_write_quorum(const struct call *call) {
+    const struct front_port *port = &call->front->port;
+    struct placement placement;
+    uint32_t replicas = 0;
+    size_t count = port->placement(port->self, (struct view){0}, &placement);
+    for (size_t i = 0; i < count; i++) {
+        replicas += placement.replicas[i].is_owner ? 1 : 0;
+    }
+    uint32_t quorum = port->least_write_quorum(port->self);
+    uint32_t asked = call->session->least_quorum;
+    quorum = asked != 0 && asked < quorum ? asked : quorum;
+    return replicas == 0 ? 1 : quorum < replicas ? quorum : replicas;
+}
+
+void run_wait(struct call *call) {
+    const struct front_port *port = &call->front->port;
+    int64_t replicas;
+    int64_t timeout_ms;
+    if (!call_integer(call, 1, &replicas)) {
+        return;
+    }
+    if (!view_to_int64(call->arguments[2], &timeout_ms)) {
+        call_error(call, VIEW("ERR timeout is not an integer or out of range"));
+        return;
+    }
+    if (timeout_ms < 0) {
+        call_error(call, VIEW("ERR timeout is negative"));
+        return;
+    }
+    if (call_must_wait_alone(call)) {
+        return;
+    }
+    const uint32_t write_quorum = least_write_quorum(call);
+    const uint64_t time_ns = (uint64_t)timeout_ms > UINT64_MAX / NS_PER_MS ? 0 : (uint64_t)timeout_ms * NS_PER_MS;
+    const struct blocking blocking = blocking_for(call, time_ns, VALUE_STRING);
+    if (replicas >= write_quorum && blocking.may_wait && port->has_other_regions != NULL &&
+        port->has_other_regions(port->self)) {
+        wait_for_regions(call, &blocking, write_quorum, replicas - (write_quorum - 1));
+    } else {
+        resp_write_integer(call->reply, write_quorum - 1);
+    }
+}
