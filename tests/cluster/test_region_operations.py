@@ -170,7 +170,10 @@ def test_nodes_without_disks_restart_in_turn_while_separated():
     with RegionCluster({"east": 2, "west": 2}, 2, 0, {"storage": "memory", "partitions": 16}) as cluster:
         east = cluster.regions["east"]
         wait_healthy(east[0])
+        insist(east[0], ("GRAMME.KEYSPACE", "SET", "lock:", "home-region", "west"))
         cluster.separate()
+        wait_for(east[0], {("region-unreachable", "region west", ""), ("region-required", "region west", "")})
+        wait_for(cluster.regions["west"][0], {("region-unreachable", "region east", "")})
         write(east[0], KEYS)
         for node in east:
             node.kill()
@@ -179,6 +182,8 @@ def test_nodes_without_disks_restart_in_turn_while_separated():
         write(east[0], ["later"])
         cluster.heal()
         eventually(lambda: missing(cluster.regions["west"][0], [*KEYS, "later"]) == [], 60, "the writes arrive")
+        east[1].kill()
+        wait_for(east[0], {("region-no-quorum", address(east[0]), ""), ("unreachable", address(east[1]), "")})
 
 
 @contextlib.contextmanager

@@ -45,6 +45,8 @@ def test_regions_and_their_separation():
         page.open(cluster.nodes[0])
         eventually(lambda: lags() == ["none", "none"], 60, "neither region is behind")
         assert page.texts("#region-links th") == ["east → west", "west → east"]
+        ask(cluster.nodes[0], "GRAMME.KEYSPACE", "SET", "lock:", "home-region", "east")
+        eventually(lambda: "1 in east" in page.text("#keyspaces"), 60, "the home region is shown")
         cluster.separate()
         ask(cluster.nodes[0], "SET", "key", "value")
         eventually(lambda: page.text("h1") == "Clients are served; region west is unreachable.", 60, "west is missed")

@@ -89,7 +89,8 @@ def test_two_carts_become_one() -> None:
         stage.put("right", "book")
         stage.browser.type(".side.right input[type=text]", GREETING + TAB)
         assert stage.counts("tea") == (3, 2) and stage.counts("book") == (0, 1), "neither side knows of the other"
-        eventually(lambda: stage.browser.text(".side.left .knows") == "3 changes behind", 30, "a teapot, a book and a card")
+        eventually(lambda: stage.browser.text(".side.left .knows") == "3 changes behind", 30,
+                   "a teapot, a book and a card")
         stage.picture("cut")
         stage.switch("together")
         assert stage.counts("tea") == (4, 4) and stage.counts("book") == (1, 1)

@@ -123,8 +123,47 @@ static bool has_quorum(const struct survey *survey, struct region region, uint32
             reachable == survey->regions[region.value].present);
 }
 
+static uint32_t larger_quorum(const struct keyspace *keyspace) {
+    return keyspace->read_quorum > keyspace->write_quorum ? keyspace->read_quorum : keyspace->write_quorum;
+}
+
+/* The first serving region stands in for a home that does not serve. */
+static bool is_home(const struct ring *ring, struct region region, const char *name) {
+    struct region home;
+    if (!ring_find_region(ring, view_of_string(name), &home) || ring_region_state(ring, home) != REGION_SERVING) {
+        home.value = 0;
+        while (home.value < region.value && ring_region_state(ring, home) != REGION_SERVING) {
+            home.value++;
+        }
+    }
+    return name[0] != '\0' && home.value == region.value;
+}
+
+static bool fails_without(const struct survey *survey, const struct keyspace *keyspace, struct region region) {
+    const struct region_options *options = &keyspace->regions;
+    if (options->outage == HOME_OUTAGE_REFUSE && is_home(survey->shard->ring, region, options->home)) {
+        return !has_quorum(survey, region, larger_quorum(keyspace));
+    }
+    return options->scope == WRITE_SCOPE_ALL_REGIONS && !has_quorum(survey, region, keyspace->write_quorum);
+}
+
+static void check_required_regions(struct survey *survey) {
+    const struct ring *ring = survey->shard->ring;
+    const struct keyspace_table *table = survey->shard->options.keyspaces;
+    for (struct region region = {0}; region.value < ring_region_count(ring); region.value++) {
+        bool is_other = region.value != survey->serving.value && ring_region_state(ring, region) == REGION_SERVING;
+        for (size_t i = 0; is_other && i < table->count; i++) {
+            if (fails_without(survey, &table->keyspaces[i], region)) {
+                const struct region_subject subject = subject_of(survey, region);
+                emit(survey, FINDING_REGION_REQUIRED, view_of_string(subject.text), VIEW(""));
+                break;
+            }
+        }
+    }
+}
+
 static bool relies_on_other_region(const struct survey *survey, const struct keyspace *keyspace) {
-    uint32_t quorum = keyspace->read_quorum > keyspace->write_quorum ? keyspace->read_quorum : keyspace->write_quorum;
+    uint32_t quorum = larger_quorum(keyspace);
     for (struct region region = {0}; region.value < ring_region_count(survey->shard->ring); region.value++) {
         if (has_quorum(survey, region, quorum)) {
             return !has_quorum(survey, survey->serving, quorum);
@@ -170,7 +209,7 @@ static uint32_t replicas_needed(const struct survey *survey) {
 static void check_quorums(struct survey *survey) {
     const struct ring *ring = survey->shard->ring;
     const struct keyspace *standard = &survey->shard->options.keyspaces->keyspaces[0];
-    if (relies_on_other_region(survey, standard)) {
+    if (standard->regions.failover == FAILOVER_TO_NEAREST && relies_on_other_region(survey, standard)) {
         emit(survey, FINDING_REGION_NO_QUORUM, address_of(survey, survey->shard->self), VIEW(""));
         return;
     }
@@ -318,6 +357,7 @@ void findings_each(const struct shard *shard, void (*visit)(void *context, const
     }
     check_quorums(&survey);
     check_regions(&survey);
+    check_required_regions(&survey);
     for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
         struct member_index member = ring_nth_by_id(shard->ring, nth);
         if (ring_is_excused(shard->ring, member)) {

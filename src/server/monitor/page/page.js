@@ -353,9 +353,12 @@ function showSlow(state) {
 function showKeyspaces(state) {
     const durabilities = /** @type {Record<string, string>} */ (
         {sync: 'synced to disk', interval: 'written; synced within a second', none: 'in memory'});
+    const quorum = (/** @type {number} */ count, /** @type {string | undefined} */ place) =>
+        place ? `${count} in ${place}` : `${count} of ${state.cluster.replicas}`;
     fillRows('keyspaces', state.keyspaces.map((keyspace) => [
         keyspace.prefix !== '' ? keyspace.prefix : state.keyspaces.length > 1 ? 'all other keys' : 'all keys',
-        `${keyspace.read} of ${state.cluster.replicas}`, `${keyspace.write} of ${state.cluster.replicas}`,
+        quorum(keyspace.read, keyspace.home),
+        quorum(keyspace.write, keyspace.scope === 'all-regions' ? 'every region' : keyspace.home),
         keyspace.conflict === 'lww' ? 'last write wins' : 'kept as siblings',
         durabilities[keyspace.durability] ?? keyspace.durability]));
 }
