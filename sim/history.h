@@ -146,6 +146,8 @@ struct key_record {
     struct excuse_windows windows;
     uint32_t writes_pending;
     uint32_t regions;              /* a bit for each region that has used it; 0 in a run without regions */
+    bool has_home;                 /* `home-region r0` */
+    bool awaits_all_regions;       /* `write-scope all-regions` */
     uint32_t recent_regions;       /* those that have used it since it last converged */
     struct instant may_land_until; /* a write in doubt may reach a replica until then */
     bool is_counter;               /* numbers are added to it */

@@ -1,5 +1,6 @@
 #include "sim/isolation.h"
 
+#include "coordinator/region_choice.h"
 #include "coordinator/router_choice.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
@@ -14,10 +15,10 @@ static bool may_coordinate(struct cluster *cluster, struct node_id id, struct pa
 }
 
 /* The first owner that the shard has in reach. False: none. */
-static bool first_in_reach(struct cluster *cluster, const struct shard *shard, struct partition partition,
-                           struct node_id *ret_id) {
-    const struct member_index *list = ring_preference(shard->ring, partition);
-    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
+static bool first_in_reach(struct cluster *cluster, const struct shard *shard, const struct ring *ring,
+                           struct partition partition, struct node_id *ret_id) {
+    const struct member_index *list = ring_preference(ring, partition);
+    for (uint32_t place = 0; place < ring_replica_count(ring); place++) {
         *ret_id = ring_member(shard->ring, list[place])->id;
         if (peer_is_reachable(shard, list[place], partition) && may_coordinate(cluster, *ret_id, partition)) {
             return true;
@@ -29,18 +30,23 @@ static bool first_in_reach(struct cluster *cluster, const struct shard *shard, s
 static const struct node_id nobody;
 
 /* Whom all nodes have for the first, each by the shard that the key's partition belongs to; nobody: they disagree. */
-static struct node_id agreed_first(struct cluster *cluster, uint32_t region, struct view key) {
+static struct node_id agreed_first(struct cluster *cluster, uint32_t region, const struct key_record *record) {
+    const struct view key = view_of_string(record->name);
     struct partition partition = ring_partition_of_key(cluster->ring, key);
     struct node_id first = nobody;
     for (uint32_t index = 0; index < cluster->node_count; index++) {
         const struct node *node = &cluster->nodes[index];
         struct node_id own;
-        if (!node->is_up || node->region != region) {
+        if (!node->is_up || (node->region != region && !record->has_home)) {
             continue;
         }
         const struct shard *shard = node->shards[partition_shard(partition, node->shard_count)].shard;
-        if (!first_in_reach(cluster, shard, partition, &own) ||
-            (!node_id_equal(first, nobody) && !node_id_equal(own, first))) {
+        const struct ring *ring = record->has_home ? region_choose_for_lock(shard, key) : shard->ring;
+        const bool has_first = first_in_reach(cluster, shard, ring, partition, &own);
+        if (!has_first && ring != shard->ring) {
+            continue; /* it refuses the key */
+        }
+        if (!has_first || (!node_id_equal(first, nobody) && !node_id_equal(own, first))) {
             return nobody;
         }
         first = own;
@@ -52,7 +58,7 @@ static struct node_id agreed_first(struct cluster *cluster, uint32_t region, str
 static bool look_at_region(struct isolation *isolation, uint32_t index, uint32_t region) {
     struct key_record *key = &isolation->history->keys[index];
     struct node_id *last = &isolation->firsts[index * SIM_REGIONS_MAX + region];
-    const struct node_id first = agreed_first(isolation->cluster, region, view_of_string(key->name));
+    const struct node_id first = agreed_first(isolation->cluster, region, key);
     const bool is_agreed = !node_id_equal(first, nobody);
     if (!is_agreed || !node_id_equal(first, *last)) {
         excuse_open(key, EXCUSE_COORDINATOR_CHANGE, isolation->cluster->world->now);

@@ -103,7 +103,8 @@ static void try_key(struct outage *outage, uint32_t index) {
     /* A key that may be a string refuses commands on collections. */
     bool is_typed = key->collection != COLLECTION_NONE || key->part == PART_QUEUE;
     bool is_second_of_pair = key->part == PART_PAIR && key->twin < index; /* the first keeps what was added */
-    if (!key->is_durable || is_second_of_pair || (is_typed && key->is_mixed)) {
+    if (!key->is_durable || key->has_home || key->awaits_all_regions || is_second_of_pair ||
+        (is_typed && key->is_mixed)) {
         return;
     }
     if (owners_up >= at_most(keyspace->read_quorum, replicas)) {

@@ -730,11 +730,14 @@ static void heal(struct run *run, struct run_result *result) {
     nemesis_heal(&run->nemesis);
     guests_heal(&run->guests);
     run->workload.is_quiet = true;
-    pass(run, (run->regions != NULL && !run->plan.has_guests ? 3 : 10) * NS_PER_S);
+    pass(run, (run->regions != NULL && !run->plan.has_guests ? 1 : 10) * NS_PER_S);
+    if (run->regions != NULL) {
+        region_run_await_shipping(run->regions); /* while the clients go on */
+    }
     workload_stop(&run->workload);
     guests_stop(&run->guests);
     if (run->regions != NULL) {
-        await_recovery(run, 12);
+        await_recovery(run, 14);
     } else {
         pass(run, 5 * NS_PER_S);
     }
@@ -919,7 +922,9 @@ static void converge(struct run *run, struct run_result *result) {
     if (!run->world.failed) {
         (void)guests_are_settled(&run->guests);
     }
-    wait_for_words_under_way(run);
+    if (run->regions == NULL) {
+        wait_for_words_under_way(run);
+    }
     check_redo(run, redo_check_final(&run->cluster));
     final_check(&run->cluster, &run->history, &run->elements, result->violation, sizeof(result->violation));
     if (!run->world.failed) {

@@ -32,6 +32,8 @@ static bool serves_locally(const struct node *node) {
     return serves;
 }
 
+static void note_home_gone(struct region_run *run);
+
 void locality_tick(struct region_run *run) {
     struct locality *locality = &run->locality;
     uint32_t inhabited = 0;
@@ -45,6 +47,7 @@ void locality_tick(struct region_run *run) {
             *disturbed = at.ns > disturbed->ns ? at : *disturbed;
         }
     }
+    note_home_gone(run);
     if (inhabited != locality->inhabited) {
         locality->inhabited = inhabited;
         place_clients(run);
@@ -66,24 +69,58 @@ static void note_use(struct region_run *run, struct key_record *key, uint32_t re
 
 /* The node's own region and, while that is being added or removed, the region that serves in its place. */
 static void note_use_at(struct region_run *run, struct key_record *key, const struct node *node) {
-    const struct ring *ring = node->shards[0].shard->ring;
     note_use(run, key, node->region);
+    if (!node->is_up) {
+        return;
+    }
+    const struct ring *ring = node->shards[0].shard->ring;
     note_use(
         run, key,
         cluster_node_of(run->cluster, ring_member(ring, ring_preference(ring, (struct partition){0})[0])->id)->region);
 }
 
-void locality_on_sending(struct region_run *run, struct client *client) {
+/* Wherever its clients are, such a key has no excuse for concurrent writes. */
+static bool stays_at_home(const struct region_run *run, const struct key_record *key) {
+    return key->has_home && regions_have(cluster_serving_regions(run->cluster), 0);
+}
+
+/* A scan ignores home regions, and is checked on its client's own keys. */
+static void note_operation(struct region_run *run, const struct client *client, const struct node *node) {
     struct history *history = run->history;
     const struct op_record *operation = &history->operations[client->operation];
     for (uint32_t i = 0; i < operation->key_count; i++) {
-        note_use_at(run, &history->keys[operation->keys[i]], client->session.node);
+        struct key_record *key = &history->keys[operation->keys[i]];
+        if (stays_at_home(run, key)) {
+            note_use(run, key, 0);
+        } else {
+            note_use_at(run, key, node);
+        }
     }
     for (uint32_t i = 0; operation->name == OP_LIST && i < history->key_count; i++) {
         if (history->keys[i].is_solo && history->keys[i].owner == client->index) {
-            note_use_at(run, &history->keys[i], client->session.node);
+            note_use_at(run, &history->keys[i], node);
         }
     }
+}
+
+/* Requests that were under way when the home stopped serving can end in another region. */
+static void note_home_gone(struct region_run *run) {
+    if (ring_phase(run->cluster->ring) != RING_COMMITTED) {
+        return;
+    }
+    const uint32_t serving = cluster_serving_regions(run->cluster);
+    for (uint32_t i = 0; !regions_have(serving, 0) && regions_have(run->locality.inhabited, 0) &&
+                         i < run->history->key_count * SIM_REGIONS_MAX;
+         i++) {
+        struct key_record *key = &run->history->keys[i / SIM_REGIONS_MAX];
+        if (key->has_home && regions_have(serving, i % SIM_REGIONS_MAX)) {
+            note_use(run, key, i % SIM_REGIONS_MAX);
+        }
+    }
+}
+
+void locality_on_sending(struct region_run *run, struct client *client) {
+    note_operation(run, client, client->session.node);
 }
 
 static bool is_healthy(struct region_run *run, uint32_t region, struct instant since) {
@@ -96,24 +133,32 @@ static bool is_healthy(struct region_run *run, uint32_t region, struct instant s
 
 void locality_on_crossing(struct region_run *run, const struct node *from, const struct node *to, uint8_t kind,
                           struct view body) {
+    const struct workload *workload = run->workload;
     struct message_operation message;
-    struct message_read read;
-    struct view name = kind == MESSAGE_OPERATION && message_decode_operation(body, &message) ? message.operation.key
-                       : kind == MESSAGE_READ && message_decode_read(body, &read)            ? read.key
-                                                                                             : (struct view){0};
+    struct message_read read = {0};
+    if (kind == MESSAGE_OPERATION ? !message_decode_operation(body, &message)
+                                  : kind != MESSAGE_READ || !message_decode_read(body, &read)) {
+        return;
+    }
+    const struct view name = kind == MESSAGE_OPERATION ? message.operation.key : read.key;
     struct key_record *key = name.size > 0 ? history_find_key(run->history, name) : NULL;
-    if (key == NULL) {
+    for (const struct client *client = workload->clients; client < workload->clients + workload->client_count;
+         client++) {
+        struct op_record *operation = client->is_busy ? &run->history->operations[client->operation] : NULL;
+        if (operation != NULL && (operation->name == OP_LIST ? operation->node == from->index
+                                                             : operation_is_on(run->history, operation, key))) {
+            operation->was_forwarded = true;
+            note_operation(run, client, to);
+        }
+    }
+    if (key == NULL || stays_at_home(run, key)) {
         return;
     }
     world_trace(run->world, "node %u asks node %u, in another region, for %s", from->index, to->index, key->name);
     note_use(run, key, to->region);
-    for (const struct client *client = run->workload->clients;
-         client < run->workload->clients + run->workload->client_count; client++) {
-        if (client->is_busy && operation_is_on(run->history, &run->history->operations[client->operation], key)) {
-            run->history->operations[client->operation].was_forwarded = true;
-        }
-    }
-    if (is_healthy(run, from->region, run->world->now) && ring_phase(run->cluster->ring) == RING_REST) {
+    /* A script runs at the home of the keys that it names, and may use others. */
+    const bool may_cross = key->has_home || (key->part != PART_NONE && run->plan.has_stronger_keyspaces);
+    if (!may_cross && is_healthy(run, from->region, run->world->now) && ring_phase(run->cluster->ring) == RING_REST) {
         account_report(run->elements->account, "a healthy region sends a request to another region", "regions",
                        key->name, (struct dot){0}, 0);
     }
@@ -121,10 +166,14 @@ void locality_on_crossing(struct region_run *run, const struct node *from, const
 
 /* ---- latency ---- */
 
-/* The other roles wait for each other's locks and items, which can take longer than a round trip. */
-static bool may_wait(const struct client *client, const struct op_record *operation) {
-    return client->role != CLIENT_USUAL || operation_is_flush(operation->name) || operation->name == OP_KEYSPACE ||
-           operation->name == OP_WAIT;
+/* Transactions and queues can wait longer than a round trip for locks and items. An MGET may include a key that has a
+ * home region. */
+static bool may_wait(const struct region_run *run, const struct op_record *operation) {
+    const struct key_record *key = &run->history->keys[operation->key];
+    const bool may_be_mget = operation->name == OP_GET || operation->name == OP_COUNT;
+    return key->part != PART_NONE || key->has_home || key->awaits_all_regions ||
+           (may_be_mget && run->plan.has_stronger_keyspaces) || operation_is_flush(operation->name) ||
+           operation->name == OP_KEYSPACE || operation->name == OP_WAIT;
 }
 
 void locality_on_answer(struct region_run *run, struct client *client) {
@@ -132,7 +181,7 @@ void locality_on_answer(struct region_run *run, struct client *client) {
     /* Increments in any database wait for the second round of a flush, and later commands on their keys behind them. */
     const bool meets_flush =
         instant_after_ms(run->locality.flushed, 2 * (uint64_t)FLUSH_ASKED_MS).ns >= client->sent.ns;
-    if (run->world->now.ns >= client->sent.ns + 2 * run->plan.delay_ns && !may_wait(client, operation) &&
+    if (run->world->now.ns >= client->sent.ns + 2 * run->plan.delay_ns && !may_wait(run, operation) &&
         is_healthy(run, run->cluster->nodes[operation->node].region, client->sent) &&
         !excuse_grant(run->history, meets_flush ? EXCUSE_FLUSH : EXCUSE_NONE, operation)) {
         account_report(run->elements->account, "a request in a healthy region took as long as a round trip to another",

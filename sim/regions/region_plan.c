@@ -77,6 +77,28 @@ struct region_plan region_plan_draw(const struct run_options *options, struct ru
     return plan;
 }
 
+static void add_keyspace(struct keyspace_table *table, const char *prefix, struct region_options options) {
+    struct keyspace keyspace = table->keyspaces[0];
+    keyspace.regions = options;
+    keyspace.prefix_bytes = (uint8_t)strlen(prefix);
+    memcpy(keyspace.prefix, prefix, keyspace.prefix_bytes);
+    bool is_added = keyspace_table_add(table, &keyspace);
+    ENSURE(is_added);
+}
+
+/* Each kind of key has both options, and one pair of counters mixes them. */
+static void add_stronger_keyspaces(struct keyspace_table *table) {
+    static const char *const at_home[] = {"counter:0", "solo:1",  "hash:", "{lock",   "{number",
+                                          "{pair1",    "pair2:a", "queue", "events:0"};
+    static const char *const everywhere[] = {"shared:1", "counter:2", "solo:2", "set:", "sorted:", "{pair0", "pair2:b"};
+    for (size_t i = 0; i < sizeof(at_home) / sizeof(at_home[0]); i++) {
+        add_keyspace(table, at_home[i], (struct region_options){.home = "r0"});
+    }
+    for (size_t i = 0; i < sizeof(everywhere) / sizeof(everywhere[0]); i++) {
+        add_keyspace(table, everywhere[i], (struct region_options){.scope = WRITE_SCOPE_ALL_REGIONS});
+    }
+}
+
 void region_plan_cluster(struct region_plan *plan, const struct run_options *options, struct cluster_options *cluster,
                          struct keyspace_table *keyspaces) {
     static const size_t outbox_bytes[] = {200, 2000, 20000, 1000000};
@@ -92,7 +114,9 @@ void region_plan_cluster(struct region_plan *plan, const struct run_options *opt
     cluster->partition_count = 16;
     cluster->exchange_period_ms = (uint32_t)rng_between(&plan->rng, 800, 2000);
     cluster->outbox_bytes = outbox_bytes[rng_below(&plan->rng, 4)];
-    (void)keyspaces;
+    if (plan->has_stronger_keyspaces) {
+        add_stronger_keyspaces(keyspaces);
+    }
 }
 
 void region_plan_describe(const struct region_plan *plan, char *text, size_t text_bytes) {

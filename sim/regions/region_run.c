@@ -59,6 +59,12 @@ struct region_run *region_run_new(const struct region_plan *plan, struct nemesis
     workload->on_sending = on_sending;
     workload->on_answered = on_answered;
     workload->observer = run;
+    workload->wait_per_million = rng_chance(&run->plan.rng, 500000) ? 100000 : 0;
+    for (struct key_record *key = run->history->keys; key < run->history->keys + run->history->key_count; key++) {
+        const struct keyspace *keyspace = keyspace_of_key(&run->cluster->keyspaces, view_of_string(key->name));
+        key->has_home = keyspace->regions.home[0] != '\0';
+        key->awaits_all_regions = keyspace->regions.scope == WRITE_SCOPE_ALL_REGIONS;
+    }
     link_faults_heal(run);
     locality_init(run);
     world_schedule(run->world, &run->tick, TICK_MS * NS_PER_MS);
@@ -86,13 +92,15 @@ void region_run_faults(struct region_run *run, uint64_t time_ns) {
 }
 
 void region_run_await_shipping(struct region_run *run) {
-    for (uint32_t waited = 0; waited < 4 * SHIPPING_S_MAX && !shipping_check_is_idle(run); waited++) {
+    const struct instant began = run->world->now;
+    for (uint32_t waited = 0; waited < 4 * SHIPPING_S_MAX && !shipping_check_has_shipped(run, began); waited++) {
         pass_ms(run, 250);
     }
-    if (!run->world->failed && !shipping_check_is_idle(run)) {
+    if (!run->world->failed && !shipping_check_has_shipped(run, began)) {
         shipping_check_trace(run);
-        account_report(run->elements->account, "a node still reports a lag, although the other region is reachable",
-                       "liveness", "(any)", (struct dot){0}, 0);
+        account_report(run->elements->account,
+                       "a node does not deliver its backlog, although the other region is reachable", "liveness",
+                       "(any)", (struct dot){0}, 0);
     }
 }
 
@@ -102,9 +110,10 @@ void region_run_await_convergence(struct region_run *run) {
     if (run->nemesis->fired[FAULT_CORRUPT] + run->nemesis->fired[FAULT_FORGET] > 0) {
         pass_ms(run, SCRUB_S * UINT64_C(1000));
     }
-    for (uint32_t waited = 0; waited < CONVERGENCE_S_MAX && !run->world->failed; waited++) {
-        pass_ms(run, 1000);
-        if (final_is_tidy(run->cluster, run->elements->account)) {
+    for (uint32_t waited = 0; waited < 2 * CONVERGENCE_S_MAX && !run->world->failed; waited++) {
+        const uint64_t purged = run->elements->account->let_go;
+        pass_ms(run, 500);
+        if (run->elements->account->let_go == purged && final_is_tidy(run->cluster, run->elements->account)) {
             return;
         }
     }

@@ -15,7 +15,7 @@ void region_run_free(struct region_run *run);
 
 /* Injects the faults of the plan for that long, while simulated time passes. */
 void region_run_faults(struct region_run *run, uint64_t time_ns);
-/* Lets time pass until no running node reports a lag. The run fails if that takes too long. */
+/* Lets time pass until the nodes report that all earlier writes are shipped. The run fails if that takes too long. */
 void region_run_await_shipping(struct region_run *run);
 /* Lets time pass until the disks are as the final check wants them, or until they should have been. */
 void region_run_await_convergence(struct region_run *run);

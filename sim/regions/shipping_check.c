@@ -192,13 +192,13 @@ static void note_safe(struct region_run *run, uint32_t from, uint32_t to) {
     }
 }
 
-bool shipping_check_is_idle(const struct region_run *run) {
-    bool is_idle = true;
+bool shipping_check_has_shipped(const struct region_run *run, struct instant until) {
+    bool has_shipped = true;
     for (uint32_t to = 0; to < SIM_REGIONS_MAX; to++) {
-        is_idle = is_idle &&
-                  (!regions_have(run->shipping.serving, to) || reported_until_ns(run, ALL_REGIONS, to) == UINT64_MAX);
+        has_shipped = has_shipped &&
+                      (!regions_have(run->shipping.serving, to) || reported_until_ns(run, ALL_REGIONS, to) > until.ns);
     }
-    return is_idle || count_down(run, ALL_REGIONS) >= cluster_copies_min(run->cluster);
+    return has_shipped || count_down(run, ALL_REGIONS) >= cluster_copies_min(run->cluster);
 }
 
 void shipping_check_trace(const struct region_run *run) {
@@ -294,6 +294,43 @@ void shipping_check_tick(struct region_run *run) {
     check_batches(run);
 }
 
+static void check_all_regions(struct region_run *run, const struct acknowledged_write *write) {
+    /* Until the change is over, the coordinator may not know that a new region serves. */
+    const uint32_t known =
+        ring_phase(run->cluster->ring) == RING_REST ? ALL_REGIONS : (1U << run->plan.layout.founders) - 1;
+    const uint32_t regions = cluster_serving_regions(run->cluster) & ~run->changes.lost & known;
+    for (uint32_t region = 0; region < SIM_REGIONS_MAX; region++) {
+        if (regions_have(regions, region) && !has_copies(run, write, 1U << region, cluster_copies_min(run->cluster))) {
+            violate(run, write, region, "has too few copies of a write that was acknowledged with all-regions");
+        }
+    }
+    operation_of(run, write)->has_left_region = __builtin_popcount(regions) > 1;
+}
+
+/* The reply to WAIT is W - 1, plus the copies outside the region that coordinated each write. */
+static void check_wait(struct region_run *run, const struct client *client, int64_t reply) {
+    const uint32_t replicas = ring_replica_count(client->session.node->shards[0].shard->ring);
+    const uint32_t quorum = run->cluster->keyspaces.keyspaces[0].write_quorum;
+    const int64_t remote =
+        reply + 1 - (quorum < replicas || ring_phase(run->cluster->ring) != RING_REST ? quorum : replicas);
+    if (remote <= 0 || run->changes.lost != 0) {
+        return;
+    }
+    for (size_t i = 0; i < write_count(run); i++) {
+        const struct acknowledged_write *write = write_at(run, i);
+        const uint32_t others = __builtin_popcount(write->sources) == 1 ? ALL_REGIONS & ~write->sources : ALL_REGIONS;
+        if (write->operation >= client->first_operation && operation_of(run, write)->client == client->index &&
+            !has_copies(run, write, others, (uint32_t)remote) &&
+            !excuse_grant(run->history, may_have_lost(run, write, write->sources) ? EXCUSE_LOST_DATA : EXCUSE_NONE,
+                          NULL)) {
+            violate(run, write, client->session.node->region, "has answered WAIT with more remote copies than exist");
+        }
+    }
+    for (size_t i = client->first_operation; i < run->history->count; i++) {
+        run->history->operations[i].has_left_region |= run->history->operations[i].client == client->index;
+    }
+}
+
 static void add_write(struct region_run *run, uint32_t operation) {
     struct acknowledged_write write = {.operation = operation};
     const struct key_record *key = key_of(run, &write);
@@ -307,12 +344,17 @@ static void add_write(struct region_run *run, uint32_t operation) {
         write.was_on_replica = write.was_on_replica || copies.owners >= cluster_copies_min(run->cluster);
     }
     write.arrived = write.sources;
+    if (key->awaits_all_regions) {
+        check_all_regions(run, &write);
+    }
     buffer_append_view(&run->shipping.writes, view_of(&write, sizeof(write)));
 }
 
 void shipping_check_on_answer(struct region_run *run, struct client *client, const struct resp_reply *reply) {
     const struct op_record *operation = &run->history->operations[client->operation];
-    (void)reply;
+    if (operation->outcome == OP_OK && operation->name == OP_WAIT) {
+        check_wait(run, client, reply->integer);
+    }
     if (operation->outcome == OP_OK && operation->value_id != 0 && run->history->keys[operation->key].is_durable) {
         add_write(run, (uint32_t)client->operation);
     }

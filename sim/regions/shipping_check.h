@@ -27,8 +27,9 @@ void shipping_check_on_answer(struct region_run *run, struct client *client, con
 /* The region's acknowledged writes are in doubt from now on, unless the cluster has said that they had left it. The
  * other checkers go on demanding the rest. */
 void shipping_check_region_lost(struct region_run *run, uint32_t region);
-/* No running node reports a lag, or so many nodes are down that a partition may have no replica left. */
-bool shipping_check_is_idle(const struct region_run *run);
+/* No running node reports an unshipped write from before `until`, or so many nodes are down that a partition may have
+ * no replica left. */
+bool shipping_check_has_shipped(const struct region_run *run, struct instant until);
 void shipping_check_trace(const struct region_run *run);
 
 #endif

@@ -1,5 +1,6 @@
 #include "coordinator/region_choice.h"
 
+#include "base/mutant.h"
 #include "links/lane.h"
 #include "regions/shipping.h"
 #include "ring/database.h"
@@ -69,6 +70,9 @@ static bool reaches(const struct shard *shard, const struct member_index *member
 static bool can_serve(const struct shard *shard, const struct ring *ring, const struct needs *needs) {
     const struct member_index *preference = ring_preference(ring, needs->partition);
     uint32_t replicas = ring_replica_count(ring);
+    if (MUTANT(REQUESTS_LEAVE_REGION) && ring == shard->ring) {
+        return false;
+    }
     return reaches(shard, preference, replicas, needs->replicas < replicas ? needs->replicas : replicas) &&
            (needs->nodes <= needs->replicas || reaches(shard, preference, ring_preference_length(ring),
                                                        needs->nodes < replicas ? needs->nodes : replicas));
@@ -138,7 +142,8 @@ struct ring *region_choose(const struct shard *shard, const struct operation *op
         .nodes = operation->kind == OPERATION_READ ? 0 : write_quorum,
     };
     struct ring *home = keyspace->regions.home[0] != '\0' ? home_ring(shard, keyspace) : NULL;
-    if (home != NULL && (keyspace->regions.outage == HOME_OUTAGE_REFUSE || !is_down(shard, home, &needs))) {
+    if (home != NULL && !MUTANT(HOME_IS_IGNORED) &&
+        (keyspace->regions.outage == HOME_OUTAGE_REFUSE || !is_down(shard, home, &needs))) {
         return home;
     }
     bool is_strict = operation->primary_read_quorum != 0 || operation->primary_write_quorum != 0;

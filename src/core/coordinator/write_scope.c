@@ -1,5 +1,6 @@
 #include "coordinator/write_scope.h"
 
+#include "base/mutant.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/request.h"
 #include "links/lane.h"
@@ -28,7 +29,7 @@ void write_scope_release(struct shard *shard) {
 
 /* A MERGE finishes a transaction that is decided, so it waits only if its sender asks it to. */
 bool write_scope_is_all_regions(const struct shard *shard, const struct operation *operation) {
-    if (!shipping_is_on(shard)) {
+    if (!shipping_is_on(shard) || MUTANT(ALL_REGIONS_IS_LOCAL)) {
         return false;
     }
     bool is_for_client =

@@ -1,5 +1,6 @@
 #include "queries/remote_copies.h"
 
+#include "base/mutant.h"
 #include "coordinator/region_choice.h"
 #include "front/threads.h"
 #include "queries/census.h"
@@ -161,7 +162,7 @@ static unsigned find_regions_behind(const struct poll *poll, const struct waiter
             behind |= node->unshipped_since[to].ns <= barrier->ns ? 1U << to : 0;
         }
     }
-    return behind;
+    return MUTANT(WAIT_IGNORES_BACKLOG) ? 0 : behind;
 }
 
 static void count_copies(const struct shard *shard, const struct poll *poll, const struct waiter *waiter) {

@@ -18,7 +18,7 @@ enum {
     ON_ITS_WAY_MS = 2000,
 };
 
-enum sync_state { COMPARING, LISTING, AWAITING_SCAN, SCANNING, SHIPPING };
+enum sync_state { COMPARING, LISTING, AWAITING_SCAN, SCANNING, SHIPPING, AWAITING_LEASE };
 
 struct sync {
     struct map_node by_id;
@@ -231,6 +231,8 @@ void syncs_on_answer(struct shard *shard, struct member_index from, struct view 
     if (is_comparing && (answer.verdict == SYNC_SAME || answer.verdict == SYNC_DECLINED)) {
         sync->targets_done += answer.verdict == SYNC_SAME ? 1 : 0;
         visit_next_target(shard, sync);
+    } else if (is_comparing && answer.verdict == SYNC_BUSY && sync->targets_done > 0) {
+        sync->state = AWAITING_LEASE; /* two senders that started again could keep meeting at the same target */
     } else if (is_comparing && answer.verdict == SYNC_SEGMENTS) {
         take_segments(shard, sync, answer.hashes);
     } else if (sync->state == LISTING && answer.verdict == SYNC_ENTRIES && answer.last_place >= sync->place) {
@@ -452,6 +454,9 @@ void syncs_tick(struct shard *shard) {
         next = sync_of(list_next(all, &sync->node));
         if (is_unanswered(shard, sync)) {
             fail(shard, sync);
+        } else if (sync->state == AWAITING_LEASE && has_elapsed(shard, sync->asked_at, RETRY_MS)) {
+            sync->next_target--;
+            visit_next_target(shard, sync);
         } else if (sync->state > LISTING && has_elapsed(shard, sync->asked_at, SYNC_LEASE_MS / 3)) {
             (void)ask(shard, sync, SYNC_KEEP_LEASE);
         }

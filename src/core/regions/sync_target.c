@@ -6,7 +6,10 @@
 #include "replica/replica_answers.h"
 #include "replica/trees.h"
 
-enum { LISTINGS_MAX = 4096 };
+enum {
+    LISTINGS_MAX = 4096,
+    TURN_MS = 1500, /* for the first sender in line to ask again once the lease is free */
+};
 
 struct range_listing {
     struct list_node node;
@@ -62,13 +65,48 @@ static bool is_premature(const struct shard *shard, struct member_index asker, c
            unshipped_since(&back->unshipped, question->partition).ns != 0;
 }
 
-static bool take_lease(struct shard *shard, struct member_index asker, struct partition partition, uint64_t ms) {
-    struct sync_lease *lease = &shard->shipping->target.leases[partition.value];
-    if (shard_now(shard).ns < lease->until.ns && !member_index_equal(lease->holder, asker)) {
-        return false;
+/* Returns `waiting_count` if the member does not wait. */
+static uint8_t place_in_line(const struct sync_lease *lease, struct member_index member) {
+    uint8_t place = 0;
+    while (place < lease->waiting_count && !member_index_equal(lease->waiting[place], member)) {
+        place++;
     }
-    *lease = (struct sync_lease){asker, instant_after_ms(shard_now(shard), ms)};
-    return true;
+    return place;
+}
+
+static void leave_line(struct sync_lease *lease, struct member_index member) {
+    uint8_t place = place_in_line(lease, member);
+    if (place < lease->waiting_count) {
+        lease->waiting_count--;
+        memmove(&lease->waiting[place], &lease->waiting[place + 1],
+                (size_t)(lease->waiting_count - place) * sizeof(member));
+    }
+}
+
+static bool take_lease(struct shard *shard, struct member_index asker, const struct message_sync *question) {
+    struct sync_lease *lease = &shard->shipping->target.leases[question->partition.value];
+    while (lease->waiting_count > 0 && has_elapsed(shard, lease->until, TURN_MS)) {
+        lease->until = instant_after_ms(lease->until, TURN_MS);
+        leave_line(lease, lease->waiting[0]);
+    }
+    uint8_t place = place_in_line(lease, asker);
+    if (place == 0 && (has_elapsed(shard, lease->until, 0) || member_index_equal(lease->holder, asker))) {
+        leave_line(lease, asker);
+        lease->holder = asker;
+        lease->until = instant_after_ms(shard_now(shard), SYNC_LEASE_MS);
+        return true;
+    }
+    if (place == lease->waiting_count && place < LIMIT_REPLICAS && (question->flags & SYNC_IS_ROUTINE) == 0) {
+        lease->waiting[lease->waiting_count++] = asker;
+    }
+    return false;
+}
+
+static void renew_lease(struct shard *shard, struct member_index asker, struct partition partition, uint64_t ms) {
+    struct sync_lease *lease = &shard->shipping->target.leases[partition.value];
+    if (member_index_equal(lease->holder, asker)) {
+        lease->until = instant_after_ms(shard_now(shard), ms);
+    }
 }
 
 static void compare(struct shard *shard, const struct source *source, const struct message_sync *question) {
@@ -76,10 +114,11 @@ static void compare(struct shard *shard, const struct source *source, const stru
     struct partition partition = question->partition;
     const struct hash_tree *tree = trees_known(shard, partition);
     if (tree != NULL && digest_equal(tree->sum, question->root)) {
+        leave_line(&shard->shipping->target.leases[partition.value], asker);
         answer_durably(shard, source, &(struct message_sync_answer){.id = question->id, .verdict = SYNC_SAME});
     } else if (tree == NULL || ((question->flags & SYNC_INSISTS) == 0 && awaits_neighbours(shard, partition))) {
         turn_down(shard, source, question->id, SYNC_DECLINED);
-    } else if (is_premature(shard, asker, question) || !take_lease(shard, asker, partition, SYNC_LEASE_MS)) {
+    } else if (is_premature(shard, asker, question) || !take_lease(shard, asker, question)) {
         turn_down(shard, source, question->id, SYNC_BUSY);
     } else {
         uint64_t segments[HASH_TREE_SEGMENTS];
@@ -168,8 +207,8 @@ void sync_target_receive(struct shard *shard, const struct source *source, struc
     } else if (question.question == SYNC_COMPARE) {
         compare(shard, source, &question);
     } else {
-        (void)take_lease(shard, source->lane->peer->member, question.partition,
-                         question.question == SYNC_END_LEASE ? 0 : SYNC_LEASE_MS);
+        renew_lease(shard, source->lane->peer->member, question.partition,
+                    question.question == SYNC_END_LEASE ? 0 : SYNC_LEASE_MS);
         if (question.question == SYNC_LIST) {
             add_listing(shard, source, &question);
         }

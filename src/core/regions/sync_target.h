@@ -1,7 +1,10 @@
 /* Answers the syncs of other regions (sync.h). An answer that describes data leaves only when that data is durable.
  *
  * Several remote replicas usually have the same backlog. The target leases a partition to one of them at a time, so the
- * others find nothing left to ship. A lease only saves traffic, and nothing is lost if it expires early. */
+ * others find nothing left to ship. A lease only saves traffic, and nothing is lost if it expires early.
+ *
+ * Senders get the lease in the order of their first tries. A sender whose outbox keeps overflowing would otherwise hold
+ * it for ever, and the marks of its neighbours would never be cleared. */
 #ifndef GRAMME_CORE_REGIONS_SYNC_TARGET_H
 #define GRAMME_CORE_REGIONS_SYNC_TARGET_H
 
@@ -15,6 +18,8 @@ enum {
 
 struct sync_lease {
     struct member_index holder;
+    struct member_index waiting[LIMIT_REPLICAS];
+    uint8_t waiting_count;
     struct instant until;
 };
 

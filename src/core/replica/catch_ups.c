@@ -17,6 +17,9 @@ enum {
     CATCH_UPS_MAX = 4096, /* more are left to the next comparison */
     PARTS = 16,
     FEW_CELLS = 8,
+    REMOTE_PARTS = 4,
+    REMOTE_FEW_CELLS = 4096,
+    REMOTE_BYTES = 256 * 1024,
 };
 
 enum job_state { JOB_QUEUED, JOB_WAITING, JOB_ASKING, JOB_MERGING };
@@ -64,16 +67,23 @@ void catch_ups_release(struct shard *shard) {
 
 /* ---- the sender ---- */
 
+/* Each range that differs costs a round trip, so another region gets a few large ranges instead of many small ones. */
+static struct catch_up_limits limits_for(const struct shard *shard, struct member_index receiver) {
+    return ring_is_local(shard->ring, receiver)
+               ? (struct catch_up_limits){PARTS, FEW_CELLS, shard->options.tree_step_bytes}
+               : (struct catch_up_limits){REMOTE_PARTS, REMOTE_FEW_CELLS, REMOTE_BYTES};
+}
+
 /* Returns FOUND, PENDING, or anything else if it cannot answer. */
 static enum storage_status cut_answer(struct collection_access *access, const struct object *object,
-                                      struct catch_up_request request, struct view *ret_update) {
+                                      struct member_index receiver, struct catch_up_request request,
+                                      struct view *ret_update) {
     struct shard *shard = access->shard;
     struct orset *set = part_open(object, &access->env, &shard->scratch);
     if (set == NULL) {
         return STORAGE_ERROR;
     }
-    struct update update =
-        catch_up_answer(set, request, (struct catch_up_limits){PARTS, FEW_CELLS, shard->options.tree_step_bytes});
+    struct update update = catch_up_answer(set, request, limits_for(shard, receiver));
     if (!part_is_complete(set, &access->env)) {
         return collections_recover(access);
     }
@@ -99,8 +109,8 @@ static void on_request(struct shard *shard, const struct source *source, struct 
     if (status == STORAGE_FOUND && !shard->is_rolled_back) {
         const struct catch_up_request request = {{message.first, message.end}, message.wants_cells};
         answer.epoch = label_of(shard, message.partition, copy.object.mark);
-        status = cut_answer(collections_access(shard, message.partition, message.key), &copy.object, request,
-                            &answer.update);
+        status = cut_answer(collections_access(shard, message.partition, message.key), &copy.object,
+                            source->lane->peer->member, request, &answer.update);
     }
     if (status == STORAGE_PENDING) {
         replica_park_message(shard, PARKED_CATCH_UP_REQUEST, message.key, source, body);
@@ -249,7 +259,7 @@ static enum storage_status ask_own_hint(struct shard *shard, struct job *job) {
         return STORAGE_ERROR;
     }
     access->family = STORAGE_HINTS;
-    status = cut_answer(access, &hint.object, catch_up_next(&job->progress), &bytes);
+    status = cut_answer(access, &hint.object, shard->self, catch_up_next(&job->progress), &bytes);
     if (status == STORAGE_FOUND) {
         take_answer(shard, job, hint.object.mark, bytes);
         continue_soon(shard, job);
