@@ -84,7 +84,7 @@ EXTRA_HEADERS = {
     "base/float_text.c": {"stdio.h"},
     "base/geohash.c": {"math.h"},
     "base/poison.h": {"sanitizer/asan_interface.h", "sanitizer/msan_interface.h"},
-    "ring/ring.c": {"stdatomic.h"},
+    "ring/snapshot.h": {"stdatomic.h"},
     "types/geo.c": {"stdio.h"},
     "script": {"lua.h", "lauxlib.h"},
     "script/sandbox.c": {"lualib.h"},

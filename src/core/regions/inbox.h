@@ -6,7 +6,7 @@
 #ifndef GRAMME_CORE_REGIONS_INBOX_H
 #define GRAMME_CORE_REGIONS_INBOX_H
 
-#include "regions/shipping.h"
+#include "regions/shipping_types.h"
 
 struct inbox {
     struct map by_id;

@@ -10,7 +10,7 @@
 #ifndef GRAMME_CORE_REGIONS_OUTBOX_H
 #define GRAMME_CORE_REGIONS_OUTBOX_H
 
-#include "regions/shipping.h"
+#include "regions/shipping_types.h"
 
 struct destination;
 

@@ -156,7 +156,7 @@ struct shipping_progress shipping_progress_to(const struct shard *shard, struct 
         return (struct shipping_progress){0};
     }
     return (struct shipping_progress){
-        .unshipped_since = earliest(outbox_oldest(&to->outbox), to->unshipped.oldest),
+        .unshipped_since = destination_unshipped_since(to),
         .backlog_bytes = to->outbox.queues[OUTBOX_WRITES].bytes + to->unshipped.bytes,
         .unshipped_partitions = to->unshipped.count,
     };

@@ -10,15 +10,7 @@
 #define GRAMME_CORE_REGIONS_SHIPPING_H
 
 #include "base/figure.h"
-#include "base/map.h"
-#include "ring/regions.h"
-#include "shared/shard_state.h"
-#include "wire/region_message.h"
-
-/* False in a cluster that has never had a second region. All functions may be called regardless. */
-static inline bool shipping_is_on(const struct shard *shard) {
-    return shard->shipping != NULL;
-}
+#include "regions/shipping_types.h"
 
 /* Ships the PUTs, which are the body of a GROUP, as one atomic batch. `since` is when a node first stored one of them.
  * For each PUT with a request id, shard->up.shipped() follows in a later step once for each region that has stored it.
@@ -26,9 +18,6 @@ static inline bool shipping_is_on(const struct shard *shard) {
 void shipping_add(struct shard *shard, struct partition partition, struct view puts, struct instant since);
 
 /* ---- progress ---- */
-
-/* Precedes every other instant. A shard does not know how old the writes of its previous incarnation are. */
-enum { UNSHIPPED_SINCE_UNKNOWN = 1 };
 
 struct shipping_progress {
     /* The region has every write that this shard answers for and that is older than this. 0: it has all of them. */
@@ -59,9 +48,6 @@ void shipping_partition_lost(struct shard *shard, struct partition partition);
 void shipping_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
 void shipping_on_scanned(struct shard *shard, uint64_t token, enum storage_status status,
                          const struct storage_scanned *records, uint32_t count, bool is_end, uint64_t next_hash);
-
-/* The request ids of the PUTs that pass a shipment on have this bit. */
-#define SHIPPING_WIRE_ID_BIT (UINT64_C(1) << 62)
 void shipping_on_put_answer(struct shard *shard, struct member_index from, uint64_t request, enum answer_status status);
 
 #endif

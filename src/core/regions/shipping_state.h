@@ -53,6 +53,10 @@ static inline struct instant earliest(struct instant a, struct instant b) {
     return a.ns == 0 || (b.ns != 0 && b.ns < a.ns) ? b : a;
 }
 
+static inline struct instant destination_unshipped_since(const struct destination *to) {
+    return earliest(outbox_oldest(&to->outbox), to->unshipped.oldest);
+}
+
 static inline bool has_elapsed(const struct shard *shard, struct instant since, uint64_t ms) {
     return shard_now(shard).ns >= instant_after_ms(since, ms).ns;
 }

@@ -1,13 +1,12 @@
 #include "regions/sync.h"
 
 #include "base/mutant.h"
+#include "base/sort.h"
 #include "regions/shipping_state.h"
 #include "replica/hint_count.h"
 #include "replica/hint_record.h"
 #include "replica/replica.h"
 #include "replica/trees.h"
-
-#include <stdlib.h>
 
 enum {
     RUNNING_MAX = 128,    /* for each destination; most of them wait for a round trip */
@@ -219,6 +218,29 @@ static int compare_entries(const void *left, const void *right) {
     return memcmp(left, right, sizeof(uint64_t));
 }
 
+static void take_entries(struct shard *shard, struct sync *sync, struct view hashes) {
+    sync->entries = blob_copy(&shard->blobs, hashes);
+    if (hashes.size > 0) {
+        const void *sorted = sort_stable(sync->entries.data, hashes.size / sizeof(uint64_t), sizeof(uint64_t),
+                                         compare_entries, &shard->scratch);
+        memmove(sync->entries.data, sorted, hashes.size);
+    }
+}
+
+static bool target_has(const struct sync *sync, struct digest entry) {
+    const uint64_t wanted = htole64(entry.low);
+    for (size_t low = 0, high = sync->entries.size / sizeof(wanted); low < high;) {
+        size_t middle = low + (high - low) / 2;
+        int order = compare_entries(sync->entries.data + middle * sizeof(wanted), &wanted);
+        if (order == 0) {
+            return true;
+        }
+        low = order < 0 ? middle + 1 : low;
+        high = order < 0 ? high : middle;
+    }
+    return false;
+}
+
 void syncs_on_answer(struct shard *shard, struct member_index from, struct view body) {
     struct message_sync_answer answer;
     struct sync *sync = message_decode_sync_answer(body, &answer) ? find(shard, answer.id >> QUESTION_BITS) : NULL;
@@ -237,10 +259,7 @@ void syncs_on_answer(struct shard *shard, struct member_index from, struct view 
         take_segments(shard, sync, answer.hashes);
     } else if (sync->state == LISTING && answer.verdict == SYNC_ENTRIES && answer.last_place >= sync->place) {
         sync->last_place = answer.last_place < sync->last_place ? answer.last_place : sync->last_place;
-        sync->entries = blob_copy(&shard->blobs, answer.hashes);
-        if (sync->entries.size > 0) {
-            qsort(sync->entries.data, sync->entries.size / sizeof(uint64_t), sizeof(uint64_t), compare_entries);
-        }
+        take_entries(shard, sync, answer.hashes);
         await_scan(shard, sync);
     } else {
         end(shard, sync, 0);
@@ -281,9 +300,7 @@ static void ship_if_missing(struct shard *shard, struct sync *sync, const struct
         !replica_scanned_object(shard, scanned, &object)) {
         return;
     }
-    uint64_t entry = htole64(trees_entry(shard, scanned->key, object).low);
-    bool is_there = sync->entries.size > 0 && bsearch(&entry, sync->entries.data, sync->entries.size / sizeof(entry),
-                                                      sizeof(entry), compare_entries) != NULL;
+    bool is_there = target_has(sync, trees_entry(shard, scanned->key, object));
     if (!is_there && ((sync->flags & SYNC_IS_ROUTINE) == 0 || !is_on_its_way(shard, object))) {
         ship(shard, sync, scanned->key, object);
     }

@@ -15,7 +15,7 @@
 #ifndef GRAMME_CORE_REGIONS_SYNC_H
 #define GRAMME_CORE_REGIONS_SYNC_H
 
-#include "regions/shipping.h"
+#include "regions/shipping_types.h"
 
 struct destination;
 

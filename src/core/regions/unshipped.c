@@ -106,7 +106,7 @@ void unshipped_report(struct shard *shard, struct instant oldest_proposal) {
         return;
     }
     for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
-        struct instant since = earliest(shipping_progress_to(shard, to->region).unshipped_since, oldest_proposal);
+        struct instant since = earliest(destination_unshipped_since(to), oldest_proposal);
         report.age_ns[to->region.value] = age_of(shard, since);
     }
     for (struct list_node *node = list_first(&shard->lanes); node != NULL; node = list_next(&shard->lanes, node)) {

@@ -10,7 +10,7 @@
 #define GRAMME_CORE_REGIONS_UNSHIPPED_H
 
 #include "links/lane.h"
-#include "regions/shipping.h"
+#include "regions/shipping_types.h"
 #include "shared/hash_tree.h"
 
 struct destination;
