@@ -1,0 +1,46 @@
+/* The state of one simulation run, shared by its phases (run.c) and its observers (run_watch.c). */
+#ifndef GRAMME_SIM_RUN_STATE_H
+#define GRAMME_SIM_RUN_STATE_H
+
+#include "sim/account.h"
+#include "sim/ambush.h"
+#include "sim/bank_check.h"
+#include "sim/client.h"
+#include "sim/convergence.h"
+#include "sim/element_account.h"
+#include "sim/guests.h"
+#include "sim/isolation.h"
+#include "sim/nemesis.h"
+#include "sim/plan.h"
+#include "sim/redo_check.h"
+#include "sim/regions/region_run.h"
+#include "sim/upgrades.h"
+
+struct run {
+    struct run_plan plan;
+    struct region_plan region_plan;
+    struct region_run *regions; /* NULL without regions */
+    struct world world;
+    struct cluster cluster;
+    struct history history;
+    struct account account;
+    struct element_account elements;
+    struct nemesis nemesis;
+    struct workload workload;
+    struct isolation isolation;
+    struct convergence convergence;
+    struct guests guests;
+    struct upgrades upgrades;
+    struct bank bank;
+    struct groups groups;
+    struct ambush ambush;
+    struct redo_check redo_check;
+    struct rng rng;
+    uint64_t second_rounds;
+    uint64_t repairs;
+    uint64_t reaped;  /* by reads */
+    uint64_t hints;   /* writes that a fallback took for an owner */
+    uint64_t version; /* of the membership log: the greatest that was adopted */
+};
+
+#endif
