@@ -617,7 +617,7 @@ static void look_at_standing(struct loop *loop) {
                   "unchanged\" do=\"join as a new node, with a new node-id and an empty data folder\"",
                   (unsigned long long)shard_membership_version(loop->shard));
     }
-    (void)kill(getpid(), SIGTERM);
+    (void)kill(getpid(), NODE_STOP_SIGNAL);
 }
 
 static void on_housekeeping(uv_timer_t *timer) {
@@ -649,7 +649,7 @@ static void on_housekeeping(uv_timer_t *timer) {
                   loop->index, text);
     }
     if (shard_is_rolled_back(loop->shard) && !atomic_exchange(&loop->node->is_rolled_back, true)) {
-        (void)kill(getpid(), SIGTERM); /* server_run() waits for it, and says that it was no clean end */
+        (void)kill(getpid(), NODE_STOP_SIGNAL); /* server_run() waits for it, and says that it was no clean end */
     }
     look_at_standing(loop);
     self_check_tick(loop->node->self_check, loop);

@@ -29,6 +29,9 @@ struct watch;
     "'accept-older-data yes-i-know' to merge the original folder with the newer writes; if the folder was lost or "    \
     "emptied on purpose, no action is needed"
 
+/* A shard stops its node with this signal. A SIGTERM could merge with that of an operator, or count as a second one. */
+#define NODE_STOP_SIGNAL SIGRTMIN
+
 /* A node stops in two steps: it takes no more requests and answers those it has; when all its loops have, they end. */
 enum node_phase { NODE_RUNNING, NODE_QUIETENING, NODE_ENDING };
 

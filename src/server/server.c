@@ -72,7 +72,7 @@ struct stage {
     struct ring *ring;
     struct monitor *monitor;
     bool starts_again;
-    bool was_told_to_stop; /* by another process; a node that is no longer a member also signals itself */
+    bool was_told_to_stop; /* by another process */
     bool (*change_identity)(const struct config *config); /* to be called once the store is closed; may be NULL */
 };
 
@@ -94,11 +94,13 @@ void server_speak(uint16_t version) {
 static void take_signals(struct stage *stage) {
     (void)signal(SIGPIPE, SIG_IGN);
     (void)signal(SIGHUP, SIG_IGN);
+    (void)signal(NODE_STOP_SIGNAL, SIG_IGN); /* discards one that is pending from before a restart */
     (void)sigemptyset(&stage->signals);
     (void)sigaddset(&stage->signals, SIGINT);
     (void)sigaddset(&stage->signals, SIGTERM);
     sigset_t blocked = stage->signals;
     (void)sigaddset(&blocked, SIGHUP);
+    (void)sigaddset(&blocked, NODE_STOP_SIGNAL);
     (void)pthread_sigmask(SIG_BLOCK, &blocked, NULL);
 }
 
@@ -570,14 +572,14 @@ static int next_signal(struct stage *stage) {
     const struct timespec pause = {.tv_nsec = WATCH_MS * 1000 * 1000};
     sigset_t taken = stage->signals;
     (void)sigaddset(&taken, SIGHUP);
-    siginfo_t sender;
-    int number = sigtimedwait(&taken, &sender, &pause);
+    (void)sigaddset(&taken, NODE_STOP_SIGNAL);
+    int number = sigtimedwait(&taken, NULL, &pause);
     if (number == SIGHUP) {
         reload(&stage->node);
         return -1;
     }
-    stage->was_told_to_stop = stage->was_told_to_stop || (number > 0 && sender.si_pid != getpid());
-    return number;
+    stage->was_told_to_stop = stage->was_told_to_stop || (number > 0 && number != NODE_STOP_SIGNAL);
+    return number == NODE_STOP_SIGNAL ? SIGTERM : number;
 }
 
 /* A signal, or what makes the node start again. This thread has nothing else to do: it looks after the store, and after
@@ -670,7 +672,8 @@ static void idle_after_leaving(struct stage *stage) {
     watch_free(stage->node.watch);
     stage->node.watch = NULL;
     stage->monitor = monitor_begin(&stage->node);
-    while (next_signal(stage) <= 0) {
+    while (!stage->was_told_to_stop) {
+        (void)next_signal(stage);
     }
 }
 

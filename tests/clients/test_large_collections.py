@@ -75,9 +75,9 @@ def test_unions_intersections_and_differences():
 
 
 def test_the_sources_of_an_intersection_need_not_fit_in_memory():
-    """One command may hold about 60,000 elements here."""
-    count = 100_000
-    with harness.Cluster(1, settings={"replicas": 1, "memory-limit": "64mb"}) as cluster:
+    """One command may hold about 90,000 elements here. A lower limit leaves too little room to load the sets."""
+    count = 150_000
+    with harness.Cluster(1, settings={"replicas": 1, "memory-limit": "96mb"}) as cluster:
         client = cluster.nodes[0].connect(60)
         for first in range(0, count, 2000):
             client.command("SADD", "one", *range(first, first + 2000))
