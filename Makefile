@@ -65,6 +65,10 @@ bench-large: dependencies
 	@scripts/build bench gramme gramme-load
 	@bench/large $(OPTIONS)
 
+bench-regions: dependencies
+	@scripts/build bench gramme gramme-load
+	@bench/regions $(OPTIONS)
+
 figures: dependencies
 	@scripts/build bench gramme gramme-load
 	@bench/figures $(OPTIONS)
@@ -181,6 +185,7 @@ help:
 	@echo "  make figures          measure everything in docs/performance.md and rewrite its tables (twenty minutes)"
 	@echo "  make bench-large      compare with Redis and Kvrocks at up to ten million keys (hours); see OPTIONS=--help"
 	@echo "  make bench-cache      compare the hit ratio of a cache with that of Redis, also with a node down"
+	@echo "  make bench-regions    measure what a second region costs: local latency, lag and idle traffic"
 	@echo "  make bench-start      measure how long a killed node takes to recover, beside a Redis replica"
 	@echo "  make bench-idle       measure how 10,000 idle connections affect other clients"
 	@echo "  make bench-gossip     measure the cost and speed of gossip for 4 to 500 nodes, in virtual time"
@@ -188,4 +193,4 @@ help:
 	@echo "  make flamegraph       write CPU flame graphs to build/flame/ (needs linux-perf)"
 
 .DEFAULT_GOAL := build
-.PHONY: screenshots build run shop shop-day install deb check test fresh-debian bench bench-cache bench-large figures flamegraph bench-idle bench-start bench-gossip bench-placement sim fuzz soak acceptance namespaces installing upgrading differential docs format lint dependencies clean models models-large help
+.PHONY: screenshots build run shop shop-day install deb check test fresh-debian bench bench-cache bench-large bench-regions figures flamegraph bench-idle bench-start bench-gossip bench-placement sim fuzz soak acceptance namespaces installing upgrading differential docs format lint dependencies clean models models-large help

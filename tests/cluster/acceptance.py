@@ -35,6 +35,7 @@ from harness import ROOT, Cluster, ReplyError, encode, eventually, pipelined, re
 from history import FAILED, IN_DOUBT, OK, Load, availability, outcome_of
 from killing import killing
 from links import LinkedCluster
+from long_regions import region_added_and_lost, regions_separated
 from moving_from_redis import live_import, redis_versions, there_and_back
 from test_always_on import have_one_entry_each
 from test_consumer_groups import work_off
@@ -464,7 +465,8 @@ RUNS = {"availability": availability_under_faults, "deletes": deletes, "stopped_
         "ring_changes": ring_changes, "moves_killed": moves_killed,
         "counters": counters_under_faults, "backlog": long_queue, "all_killed": all_killed_at_once,
         "bank": bank_under_faults, "bullmq": bullmq, "sidekiq": sidekiq, "rq": rq, "celery": celery,
-        "consumer_group": consumer_group, "backup_and_flush": backup_and_flush}
+        "consumer_group": consumer_group, "backup_and_flush": backup_and_flush,
+        "regions_separated": regions_separated, "region_added_and_lost": region_added_and_lost}
 
 
 def main():
