@@ -41,7 +41,7 @@ bool region_name_is_valid(const char *name) {
             return false;
         }
     }
-    return length > 0 && length < REGION_NAME_SIZE;
+    return length > 0 && length < REGION_NAME_SIZE && strcmp(name, "none") != 0; /* `home-region none` sets no home */
 }
 
 bool membership_is_marker(enum membership_kind kind) {

@@ -122,7 +122,7 @@ struct config {
     struct buffer users;     /* sized names, and sized rules of each, as they were said; owned */
     struct buffer password;  /* the same of `default`, by requirepass */
     bool is_set[CONFIG_SETTINGS_MAX]; /* whether the file has each setting (server/config/settings.c) */
-    uint64_t from_environment;        /* a bit for each setting that the environment has */
+    bool from_environment[CONFIG_SETTINGS_MAX];
 };
 
 static inline bool config_has_discovery(const struct config *config) {

@@ -34,11 +34,12 @@ function serve(client, value) {
 async function main() {
     Logger.init('off');
     await assert.rejects(GlideClient.createClient(options), /Primary conflict/);
-    const standalone = await GlideClient.createClient({...options, nodeDiscoveryMode: NodeDiscoveryMode.Static});
+    const standalone = await eventually(
+        () => GlideClient.createClient({...options, nodeDiscoveryMode: NodeDiscoveryMode.Static}));
     const cluster = await eventually(() => GlideClusterClient.createClient(options));
     await serve(standalone, 'standalone');
     await serve(cluster, 'cluster');
-    console.log(/tcp_port:(\d+)/.exec(await standalone.info())[1]);
+    console.log(/tcp_port:(\d+)/.exec(await eventually(() => standalone.info()))[1]);
     await once(process.stdin.resume(), 'end');
     await serve(cluster, 'after the kill');
     await assert.rejects(standalone.set('key', 'value'));

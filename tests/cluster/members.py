@@ -126,7 +126,15 @@ def replace_dead(cluster, members, dead, settings=None):
 
 
 def check(node):
-    found = json.loads(gramme_cluster("check", "--json", address(node)))
+    """On a busy machine, `check` rightly reports slow nodes and links for a while."""
+    deadline = time.monotonic() + 120
+    while True:
+        try:
+            found = json.loads(gramme_cluster("check", "--json", address(node)))
+            break
+        except Refused as error:
+            if "slow" not in error.text or time.monotonic() > deadline:
+                raise
     assert found["ok"], found
     return found
 

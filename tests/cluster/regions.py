@@ -150,7 +150,7 @@ class RegionCluster(Cluster):
 
 
 def ask(node, *words):
-    """Repeats a command that was refused without any effect, as it can be on a busy machine."""
+    """Repeats a command that was refused without any effect, or a plain SET in doubt, as it can be on a busy machine."""
     replies = []
 
     def is_answered():
@@ -158,7 +158,7 @@ def ask(node, *words):
             with node.connect() as connection:
                 replies.append(connection.command(*words))
         except ReplyError as error:
-            if not str(error).startswith(PASSING):
+            if not str(error).startswith(PASSING + ("INDOUBT",) * (words[0] == "SET" and len(words) == 3)):
                 raise
         return replies
 

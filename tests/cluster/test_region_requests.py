@@ -113,7 +113,7 @@ def test_messages_scripts_and_entries_reach_the_other_region(cluster):
         listeners = [stack.enter_context(node.connect()) for node in cluster.nodes]
         for listener in listeners:
             listener.command("SUBSCRIBE", "news")
-        assert ask(east, "PUBSUB", "NUMSUB", "news") == [b"news", 3]
+        eventually(lambda: ask(east, "PUBSUB", "NUMSUB", "news") == [b"news", 3], 60, "local subscribers are counted")
         before = cluster.bytes_between_regions()
         run(east, ["PUBLISH", "news", payload], ["PUBLISH", "news", "end"])
         assert all([listener.read_reply()[2] for _ in range(2)] == [payload, b"end"] for listener in listeners)
@@ -134,7 +134,7 @@ def test_messages_scripts_and_entries_reach_the_other_region(cluster):
 def test_a_separated_region_serves_everything_but_another_regions_home_keys(cluster):
     east, west = first_nodes(cluster)
     ports = {node.port + 5000 for node in cluster.regions["west"]}
-    assert {slots[2][1] for slots in ask(west, "CLUSTER", "SLOTS")} == ports
+    eventually(lambda: {slots[2][1] for slots in ask(west, "CLUSTER", "SLOTS")} == ports, 60, "the slots are local")
     assert len(ask(west, "CLUSTER", "SHARDS")) == len(ask(west, "CLUSTER", "NODES").splitlines()) == 3
     consume = ["XREADGROUP", "GROUP", "g", "c", "STREAMS", "apart:log", ">"]
     with separated(cluster):

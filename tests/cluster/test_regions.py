@@ -1,11 +1,12 @@
 #!/usr/bin/python3
 """Replication between regions: each write crosses once, whether it is shipped at once or after a separation."""
 
+import contextlib
 import os
 import sys
 
-from harness import encode, eventually, run_tests
-from members import told
+from harness import ReplyError, encode, eventually, run_tests
+from members import told, wait_for_newcomers
 from regions import RegionCluster, ask
 
 SECONDS = 90
@@ -45,7 +46,14 @@ def separate_and_wait(cluster):
 
 def change_members(node, *words):
     version = told(node)["version"]
-    assert ask(node, "GRAMME.MEMBERS", "CHANGE", *words) == "OK"
+
+    def has_begun():
+        """A change can take effect after an error, so only the version tells."""
+        with node.connect() as connection, contextlib.suppress(ReplyError):
+            connection.command("GRAMME.MEMBERS", "CHANGE", *words)
+        return told(node)["version"] > version
+
+    eventually(has_begun, SECONDS, "the change begins")
     eventually(lambda: (status := told(node))["settled"] and status["version"] > version, SECONDS, "the change ends")
 
 
@@ -103,7 +111,9 @@ def test_a_cluster_moves_to_a_new_region():
         ask(east[0], "RPUSH", "large", *range(3000))
         change_members(east[0], "REGION", "east", 3)
         west = cluster.start_newcomers("west", 3, east)
+        wait_for_newcomers(east, west)
         change_members(east[0], "REGION", "west", 3, *joins(west))
+        eventually(lambda: all(told(node)["settled"] for node in west), SECONDS, "the new region knows that it serves")
         cluster.separate()
         assert ask(west[0], "MGET", *values) == list(values.values())
         assert ask(west[1], "LLEN", "large") == 3000

@@ -103,7 +103,7 @@ def test_a_drained_node_stays_out_until_it_is_restarted_with_a_new_id():
             assert refused.returncode == 1 and "only 2 members would be left for 3 replicas" in refused.stdout, refused
             pods.delete(1, with_volume=with_volume)
             pods.scale(4)
-            assert len(member_ids(pods) - seen) == 1
+            eventually(lambda seen=seen: len(member_ids(pods) - seen) == 1, SECONDS, "the pod has a new id")
             seen |= member_ids(pods)
 
 

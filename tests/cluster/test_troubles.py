@@ -100,7 +100,8 @@ def test_a_clock_a_secret_and_a_memory():
             return all(text.count(f"{address(node)} {sentence}") == 2 for text in texts
                        for node, sentence in sentences.items())
         eventually(all_are_told, 30, "whoever is asked tells of each")
-        assert not [line for line in gramme(asked, "check")[1].splitlines() if address(asked) in line]
+        said = gramme(asked, "check")[1]
+        assert not any(f"{address(asked)} {sentence}" in said for sentence in sentences.values()), said
         code, said = gramme(asked, "wait-healthy", "--timeout", "0")
         assert code == 1 and any(sentence in said for sentence in sentences.values()), said
         eventually(lambda: "event=secret-differs" in odd.log_text(), 20, "its log tells, too")

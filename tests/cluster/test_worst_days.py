@@ -88,6 +88,7 @@ def test_the_first_password_is_replaced_while_a_node_is_down():
             assert connection.command("ACL", "SETUSER", "default", "resetpass", ">new") == "OK"
         for node in (first, second):
             insist(node, ("AUTH", "new"))
+        for node in (first, second):
             node.pause()
         # The others answer late, so the node has to wait for them instead of trusting its file.
         third.start()
@@ -104,6 +105,7 @@ def test_two_of_three_are_gone_for_good():
         insist(survivor, ("ACL", "SETUSER", "ann", "on", ">secret", "~*", "+@all"),
                ("GRAMME.KEYSPACE", "SET", "cart:", "conflict", "lww"), ("SADD", "set", *KEYS))
         write(survivor, KEYS)
+        wait_healthy(survivor)
         keyspaces = insist(survivor, ("GRAMME.KEYSPACES",))
         with survivor.connect() as connection:
             connection.send(encode("GRAMME.MEMBERS", "CHANGE", "FORCE", "DEAD", lost[0].id))
@@ -141,6 +143,7 @@ def test_a_member_that_had_the_only_copies_is_removed_and_the_loss_reported():
     with Cluster(3, settings={**SETTINGS, "replicas": 1, "read-quorum": 1, "write-quorum": 1}) as cluster:
         first, second, lost = cluster.nodes
         write(first, KEYS)
+        wait_healthy(first)
         its_keys = [key for key, copies in zip(KEYS, first.explain(KEYS))
                     if copies[0]["address"].decode() == address(lost)]
         lost.kill()

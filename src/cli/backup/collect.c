@@ -145,12 +145,27 @@ static enum backup_state judge(struct collector *collector, const struct stored_
     return state;
 }
 
+/* Another program may name its folders after their time too. */
+static bool has_node_backups(const char *path) {
+    struct node_folders folders = {0};
+    bool has_manifest = false;
+    node_folders_of_backup(&folders, path);
+    for (size_t i = 0; i < folders.count && !has_manifest; i++) {
+        has_manifest = access(backup_path(folders.paths[i], BACKUP_MANIFEST).text, F_OK) == 0;
+    }
+    arena_release(&folders.arena);
+    return has_manifest;
+}
+
 static void remove_old_backups(struct collector *collector) {
     struct repository *repository = &collector->repository;
     uint32_t kept = 0;
     for (size_t i = repository->count; i > 0; i--) {
         struct stored_backup *backup = &repository->backups[i - 1];
         const char *path = backup->path;
+        if (!has_node_backups(path)) {
+            continue;
+        }
         if (kept < collector->options->keep) {
             kept += backup->state == BACKUP_COMPLETE ? 1 : 0;
         } else if (backup->state != BACKUP_PARTIAL && repository_remove(repository, backup, collector->job)) {

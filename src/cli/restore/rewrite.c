@@ -143,7 +143,8 @@ static void write_string(struct rewriter *rewriter, struct view key, const struc
         return;
     }
     struct view object = encode_strings(rewriter, values, count, rewriter->staging.time);
-    if (object.size <= LIMIT_RESTORED_BYTES && count <= LIMIT_SIBLINGS) {
+    /* A key that was just deleted must not wait for its batch to fill. */
+    if (!rewriter->staging.replaces && object.size <= LIMIT_RESTORED_BYTES && count <= LIMIT_SIBLINGS) {
         add_request(rewriter, key, count, WORDS(VIEW("GRAMME.RESTORE"), name, object, VIEW("NX")));
     } else {
         write_one_by_one(rewriter, key, values, count);

@@ -133,7 +133,7 @@ static void look_at_log(struct shard *shard) {
 /* Whether both changes of one member can be staged together. */
 static bool are_compatible(const struct membership_event *a, const struct membership_event *b) {
     if (a->kind == MEMBERSHIP_REGION || b->kind == MEMBERSHIP_REGION) {
-        return strcmp(a->member.zone, b->member.zone) != 0;
+        return !view_equal(view_of_string(a->member.zone), view_of_string(b->member.zone));
     }
     return (a->kind == MEMBERSHIP_EXCUSE) != (b->kind == MEMBERSHIP_EXCUSE) ||
            (membership_changes_zone(a) && b->kind == MEMBERSHIP_WEIGHT) ||

@@ -161,7 +161,12 @@ static bool read_setting(struct parser *parser, size_t index) {
         return !is_password || variable.source == VARIABLE_UNSET ||
                parser_fail(parser, "the password is empty; set one, or remove the variable");
     }
-    parser->config.from_environment |= UINT64_C(1) << index;
+    /* Start scripts often keep an account's name in GRAMME_USER, which must not replace the users of the file. */
+    const struct view entry = word_strip(variable.value);
+    if (strcmp(setting, "user") == 0 && view_find(entry, ' ') == entry.size && view_find(entry, '\t') == entry.size) {
+        return true;
+    }
+    parser->config.from_environment[index] = true;
     parser->is_literal = variable.source == VARIABLE_FROM_FILE;
     if (settings_is_repeatable(index)) {
         return read_entries(parser, setting, variable.value);
@@ -187,7 +192,7 @@ bool environment_read_settings(struct parser *parser) {
 bool environment_replaces(const struct parser *parser, struct view setting) {
     size_t index = settings_index_of(setting);
     return parser->line < FIRST_ENVIRONMENT_LINE && settings_name_at(index) != NULL &&
-           (parser->config.from_environment >> index & 1) != 0;
+           parser->config.from_environment[index];
 }
 
 /* ---- the whole environment ---- */
