@@ -87,7 +87,10 @@ def test_later_backups_copy_only_the_changes_and_each_stays_restorable():
             assert result_of("backup", "--verify", backup["path"])["keys"] == len(expected)
             assert restore(cluster, backup["path"])["restored"] == len(expected) and contents(node) == expected
             shutil.rmtree(backup["path"])
+        foreign = os.path.join(folder, "2020-01-01T00-00-00Z")
+        os.mkdir(foreign)
         assert collect(cluster, folder, "--keep", 2)["removed"] == [third["path"]]
+        os.rmdir(foreign)
         assert states(folder) == ["complete"] * 2 and result_of("backup", "--verify", folder)["keys"] == len(expected)
 
 

@@ -64,6 +64,14 @@ static int reset(void **state) {
     return 0;
 }
 
+static void variables_leave_other_lines_alone(void **state) {
+    (void)state;
+    set("GRAMME_USER", "gramme");
+    set("GRAMME_ACCEPT_OLDER_DATA", "yes");
+    accepts(NODE);
+    assert_string_not_equal(load(NODE "user default on no-such-rule\n"), "");
+}
+
 static void variables_replace_the_lines_of_the_file(void **state) {
     (void)state;
     set("GRAMME_MEMORY_LIMIT", " \"1.5 Gi\"\r");
@@ -209,6 +217,7 @@ static void discovery_names_what_is_wrong(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(variables_replace_the_lines_of_the_file, reset),
+        cmocka_unit_test_teardown(variables_leave_other_lines_alone, reset),
         cmocka_unit_test_teardown(a_node_needs_no_file, reset),
         cmocka_unit_test_teardown(a_secret_file_is_read_as_editors_save_it, reset),
         cmocka_unit_test_teardown(a_reference_becomes_one_word, reset),
