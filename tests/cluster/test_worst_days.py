@@ -9,6 +9,7 @@ import threading
 
 from harness import Cluster, ReplyError, encode, eventually, replies, run_tests
 from members import Refused, address, commit, gramme_cluster, grow, refusal, stage, told
+from test_collected_backups import collect
 
 SETTINGS = {"partitions": 16, "deadline-ms": 5000}
 KEYS = [f"key{number}" for number in range(200)]
@@ -146,9 +147,11 @@ def test_a_member_that_had_the_only_copies_is_removed_and_the_loss_reported():
         wait_healthy(first)
         its_keys = [key for key, copies in zip(KEYS, first.explain(KEYS))
                     if copies[0]["address"].decode() == address(lost)]
+        collect(cluster, cluster.folder + "/backups")
         lost.kill()
         assert "NO replica left" in remove_lost(first, [lost])
         assert missing(second, KEYS) == its_keys != []
+        assert collect(cluster, cluster.folder + "/backups", "--keep", 1)["removed"] == []
         assert "acknowledged the loss" in gramme_cluster("acknowledge-loss", address(second))
         write(second, KEYS)
 

@@ -8,6 +8,7 @@
 #include "cli/troubles.h"
 #include "rocksdb/small_file.h"
 #include "server/backup.h"
+#include "wire/member_record.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -23,6 +24,7 @@ struct collector {
     struct repository repository;
     struct restore_report report;
     json_t *removed;
+    bool has_lost_data; /* older backups may have the only copy of it */
 };
 
 static void add_members(struct collector *collector, char *text, struct view asked_node) {
@@ -126,6 +128,17 @@ static void copy_nodes(struct collector *collector, const struct stored_backup *
     pthread_barrier_destroy(&start);
 }
 
+static bool reports_lost_data(const struct backup_reader *reader) {
+    for (size_t i = 0; i < backup_reader_count(reader); i++) {
+        struct reader record = reader_of(buffer_view(&backup_reader_folder(reader, i)->metadata.data_loss));
+        struct loss_report loss;
+        if (reader_left(&record) > 0 && loss_report_decode(&record, &loss) && loss_report_is_open(loss)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Opens the backup as a restore would. It stays partial if it has nothing to restore. */
 static enum backup_state judge(struct collector *collector, const struct stored_backup *backup) {
     char error[BACKUP_ERROR_SIZE] = "no node could be copied";
@@ -136,6 +149,7 @@ static enum backup_state judge(struct collector *collector, const struct stored_
         folders.count > 0 ? backup_reader_open(folders.paths, folders.count, &collector->report, error) : NULL;
     if (reader != NULL) {
         backup_coverage_free(backup_coverage_new(reader, &collector->report));
+        collector->has_lost_data = reports_lost_data(reader);
         backup_reader_close(reader);
         state = restore_report_is_complete(&collector->report) ? BACKUP_COMPLETE : BACKUP_INCOMPLETE;
     } else {
@@ -160,6 +174,12 @@ static bool has_node_backups(const char *path) {
 static void remove_old_backups(struct collector *collector) {
     struct repository *repository = &collector->repository;
     uint32_t kept = 0;
+    if (collector->has_lost_data) {
+        (void)restore_report_add(
+            &collector->report, FINDING_NOTE, "data-lost",
+            "the cluster reports lost data, so --keep removes nothing until you run 'gramme cluster acknowledge-loss'");
+        return;
+    }
     for (size_t i = repository->count; i > 0; i--) {
         struct stored_backup *backup = &repository->backups[i - 1];
         const char *path = backup->path;
