@@ -76,7 +76,8 @@ class Cluster:
                                 stdout=subprocess.PIPE)
 
     def start_steady_load(self, mix: str, seconds: int) -> "subprocess.Popen[bytes]":
-        return self.start_load("--mix", mix, "--keys", self.options.keys, "--rate", self.options.rate, "--seconds", seconds)
+        return self.start_load("--mix", mix, "--keys", self.options.keys, "--rate", self.options.rate,
+                               "--seconds", seconds)
 
     def metric(self, name: str) -> list[float]:
         """Returns all its values at all nodes."""

@@ -52,7 +52,8 @@ class Shoppers:
         self.added.add(item)
         self.sums.update([(counter, ""), (board, player)])
         self.events.add((stream, name))
-        commands = [("HSET", *item, 1), ("INCR", counter), ("ZINCRBY", board, 1, player), ("XADD", stream, "*", "by", name)]
+        commands = [("HSET", *item, 1), ("INCR", counter), ("ZINCRBY", board, 1, player),
+                    ("XADD", stream, "*", "by", name)]
         if number % 8 == 0:
             self.removed |= {item, old_item}
             self.ended_sessions.add(session)
@@ -87,7 +88,7 @@ def check_shop(node, old_items, east, west):
 
 
 def regions_separated():
-    """Two regions change the same carts, counters, leaderboards and streams while they are apart for ACCEPTANCE_SECONDS."""
+    """Two regions change the same carts, counters, leaderboards and streams, apart for ACCEPTANCE_SECONDS."""
     seconds = int(os.environ.get("ACCEPTANCE_SECONDS", 600))
     with RegionCluster(settings=DEFAULTS) as cluster, ThreadPoolExecutor() as pool:
         sides = [Shoppers(*region) for region in cluster.regions.items()]
@@ -105,7 +106,7 @@ def regions_separated():
         cluster.heal()
         wait_until_shipped(cluster)
         print(f"{sum(side.commands for side in sides)} commands without an error; {seconds} s apart; converged in "
-              f"{time.monotonic() - began:.1f} s with {(cluster.bytes_between_regions() - before) / 1e6:.1f} MB", flush=True)
+              f"{time.monotonic() - began:.1f} s with {(cluster.bytes_between_regions() - before) / 1e6:.1f} MB")
         for node in cluster.nodes:
             check_shop(node, old_items, *sides)
 

@@ -150,7 +150,7 @@ class RegionCluster(Cluster):
 
 
 def ask(node, *words):
-    """Repeats a command that was refused without any effect, or a plain SET in doubt, as it can be on a busy machine."""
+    """Repeats a command that was refused without any effect, or a plain SET in doubt, as on a busy machine."""
     replies = []
 
     def is_answered():

@@ -47,7 +47,8 @@ def manifest_environment():
     for variable in CONTAINER["env"]:
         if "valueFrom" in variable:
             assert variable["valueFrom"] == {"fieldRef": {"fieldPath": "metadata.namespace"}}
-        values[variable["name"]] = re.sub(r"\$\((\w+)\)", lambda name: values[name[1]], variable.get("value", NAMESPACE))
+        values[variable["name"]] = re.sub(r"\$\((\w+)\)", lambda name: values[name[1]],
+                                          variable.get("value", NAMESPACE))
     return values
 
 
@@ -168,12 +169,14 @@ class StatefulSet:
         shutil.copy(Path(ROOT, "packaging/gramme-stop-hook"), self.folder)
         self.api = self.start_api()
         self.environment = {"PATH": f"{self.folder}:/usr/bin:/bin", "KUBERNETES_SERVICE_HOST": GATEWAY,
-                            "KUBERNETES_SERVICE_PORT": str(self.api.server_port), **manifest_environment(), **environment}
+                            "KUBERNETES_SERVICE_PORT": str(self.api.server_port),
+                            **manifest_environment(), **environment}
 
     def start_api(self):
         certificate, key = self.folder / "account/ca.crt", self.folder / "api.key"
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=api", "-addext",
-                        f"subjectAltName=IP:{GATEWAY}", "-out", certificate, "-keyout", key], check=True, capture_output=True)
+                        f"subjectAltName=IP:{GATEWAY}", "-out", certificate, "-keyout", key],
+                       check=True, capture_output=True)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(certificate, key)
         api = http.server.HTTPServer((GATEWAY, 0), ScaleHandler)
