@@ -8,7 +8,6 @@
 #include "base/codec.h"
 #include "base/limits.h"
 
-
 static uint32_t least(uint32_t a, size_t b) {
     return b < a ? (uint32_t)b : a;
 }

@@ -72,7 +72,7 @@ struct stage {
     struct ring *ring;
     struct monitor *monitor;
     bool starts_again;
-    bool was_told_to_stop; /* by another process */
+    bool was_told_to_stop;                                /* by another process */
     bool (*change_identity)(const struct config *config); /* to be called once the store is closed; may be NULL */
 };
 
