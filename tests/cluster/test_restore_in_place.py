@@ -11,6 +11,7 @@ from harness import BINARY, ROOT, Cluster, eventually, run_tests
 from rolling import wait_healthy
 from test_backup import DAY_MS, Folder, address, refused
 from test_collected_backups import ALONE, PATIENT, collect, kinds, restore, run
+from test_worst_days import insist
 
 READS = {"string": lambda key: ["GET", key], "hash": lambda key: ["HGETALL", key], "set": lambda key: ["SMEMBERS", key],
          "zset": lambda key: ["ZRANGE", key, 0, -1, "WITHSCORES"], "list": lambda key: ["LRANGE", key, 0, -1],
@@ -34,7 +35,7 @@ def describe(node, database):
     found = {}
     with node.connect(120) as client:
         client.command("SELECT", database)
-        for key in client.command("KEYS", "*"):
+        for key in insist(node, ("SELECT", database), ("KEYS", "*"))[1]:
             kind = client.command("TYPE", key)
             value = client.command(*READS[kind](key))
             value = dict(zip(value[::2], value[1::2])) if kind == "hash" else set(value) if kind == "set" else value
