@@ -67,7 +67,7 @@ static int reset(void **state) {
 static void variables_leave_other_lines_alone(void **state) {
     (void)state;
     set("GRAMME_USER", "gramme");
-    set("GRAMME_ACCEPT_OLDER_DATA", "yes");
+    set("GRAMME_ACCEPT_OLDER_DATA", "yes-i-know");
     accepts(NODE);
     assert_string_not_equal(load(NODE "user default on no-such-rule\n"), "");
 }
