@@ -229,7 +229,7 @@ static void answer(struct shard *shard, const struct request *request, struct re
     if (result.outcome == OUTCOME_DONE && request->write.removed_item.size > 0) {
         item_leases_end(shard, key, blob_view(&request->write.removed_item));
     }
-    if (result.outcome == OUTCOME_NOREPLICAS && write_scope_is_out_of_reach(shard, &request->operation)) {
+    if (result.outcome == OUTCOME_NOREPLICAS && write_scope_is_unreachable(shard, &request->operation)) {
         result.detail = VIEW(WRITE_SCOPE_REFUSAL);
     }
     if (is_success(result.outcome) && request->write.receipts.put != 0) {

@@ -104,7 +104,7 @@ static bool suffice_in(const struct shard *shard, const struct request *request,
 
 bool participants_suffice_to_write(const struct shard *shard, const struct request *request) {
     return suffice_in(shard, request, PLACEMENT_READ) && suffice_in(shard, request, PLACEMENT_OTHER) &&
-           !write_scope_is_out_of_reach(shard, &request->operation);
+           !write_scope_is_unreachable(shard, &request->operation);
 }
 
 /* ---- SLOWLOG ---- */

@@ -287,7 +287,7 @@ static void relay_give_up(struct shard *shard, struct relay *relay) {
         result.outcome = OUTCOME_INDOUBT;
     } else if (relay->met_full_disk || !load_fits_disk(shard, &operation)) {
         result = (struct result){.outcome = OUTCOME_REFUSED, .detail = VIEW(DISK_FULL_DETAIL)};
-    } else if (write_scope_is_out_of_reach(shard, &operation)) {
+    } else if (write_scope_is_unreachable(shard, &operation)) {
         result.detail = VIEW(WRITE_SCOPE_REFUSAL);
     }
     relay_finish(shard, relay, &result);

@@ -53,7 +53,7 @@ static uint32_t copies_needed(const struct shard *shard, struct region region, s
     return replicas > 0 && replicas < write_quorum ? replicas : write_quorum;
 }
 
-bool write_scope_is_out_of_reach(const struct shard *shard, const struct operation *operation) {
+bool write_scope_is_unreachable(const struct shard *shard, const struct operation *operation) {
     if (!write_scope_is_all_regions(shard, operation)) {
         return false;
     }

@@ -35,7 +35,7 @@ void write_scope_release(struct shard *shard);
 
 bool write_scope_is_all_regions(const struct shard *shard, const struct operation *operation);
 /* Whether the write must wait for a region in which fewer than W of the key's replicas are reachable. */
-bool write_scope_is_out_of_reach(const struct shard *shard, const struct operation *operation);
+bool write_scope_is_unreachable(const struct shard *shard, const struct operation *operation);
 /* How much longer the write is expected to take because of its scope. */
 uint32_t write_scope_delay_ms(const struct shard *shard, const struct operation *operation);
 

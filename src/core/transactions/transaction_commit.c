@@ -445,7 +445,7 @@ static bool keeps_record(struct shard *shard, struct transaction *transaction) {
 static void check_write_scope(struct shard *shard, struct transaction *transaction) {
     for (const struct transaction_key *key = first_key(transaction); key != NULL; key = next_key(key)) {
         const struct operation write = {.kind = OPERATION_PUT, .key = blob_view(&key->name)};
-        if (is_changed(key) && write_scope_is_out_of_reach(shard, &write)) {
+        if (is_changed(key) && write_scope_is_unreachable(shard, &write)) {
             refuse(shard, transaction, OUTCOME_NOREPLICAS, WRITE_SCOPE_REFUSAL);
             transaction->must_restart = false;
             return;
