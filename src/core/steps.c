@@ -103,7 +103,7 @@ static void shard_beat(struct shard *shard) {
     recovery_beat(shard); /* first, so that peers hear of a loss before the next comparison */
     exchange_beat(shard);
     if (shipping_is_on(shard)) {
-        shipping_tick(shard, coordinator_oldest_proposal(shard));
+        shipping_tick(shard, coordinator_oldest_proposal(shard), advance_all_have_drained(shard));
         shard_report_shipping(shard);
     }
     readiness_update(shard);

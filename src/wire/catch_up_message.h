@@ -19,7 +19,7 @@ struct message_catch_up {
 struct message_catch_up_answer {
     uint64_t request;
     uint64_t epoch;     /* under which the update was read, as for a put */
-    struct view update; /* empty: the sender cannot answer */
+    struct view update; /* empty: the sender cannot answer. Between regions it is wrapped by compress_write() */
 };
 
 void message_encode_catch_up(struct buffer *buffer, const struct message_catch_up *message);

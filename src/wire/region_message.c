@@ -106,6 +106,7 @@ void message_encode_sync(struct buffer *buffer, const struct message_sync *messa
     } else if (message->question == SYNC_LIST) {
         write_u64(buffer, message->first_place);
         write_u64(buffer, message->last_place);
+        write_varint(buffer, message->horizon.value);
     }
     frame_end(buffer, begun);
 }
@@ -122,9 +123,24 @@ bool message_decode_sync(struct view body, struct message_sync *ret_message) {
     } else if (question == SYNC_LIST) {
         ret_message->first_place = read_u64(&reader);
         ret_message->last_place = read_u64(&reader);
+        ret_message->horizon.value = read_varint(&reader);
     }
     return reader_finished(&reader) && question <= SYNC_END_LEASE &&
            ret_message->first_place <= ret_message->last_place;
+}
+
+void evictable_key_add(struct buffer *list, const struct evictable_key *listed) {
+    write_sized(list, listed->key);
+    write_u64(list, listed->born.value);
+}
+
+bool evictable_key_next(struct reader *list, struct evictable_key *ret_listed) {
+    if (reader_left(list) == 0) {
+        return false;
+    }
+    ret_listed->key = read_sized(list);
+    ret_listed->born.value = read_u64(list);
+    return !list->failed && ret_listed->key.size <= LIMIT_KEY_BYTES;
 }
 
 void message_encode_sync_answer(struct buffer *buffer, const struct message_sync_answer *message) {
@@ -132,6 +148,7 @@ void message_encode_sync_answer(struct buffer *buffer, const struct message_sync
     write_varint(buffer, message->id);
     write_u8(buffer, (uint8_t)message->verdict);
     write_u64(buffer, message->last_place);
+    write_sized(buffer, message->evictable);
     frame_end_with(buffer, begun, message->hashes);
 }
 
@@ -141,6 +158,7 @@ bool message_decode_sync_answer(struct view body, struct message_sync_answer *re
     uint8_t verdict = read_u8(&reader);
     ret_message->verdict = (enum sync_verdict)verdict;
     ret_message->last_place = read_u64(&reader);
+    ret_message->evictable = read_sized(&reader);
     ret_message->hashes = read_bytes(&reader, reader_left(&reader));
     return !reader.failed && verdict <= SYNC_DECLINED && ret_message->hashes.size % sizeof(uint64_t) == 0;
 }

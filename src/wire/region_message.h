@@ -2,8 +2,10 @@
  *
  *      SHIPMENT    = varint id, varint size before compression (0: not compressed), (u32 length, body of a GROUP)*
  *      RECEIPT     = varint id, u8* for each GROUP: the replicas that have stored it, or RECEIPT_RETRY
- *      SYNC        = varint id, u16 partition, u8 question, u8 flags, then a 16-byte root, or u64 first and last place
- *      SYNC_ANSWER = varint id, u8 verdict, u64 last place, u64* segments or entries
+ *      SYNC        = varint id, u16 partition, u8 question, u8 flags, then a 16-byte root (COMPARE), or u64 first
+ *                    place, u64 last place and varint horizon (LIST)
+ *      SYNC_ANSWER = varint id, u8 verdict, u64 last place, sized (sized key, u64 birth)* evictable keys,
+ *                    u64* segments or entries
  *      UNSHIPPED   = u64 the sender's monotonic ns, varint partition + 1 (0: all), u8 is a confirmation,
  *                    (varint age in ns)* for each region
  */
@@ -54,7 +56,8 @@ struct message_receipt {
 void message_encode_receipt(struct buffer *buffer, const struct message_receipt *message);
 bool message_decode_receipt(struct view body, struct message_receipt *ret_message);
 
-enum sync_question { SYNC_COMPARE, SYNC_LIST, SYNC_KEEP_LEASE, SYNC_END_LEASE };
+/* CONFIRM is answered with SAME when all that the target has stored is durable. */
+enum sync_question { SYNC_COMPARE, SYNC_LIST, SYNC_CONFIRM, SYNC_KEEP_LEASE, SYNC_END_LEASE };
 
 enum sync_flag {
     SYNC_IS_ROUTINE = 1, /* the sender knows of no unshipped write */
@@ -69,6 +72,7 @@ struct message_sync {
     struct digest root;   /* COMPARE */
     uint64_t first_place; /* LIST */
     uint64_t last_place;
+    struct hybrid_time horizon; /* LIST: of the sender's evictions, or 0 */
 };
 
 void message_encode_sync(struct buffer *buffer, const struct message_sync *message);
@@ -81,7 +85,17 @@ struct message_sync_answer {
     enum sync_verdict verdict;
     uint64_t last_place; /* ENTRIES: how far the list reaches */
     struct view hashes;
+    struct view evictable; /* ENTRIES: the keys that the horizon covers, in the order of their places */
 };
+
+struct evictable_key {
+    struct view key;
+    struct hybrid_time born;
+};
+
+void evictable_key_add(struct buffer *list, const struct evictable_key *listed);
+/* False at the end, and for a malformed entry. */
+bool evictable_key_next(struct reader *list, struct evictable_key *ret_listed);
 
 void message_encode_sync_answer(struct buffer *buffer, const struct message_sync_answer *message);
 bool message_decode_sync_answer(struct view body, struct message_sync_answer *ret_message);

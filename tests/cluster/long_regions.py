@@ -156,7 +156,8 @@ def region_added_and_lost():
             node.kill()
         for writer in writers:
             writer.join()
-        eventually(lambda: west[0].info()["gramme_members_reachable"] == "3", 60, "the survivors notice the loss")
+        eventually(lambda: all(sum(member["verdict"] == "dead" for member in told(node)["members"]) == 3
+                               for node in west), 60, "the survivors notice the loss")
         removal = ("region", "remove", "east", "--lost", address(west[0]))
         version = told(west[0])["version"]
         gramme_cluster(*removal, "--confirm", gramme_cluster(*removal).split("--confirm ")[-1].split()[0], seconds=600)

@@ -40,7 +40,8 @@ def total(nodes, field):
 def separate_and_wait(cluster):
     """Later writes then do not wait in a socket."""
     cluster.separate()
-    eventually(lambda: all(node.info()["gramme_members_reachable"] == "3" for node in cluster.nodes), SECONDS,
+    eventually(lambda: all(total([node], "gramme_members_reachable") == len(nodes)
+                           for nodes in cluster.regions.values() for node in nodes), SECONDS,
                "the regions have lost each other")
 
 
@@ -63,7 +64,7 @@ def joins(nodes):
 
 
 def test_writes_cross_once_and_merge_after_a_separation():
-    with RegionCluster(settings={**PATIENT, "shards": 2}) as cluster:
+    with RegionCluster(settings={**PATIENT, "shards": 2, "keyspace all:": "write-scope all-regions"}) as cluster:
         east, west = cluster.regions.values()
         before = cluster.bytes_between_regions()
         assert_crosses_once(cluster, west[0], write_values(east, "early"), before)
@@ -71,8 +72,11 @@ def test_writes_cross_once_and_merge_after_a_separation():
             worker.send(encode("BLPOP", "jobs", 0))
             ask(east[0], "RPUSH", "jobs", "first")
             assert worker.read_reply() == [b"jobs", b"first"]
+        ask(east[0], "RPUSH", "draft", *[b"x" * 1000] * 1000)
+        assert ask(east[1], "RENAME", "draft", "all:final") == "OK"
 
         separate_and_wait(cluster)
+        assert ask(west[0], "LLEN", "all:final") == 1000
         for side, nodes in cluster.regions.items():
             ask(nodes[0], "INCRBY", "visits", 21)
             ask(nodes[1], "SADD", "large", *[f"{side}:{number}" for number in range(3000)])
@@ -104,6 +108,26 @@ def test_a_backlog_outlives_its_coordinator_and_a_restart_of_its_region():
             arrives(west[0], list(values.values()), "MGET", *values)
 
 
+def test_a_write_that_was_evicted_during_a_separation_removes_the_older_value():
+    settings = {**PATIENT, "exchange-period-ms": 600000,
+                "keyspace cache:": "maxmemory 2mb maxmemory-policy allkeys-lru"}
+    with RegionCluster({"east": 1, "west": 1}, replicas=1, settings=settings) as cluster:
+        east, west = cluster.nodes
+        keys = [f"cache:{number}" for number in range(300)]
+        ask(east, "MSET", *[word for key in keys for word in (key, "old")])
+        arrives(west, [b"old"] * len(keys), "MGET", *keys)
+        separate_and_wait(cluster)
+        for key in keys:
+            ask(east, "SET", key, "n" * VALUE_BYTES)
+        assert ask(east, "EXISTS", *keys) < len(keys) / 2
+        ask(east, "DEL", *[key for key in keys if ask(east, "EXISTS", key)])  # so that west has no need to evict
+        with east.connect(SECONDS) as connection:
+            connection.command("SET", "last", 1)
+            cluster.heal()
+            assert connection.command("WAIT", 1, 0) == 1
+        assert ask(west, "EXISTS", *keys) == 0
+
+
 def test_a_cluster_moves_to_a_new_region():
     with RegionCluster({"east": 3}, declared=False, room=3, settings={"deadline-ms": 10000}) as cluster:
         east = cluster.regions["east"]
@@ -125,6 +149,7 @@ def test_a_cluster_moves_to_a_new_region():
         change_members(west[0], *[word for node in east for word in ("LEAVE", node.id)])
         assert [node.process.wait(SECONDS) for node in east] == [0, 0, 0]
         assert ask(west[2], "MGET", *last) == list(last.values())
+        assert_crosses_once(cluster, west[0], values | last, 0)
 
 
 if __name__ == "__main__":

@@ -16,11 +16,13 @@ enum {
     SLOWEST_BYTES_PER_MS = 16,
     RETRY_MS = 200,
     RETRIES_MAX = 16,
+    FETCHING_MAX = 256, /* a header is small, so the window does not limit the elements that it stands for */
 };
 
 struct entry {
     struct list_node node;   /* in a queue, in a shipment or in `delayed` */
-    struct list_node by_age; /* writes only */
+    struct list_node by_age; /* in `writes` or `objects` */
+    struct outbox_queue *queue;
     struct blob puts;
     struct partition partition;
     uint32_t retries;
@@ -47,8 +49,14 @@ static struct shipment *shipment_of(struct list_node *node) {
     return node == NULL ? NULL : CONTAINER_OF(node, struct shipment, node);
 }
 
-static struct outbox_queue *queue_of(struct destination *to, const struct entry *entry) {
-    return &to->outbox.queues[entry->sync == 0 ? OUTBOX_WRITES : OUTBOX_SYNCS];
+static enum outbox_class class_of_write(struct view puts) {
+    struct message_put put;
+    for (struct reader reader = reader_of(puts); group_next_put(&reader, &put);) {
+        if (put.request != 0) {
+            return OUTBOX_AWAITED;
+        }
+    }
+    return OUTBOX_WRITES;
 }
 
 void outbox_init(struct outbox *outbox) {
@@ -58,6 +66,7 @@ void outbox_init(struct outbox *outbox) {
         queue->window_bytes = WINDOW_BYTES_MIN;
     }
     list_init(&outbox->writes);
+    list_init(&outbox->objects);
     list_init(&outbox->delayed);
     pool_init(&outbox->entries, sizeof(struct entry), 256);
     pool_init(&outbox->shipments, sizeof(struct shipment), 32);
@@ -91,11 +100,11 @@ static void send_soon(struct shard *shard, struct outbox *outbox) {
 }
 
 static struct entry *add_entry(struct shard *shard, struct destination *to, struct partition partition,
-                               struct view puts, uint64_t sync) {
+                               struct view puts, struct outbox_queue *queue) {
     struct entry *entry = pool_take(&to->outbox.entries);
-    *entry = (struct entry){.puts = blob_copy(&shard->blobs, puts), .partition = partition, .sync = sync};
-    queue_of(to, entry)->bytes += puts.size;
-    list_push_back(&queue_of(to, entry)->queued, &entry->node);
+    *entry = (struct entry){.puts = blob_copy(&shard->blobs, puts), .partition = partition, .queue = queue};
+    entry->queue->bytes += puts.size;
+    list_push_back(&entry->queue->queued, &entry->node);
     send_soon(shard, &to->outbox);
     return entry;
 }
@@ -103,13 +112,13 @@ static struct entry *add_entry(struct shard *shard, struct destination *to, stru
 void outbox_add_write(struct shard *shard, struct destination *to, struct partition partition, struct view puts,
                       struct instant since) {
     struct outbox *outbox = &to->outbox;
+    struct outbox_queue *queue = &outbox->queues[class_of_write(puts)];
     struct member_index receiver;
-    if (outbox->queues[OUTBOX_WRITES].bytes >= shard->load.budget.outbox_bytes ||
-        !choose_receiver(shard, to, partition, &receiver)) {
+    if (queue->bytes >= shard->load.budget.outbox_bytes || !choose_receiver(shard, to, partition, &receiver)) {
         unshipped_mark_puts(shard, to, puts, since);
         return;
     }
-    struct entry *entry = add_entry(shard, to, partition, puts, 0);
+    struct entry *entry = add_entry(shard, to, partition, puts, queue);
     struct list_node *before = outbox->writes.head.previous;
     entry->since = since;
     while (before != &outbox->writes.head && CONTAINER_OF(before, struct entry, by_age)->since.ns > since.ns) {
@@ -121,11 +130,15 @@ void outbox_add_write(struct shard *shard, struct destination *to, struct partit
 void outbox_add_object(struct shard *shard, struct destination *to, const struct message_put *put, uint64_t sync) {
     buffer_clear(&shard->shipping->groups);
     group_add_put(&shard->shipping->groups, put);
-    (void)add_entry(shard, to, put->partition, buffer_view(&shard->shipping->groups), sync);
+    struct entry *entry =
+        add_entry(shard, to, put->partition, buffer_view(&shard->shipping->groups), &to->outbox.queues[OUTBOX_SYNCS]);
+    entry->sync = sync;
+    list_push_back(&to->outbox.objects, &entry->by_age);
 }
 
 bool outbox_wants_objects(const struct outbox *outbox) {
-    return outbox->queues[OUTBOX_SYNCS].bytes < outbox->queues[OUTBOX_SYNCS].window_bytes;
+    return outbox->queues[OUTBOX_SYNCS].bytes < outbox->queues[OUTBOX_SYNCS].window_bytes &&
+           outbox->fetching < FETCHING_MAX;
 }
 
 struct instant outbox_oldest(const struct outbox *outbox) {
@@ -134,9 +147,9 @@ struct instant outbox_oldest(const struct outbox *outbox) {
 }
 
 uint64_t outbox_sync_epoch(const struct outbox *outbox) {
-    const struct shipment *first = shipment_of(list_first(&outbox->queues[OUTBOX_SYNCS].shipments));
-    const struct entry *entry = first != NULL ? entry_of(list_first(&first->entries)) : NULL;
-    struct reader puts = reader_of(entry != NULL ? blob_view(&entry->puts) : VIEW(""));
+    struct list_node *first = list_first(&outbox->objects);
+    struct reader puts =
+        reader_of(first != NULL ? blob_view(&CONTAINER_OF(first, struct entry, by_age)->puts) : VIEW(""));
     struct message_put put;
     return group_next_put(&puts, &put) ? put.fence : UINT64_MAX;
 }
@@ -154,14 +167,14 @@ static void confirm_write(struct shard *shard, struct destination *to, const str
 
 /* The entry is in no queue or shipment. With no copies, it is given up. */
 static void end_entry(struct shard *shard, struct destination *to, struct entry *entry, uint32_t copies) {
-    queue_of(to, entry)->bytes -= entry->puts.size;
+    entry->queue->bytes -= entry->puts.size;
+    to->outbox.fetching -= entry->sync != 0 && entry->retries > 0 ? 1 : 0;
+    list_remove(&entry->by_age);
     if (entry->sync != 0) {
         syncs_on_shipped(shard, entry->sync, copies);
     } else if (copies > 0) {
-        list_remove(&entry->by_age);
         confirm_write(shard, to, entry, copies);
     } else {
-        list_remove(&entry->by_age);
         unshipped_mark_puts(shard, to, blob_view(&entry->puts), entry->since);
     }
     blob_give(&shard->blobs, &entry->puts);
@@ -262,8 +275,9 @@ static void send_queue(struct shard *shard, struct destination *to, struct outbo
 }
 
 void outbox_send(struct shard *shard, struct destination *to) {
-    send_queue(shard, to, &to->outbox.queues[OUTBOX_WRITES]);
-    send_queue(shard, to, &to->outbox.queues[OUTBOX_SYNCS]);
+    for (struct outbox_queue *queue = to->outbox.queues; queue < to->outbox.queues + OUTBOX_CLASSES; queue++) {
+        send_queue(shard, to, queue);
+    }
 }
 
 /* ---- receipts and failures ---- */
@@ -289,6 +303,7 @@ static void take_receipt(struct shard *shard, struct destination *to, struct out
     for (size_t i = 0; i < copies.size && !list_empty(&shipment->entries); i++) {
         struct entry *entry = entry_of(list_take_first(&shipment->entries));
         if (copies.data[i] == RECEIPT_RETRY && entry->retries++ < RETRIES_MAX) {
+            to->outbox.fetching += entry->sync != 0 && entry->retries == 1 ? 1 : 0;
             entry->retry_at = instant_after_ms(shard_now(shard), (uint64_t)RETRY_MS * entry->retries);
             list_push_back(&to->outbox.delayed, &entry->node);
         } else {
@@ -345,7 +360,7 @@ void outbox_tick(struct shard *shard, struct destination *to) {
         next = list_next(&outbox->delayed, node);
         if (shard_now(shard).ns >= entry_of(node)->retry_at.ns) {
             list_remove(node);
-            list_push_back(&queue_of(to, entry_of(node))->queued, node);
+            list_push_back(&entry_of(node)->queue->queued, node);
             send_soon(shard, outbox);
         }
     }

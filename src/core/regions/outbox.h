@@ -14,8 +14,9 @@
 
 struct destination;
 
-/* Syncs use the bulk connections, so that a backlog does not delay new writes. */
-enum outbox_class { OUTBOX_WRITES, OUTBOX_SYNCS, OUTBOX_CLASSES };
+/* Each class has its own queue and window, so writes whose clients await a receipt pass the others. Syncs use the bulk
+ * connections, so that a backlog does not delay new writes. */
+enum outbox_class { OUTBOX_AWAITED, OUTBOX_WRITES, OUTBOX_SYNCS, OUTBOX_CLASSES };
 
 struct outbox_queue {
     struct list queued;
@@ -28,8 +29,10 @@ struct outbox_queue {
 
 struct outbox {
     struct outbox_queue queues[OUTBOX_CLASSES];
-    struct list writes; /* oldest first, in any state */
+    struct list writes;  /* oldest first, in any state */
+    struct list objects; /* of syncs; oldest first, in any state */
     struct list delayed;
+    uint32_t fetching; /* the objects of syncs whose elements the other region has begun to fetch */
     struct pool entries;
     struct pool shipments;
     struct alarm alarm;
@@ -47,7 +50,7 @@ void outbox_add_object(struct shard *shard, struct destination *to, const struct
 bool outbox_wants_objects(const struct outbox *outbox);
 /* 0 if the outbox has no write. */
 struct instant outbox_oldest(const struct outbox *outbox);
-/* Of the first object of a sync that awaits its receipt, or UINT64_MAX. */
+/* The garbage-collection epoch of the oldest object of a sync, or UINT64_MAX. */
 uint64_t outbox_sync_epoch(const struct outbox *outbox);
 
 void outbox_send(struct shard *shard, struct destination *to);

@@ -1,6 +1,7 @@
 #include "regions/shipping.h"
 
 #include "regions/shipping_state.h"
+#include "replica/catch_ups.h"
 
 /* ---- life ---- */
 
@@ -37,6 +38,8 @@ void shipping_adopt(struct shard *shard) {
         } else if (!is_active && to->is_active) {
             syncs_cancel(shard, to);
             outbox_clear(shard, to);
+        } else if (is_active) {
+            syncs_forget_handoffs(shard, to);
         }
         to->is_active = is_active;
     }
@@ -65,7 +68,12 @@ void shipping_add(struct shard *shard, struct partition partition, struct view p
     }
 }
 
-void shipping_tick(struct shard *shard, struct instant oldest_proposal) {
+bool shipping_hand_off(struct shard *shard, struct partition partition, struct region region) {
+    struct destination *to = &shard->shipping->destinations[region.value];
+    return to->is_active && syncs_hand_off(shard, to, partition);
+}
+
+void shipping_tick(struct shard *shard, struct instant oldest_proposal, bool all_know_ring) {
     if (!shipping_is_on(shard)) {
         return;
     }
@@ -74,7 +82,7 @@ void shipping_tick(struct shard *shard, struct instant oldest_proposal) {
         unshipped_tick(shard, to);
     }
     inbox_tick(shard);
-    syncs_tick(shard);
+    syncs_tick(shard, all_know_ring);
     unshipped_report(shard, oldest_proposal);
 }
 
@@ -157,7 +165,8 @@ struct shipping_progress shipping_progress_to(const struct shard *shard, struct 
     }
     return (struct shipping_progress){
         .unshipped_since = destination_unshipped_since(to),
-        .backlog_bytes = to->outbox.queues[OUTBOX_WRITES].bytes + to->unshipped.bytes,
+        .backlog_bytes =
+            to->outbox.queues[OUTBOX_AWAITED].bytes + to->outbox.queues[OUTBOX_WRITES].bytes + to->unshipped.bytes,
         .unshipped_partitions = to->unshipped.count,
     };
 }
@@ -182,7 +191,7 @@ bool shipping_has_backlog(const struct shard *shard) {
 }
 
 uint64_t shipping_oldest_epoch(const struct shard *shard) {
-    uint64_t oldest = UINT64_MAX;
+    uint64_t oldest = catch_ups_oldest_remote_epoch(shard);
     for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
         uint64_t epoch = outbox_sync_epoch(&to->outbox);
         oldest = epoch < oldest ? epoch : oldest;

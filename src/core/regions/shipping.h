@@ -17,6 +17,10 @@
  */
 void shipping_add(struct shard *shard, struct partition partition, struct view puts, struct instant since);
 
+/* For a former replica that takes no more writes. Returns true if all replicas in that other region durably have what
+ * this shard stores of the partition. Otherwise a sync brings that about, and the caller asks again later. */
+bool shipping_hand_off(struct shard *shard, struct partition partition, struct region region);
+
 /* ---- progress ---- */
 
 struct shipping_progress {
@@ -30,8 +34,8 @@ struct shipping_progress shipping_progress_to(const struct shard *shard, struct 
 /* The partitions that this shard still has to copy to regions that are being added. */
 uint32_t shipping_partitions_to_fill(const struct shard *shard);
 bool shipping_has_backlog(const struct shard *shard);
-/* The garbage-collection epoch of the oldest object that a sync has on its way, or UINT64_MAX. Later epochs wait for
- * it, because an object that takes longer to cross than an epoch lasts would be refused every time. */
+/* The garbage-collection epoch of the oldest object that a sync or a catch-up has on its way, or UINT64_MAX. Later
+ * epochs wait for it, because an object that takes longer to cross than an epoch lasts would be refused every time. */
 uint64_t shipping_oldest_epoch(const struct shard *shard);
 void shipping_figures(const struct shard *shard, const struct figure_list *list);
 
@@ -41,7 +45,7 @@ void shipping_release(struct shard *shard);
 /* At the start, and whenever the ring has changed. */
 void shipping_adopt(struct shard *shard);
 /* `oldest_proposal` is when the oldest optimistic write began that other replicas may have stored, or 0. */
-void shipping_tick(struct shard *shard, struct instant oldest_proposal);
+void shipping_tick(struct shard *shard, struct instant oldest_proposal, bool all_know_ring);
 void shipping_on_alarm(struct shard *shard, struct alarm *alarm);
 void shipping_peer_lost(struct shard *shard, struct member_index member);
 void shipping_partition_lost(struct shard *shard, struct partition partition);

@@ -7,6 +7,8 @@
 #include "replica/hint_record.h"
 #include "replica/replica.h"
 #include "replica/trees.h"
+#include "regions/missed_evictions.h"
+#include "replica/horizons.h"
 
 enum {
     RUNNING_MAX = 128,    /* for each destination; most of them wait for a round trip */
@@ -17,7 +19,10 @@ enum {
     ON_ITS_WAY_MS = 2000,
 };
 
-enum sync_state { COMPARING, LISTING, AWAITING_SCAN, SCANNING, SHIPPING, AWAITING_LEASE };
+enum sync_purpose { FOR_MARK, FOR_ROUTINE, FOR_HANDOFF };
+
+/* In the states up to LISTING, the target owes an answer. */
+enum sync_state { COMPARING, CONFIRMING, LISTING, AWAITING_SCAN, SCANNING, SHIPPING, AWAITING_LEASE };
 
 struct sync {
     struct map_node by_id;
@@ -26,7 +31,8 @@ struct sync {
     struct partition partition;
     enum sync_state state;
     enum storage_family family;
-    uint8_t flags; /* enum sync_flag */
+    enum sync_purpose purpose;
+    bool insists;
     struct segment_set wanted;
     struct region_replicas targets;
     uint32_t next_target;
@@ -39,6 +45,8 @@ struct sync {
     uint64_t place;              /* everything below it has been handled */
     uint64_t last_place;         /* of the current range */
     struct blob entries;         /* the target's in that range, sorted */
+    struct blob evictable;       /* the target's in that range (missed_evictions.h) */
+    struct reader next_evictable;
     uint32_t in_flight;
     uint16_t questions; /* the low bits of a question's id, so that a repeated answer is ignored */
     struct instant asked_at;
@@ -76,26 +84,48 @@ void syncs_release(struct syncs *syncs) {
 
 /* ---- one sync ---- */
 
-static const struct hash_tree *tree_of(const struct shard *shard, struct partition partition) {
-    return replica_role(shard, partition) == ROLE_HOLDER && !shard->has_failed_store ? trees_known(shard, partition)
-                                                                                     : NULL;
+static const struct hash_tree *tree_of(const struct shard *shard, struct partition partition,
+                                       enum sync_purpose purpose) {
+    bool has_role = replica_role(shard, partition) == (purpose == FOR_HANDOFF ? ROLE_FORMER : ROLE_HOLDER);
+    return has_role && !shard->has_failed_store ? trees_known(shard, partition) : NULL;
 }
 
-static bool can_scan(const struct shard *shard, enum storage_family family, struct partition partition) {
+/* Only a mark can stand for a write that was evicted. */
+static struct hybrid_time horizon_for(const struct shard *shard, enum sync_purpose purpose) {
+    return purpose == FOR_ROUTINE ? (struct hybrid_time){0} : shard->horizons->greatest;
+}
+
+static bool can_scan(const struct shard *shard, enum storage_family family, struct partition partition,
+                     enum sync_purpose purpose) {
     return family == STORAGE_HINTS ? replica_role(shard, partition) == ROLE_FALLBACK && !shard->has_failed_store
-                                   : tree_of(shard, partition) != NULL;
+                                   : tree_of(shard, partition, purpose) != NULL;
 }
 
 static bool ask(struct shard *shard, struct sync *sync, enum sync_question question) {
-    const struct hash_tree *tree = tree_of(shard, sync->partition);
+    const struct hash_tree *tree = tree_of(shard, sync->partition, sync->purpose);
     struct buffer *output = tree != NULL ? lane_output(shard, sync->target, sync->partition, 0) : NULL;
     sync->asked_at = shard_now(shard);
-    if (output != NULL) {
-        message_encode_sync(output, &(struct message_sync){sync->by_id.hash << QUESTION_BITS | ++sync->questions,
-                                                           sync->partition, question, sync->flags, tree->sum,
-                                                           sync->place, sync->last_place});
+    if (output == NULL) {
+        return false;
     }
-    return output != NULL;
+    const struct message_sync message = {
+        .id = sync->by_id.hash << QUESTION_BITS | ++sync->questions,
+        .partition = sync->partition,
+        .question = question,
+        .flags = (uint8_t)((sync->purpose == FOR_ROUTINE ? SYNC_IS_ROUTINE : 0) | (sync->insists ? SYNC_INSISTS : 0)),
+        .root = tree->sum,
+        .first_place = sync->place,
+        .last_place = sync->last_place,
+        .horizon = horizon_for(shard, sync->purpose),
+    };
+    message_encode_sync(output, &message);
+    return true;
+}
+
+static void forget_listing(struct shard *shard, struct sync *sync) {
+    blob_give(&shard->blobs, &sync->entries);
+    blob_give(&shard->blobs, &sync->evictable);
+    sync->next_evictable = reader_of(VIEW(""));
 }
 
 /* With no copies, the sync has failed. */
@@ -107,8 +137,11 @@ static void end(struct shard *shard, struct sync *sync, uint32_t copies) {
     }
     unshipped_settle(&sync->to->unshipped, sync->partition, copies > 0);
     partition->is_running = false;
+    if (partition->handoff == HANDOFF_RUNNING) {
+        partition->handoff = copies > 0 ? HANDOFF_DONE : HANDOFF_WANTED;
+    }
     partition->not_before = instant_after_ms(shard_now(shard), copies > 0 ? 0 : RETRY_MS);
-    if (copies > 0 && (sync->flags & SYNC_IS_ROUTINE) != 0) {
+    if (copies > 0 && sync->purpose == FOR_ROUTINE) {
         partition->is_routine_due = false;
     } else if (copies > 0) {
         sync->to->confirmed_at[copies] = shard_now(shard);
@@ -117,7 +150,7 @@ static void end(struct shard *shard, struct sync *sync, uint32_t copies) {
     sync->to->schedule.running--;
     map_remove(&syncs->by_id, &sync->by_id);
     list_remove(&sync->node);
-    blob_give(&shard->blobs, &sync->entries);
+    forget_listing(shard, sync);
     pool_give(&syncs->pool, sync);
     continue_after(shard, 0);
 }
@@ -127,36 +160,53 @@ static void fail(struct shard *shard, struct sync *sync) {
     end(shard, sync, 0);
 }
 
-static uint32_t targets_wanted(const struct shard *shard, const struct sync *sync) {
-    if ((sync->flags & SYNC_IS_ROUTINE) != 0) {
-        return 1;
-    }
-    bool is_new = ring_region_state(shard->ring, sync->to->region) == REGION_FILLING;
-    return is_new || destination_is_recounting(sync->to) ? sync->targets.current : sync->targets.current / 2 + 1;
+static bool needs_all_targets(const struct shard *shard, const struct sync *sync) {
+    return sync->purpose == FOR_HANDOFF ||
+           (sync->purpose == FOR_MARK && ring_region_state(shard->ring, sync->to->region) == REGION_FILLING);
 }
 
+static uint32_t targets_wanted(const struct shard *shard, const struct sync *sync) {
+    if (sync->purpose == FOR_ROUTINE) {
+        return 1;
+    }
+    bool wants_all = needs_all_targets(shard, sync) || destination_is_recounting(sync->to);
+    return wants_all ? sync->targets.current : sync->targets.current / 2 + 1;
+}
+
+/* A sync that needs all targets ends at the first one that it misses. If it went on, two senders could hold leases at
+ * different targets, and both would ship the partition. */
 static void visit_next_target(struct shard *shard, struct sync *sync) {
-    while (sync->targets_done < targets_wanted(shard, sync) && sync->next_target < sync->targets.current) {
+    const bool needs_all = needs_all_targets(shard, sync);
+    while (sync->targets_done < targets_wanted(shard, sync) && sync->next_target < sync->targets.current &&
+           (!needs_all || sync->targets_done == sync->next_target)) {
         sync->target = sync->targets.members[sync->next_target++];
         sync->state = COMPARING;
         if (peer_is_reachable(shard, sync->target, sync->partition) && ask(shard, sync, SYNC_COMPARE)) {
             return;
         }
     }
-    bool is_partial_fill = ring_region_state(shard->ring, sync->to->region) == REGION_FILLING &&
-                           sync->targets_done < targets_wanted(shard, sync);
+    uint32_t needed = needs_all ? sync->targets.current : 1;
     uint32_t copies = sync->targets_done < sync->fewest_copies ? sync->targets_done : sync->fewest_copies;
-    sync->to->schedule.partitions[sync->partition.value].was_declined = sync->targets_done == 0 || is_partial_fill;
-    end(shard, sync, is_partial_fill ? 0 : copies);
+    sync->to->schedule.partitions[sync->partition.value].was_declined = sync->targets_done < needed;
+    end(shard, sync, copies < needed ? 0 : copies);
 }
 
 static void finish_target_if_shipped(struct shard *shard, struct sync *sync) {
-    if (sync->state == SHIPPING && sync->in_flight == 0 && sync->family == STORAGE_HINTS) {
+    if (sync->state != SHIPPING || sync->in_flight > 0) {
+        return;
+    }
+    if (sync->family == STORAGE_HINTS) {
         end(shard, sync, sync->fewest_copies);
-    } else if (sync->state == SHIPPING && sync->in_flight == 0) {
-        (void)ask(shard, sync, SYNC_END_LEASE);
+        return;
+    }
+    (void)ask(shard, sync, SYNC_END_LEASE);
+    if (sync->purpose != FOR_HANDOFF) {
         sync->targets_done++;
         visit_next_target(shard, sync);
+    } else if (ask(shard, sync, SYNC_CONFIRM)) {
+        sync->state = CONFIRMING;
+    } else {
+        end(shard, sync, 0);
     }
 }
 
@@ -171,7 +221,7 @@ static void begin_range(struct shard *shard, struct sync *sync, bool is_at_end) 
     while (first < HASH_TREE_SEGMENTS && !segment_set_has(&sync->differing, first)) {
         first++;
     }
-    blob_give(&shard->blobs, &sync->entries);
+    forget_listing(shard, sync);
     if (first == HASH_TREE_SEGMENTS) {
         sync->state = SHIPPING;
         finish_target_if_shipped(shard, sync);
@@ -197,13 +247,14 @@ static void begin_range(struct shard *shard, struct sync *sync, bool is_at_end) 
 }
 
 static void take_segments(struct shard *shard, struct sync *sync, struct view hashes) {
-    const struct hash_tree *tree = tree_of(shard, sync->partition);
+    const struct hash_tree *tree = tree_of(shard, sync->partition, sync->purpose);
     struct reader reader = reader_of(hashes);
     sync->differing = sync->occupied = (struct segment_set){0};
     for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
         uint64_t theirs = reader_left(&reader) > 0 ? read_u64(&reader) : 0;
         uint64_t own = tree->segments[segment].low;
-        if (own != 0 && own != theirs && segment_set_has(&sync->wanted, segment)) {
+        bool may_have_news = own != 0 || horizon_for(shard, sync->purpose).value != 0;
+        if (may_have_news && own != theirs && segment_set_has(&sync->wanted, segment)) {
             segment_set_add(&sync->differing, segment);
         }
         if (theirs != 0) {
@@ -218,7 +269,10 @@ static int compare_entries(const void *left, const void *right) {
     return memcmp(left, right, sizeof(uint64_t));
 }
 
-static void take_entries(struct shard *shard, struct sync *sync, struct view hashes) {
+static void take_entries(struct shard *shard, struct sync *sync, const struct message_sync_answer *answer) {
+    const struct view hashes = answer->hashes;
+    sync->evictable = blob_copy(&shard->blobs, answer->evictable);
+    sync->next_evictable = reader_of(blob_view(&sync->evictable));
     sync->entries = blob_copy(&shard->blobs, hashes);
     if (hashes.size > 0) {
         const void *sorted = sort_stable(sync->entries.data, hashes.size / sizeof(uint64_t), sizeof(uint64_t),
@@ -248,9 +302,10 @@ void syncs_on_answer(struct shard *shard, struct member_index from, struct view 
         !member_index_equal(sync->target, from)) {
         return;
     }
-    bool is_comparing = sync->state == COMPARING && tree_of(shard, sync->partition) != NULL;
+    bool is_comparing = sync->state == COMPARING && tree_of(shard, sync->partition, sync->purpose) != NULL;
     shard->shipping->syncs.answered_at = shard_now(shard);
-    if (is_comparing && (answer.verdict == SYNC_SAME || answer.verdict == SYNC_DECLINED)) {
+    if ((is_comparing || sync->state == CONFIRMING) &&
+        (answer.verdict == SYNC_SAME || answer.verdict == SYNC_DECLINED)) {
         sync->targets_done += answer.verdict == SYNC_SAME ? 1 : 0;
         visit_next_target(shard, sync);
     } else if (is_comparing && answer.verdict == SYNC_BUSY && sync->targets_done > 0) {
@@ -259,7 +314,7 @@ void syncs_on_answer(struct shard *shard, struct member_index from, struct view 
         take_segments(shard, sync, answer.hashes);
     } else if (sync->state == LISTING && answer.verdict == SYNC_ENTRIES && answer.last_place >= sync->place) {
         sync->last_place = answer.last_place < sync->last_place ? answer.last_place : sync->last_place;
-        take_entries(shard, sync, answer.hashes);
+        take_entries(shard, sync, &answer);
         await_scan(shard, sync);
     } else {
         end(shard, sync, 0);
@@ -301,8 +356,25 @@ static void ship_if_missing(struct shard *shard, struct sync *sync, const struct
         return;
     }
     bool is_there = target_has(sync, trees_entry(shard, scanned->key, object));
-    if (!is_there && ((sync->flags & SYNC_IS_ROUTINE) == 0 || !is_on_its_way(shard, object))) {
+    if (!is_there && (sync->purpose != FOR_ROUTINE || !is_on_its_way(shard, object))) {
         ship(shard, sync, scanned->key, object);
+    }
+}
+
+/* The scan has reached that record, or with NULL the end of the range. This shard lacks the listed keys before it. */
+static void ship_evictions_before(struct shard *shard, struct sync *sync, const struct storage_scanned *scanned) {
+    struct evictable_key listed;
+    for (struct reader next = sync->next_evictable; evictable_key_next(&next, &listed); sync->next_evictable = next) {
+        uint64_t place = trees_place(shard, listed.key);
+        if (scanned != NULL && place > scanned->hash) {
+            return;
+        }
+        bool is_missing =
+            (scanned == NULL || place < scanned->hash) && segment_set_has(&sync->differing, hash_tree_segment(place));
+        struct view placeholder = is_missing ? missed_evictions_placeholder(shard, sync->partition, &listed) : VIEW("");
+        if (placeholder.size > 0) {
+            ship(shard, sync, listed.key, placeholder);
+        }
     }
 }
 
@@ -315,7 +387,8 @@ void syncs_on_scanned(struct shard *shard, uint64_t id, const struct scan_result
     if (sync == NULL) {
         return;
     }
-    for (uint32_t i = 0; i < result->count && can_scan(shard, sync->family, sync->partition); i++) {
+    for (uint32_t i = 0; i < result->count && can_scan(shard, sync->family, sync->partition, sync->purpose); i++) {
+        ship_evictions_before(shard, sync, &result->records[i]);
         if (sync->family == STORAGE_HINTS) {
             ship_hint(shard, sync, &result->records[i]);
         } else if (result->records[i].status == STORAGE_DAMAGED) {
@@ -324,9 +397,10 @@ void syncs_on_scanned(struct shard *shard, uint64_t id, const struct scan_result
             ship_if_missing(shard, sync, &result->records[i]);
         }
     }
-    if (!result->has_succeeded || !can_scan(shard, sync->family, sync->partition)) {
+    if (!result->has_succeeded || !can_scan(shard, sync->family, sync->partition, sync->purpose)) {
         fail(shard, sync);
     } else if (result->is_end) {
+        ship_evictions_before(shard, sync, NULL);
         bool is_at_end = sync->last_place == UINT64_MAX;
         sync->place = is_at_end ? UINT64_MAX : sync->last_place + 1;
         begin_range(shard, sync, is_at_end);
@@ -362,15 +436,20 @@ static void start_if_due(struct shard *shard, struct destination *to, struct par
     struct syncs *syncs = &shard->shipping->syncs;
     struct sync_partition *state = &to->schedule.partitions[partition.value];
     bool is_marked = to->unshipped.partitions[partition.value].waiting.since.ns != 0;
-    if ((!is_marked && !state->is_routine_due) || state->is_running || shard_now(shard).ns < state->not_before.ns) {
+    bool hands_off = state->handoff == HANDOFF_WANTED && replica_role(shard, partition) == ROLE_FORMER;
+    enum sync_purpose purpose = hands_off ? FOR_HANDOFF : is_marked ? FOR_MARK : FOR_ROUTINE;
+    if ((purpose == FOR_ROUTINE && !state->is_routine_due) || state->is_running ||
+        shard_now(shard).ns < state->not_before.ns) {
         return;
     }
-    enum storage_family family = hint_count_may_hold(shard, partition) ? STORAGE_HINTS : STORAGE_OBJECTS;
-    if (!can_scan(shard, family, partition) ||
+    enum storage_family family =
+        purpose != FOR_HANDOFF && hint_count_may_hold(shard, partition) ? STORAGE_HINTS : STORAGE_OBJECTS;
+    if (!can_scan(shard, family, partition, purpose) ||
         (family == STORAGE_HINTS && (!is_marked || shard->hint_count->partitions[partition.value].held == 0))) {
         return;
     }
-    if (family == STORAGE_OBJECTS && digest_equal(tree_of(shard, partition)->sum, (struct digest){0})) {
+    if (family == STORAGE_OBJECTS && purpose != FOR_HANDOFF && horizon_for(shard, purpose).value == 0 &&
+        digest_equal(tree_of(shard, partition, purpose)->sum, (struct digest){0})) {
         (void)unshipped_take(&to->unshipped, partition);
         unshipped_settle(&to->unshipped, partition, true);
         state->is_routine_due = false;
@@ -385,15 +464,19 @@ static void start_if_due(struct shard *shard, struct destination *to, struct par
     *sync = (struct sync){
         .to = to,
         .partition = partition,
-        .flags = (uint8_t)((is_marked ? 0 : SYNC_IS_ROUTINE) | (state->was_declined ? SYNC_INSISTS : 0)),
-        .wanted = unshipped_take(&to->unshipped, partition)->segments,
+        .purpose = purpose,
+        .insists = state->was_declined,
         .targets = targets,
         .family = family,
         .last_place = UINT64_MAX,
         .fewest_copies = LIMIT_REPLICAS,
     };
-    if (!is_marked) {
-        memset(&sync->wanted, UINT8_MAX, sizeof(sync->wanted));
+    memset(&sync->wanted, UINT8_MAX, sizeof(sync->wanted));
+    if (purpose == FOR_MARK) {
+        sync->wanted = unshipped_take(&to->unshipped, partition)->segments;
+    } else if (purpose == FOR_HANDOFF) {
+        state->handoff = HANDOFF_RUNNING;
+        state->handed_off = tree_of(shard, partition, purpose)->sum;
     }
     map_insert(&syncs->by_id, &sync->by_id, shard->next_request++);
     list_push_back(&syncs->all, &sync->node);
@@ -465,7 +548,7 @@ static bool is_unanswered(const struct shard *shard, const struct sync *sync) {
     return sync->state <= LISTING && has_elapsed(shard, sync->asked_at, is_silent ? SILENCE_MS_MAX : ANSWER_MS_MAX);
 }
 
-void syncs_tick(struct shard *shard) {
+void syncs_tick(struct shard *shard, bool all_know_ring) {
     struct list *all = &shard->shipping->syncs.all;
     for (struct sync *sync = sync_of(list_first(all)), *next; sync != NULL; sync = next) {
         next = sync_of(list_next(all, &sync->node));
@@ -479,7 +562,10 @@ void syncs_tick(struct shard *shard) {
         }
     }
     for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
-        start_syncs(shard, to);
+        /* A new replica refuses writes until it knows the ring, and they would have to cross again. */
+        if (all_know_ring || ring_region_state(shard->ring, to->region) != REGION_FILLING) {
+            start_syncs(shard, to);
+        }
     }
 }
 
@@ -498,10 +584,27 @@ void syncs_cancel(struct shard *shard, struct destination *to) {
     fail_syncs(shard, to, NULL);
 }
 
+bool syncs_hand_off(struct shard *shard, struct destination *to, struct partition partition) {
+    struct sync_partition *state = &to->schedule.partitions[partition.value];
+    const struct hash_tree *tree = tree_of(shard, partition, FOR_HANDOFF);
+    if (state->handoff == HANDOFF_DONE && tree != NULL && digest_equal(tree->sum, state->handed_off)) {
+        return true;
+    }
+    state->handoff = state->handoff == HANDOFF_RUNNING ? HANDOFF_RUNNING : HANDOFF_WANTED;
+    return false;
+}
+
+void syncs_forget_handoffs(const struct shard *shard, struct destination *to) {
+    for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
+        to->schedule.partitions[i].handoff = HANDOFF_NONE;
+    }
+}
+
 /* The member may come back without writes that it has confirmed, so the next routine syncs come sooner. */
 void syncs_peer_lost(struct shard *shard, struct destination *to, struct member_index member) {
     struct instant planned = to->schedule.routine_at;
     fail_syncs(shard, to, &member);
+    syncs_forget_handoffs(shard, to);
     plan_routine(shard, to, 1);
     to->schedule.routine_at = earliest(planned, to->schedule.routine_at);
 }

@@ -11,6 +11,9 @@
  * A sync for an unshipped mark visits a majority of the region's replicas, or all of them in a new region. A *routine*
  * sync visits one, and leaves out values that are probably on their way.
  *
+ * A *handoff* sync runs at a former replica whose region is leaving. It visits all replicas, and each one confirms that
+ * its data is durable, so that the former replica can delete its copy.
+ *
  * A fallback node has no tree to compare, so it ships all its hints for a marked partition. */
 #ifndef GRAMME_CORE_REGIONS_SYNC_H
 #define GRAMME_CORE_REGIONS_SYNC_H
@@ -27,8 +30,12 @@ struct scan_result {
     uint64_t next_place;
 };
 
+enum handoff_state { HANDOFF_NONE, HANDOFF_WANTED, HANDOFF_RUNNING, HANDOFF_DONE };
+
 struct sync_partition {
     struct instant not_before;
+    enum handoff_state handoff;
+    struct digest handed_off; /* the partition's root when its handoff sync began */
     bool is_running;
     bool is_routine_due;
     bool was_declined;
@@ -56,7 +63,11 @@ void syncs_release(struct syncs *syncs);
 void syncs_begin(struct shard *shard, struct destination *to);
 void syncs_cancel(struct shard *shard, struct destination *to);
 
-void syncs_tick(struct shard *shard);
+/* See shipping_hand_off(). */
+bool syncs_hand_off(struct shard *shard, struct destination *to, struct partition partition);
+/* The region's replicas have changed, or one of them may have lost what it has confirmed. */
+void syncs_forget_handoffs(const struct shard *shard, struct destination *to);
+void syncs_tick(struct shard *shard, bool all_know_ring);
 void syncs_continue(struct shard *shard);
 void syncs_on_answer(struct shard *shard, struct member_index from, struct view body);
 void syncs_on_scanned(struct shard *shard, uint64_t id, const struct scan_result *result);

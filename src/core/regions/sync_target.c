@@ -5,6 +5,7 @@
 #include "replica/replica.h"
 #include "replica/replica_answers.h"
 #include "replica/trees.h"
+#include "regions/missed_evictions.h"
 
 enum {
     LISTINGS_MAX = 4096,
@@ -166,11 +167,13 @@ void sync_target_on_scanned(struct shard *shard, const struct scan_result *resul
     struct sync_target *target = &shard->shipping->target;
     struct range_listing *listing = first_listing(target);
     uint64_t *entries = ARENA_ARRAY(&shard->scratch, uint64_t, result->count + 1);
+    struct buffer evictable = {0};
     size_t count = 0;
     for (uint32_t i = 0; i < result->count; i++) {
         struct view object;
         if (replica_scanned_object(shard, &result->records[i], &object)) {
             entries[count++] = htole64(trees_entry(shard, result->records[i].key, object).low);
+            missed_evictions_list(shard, &evictable, result->records[i].key, object, listing->question.horizon);
         }
     }
     /* After a failed scan, an empty list makes the asker ship the whole range. */
@@ -178,7 +181,8 @@ void sync_target_on_scanned(struct shard *shard, const struct scan_result *resul
         result->is_end || !result->has_succeeded ? listing->question.last_place : result->next_place - 1;
     answer_durably(shard, &listing->asker,
                    &(struct message_sync_answer){listing->question.id, SYNC_ENTRIES, last_place,
-                                                 view_of(entries, count * sizeof(*entries))});
+                                                 view_of(entries, count * sizeof(*entries)), buffer_view(&evictable)});
+    buffer_release(&evictable);
     end_listing(target, listing);
     scan_next(shard);
 }
@@ -206,6 +210,8 @@ void sync_target_receive(struct shard *shard, const struct source *source, struc
         turn_down(shard, source, question.id, SYNC_DECLINED);
     } else if (question.question == SYNC_COMPARE) {
         compare(shard, source, &question);
+    } else if (question.question == SYNC_CONFIRM) {
+        answer_durably(shard, source, &(struct message_sync_answer){.id = question.id, .verdict = SYNC_SAME});
     } else {
         renew_lease(shard, source->lane->peer->member, question.partition,
                     question.question == SYNC_END_LEASE ? 0 : SYNC_LEASE_MS);

@@ -12,6 +12,7 @@
 #include "replica/unsynced_batches.h"
 #include "shared/shard_state.h"
 #include "shared/token.h"
+#include "regions/shipping.h"
 
 _Static_assert(HASH_TREE_SEGMENTS == (int)EXCHANGE_SEGMENTS, "a tree goes into a message");
 
@@ -44,11 +45,24 @@ static void begin_anew(struct shard *shard) {
     farewell->until = instant_after_ms(shard_now(shard), FAREWELL_PAUSE_MS);
 }
 
-static bool next_former(const struct shard *shard, struct partition *ret_partition) {
+static bool goes_to_another_region(const struct shard *shard, struct partition partition) {
+    return !ring_is_local(shard->ring, ring_preference(shard->ring, partition)[0]);
+}
+
+/* Between regions a sync does the handoff, because it sends only what is missing, once, and for many partitions at a
+ * time. */
+static bool awaits_sync(struct shard *shard, struct partition partition) {
+    return goes_to_another_region(shard, partition) &&
+           !shipping_hand_off(shard, partition,
+                              ring_region_of(shard->ring, ring_preference(shard->ring, partition)[0]));
+}
+
+static bool next_former(struct shard *shard, struct partition *ret_partition) {
     uint32_t partitions = ring_partition_count(shard->ring);
     for (uint32_t step = 1; step <= partitions; step++) {
         struct partition partition = {(uint16_t)((shard->farewell->partition.value + step) % partitions)};
-        if (replica_role(shard, partition) == ROLE_FORMER && trees_known(shard, partition) != NULL) {
+        if (replica_role(shard, partition) == ROLE_FORMER && trees_known(shard, partition) != NULL &&
+            !awaits_sync(shard, partition)) {
             *ret_partition = partition;
             return true;
         }
@@ -158,7 +172,7 @@ static void ask(struct shard *shard, struct partition partition) {
     farewell->answered = 0;
     farewell->has_failed = false;
     memset(farewell->lacks, 0, sizeof(farewell->lacks));
-    if (tree_is_empty(tree) || MUTANT(FAREWELL_UNPROVEN)) {
+    if (tree_is_empty(tree) || goes_to_another_region(shard, partition) || MUTANT(FAREWELL_UNPROVEN)) {
         begin_deleting(shard);
         return;
     }

@@ -17,6 +17,8 @@ enum {
     CATCH_UPS_MAX = 4096, /* more are left to the next comparison */
     PARTS = 16,
     FEW_CELLS = 8,
+    REMOTE_RUNNING_MAX = 64,           /* most of them wait for a round trip */
+    REMOTE_ANSWER_MS_MAX = 300 * 1000, /* enough for the largest element at half a megabit a second */
     REMOTE_PARTS = 4,
     REMOTE_FEW_CELLS = 4096,
     REMOTE_BYTES = 256 * 1024,
@@ -42,7 +44,9 @@ struct job {
     struct blob key;
     struct blob target; /* the encoded context that would make it unnecessary; empty: none would */
     struct blob answer; /* MERGING */
-    uint64_t epoch;     /* of the answer */
+    uint64_t epoch;     /* of the request while ASKING, and then of the answer */
+    struct instant asked_at;
+    struct catch_up_queue *queue;
     struct catch_up progress;
 };
 
@@ -50,7 +54,12 @@ void catch_ups_init(struct shard *shard) {
     struct catch_ups *jobs = shard->catch_ups;
     map_init(&jobs->by_id, 0);
     map_init(&jobs->by_key, 0);
-    list_init(&jobs->queued);
+    list_init(&jobs->local.queued);
+    list_init(&jobs->remote.queued);
+    jobs->local.running_max = RUNNING_MAX;
+    jobs->remote.running_max = REMOTE_RUNNING_MAX;
+    compressor_init(&jobs->compressor);
+    buffer_init(&jobs->converted);
     pool_init(&jobs->pool, sizeof(struct job), 16);
 }
 
@@ -63,6 +72,8 @@ void catch_ups_release(struct shard *shard) {
     map_release(&jobs->by_id);
     map_release(&jobs->by_key);
     pool_release(&jobs->pool);
+    compressor_release(&jobs->compressor);
+    buffer_release(&jobs->converted);
 }
 
 /* ---- the sender ---- */
@@ -98,6 +109,24 @@ static bool is_valid(const struct shard *shard, const struct message_catch_up *m
            view_compare(range.first, ALL_KEYS.first) >= 0 && view_compare(range.end, ALL_KEYS.end) <= 0;
 }
 
+static void send_answer(struct shard *shard, const struct source *source, struct view key,
+                        struct message_catch_up_answer answer) {
+    struct catch_ups *jobs = shard->catch_ups;
+    size_t bytes = answer.update.size;
+    if (!ring_is_local(shard->ring, source->lane->peer->member)) {
+        buffer_clear(&jobs->converted);
+        compress_write(&jobs->compressor, &jobs->converted, answer.update);
+        answer.update = buffer_view(&jobs->converted);
+        bytes += BULK_BYTES; /* so that many small answers cannot delay new writes */
+    }
+    struct buffer *output = tree_source_output(shard, key, source, bytes);
+    if (output != NULL) {
+        message_encode_catch_up_answer(output, &answer);
+    }
+    buffer_clear(&jobs->converted);
+    buffer_shrink(&jobs->converted, COMPRESS_BYTES_MOST);
+}
+
 static void on_request(struct shard *shard, const struct source *source, struct view body) {
     struct message_catch_up message;
     struct copy copy;
@@ -116,10 +145,7 @@ static void on_request(struct shard *shard, const struct source *source, struct 
         replica_park_message(shard, PARKED_CATCH_UP_REQUEST, message.key, source, body);
         return;
     }
-    struct buffer *output = tree_source_output(shard, message.key, source, answer.update.size);
-    if (output != NULL) {
-        message_encode_catch_up_answer(output, &answer);
-    }
+    send_answer(shard, source, message.key, answer);
 }
 
 /* ---- beginning and ending ---- */
@@ -143,7 +169,7 @@ static void wait_a_moment(struct shard *shard, struct job *job) {
 static void start(struct shard *shard, struct job *job) {
     job->state = JOB_WAITING;
     job->slow_from = instant_after_ms(shard_now(shard), SLOW_MS);
-    shard->catch_ups->running += job->urgency != CATCH_UP_FOR_CLIENT ? 1 : 0;
+    job->queue->running += job->urgency != CATCH_UP_FOR_CLIENT ? 1 : 0;
     wait_a_moment(shard, job);
 }
 
@@ -152,7 +178,8 @@ static void end(struct shard *shard, struct job *job) {
     if (replica_is_awaited(shard, blob_view(&job->key))) {
         collection_work_add(shard, job->partition, blob_view(&job->key), WORK_WAKE);
     }
-    jobs->running -= job->urgency != CATCH_UP_FOR_CLIENT ? 1 : 0;
+    struct catch_up_queue *queue = job->queue;
+    queue->running -= job->urgency != CATCH_UP_FOR_CLIENT ? 1 : 0;
     timers_cancel(&shard->timers, &job->alarm.timer);
     map_remove(&jobs->by_id, &job->by_id);
     map_remove(&jobs->by_key, &job->by_key);
@@ -161,8 +188,8 @@ static void end(struct shard *shard, struct job *job) {
     blob_give(&shard->blobs, &job->answer);
     catch_up_release(&job->progress);
     pool_give(&jobs->pool, job);
-    if (jobs->running < RUNNING_MAX && !list_empty(&jobs->queued)) {
-        start(shard, CONTAINER_OF(list_take_first(&jobs->queued), struct job, queued));
+    if (queue->running < queue->running_max && !list_empty(&queue->queued)) {
+        start(shard, CONTAINER_OF(list_take_first(&queue->queued), struct job, queued));
     }
 }
 
@@ -174,12 +201,13 @@ static struct job *new_job(struct shard *shard, struct partition partition, stru
         .partition = partition,
         .family = replica_family(shard, partition),
         .from = from,
+        .queue = ring_is_local(shard->ring, from) ? &jobs->local : &jobs->remote,
         .key = blob_copy(&shard->blobs, key),
     };
     catch_up_init(&job->progress);
     map_insert(&jobs->by_id, &job->by_id, shard->next_request++);
     map_insert(&jobs->by_key, &job->by_key, hash64(key, 0));
-    list_push_back(&jobs->queued, &job->queued);
+    list_push_back(&job->queue->queued, &job->queued);
     return job;
 }
 
@@ -199,7 +227,8 @@ void catch_ups_begin(struct shard *shard, struct partition partition, struct vie
     if (job != NULL && urgency == CATCH_UP_FOR_HANDOFF) {
         job->ends_handoff = true;
     }
-    if (job != NULL && job->state == JOB_QUEUED && (urgency == CATCH_UP_FOR_CLIENT || jobs->running < RUNNING_MAX)) {
+    if (job != NULL && job->state == JOB_QUEUED &&
+        (urgency == CATCH_UP_FOR_CLIENT || job->queue->running < job->queue->running_max)) {
         list_remove(&job->queued);
         job->urgency = urgency;
         start(shard, job);
@@ -277,6 +306,8 @@ static enum storage_status ask(struct shard *shard, struct job *job) {
         return STORAGE_ERROR;
     }
     struct catch_up_request request = catch_up_next(&job->progress);
+    job->asked_at = shard_now(shard);
+    job->epoch = shard->label->now;
     map_remove(&shard->catch_ups->by_id, &job->by_id);
     map_insert(&shard->catch_ups->by_id, &job->by_id, shard->next_request++);
     message_encode_catch_up(output,
@@ -379,19 +410,48 @@ void catch_ups_resume(struct shard *shard, uint64_t id) {
     advance(shard, find(shard, id));
 }
 
+static bool awaits_another_region(const struct shard *shard, const struct job *job) {
+    return job->state == JOB_ASKING && job->queue == &shard->catch_ups->remote;
+}
+
+/* On a narrow link an answer takes long, and can queue behind others. */
+static bool may_be_on_its_way(struct shard *shard, const struct job *job) {
+    return awaits_another_region(shard, job) && progress_peer_moves(shard, peer_of(shard, job->from), ANSWER_MS) &&
+           shard_now(shard).ns < instant_after_ms(job->asked_at, REMOTE_ANSWER_MS_MAX).ns;
+}
+
 void catch_ups_on_alarm(struct shard *shard, struct alarm *alarm) {
     struct job *job = CONTAINER_OF(alarm, struct job, alarm);
-    if (job->state == JOB_ASKING) {
+    if (may_be_on_its_way(shard, job)) {
+        timers_schedule(&shard->timers, &alarm->timer, instant_after_ms(shard_now(shard), ANSWER_MS));
+    } else if (job->state == JOB_ASKING) {
         end(shard, job);
     } else {
         advance(shard, job);
     }
 }
 
+uint64_t catch_ups_oldest_remote_epoch(const struct shard *shard) {
+    struct catch_ups *jobs = shard->catch_ups;
+    struct map_cursor cursor = {0};
+    uint64_t oldest = UINT64_MAX;
+    for (struct map_node *node; jobs->remote.running > 0 && (node = map_each(&jobs->by_id, &cursor)) != NULL;) {
+        const struct job *job = CONTAINER_OF(node, struct job, by_id);
+        oldest = awaits_another_region(shard, job) && job->epoch < oldest ? job->epoch : oldest;
+    }
+    return oldest;
+}
+
 static void on_answer(struct shard *shard, struct peer *peer, struct view body) {
     struct message_catch_up_answer answer;
     struct job *job = message_decode_catch_up_answer(body, &answer) ? find(shard, answer.request) : NULL;
     if (job == NULL || job->state != JOB_ASKING || !member_index_equal(job->from, peer->member)) {
+        return;
+    }
+    struct reader compressed = reader_of(answer.update);
+    if (awaits_another_region(shard, job) &&
+        !compress_read(&shard->catch_ups->compressor, &compressed, &shard->catch_ups->converted, &answer.update)) {
+        end(shard, job);
         return;
     }
     progress_peer_moved(shard, peer);

@@ -13,12 +13,22 @@
 
 #include "base/figure.h"
 #include "replica/collections.h"
+#include "base/compress.h"
+
+/* Of background catch-ups. */
+struct catch_up_queue {
+    struct list queued;
+    uint32_t running;
+    uint32_t running_max;
+};
 
 struct catch_ups {
     struct map by_id;
     struct map by_key;
-    struct list queued; /* background catch-ups that wait for their turn */
-    uint32_t running;   /* of the background ones */
+    struct catch_up_queue local;
+    struct catch_up_queue remote; /* from other regions */
+    struct compressor compressor;
+    struct buffer converted; /* an update that was compressed or decompressed */
     struct pool pool;
     uint64_t begun, completed, bytes_received;
 };
@@ -42,6 +52,9 @@ void catch_ups_abandon(struct shard *shard, struct view key);
 bool catch_ups_are_slow(const struct shard *shard, struct view key);
 /* A delta was stored, which may be what a read was waiting for. */
 void catch_ups_key_changed(struct shard *shard, struct partition partition, struct view key);
+
+/* The garbage-collection epoch in which the oldest open request to another region was sent, or UINT64_MAX. */
+uint64_t catch_ups_oldest_remote_epoch(const struct shard *shard);
 
 void catch_ups_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
 void catch_ups_on_alarm(struct shard *shard, struct alarm *alarm);

@@ -10,19 +10,22 @@
 #include "version/shown.h"
 #include "wire/limit_errors.h"
 #include "wire/transfer_message.h"
+#include "coordinator/write_scope.h"
 
 enum {
     PATIENCE_MS_MIN = 2000, /* for one answer, and for any progress */
     EXTENSION_MS = 100,     /* between two extensions of a lock */
     RETRY_MS = 2,
-    REQUEST_BITS = 16, /* of a token: first the locks, then the sources, then the replicas */
+    PLACEMENTS = 2 + LIMIT_REGIONS, /* see replicas_of() */
+    REQUEST_BITS = 16,              /* of a token: first the locks, then the sources, then the replicas */
 };
 
 /* Staged writes have a writer of their own, because their dots are chosen long before the commit. The bits leave the
  * actor's run tag as it is. */
 #define STAGED_WRITER_BITS UINT64_C(0x00005bd1e9950000)
 
-_Static_assert(2 * LIMIT_TRANSACTION_KEYS + 2 * LIMIT_REPLICAS < 1 << REQUEST_BITS, "a token numbers every request");
+_Static_assert(2 * LIMIT_TRANSACTION_KEYS + PLACEMENTS * LIMIT_REPLICAS < 1 << REQUEST_BITS,
+               "a token numbers every request");
 
 struct lock {
     struct view key;
@@ -37,9 +40,9 @@ struct staging_replica {
     enum replica_state state;
 };
 
-/* The replicas of the destination in both placements of a membership change. */
+/* The replicas of the destination in every placement whose write quorum the commit needs. */
 struct staging_replicas {
-    struct staging_replica items[2 * LIMIT_REPLICAS];
+    struct staging_replica items[PLACEMENTS * LIMIT_REPLICAS];
     uint32_t count;
 };
 
@@ -79,23 +82,35 @@ static struct staging_replica *find_replica(struct staging_replicas *replicas, s
     return NULL;
 }
 
-/* `placement` is 0 for the present one, and 1 for the one that a membership change adds. */
-static const struct member_index *owners_of(const struct shard *shard, struct view key, uint32_t placement,
-                                            uint32_t *ret_count) {
+/* `placement` is 0 for the present one, and 1 for the one that a membership change adds. The others are the regions,
+ * which take part only with `write-scope all-regions`. Otherwise they fetch the collection after the commit. */
+static struct region_replicas replicas_of(const struct shard *shard, struct view key, uint32_t placement) {
     struct partition partition = ring_partition_of_key(shard->ring, key);
+    struct region_replicas replicas = {0};
+    if (placement >= 2) {
+        const struct region region = {(uint8_t)(placement - 2)};
+        bool takes_part = region.value < ring_region_count(shard->ring) &&
+                          ring_region_state(shard->ring, region) == REGION_SERVING &&
+                          write_scope_is_all_regions(shard, &(struct operation){.kind = OPERATION_PUT, .key = key});
+        return takes_part ? ring_region_replicas(shard->ring, region, partition) : replicas;
+    }
     const struct ring *ring = region_choose_for_lock(shard, key);
-    *ret_count = ring_replica_count(ring);
-    return placement == 0 ? ring_preference(ring, partition) : ring_other_owners(ring, partition, ret_count);
+    replicas.current = ring_replica_count(ring);
+    const struct member_index *members =
+        placement == 0 ? ring_preference(ring, partition) : ring_other_owners(ring, partition, &replicas.current);
+    for (; replicas.count < replicas.current; replicas.count++) {
+        replicas.members[replicas.count] = members[replicas.count];
+    }
+    return replicas;
 }
 
 static struct staging_replicas reachable_replicas(const struct shard *shard, struct view key) {
     struct staging_replicas replicas = {0};
-    for (uint32_t placement = 0; placement < 2; placement++) {
-        uint32_t count;
-        const struct member_index *owners = owners_of(shard, key, placement, &count);
-        for (uint32_t i = 0; i < count; i++) {
-            if (find_replica(&replicas, owners[i]) == NULL && peer_is_alive(shard, owners[i])) {
-                replicas.items[replicas.count++].member = owners[i];
+    for (uint32_t placement = 0; placement < PLACEMENTS; placement++) {
+        const struct region_replicas placed = replicas_of(shard, key, placement);
+        for (uint32_t i = 0; i < placed.current; i++) {
+            if (find_replica(&replicas, placed.members[i]) == NULL && peer_is_alive(shard, placed.members[i])) {
+                replicas.items[replicas.count++].member = placed.members[i];
             }
         }
     }
@@ -109,15 +124,14 @@ static bool is_staging(struct staging_replicas *replicas, struct member_index me
 
 static bool make_write_quorum(const struct shard *shard, struct view key, struct staging_replicas *replicas) {
     bool suffice = true;
-    for (uint32_t placement = 0; placement < 2; placement++) {
-        uint32_t count;
+    for (uint32_t placement = 0; placement < PLACEMENTS; placement++) {
         uint32_t staging = 0;
-        const struct member_index *owners = owners_of(shard, key, placement, &count);
-        for (uint32_t i = 0; i < count; i++) {
-            staging += is_staging(replicas, owners[i]) ? 1 : 0;
+        const struct region_replicas placed = replicas_of(shard, key, placement);
+        for (uint32_t i = 0; i < placed.current; i++) {
+            staging += is_staging(replicas, placed.members[i]) ? 1 : 0;
         }
-        suffice =
-            suffice && (staging == count || staging >= keyspace_of_key(shard->options.keyspaces, key)->write_quorum);
+        suffice = suffice && (staging == placed.current ||
+                              staging >= keyspace_of_key(shard->options.keyspaces, key)->write_quorum);
     }
     return suffice;
 }

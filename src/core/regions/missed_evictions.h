@@ -1,0 +1,20 @@
+/* Lets a sync (sync.h) deliver a write that a cache evicted before it was shipped. Such a write leaves nothing to ship,
+ * and the other region would keep the value that it replaced.
+ *
+ * The target lists its keys that the sender's greatest horizon could cover. For each one that the sender lacks and
+ * whose own horizon does cover it, the sender ships a placeholder. Every replica that stores it evicts the key. */
+#ifndef GRAMME_CORE_REGIONS_MISSED_EVICTIONS_H
+#define GRAMME_CORE_REGIONS_MISSED_EVICTIONS_H
+
+#include "shared/shard_state.h"
+#include "wire/region_message.h"
+
+/* At the target: appends the key to the list if that horizon covers its object. */
+void missed_evictions_list(struct shard *shard, struct buffer *list, struct view key, struct view object,
+                           struct hybrid_time horizon);
+
+/* At the sender, for a listed key that it lacks: the placeholder in `shard->encoded`, or an empty view. */
+struct view missed_evictions_placeholder(struct shard *shard, struct partition partition,
+                                         const struct evictable_key *listed);
+
+#endif
