@@ -40,7 +40,10 @@ static bool visit_record(void *self, struct view key, struct view value) {
     struct visit *visit = self;
     struct record record;
     struct object object;
-    if (parts_is_node_record(key) || redo_is_piece(key) || !open_record(visit->family, key, value, &record)) {
+    if (parts_is_node_record(key) || redo_is_piece(key)) {
+        return false; /* these follow all keys */
+    }
+    if (!open_record(visit->family, key, value, &record)) {
         return true;
     }
     bool opens = object_decode(record.object_bytes, visit->arena, &object);
@@ -76,7 +79,7 @@ static bool search_record(void *self, struct view key, struct view value) {
         search->object_bytes = record.object_bytes;
         search->found = true;
     }
-    return !search->found;
+    return !search->found && !parts_is_node_record(key);
 }
 
 static struct view object_on(struct node *node, struct view key) {
@@ -351,7 +354,7 @@ static bool survey_record(void *self, struct view leaf_key, struct view value) {
     struct survey *survey = self;
     struct view name = view_slice(leaf_key, LEAF_KEY_PREFIX_BYTES, leaf_key.size - LEAF_KEY_PREFIX_BYTES);
     if (parts_is_node_record(leaf_key) || redo_is_piece(leaf_key)) {
-        return true;
+        return false; /* these follow all keys */
     }
     size_t key = (size_t)(history_find_key(survey->history, name) - survey->history->keys);
     struct view durable;

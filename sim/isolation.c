@@ -32,7 +32,7 @@ static const struct node_id nobody;
 /* Whom all nodes have for the first, each by the shard that the key's partition belongs to; nobody: they disagree. */
 static struct node_id agreed_first(struct cluster *cluster, uint32_t region, const struct key_record *record) {
     const struct view key = view_of_string(record->name);
-    struct partition partition = ring_partition_of_key(cluster->ring, key);
+    const struct partition partition = {record->partition};
     struct node_id first = nobody;
     for (uint32_t index = 0; index < cluster->node_count; index++) {
         const struct node *node = &cluster->nodes[index];
@@ -54,11 +54,23 @@ static struct node_id agreed_first(struct cluster *cluster, uint32_t region, con
     return first;
 }
 
+/* The keys of a partition share their coordinator: one in each region, and one for the keys that have a home. */
+enum { VIEWS = SIM_REGIONS_MAX + 1 };
+
+struct agreement {
+    bool is_known;
+    struct node_id id;
+};
+
 /* What one owner has under way while all come to take another for the first is as if they disagreed for that moment. */
-static bool look_at_region(struct isolation *isolation, uint32_t index, uint32_t region) {
+static bool look_at_region(struct isolation *isolation, struct agreement *known, uint32_t index, uint32_t region) {
     struct key_record *key = &isolation->history->keys[index];
     struct node_id *last = &isolation->firsts[index * SIM_REGIONS_MAX + region];
-    const struct node_id first = agreed_first(isolation->cluster, region, key);
+    struct agreement *coordinator = &known[key->partition * VIEWS + (key->has_home ? SIM_REGIONS_MAX : region)];
+    if (!coordinator->is_known) {
+        *coordinator = (struct agreement){true, agreed_first(isolation->cluster, region, key)};
+    }
+    const struct node_id first = coordinator->id;
     const bool is_agreed = !node_id_equal(first, nobody);
     if (!is_agreed || !node_id_equal(first, *last)) {
         excuse_open(key, EXCUSE_COORDINATOR_CHANGE, isolation->cluster->world->now);
@@ -69,6 +81,8 @@ static bool look_at_region(struct isolation *isolation, uint32_t index, uint32_t
 
 static void look(struct world *world, struct world_event *event) {
     struct isolation *isolation = CONTAINER_OF(event, struct isolation, look);
+    const size_t count = (size_t)ring_partition_count(isolation->cluster->ring) * VIEWS;
+    struct agreement *known = memset(ARENA_ARRAY(&world->scratch, struct agreement, count), 0, count * sizeof(*known));
     for (uint32_t index = 0; index < isolation->history->key_count; index++) {
         struct key_record *key = &isolation->history->keys[index];
         if (key->part == PART_NONE) {
@@ -78,7 +92,7 @@ static void look(struct world *world, struct world_event *event) {
         bool is_agreed = true;
         for (uint32_t region = 0; region < SIM_REGIONS_MAX; region++) {
             if ((regions >> region & 1) != 0) {
-                is_agreed = look_at_region(isolation, index, region) && is_agreed;
+                is_agreed = look_at_region(isolation, known, index, region) && is_agreed;
             }
         }
         if (is_agreed) {

@@ -12,7 +12,7 @@ enum {
     SEGMENT_BUCKETS = 4096,
     SEGMENTS_FIRST = 4,
     PARTITIONS_FIRST = 16,
-    RANGE_PARTITIONS = (UINT16_MAX + 1) / 64,
+    RANGE_PARTITIONS = (UINT16_MAX + 1) / MEMORY_TABLE_RANGES,
     SORTED_FIRST = 16,
 };
 
@@ -58,7 +58,7 @@ static size_t load_length(const uint8_t **from) {
     }
 }
 
-static struct parts parts_of(const struct memory_record *record) {
+static inline struct parts parts_of(const struct memory_record *record) {
     const uint8_t *from = record->bytes;
     size_t key_bytes = load_length(&from);
     size_t value_bytes = load_length(&from);
@@ -206,8 +206,17 @@ void memory_table_init(struct memory_table *table, enum memory_table_keys keys) 
     *table = (struct memory_table){.keys = keys};
 }
 
+/* The first partition from `number` on that may have records, or at least `partition_count`. */
+static size_t skip_unused(const struct memory_table *table, size_t number) {
+    while (number < table->partition_count &&
+           number % RANGE_PARTITIONS >= table->used_ends[number / RANGE_PARTITIONS]) {
+        number = (number | (RANGE_PARTITIONS - 1)) + 1;
+    }
+    return number;
+}
+
 void memory_table_release(struct memory_table *table) {
-    for (size_t i = 0; i < table->partition_count; i++) {
+    for (size_t i = 0; i < table->partition_count; i = skip_unused(table, i + 1)) {
         struct memory_partition *partition = &table->partitions[i];
         for (size_t j = 0; j < partition->bucket_count; j++) {
             for (struct memory_record *record = *bucket_at(partition, j), *next = NULL; record != NULL; record = next) {
@@ -239,7 +248,8 @@ static struct memory_partition *partition_for_put(struct memory_table *table, si
     }
     struct memory_partition *partition = &table->partitions[number];
     if (partition->bucket_count == 0) {
-        table->used_ranges |= UINT64_C(1) << number / RANGE_PARTITIONS;
+        uint16_t *end = &table->used_ends[number / RANGE_PARTITIONS];
+        *end = number % RANGE_PARTITIONS < *end ? *end : (uint16_t)(number % RANGE_PARTITIONS + 1);
         add_buckets(table, partition);
     }
     return partition;
@@ -438,7 +448,7 @@ static bool scan_partition(struct table_scan *scan, const struct memory_partitio
     for (;;) {
         size_t index = bucket_index(partition, reverse_bits(first));
         gather(scan, *bucket_at(partition, index));
-        if (!visit_gathered(scan)) {
+        if (scan->count > 0 && !visit_gathered(scan)) {
             return false;
         }
         uint64_t seen = bucket_last(partition, first, index);
@@ -455,11 +465,7 @@ static void scan_places(const struct memory_table *table, struct table_scan *sca
     if (scan->to != NULL) {
         last = place_of(table, *scan->to);
     }
-    for (size_t i = first.partition; i < table->partition_count && i <= last.partition; i++) {
-        if ((table->used_ranges >> i / RANGE_PARTITIONS & 1) == 0) {
-            i |= RANGE_PARTITIONS - 1;
-            continue;
-        }
+    for (size_t i = first.partition; i < table->partition_count && i <= last.partition; i = skip_unused(table, i + 1)) {
         const struct memory_partition *partition = partition_at(table, i);
         if (partition != NULL && !scan_partition(scan, partition, i == first.partition ? first.order : 0,
                                                  i == last.partition ? last.order : UINT64_MAX)) {

@@ -17,10 +17,12 @@ struct memory_record;
 
 enum memory_table_keys { MEMORY_TABLE_PLACES, MEMORY_TABLE_NAMES };
 
+enum { MEMORY_TABLE_RANGES = 64 };
+
 struct memory_table {
     struct memory_partition *partitions; /* by number; names have one */
-    /* A bit for every 1,024 partitions, set once one of them has had a record. Their numbers lie far apart. */
-    uint64_t used_ranges;
+    /* Partition numbers lie in groups that are far apart. For every 1,024 numbers, this is where the used ones end. */
+    uint16_t used_ends[MEMORY_TABLE_RANGES];
     size_t partition_count; /* more than the greatest number that ever had a record */
     size_t bucket_count;    /* of all partitions */
     size_t size;            /* records */
