@@ -124,6 +124,20 @@ static bool explain(struct check *check, uint32_t account, int64_t error, const 
     return false;
 }
 
+/* A lost region can leave more transfers in doubt than explain() can search. */
+static bool excuse_lost_transfers(struct check *check, uint32_t account) {
+    bool has_any = false;
+    for (size_t i = 0; i < check->bank->transfer_count; i++) {
+        const struct bank_transfer *transfer = &check->bank->transfers[i];
+        struct op_record *operation = &check->history->operations[transfer->operation];
+        if (amount_at(transfer, account) != 0 &&
+            excuse_for_half_done(check->history, operation) == EXCUSE_REGION_LOST) {
+            has_any = operation->is_half_done = excuse_grant(check->history, EXCUSE_REGION_LOST, operation);
+        }
+    }
+    return has_any;
+}
+
 static bool check_rest(struct check *check, uint32_t account) {
     const struct bank *bank = check->bank;
     const struct history *history = check->history;
@@ -138,7 +152,8 @@ static bool check_rest(struct check *check, uint32_t account) {
             candidates[count++] = transfer;
         }
     }
-    if (explain(check, account, error, candidates, count)) {
+    if (explain(check, account, error, candidates, count) ||
+        (count == CANDIDATES_MAX && excuse_lost_transfers(check, account))) {
         return true;
     }
     for (size_t i = 0; i < bank->transfer_count; i++) {

@@ -24,8 +24,11 @@ static void replace_key(struct cache_client *client, struct cache_key *key) {
 
 /* ---- checking ---- */
 
-static void violate(struct cache_clients *all, const struct cache_key *key, const char *what, int64_t found) {
-    if (!all->cluster->world->failed) {
+static void violate(struct cache_clients *all, struct cache_key *key, const char *what, int64_t found) {
+    if (key->has_remote_delete) {
+        key->is_unknown = true;
+        all->excused++;
+    } else if (!all->cluster->world->failed) {
         (void)snprintf(all->violation, sizeof(all->violation),
                        "G24 key %s at %.6f s: %s (found %" PRId64 "; it has the sum %" PRId64 " and %" PRId64 " items)",
                        key->name, (double)all->cluster->world->now.ns / NS_PER_S, what, found, key->sum, key->length);
@@ -33,7 +36,7 @@ static void violate(struct cache_clients *all, const struct cache_key *key, cons
     }
 }
 
-static void check_found(struct cache_clients *all, const struct cache_key *key, int64_t found, int64_t expected) {
+static void check_found(struct cache_clients *all, struct cache_key *key, int64_t found, int64_t expected) {
     const struct keyspace *keyspace = keyspace_of(all, key);
     bool may_be_evicted = keyspace_is_cache(keyspace) && (key->has_ttl || !policy_is_volatile(keyspace->policy));
     if (found != expected && found != 0) {
@@ -47,6 +50,7 @@ static void clear(struct cache_key *key) {
     key->sum = 0;
     key->length = 0;
     key->has_ttl = false;
+    key->has_remote_delete = false;
 }
 
 /* Once a write has found the key missing, the old value may not return. */
@@ -62,7 +66,7 @@ static int64_t number_of(const struct resp_reply *reply) {
     return reply->kind == RESP_REPLY_BULK && !view_to_int64(reply->text, &number) ? -1 : number;
 }
 
-static void check_read(struct cache_clients *all, const struct cache_key *key, const struct resp_reply *reply) {
+static void check_read(struct cache_clients *all, struct cache_key *key, const struct resp_reply *reply) {
     int64_t sum = number_of(reply);
     for (size_t i = 0; i < reply->count; i++) {
         sum += number_of(&reply->items[i]);
@@ -116,13 +120,15 @@ static void watch_key(struct cache_client *client, struct cache_key *key, const 
 }
 
 /* A pinned key is evicted by a delete, which is a second writer until it has reached its quorum. */
-void cache_clients_watch(struct cache_clients *all, const struct trace_record *record) {
+void cache_clients_watch(struct cache_clients *all, struct node *node, const struct trace_record *record) {
     bool matters = record->kind == TRACE_UNREAD || record->is_eviction;
     for (uint32_t at = 0; matters && at < CACHE_CLIENTS * CACHE_CLIENT_KEYS; at++) {
         struct cache_client *client = &all->clients[at / CACHE_CLIENT_KEYS];
         struct cache_key *key = &client->keys[at % CACHE_CLIENT_KEYS];
         if (view_equal(record->key, view_of_string(key->name))) {
             watch_key(client, key, record);
+            key->has_remote_delete |= record->is_eviction && node->region != client->region &&
+                                      !final_replicas_agree(all->cluster, node, record->key);
         }
     }
 }
@@ -204,10 +210,12 @@ static struct cache_key *choose_own_key(struct cache_client *client) {
     struct cache_clients *all = client->all;
     struct cache_key *key =
         &client->keys[rng_below(&all->rng, 1 + rng_below(&all->rng, CACHE_CLIENT_KEYS + 6)) % CACHE_CLIENT_KEYS];
+    const struct view name = view_of_string(key->name);
+    const uint32_t replicas = cluster_has_regions(all->cluster)
+                                  ? (uint32_t)__builtin_popcount(cluster_replicas(all->cluster, name))
+                                  : all->cluster->options.replica_count;
     if (key->is_unknown ||
-        (key->eviction.n != 0 &&
-         final_durable_copies_of_dot(all->cluster, 0, view_of_string(key->name), key->eviction).owners <
-             all->cluster->options.replica_count)) {
+        (key->eviction.n != 0 && final_durable_copies_of_dot(all->cluster, 0, name, key->eviction).owners < replicas)) {
         replace_key(client, key);
     }
     key->eviction.n = 0;
@@ -281,7 +289,7 @@ static void on_next(struct world *world, struct world_event *event) {
     evict_silently(all, all->clients[rng_below(&all->rng, CACHE_CLIENTS)].key);
     disconnect(client);
     client->session = (struct sim_session){.received = on_received, .ended = on_ended, .client = client};
-    if (node_takes_part(node) && !node->is_paused &&
+    if (node_takes_part(node) && node->region == client->region && !node->is_paused &&
         node_session_open(node, (uint32_t)rng_below(&all->rng, SIM_SHARDS_MOST), &client->session)) {
         send_command(client);
     } else {
@@ -293,9 +301,18 @@ void cache_clients_start(struct cache_clients *all, struct cluster *cluster, str
     *all = (struct cache_clients){.cluster = cluster, .rng = rng};
     for (struct cache_client *client = all->clients; client < all->clients + CACHE_CLIENTS; client++) {
         *client = (struct cache_client){.all = all, .session = {.client = client}, .next = {.happen = on_next}};
+        client->region =
+            cluster_has_regions(cluster) ? (uint32_t)(client - all->clients) % cluster->options.regions.founders : 0;
         for (uint32_t index = 0; index < CACHE_CLIENT_KEYS; index++) {
             replace_key(client, &client->keys[index]);
         }
+        end_command(client, false);
+    }
+}
+
+void cache_clients_resume_in_next_region(struct cache_clients *all) {
+    for (struct cache_client *client = all->clients; client < all->clients + CACHE_CLIENTS; client++) {
+        client->region = (client->region + 1) % all->cluster->options.regions.founders;
         end_command(client, false);
     }
 }

@@ -22,11 +22,13 @@ struct cache_key {
     int64_t length; /* of a list */
     bool has_ttl;
     bool is_unknown;
+    bool has_remote_delete; /* another region has evicted it by a delete, and may have lacked its latest writes */
     struct dot eviction; /* of a delete that evicts it and may not have reached W replicas; n is 0 if there is none */
 };
 
 struct cache_client {
     struct cache_clients *all;
+    uint32_t region;
     struct sim_session session;
     struct world_event next;
     struct buffer input;
@@ -47,11 +49,13 @@ struct cache_clients {
     bool evicts_silently; /* a fault, which keeps replicas different */
     uint64_t ok, failed, in_doubt;
     uint64_t hits, misses; /* of reads of keys that were written */
+    uint64_t excused;      /* wrong replies for a key that has a remote delete */
     char violation[200];
 };
 
 void cache_clients_start(struct cache_clients *all, struct cluster *cluster, struct rng rng);
 void cache_clients_stop(struct cache_clients *all);
-void cache_clients_watch(struct cache_clients *all, const struct trace_record *record);
+void cache_clients_resume_in_next_region(struct cache_clients *all);
+void cache_clients_watch(struct cache_clients *all, struct node *node, const struct trace_record *record);
 
 #endif

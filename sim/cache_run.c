@@ -1,12 +1,13 @@
 #include "sim/cache_run.h"
 
+#include "regions/shipping.h"
 #include "replica/cache_index.h"
 #include "replica/tree_nodes.h"
 #include "replica/trees.h"
 #include "shared/shard_state.h"
 #include "sim/cache_clients.h"
 #include "sim/final.h"
-#include "sim/plan.h"
+#include "sim/regions/link_faults.h"
 #include "sim/trace_line.h"
 #include "store/object_buffer.h"
 #include "store/seal.h"
@@ -21,6 +22,8 @@ struct cache_run {
     struct world world;
     struct cluster cluster;
     struct nemesis nemesis;
+    struct region_plan regions;
+    struct link_faults link_faults;
     struct cache_clients clients;
     struct run_result *result;
 };
@@ -46,7 +49,7 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
     if ((record->kind == TRACE_DAMAGED || record->kind == TRACE_TREE_DIVERGED) && shard->node != run->nemesis.victim) {
         fail(run, "G15: a node with a sound disk has found damage");
     }
-    cache_clients_watch(&run->clients, record);
+    cache_clients_watch(&run->clients, shard->node, record);
 }
 
 static void watch_record(void *watcher, struct sim_shard *shard, const struct watched_record *record) {
@@ -82,6 +85,7 @@ static struct keyspace *add_cache(struct keyspace_table *table, struct view pref
 static void init_cluster(struct cache_run *run, const struct run_options *options, struct rng *rng) {
     struct run_plan plan = plan_draw(options);
     struct keyspace_table table;
+    run->regions = region_plan_draw(options, &plan);
     plan.has_strict_quorums = true;
     plan_keyspaces(&plan, rng, &table);
     const struct keyspace *cache = add_cache(&table, VIEW("cache:"), rng);
@@ -103,6 +107,9 @@ static void init_cluster(struct cache_run *run, const struct run_options *option
     cluster.outline_bytes = rng_chance(rng, HALF) ? 1 : 4096;
     cluster.slow_reads = rng_chance(rng, HALF);
     plan_trees(&plan, &cluster);
+    if (options->has_regions) {
+        region_plan_cluster(&run->regions, options, &cluster, &table);
+    }
     cluster_init(&run->cluster, &run->world, cluster, &table, rng_split(rng));
     run->cluster.mixes_protocols = false;
     run->cluster.watch = watch;
@@ -110,6 +117,13 @@ static void init_cluster(struct cache_run *run, const struct run_options *option
     run->cluster.watcher = run;
     (void)snprintf(run->result->plan, sizeof(run->result->plan), "N=%u R=%u cache %s %s", plan.replica_count,
                    cache->read_quorum, policy_names[cache->policy], conflict_names[cache->conflict]);
+    region_plan_describe(&run->regions, run->result->plan, sizeof(run->result->plan));
+}
+
+static void on_crossing(void *self, struct node *from, struct node *to, uint8_t kind, struct view body) {
+    (void)from;
+    (void)body;
+    link_faults_on_crossing(self, to, kind);
 }
 
 /* A replica that has silently lost data answers with older values, whether or not keys are evicted. */
@@ -124,6 +138,9 @@ static void init_faults(struct cache_run *run, const struct run_options *options
     nemesis->node_wiped = ignore_node;
     nemesis->record_lost = trace_loss;
     nemesis->self = run;
+    link_faults_init(&run->link_faults, &run->regions, nemesis);
+    run->cluster.network.on_crossing = on_crossing;
+    run->cluster.network.observer = &run->link_faults;
 }
 
 /* ---- what the disks hold ---- */
@@ -197,16 +214,19 @@ static const char *budget_problem(struct cluster *cluster, bool is_settled) {
     return problem;
 }
 
-static const struct hash_tree *tree_at(struct cluster *cluster, struct partition partition, uint32_t place) {
-    struct node *node = cluster_node_of_member(cluster, ring_preference(cluster->ring, partition)[place]);
+static const struct hash_tree *tree_at(struct cluster *cluster, struct partition partition,
+                                       struct member_index member) {
+    struct node *node = cluster_node_of_member(cluster, member);
     return trees_known(node->shards[partition_shard(partition, node->shard_count)].shard, partition);
 }
 
 static const char *final_problem(struct cluster *cluster) {
     for (struct partition partition = {0}; partition.value < ring_partition_count(cluster->ring); partition.value++) {
-        for (uint32_t place = 0; place < ring_replica_count(cluster->ring); place++) {
-            const struct hash_tree *tree = tree_at(cluster, partition, place);
-            if (tree == NULL || !digest_equal(tree->sum, tree_at(cluster, partition, 0)->sum)) {
+        struct member_index replicas[ALL_REPLICAS_MAX];
+        const uint32_t count = ring_all_replicas(cluster->ring, partition, replicas);
+        for (uint32_t place = 0; place < count; place++) {
+            const struct hash_tree *tree = tree_at(cluster, partition, replicas[place]);
+            if (tree == NULL || !digest_equal(tree->sum, tree_at(cluster, partition, replicas[0])->sum)) {
                 return "G5: the replicas of a partition stay different";
             }
         }
@@ -228,7 +248,11 @@ static void run_faults(struct cache_run *run, const struct run_options *options)
         nemesis_start(&run->nemesis);
         run->clients.evicts_silently = true;
     }
+    if (options->has_regions) {
+        link_faults_start(&run->link_faults);
+    }
     world_run(&run->world, instant_after_ns(run->world.now, options->time_ns));
+    link_faults_heal(&run->link_faults);
     run->clients.evicts_silently = false;
     nemesis_heal(&run->nemesis);
     pass_s(run, 5);
@@ -236,6 +260,27 @@ static void run_faults(struct cache_run *run, const struct run_options *options)
         pass_s(run, 1);
     }
     fail(run, steward_is_done(&run->nemesis.steward) ? NULL : "liveness: a change of the members does not end");
+}
+
+static bool has_backlog(const struct cluster *cluster) {
+    bool has_backlog = false;
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        for (uint32_t i = 0; node->is_up && i < node->shard_count; i++) {
+            has_backlog = has_backlog || shipping_has_backlog(node->shards[i].shard);
+        }
+    }
+    return has_backlog;
+}
+
+/* Once no node reports a lag, each client must find its keys in the next region as it has left them. */
+static void move_clients(struct cache_run *run) {
+    cache_clients_stop(&run->clients);
+    for (uint32_t waited = 0; waited < SETTLE_S_MAX && has_backlog(&run->cluster); waited++) {
+        pass_s(run, 1);
+    }
+    fail(run, has_backlog(&run->cluster) ? "liveness: a node does not deliver its backlog" : NULL);
+    world_trace(&run->world, "the clients move to the next region");
+    cache_clients_resume_in_next_region(&run->clients);
 }
 
 static void run_outage(struct cache_run *run) {
@@ -262,6 +307,7 @@ static void collect(const struct cache_run *run, struct run_result *result) {
     if (clients->violation[0] != 0) {
         (void)snprintf(result->violation, sizeof(result->violation), "%s", clients->violation);
     }
+    result->excuses.granted[EXCUSE_OTHER_REGION] = result->excuses.excused_operations = clients->excused;
     result->ok = clients->ok;
     result->failed = clients->failed;
     result->in_doubt = clients->in_doubt;
@@ -285,6 +331,9 @@ void cache_run_seed(const struct run_options *options, struct run_result *ret_re
     pass_s(run, 3);
     cache_clients_start(&run->clients, &run->cluster, rng_split(&rng));
     run_faults(run, options);
+    if (options->has_regions) {
+        move_clients(run);
+    }
     if (run->world.failed) {
         cache_clients_stop(&run->clients);
     } else {

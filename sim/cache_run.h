@@ -3,7 +3,9 @@
  *
  * The clients (sim/cache_clients.h) work during the faults, and then with one node down. At the end of that outage,
  * each running node must be within its budgets. Once the node is back, all replicas must become equal, and each node's
- * count of used bytes must match its disk. */
+ * count of used bytes must match its disk.
+ *
+ * With --regions, each client stays in one region during the faults, and moves to the next one before the outage. */
 #ifndef GRAMME_SIM_CACHE_RUN_H
 #define GRAMME_SIM_CACHE_RUN_H
 

@@ -739,6 +739,9 @@ static void client_answered(struct client *client, const struct resp_reply *repl
     struct history *history = client->workload->history;
     struct op_record *operation = &history->operations[client->operation];
     enum op_outcome outcome = scenario_read_finds_string(history, operation, reply) ? OP_OK : outcome_of(reply);
+    if (outcome == OP_OK && operation->is_in_lost_region && excuse_grant(history, EXCUSE_REGION_LOST, operation)) {
+        outcome = OP_IN_DOUBT; /* the acknowledgement was on its way when the region was destroyed */
+    }
     bool has_condition =
         operation->name == OP_SET_IF_ABSENT || operation->name == OP_LOCK || operation->name == OP_COUNT_UP;
     bool writes_nothing = has_condition && reply->kind == RESP_REPLY_NULL;

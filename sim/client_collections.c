@@ -337,8 +337,7 @@ static void check_field(struct client *client, struct op_record *operation, uint
     if (problem != NULL) {
         snprintf(what, sizeof(what), "field \"%s\" shows id %u: %s", (const char *)field_name(field).data,
                  shown->ids[field], problem);
-        client_violate_unless(workload, excuse_between(key, EXCUSES_OF_READS, operation->start, operation->end), "G7",
-                              operation, what);
+        client_violate_unless(workload, excuse_on_key(key, operation, EXCUSES_OF_READS), "G7", operation, what);
     }
 }
 

@@ -129,7 +129,7 @@ static void close_windows(struct convergence *convergence) {
             uint32_t closed = key->windows.open & CLOSED_HERE;
             world_trace(world, "the replicas of %s have converged", key->name);
             excuse_close(key, closed, world->now);
-            key->recent_regions = 0;
+            key->recent_regions = key->writing_regions = 0;
             restart_expectations(convergence, index, closed);
         }
     }

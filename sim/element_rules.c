@@ -96,7 +96,7 @@ void key_facts_release(struct key_facts *facts) {
 }
 
 static enum excuse window_of(const struct key_facts *facts, const struct op_record *operation, uint32_t kinds) {
-    return excuse_between(facts->key, kinds, operation->start, operation_end(operation));
+    return excuse_on_key(facts->key, operation, kinds);
 }
 
 static enum excuse blindness_of(const struct key_facts *facts, const struct op_record *operation) {

@@ -52,9 +52,17 @@ void excuse_open(struct key_record *key, enum excuse kind, struct instant from) 
     }
     struct excuse_window *items = realloc(windows->items, sizeof(*items) * (windows->count + 1));
     ENSURE(items != NULL);
-    items[windows->count++] = (struct excuse_window){kind, from, WINDOW_STILL_OPEN};
+    items[windows->count++] = (struct excuse_window){kind, from, WINDOW_STILL_OPEN, 0};
     windows->items = items;
     windows->open |= UINT32_C(1) << kind;
+}
+
+void excuse_open_between_regions(struct key_record *key, struct instant now) {
+    if (key->writing_regions != 0 && __builtin_popcount(key->recent_regions) > 1) {
+        excuse_open(key, EXCUSE_OTHER_REGION, now);
+        latest_window(&key->windows, EXCUSE_OTHER_REGION)->sole_writer =
+            __builtin_popcount(key->writing_regions) == 1 ? key->writing_regions : 0;
+    }
 }
 
 void excuse_close(struct key_record *key, uint32_t kinds, struct instant now) {
@@ -67,10 +75,11 @@ void excuse_close(struct key_record *key, uint32_t kinds, struct instant now) {
 }
 
 static const struct excuse_window *find_window(const struct key_record *key, uint32_t kinds, struct instant from,
-                                               struct instant to) {
+                                               struct instant to, uint32_t regions) {
     for (size_t index = 0; index < key->windows.count; index++) {
         const struct excuse_window *window = &key->windows.items[index];
-        if (is_among(kinds, window->kind) && window->from.ns <= to.ns && window->to.ns >= from.ns) {
+        if (is_among(kinds, window->kind) && window->from.ns <= to.ns && window->to.ns >= from.ns &&
+            (regions == 0 || regions != window->sole_writer)) {
             return window;
         }
     }
@@ -78,14 +87,20 @@ static const struct excuse_window *find_window(const struct key_record *key, uin
 }
 
 enum excuse excuse_between(const struct key_record *key, uint32_t kinds, struct instant from, struct instant to) {
-    const struct excuse_window *window = find_window(key, kinds, from, to);
+    const struct excuse_window *window = find_window(key, kinds, from, to, 0);
+    return window == NULL ? EXCUSE_NONE : window->kind;
+}
+
+enum excuse excuse_on_key(const struct key_record *key, const struct op_record *operation, uint32_t kinds) {
+    const struct excuse_window *window =
+        find_window(key, kinds, operation->start, operation_end(operation), operation->regions);
     return window == NULL ? EXCUSE_NONE : window->kind;
 }
 
 enum excuse excuse_during(const struct history *history, const struct op_record *operation, uint32_t kinds) {
     enum excuse excuse = EXCUSE_NONE;
     for (uint32_t at = 0; excuse == EXCUSE_NONE && at < operation->key_count; at++) {
-        excuse = excuse_between(&history->keys[operation->keys[at]], kinds, operation->start, operation_end(operation));
+        excuse = excuse_on_key(&history->keys[operation->keys[at]], operation, kinds);
     }
     return excuse;
 }
@@ -96,7 +111,7 @@ struct instant excuse_lands_by(const struct key_record *key, const struct op_rec
     }
     const struct excuse_window *window =
         find_window(key, operation_is_flush(operation->name) ? EXCUSE_BIT(FLUSH) : EXCUSE_BIT(IN_DOUBT), operation->end,
-                    operation->end);
+                    operation->end, 0);
     return window == NULL ? operation->end : window->to;
 }
 
@@ -113,6 +128,9 @@ enum excuse excuse_for_half_done(const struct history *history, const struct op_
     }
     if (operation->outcome != OP_IN_DOUBT) {
         return EXCUSE_NONE;
+    }
+    if (operation->is_in_lost_region) {
+        return EXCUSE_REGION_LOST;
     }
     return is_one_batch ? loss : operation->start.ns < history->upgraded.ns ? EXCUSE_OLD_PROTOCOL : EXCUSE_NONE;
 }

@@ -25,7 +25,7 @@ enum excuse {
     EXCUSE_UNREAD,             /* a write went ahead without a read quorum */
     EXCUSE_TYPE_CONFLICT,      /* the key holds a string and elements as siblings */
     EXCUSE_LOST_DATA,          /* a disk or a record was lost, and has not been repaired yet */
-    EXCUSE_OTHER_REGION,       /* several regions have used the key, and their writes are concurrent */
+    EXCUSE_OTHER_REGION,       /* a region uses the key, and may lack the writes of another */
     EXCUSE_COORDINATOR_CHANGE, /* nodes disagree about the key's coordinator; sim/isolation.c closes this window */
 
     /* Single events. */
@@ -54,6 +54,7 @@ struct excuse_window {
     enum excuse kind;
     struct instant from;
     struct instant to;
+    uint32_t sole_writer; /* OTHER_REGION: the bit of the only region that wrote, which misses nothing; or 0 */
 };
 
 /* The windows of one key. */
@@ -73,11 +74,15 @@ const char *excuse_name(enum excuse excuse);
 
 /* Opens a window of that kind. If one is open already, it now starts at `from` at the latest. */
 void excuse_open(struct key_record *key, enum excuse kind, struct instant from);
+/* Opens or widens the window for what the key's `recent_regions` and `writing_regions` may have missed. */
+void excuse_open_between_regions(struct key_record *key, struct instant now);
 void excuse_close(struct key_record *key, uint32_t kinds, struct instant now);
 
 /* The kind of the earliest window among `kinds` that overlaps the interval, or EXCUSE_NONE. */
 enum excuse excuse_between(const struct key_record *key, uint32_t kinds, struct instant from, struct instant to);
-/* Like excuse_between(), for all keys of the operation and the time in which it ran or has been running. */
+/* Like excuse_between(), for the time and the regions in which the operation ran or has been running. */
+enum excuse excuse_on_key(const struct key_record *key, const struct op_record *operation, uint32_t kinds);
+/* Like excuse_on_key(), for all keys of the operation. */
 enum excuse excuse_during(const struct history *history, const struct op_record *operation, uint32_t kinds);
 /* The last moment at which the operation can have changed the key: its end or, if it is in doubt, its window's. */
 struct instant excuse_lands_by(const struct key_record *key, const struct op_record *operation);

@@ -114,6 +114,16 @@ static bool is_owner(struct cluster *cluster, const struct node *node, struct vi
     return (cluster_replicas(cluster, key) >> node->index & 1) != 0;
 }
 
+bool final_replicas_agree(struct cluster *cluster, struct node *node, struct view key) {
+    const struct view own = object_bytes_shared(object_on(node, key));
+    bool agree = true;
+    for (struct node *other = cluster->nodes; other < cluster->nodes + cluster->node_count; other++) {
+        agree =
+            agree && (!is_owner(cluster, other, key) || view_equal(own, object_bytes_shared(object_on(other, key))));
+    }
+    return agree;
+}
+
 static bool is_in(uint32_t regions, const struct node *node) {
     return regions == 0 || (regions >> node->region & 1) != 0;
 }

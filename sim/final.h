@@ -54,4 +54,7 @@ bool final_is_tidy(struct cluster *cluster, const struct account *account);
 void final_check(struct cluster *cluster, struct history *history, struct element_account *elements, char *violation,
                  size_t violation_bytes);
 
+/* Whether all replicas of the key, in all regions, have what this node has. */
+bool final_replicas_agree(struct cluster *cluster, struct node *node, struct view key);
+
 #endif

@@ -97,10 +97,11 @@ struct op_record {
     const char *suspect; /* how its reply breaks isolation, to be judged at the end (sim/isolation.h); or NULL */
     struct instant suspect_since; /* the start of the earliest operation that takes part in that */
     struct op_clocks clocks;
-    const char *text;     /* what it does, if its name does not say */
-    bool is_repeated;     /* a second coordinator stamped it too, and the first may apply it late */
-    bool was_forwarded;   /* to another region */
-    bool has_left_region; /* as WAIT or `write-scope all-regions` has confirmed */
+    const char *text;       /* what it does, if its name does not say */
+    bool is_repeated;       /* a second coordinator stamped it too, and the first may apply it late */
+    uint32_t regions;       /* a bit for each region whose replicas it has used */
+    bool is_in_lost_region; /* it had not certainly left a region that was destroyed */
+    bool has_left_region;   /* as WAIT or `write-scope all-regions` has confirmed */
     bool is_excused;
     bool is_half_done; /* a write in doubt that was found on some of its keys only */
 };
@@ -149,6 +150,7 @@ struct key_record {
     bool has_home;                 /* `home-region r0` */
     bool awaits_all_regions;       /* `write-scope all-regions` */
     uint32_t recent_regions;       /* those that have used it since it last converged */
+    uint32_t writing_regions;      /* those of them that have written it */
     struct instant may_land_until; /* a write in doubt may reach a replica until then */
     bool is_counter;               /* numbers are added to it */
     bool is_pure;                  /* and nothing else is done to it but reading */

@@ -401,8 +401,11 @@ int main(int count, char **arguments) {
         return usage_error("unexpected argument", arguments[optind]);
     }
     const struct run_options *run = &command.campaign.run;
-    if (run->has_regions && (run->is_cache || run->has_upgrade || run->node_count != 0)) {
-        return usage_error("--regions cannot be used with --cache, --upgrade or --nodes", NULL);
+    if (run->has_regions && (run->has_upgrade || run->node_count != 0)) {
+        return usage_error("--regions cannot be used with --upgrade or --nodes", NULL);
+    }
+    if (run->is_cache && run->region_faults >= REGION_FAULT_BIT(ADD)) {
+        return usage_error("--cache cannot be used with the region faults add, remove and lose", NULL);
     }
     if (command.helps) {
         fputs(usage_text, stdout);

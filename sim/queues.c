@@ -50,7 +50,7 @@ static struct op_record *push_of(const struct history *history, uint32_t id) {
 }
 
 static bool may_lose_an_item(const struct op_record *operation) {
-    return takes_for_good(operation->name);
+    return takes_for_good(operation->name) || (operation->name == OP_MOVE && operation->is_in_lost_region);
 }
 
 /* An LREM can excuse only the item that it names. It is tried first, so that a pop stays available for another item. */

@@ -12,9 +12,10 @@ static void place_clients(struct region_run *run) {
     struct workload *workload = run->workload;
     for (int role = 0; role < CLIENT_ROLES; role++) {
         const bool is_spread = role == CLIENT_USUAL || rng_chance(&run->plan.rng, 500000);
-        const uint32_t regions = is_spread ? run->locality.inhabited : 1U << region_draw(run, run->locality.inhabited);
+        const uint32_t regions =
+            is_spread ? run->locality.inhabited : 1U << region_draw(&run->plan, run->locality.inhabited);
         for (struct client *client = workload->clients; client < workload->clients + workload->client_count; client++) {
-            client->region = client->role == (enum client_role)role ? region_draw(run, regions) : client->region;
+            client->region = client->role == (enum client_role)role ? region_draw(&run->plan, regions) : client->region;
         }
     }
 }
@@ -56,10 +57,13 @@ void locality_tick(struct region_run *run) {
 
 /* ---- which regions use a key ---- */
 
-static void note_use(struct region_run *run, struct key_record *key, uint32_t region) {
+/* Without an operation, the use counts as a write. */
+static void note_use(struct region_run *run, struct op_record *operation, struct key_record *key, uint32_t region) {
     key->recent_regions |= 1U << region;
-    if (__builtin_popcount(key->recent_regions) > 1) {
-        excuse_open(key, EXCUSE_OTHER_REGION, run->world->now);
+    key->writing_regions |= operation == NULL || operation_writes_its_keys(operation->name) ? 1U << region : 0;
+    excuse_open_between_regions(key, run->world->now);
+    if (operation != NULL) {
+        operation->regions |= 1U << region;
     }
     if (!regions_have(key->regions, region)) {
         key->regions |= 1U << region;
@@ -68,14 +72,15 @@ static void note_use(struct region_run *run, struct key_record *key, uint32_t re
 }
 
 /* The node's own region and, while that is being added or removed, the region that serves in its place. */
-static void note_use_at(struct region_run *run, struct key_record *key, const struct node *node) {
-    note_use(run, key, node->region);
+static void note_use_at(struct region_run *run, struct op_record *operation, struct key_record *key,
+                        const struct node *node) {
+    note_use(run, operation, key, node->region);
     if (!node->is_up) {
         return;
     }
     const struct ring *ring = node->shards[0].shard->ring;
     note_use(
-        run, key,
+        run, operation, key,
         cluster_node_of(run->cluster, ring_member(ring, ring_preference(ring, (struct partition){0})[0])->id)->region);
 }
 
@@ -87,18 +92,18 @@ static bool stays_at_home(const struct region_run *run, const struct key_record 
 /* A scan ignores home regions, and is checked on its client's own keys. */
 static void note_operation(struct region_run *run, const struct client *client, const struct node *node) {
     struct history *history = run->history;
-    const struct op_record *operation = &history->operations[client->operation];
+    struct op_record *operation = &history->operations[client->operation];
     for (uint32_t i = 0; i < operation->key_count; i++) {
         struct key_record *key = &history->keys[operation->keys[i]];
         if (stays_at_home(run, key)) {
-            note_use(run, key, 0);
+            note_use(run, operation, key, 0);
         } else {
-            note_use_at(run, key, node);
+            note_use_at(run, operation, key, node);
         }
     }
     for (uint32_t i = 0; operation->name == OP_LIST && i < history->key_count; i++) {
         if (history->keys[i].is_solo && history->keys[i].owner == client->index) {
-            note_use_at(run, &history->keys[i], node);
+            note_use_at(run, operation, &history->keys[i], node);
         }
     }
 }
@@ -114,7 +119,7 @@ static void note_home_gone(struct region_run *run) {
          i++) {
         struct key_record *key = &run->history->keys[i / SIM_REGIONS_MAX];
         if (key->has_home && regions_have(serving, i % SIM_REGIONS_MAX)) {
-            note_use(run, key, i % SIM_REGIONS_MAX);
+            note_use(run, NULL, key, i % SIM_REGIONS_MAX);
         }
     }
 }
@@ -131,10 +136,22 @@ static bool is_healthy(struct region_run *run, uint32_t region, struct instant s
     return instant_after_ms(run->locality.disturbed[region], RECOVERY_MS).ns < since.ns;
 }
 
+/* A script takes along the keys that it does not declare. */
+static bool may_belong_to(const struct region_run *run, const struct op_record *operation, const struct node *from,
+                          const struct key_record *key, const struct operation *sent) {
+    const char *name = run->history->keys[operation->key].name;
+    if (operation->name == OP_LIST) {
+        return operation->node == from->index;
+    }
+    return operation_is_on(run->history, operation, key) ||
+           (operation->node == from->index && (sent->flags & OPERATION_SCRIPT) != 0 &&
+            memmem(sent->value.data, sent->value.size, name, strlen(name)) != NULL);
+}
+
 void locality_on_crossing(struct region_run *run, const struct node *from, const struct node *to, uint8_t kind,
                           struct view body) {
     const struct workload *workload = run->workload;
-    struct message_operation message;
+    struct message_operation message = {0};
     struct message_read read = {0};
     if (kind == MESSAGE_OPERATION ? !message_decode_operation(body, &message)
                                   : kind != MESSAGE_READ || !message_decode_read(body, &read)) {
@@ -145,9 +162,7 @@ void locality_on_crossing(struct region_run *run, const struct node *from, const
     for (const struct client *client = workload->clients; client < workload->clients + workload->client_count;
          client++) {
         struct op_record *operation = client->is_busy ? &run->history->operations[client->operation] : NULL;
-        if (operation != NULL && (operation->name == OP_LIST ? operation->node == from->index
-                                                             : operation_is_on(run->history, operation, key))) {
-            operation->was_forwarded = true;
+        if (operation != NULL && may_belong_to(run, operation, from, key, &message.operation)) {
             note_operation(run, client, to);
         }
     }
@@ -155,7 +170,7 @@ void locality_on_crossing(struct region_run *run, const struct node *from, const
         return;
     }
     world_trace(run->world, "node %u asks node %u, in another region, for %s", from->index, to->index, key->name);
-    note_use(run, key, to->region);
+    note_use(run, NULL, key, to->region);
     /* A script runs at the home of the keys that it names, and may use others. */
     const bool may_cross = key->has_home || (key->part != PART_NONE && run->plan.has_stronger_keyspaces);
     if (!may_cross && is_healthy(run, from->region, run->world->now) && ring_phase(run->cluster->ring) == RING_REST) {

@@ -1,7 +1,7 @@
 /* Places the clients in regions, and follows which regions use each key.
  *
- * A key that one region uses has all the guarantees of a cluster without regions. When a second region uses it before
- * its replicas have converged, the excuse `other-region` begins.
+ * A key that one region uses has all the guarantees of a cluster without regions. When one region writes it and another
+ * uses it before its replicas have converged, the excuse `other-region` begins.
  *
  * In a run without local faults, a request in a region whose nodes are all up must be answered in less than one round
  * trip between regions. It has then not waited for another region. */

@@ -51,7 +51,7 @@ static bool add_region(struct region_run *run) {
 static bool choose_leaving(struct region_run *run) {
     const uint32_t serving = cluster_serving_regions(run->cluster);
     if (run->changes.leaving == 0 && __builtin_popcount(serving) > 1) {
-        run->changes.leaving = 1U << region_draw(run, serving);
+        run->changes.leaving = 1U << region_draw(&run->plan, serving);
     }
     return run->changes.leaving != 0;
 }

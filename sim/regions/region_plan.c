@@ -29,6 +29,14 @@ static bool one_in(struct region_plan *plan, uint64_t count) {
     return rng_below(&plan->rng, count) == 0;
 }
 
+uint32_t region_draw(struct region_plan *plan, uint32_t regions) {
+    uint32_t region;
+    do {
+        region = (uint32_t)rng_below(&plan->rng, SIM_REGIONS_MAX);
+    } while ((regions >> region & 1) == 0);
+    return region;
+}
+
 static uint32_t draw_faults(struct region_plan *plan) {
     static const uint32_t changes[8] = {REGION_FAULT_BIT(ADD), REGION_FAULT_BIT(REMOVE),
                                         REGION_FAULT_BIT(ADD) | REGION_FAULT_BIT(REMOVE), REGION_FAULT_BIT(LOSE)};
@@ -57,22 +65,23 @@ struct region_plan region_plan_draw(const struct run_options *options, struct ru
     if (options->region_faults != 0 || options->is_quiet_network) {
         plan.faults = options->region_faults;
     }
+    plan.faults &= options->is_cache ? REGION_FAULT_BIT(ADD) - 1 : UINT32_MAX;
     if (one_in(&plan, 4) && options->faults == 0) {
         plan.has_local_faults = false;
     }
     /* Without local faults, the link is so long that a request's latency shows whether it has crossed. */
     plan.delay_ns =
         rng_between(&plan.rng, plan.has_local_faults ? 5 : 100, plan.has_local_faults ? 80 : 130) * NS_PER_MS;
-    plan.has_stronger_keyspaces = one_in(&plan, 2);
+    plan.has_stronger_keyspaces = one_in(&plan, 2) && !options->is_cache;
     draw_layout(&plan, run);
 
     run->has_outage = options->has_outage || (run->has_outage && one_in(&plan, 2));
     run->has_upgrade = false; /* release 0.2.0 has no regions */
     run->scenarios &= ~SCENARIO_BIT(PAGED);
     if ((plan.faults & REGION_FAULT_BIT(LOSE)) != 0) {
-        /* A lost region can take half of a transaction along, or a flush that only it knew of. */
-        run->has_transactions = run->has_queues = run->has_bank = run->has_groups = run->has_guests = false;
-        run->scenarios = run->flush_per_million = 0;
+        /* A lost region can take along a flush or a change of users that only it knew of. */
+        run->has_guests = run->has_groups = false;
+        run->flush_per_million = 0;
     }
     return plan;
 }

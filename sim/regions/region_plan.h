@@ -36,6 +36,8 @@ bool region_faults_parse(const char *text, uint32_t *ret_faults);
 struct region_plan region_plan_draw(const struct run_options *options, struct run_plan *run);
 void region_plan_cluster(struct region_plan *plan, const struct run_options *options, struct cluster_options *cluster,
                          struct keyspace_table *keyspaces);
+/* One of a set of regions. */
+uint32_t region_draw(struct region_plan *plan, uint32_t regions);
 /* Appends to the text. */
 void region_plan_describe(const struct region_plan *plan, char *text, size_t text_bytes);
 

@@ -16,8 +16,9 @@ static void tick(struct world *world, struct world_event *event) {
 }
 
 static void on_crossing(void *self, struct node *from, struct node *to, uint8_t kind, struct view body) {
-    link_faults_on_crossing(self, to, kind);
-    locality_on_crossing(self, from, to, kind, body);
+    struct region_run *run = self;
+    link_faults_on_crossing(&run->faults, to, kind);
+    locality_on_crossing(run, from, to, kind, body);
 }
 
 static void on_sending(void *self, struct client *client) {
@@ -65,7 +66,7 @@ struct region_run *region_run_new(const struct region_plan *plan, struct nemesis
         key->has_home = keyspace->regions.home[0] != '\0';
         key->awaits_all_regions = keyspace->regions.scope == WRITE_SCOPE_ALL_REGIONS;
     }
-    link_faults_heal(run);
+    link_faults_init(&run->faults, &run->plan, nemesis);
     locality_init(run);
     world_schedule(run->world, &run->tick, TICK_MS * NS_PER_MS);
     return run;
@@ -85,10 +86,10 @@ static void pass_ms(struct region_run *run, uint64_t ms) {
 }
 
 void region_run_faults(struct region_run *run, uint64_t time_ns) {
-    link_faults_start(run);
+    link_faults_start(&run->faults);
     region_changes_start(run, time_ns);
     pass_ms(run, time_ns / NS_PER_MS);
-    link_faults_heal(run);
+    link_faults_heal(&run->faults);
 }
 
 void region_run_await_shipping(struct region_run *run) {

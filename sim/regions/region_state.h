@@ -28,12 +28,4 @@ static inline bool regions_have(uint32_t regions, uint32_t region) {
     return (regions >> region & 1) != 0;
 }
 
-static inline uint32_t region_draw(struct region_run *run, uint32_t regions) {
-    uint32_t region;
-    do {
-        region = (uint32_t)rng_below(&run->plan.rng, SIM_REGIONS_MAX);
-    } while (!regions_have(regions, region));
-    return region;
-}
-
 #endif

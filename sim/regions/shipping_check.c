@@ -144,10 +144,20 @@ static bool is_failure_unnoticed(struct region_run *run, uint32_t regions, struc
     return false;
 }
 
+/* As cluster_copies_min(), for those regions. */
+static uint32_t write_quorum_min(const struct region_run *run, uint32_t regions) {
+    for (uint32_t region = 0; region < run->plan.count; region++) {
+        if (regions_have(regions, region) && run->plan.layout.replicas[region] == 1) {
+            return 1;
+        }
+    }
+    return 2;
+}
+
 /* Running nodes cannot report a write while W nodes have failed, or before they have noticed a failure. */
 static enum excuse excuse_for_lag(struct region_run *run, const struct acknowledged_write *write, uint32_t sources) {
     const bool has_lost = may_have_lost(run, write, sources);
-    if (count_down(run, sources) + (has_lost ? 1 : 0) >= cluster_copies_min(run->cluster) ||
+    if (count_down(run, sources) + (has_lost ? 1 : 0) >= write_quorum_min(run, sources) ||
         is_failure_unnoticed(run, sources, (struct partition){key_of(run, write)->partition})) {
         return EXCUSE_LAG_UNKNOWN;
     }
@@ -300,7 +310,8 @@ static void check_all_regions(struct region_run *run, const struct acknowledged_
         ring_phase(run->cluster->ring) == RING_REST ? ALL_REGIONS : (1U << run->plan.layout.founders) - 1;
     const uint32_t regions = cluster_serving_regions(run->cluster) & ~run->changes.lost & known;
     for (uint32_t region = 0; region < SIM_REGIONS_MAX; region++) {
-        if (regions_have(regions, region) && !has_copies(run, write, 1U << region, cluster_copies_min(run->cluster))) {
+        if (regions_have(regions, region) &&
+            !has_copies(run, write, 1U << region, write_quorum_min(run, 1U << region))) {
             violate(run, write, region, "has too few copies of a write that was acknowledged with all-regions");
         }
     }
@@ -360,20 +371,37 @@ void shipping_check_on_answer(struct region_run *run, struct client *client, con
     }
 }
 
+static void put_in_doubt(struct region_run *run, struct op_record *operation) {
+    struct history *history = run->history;
+    operation->outcome = OP_IN_DOUBT;
+    if (operation->name == OP_ADD || operation->name == OP_PAIR_ADD) {
+        uint64_t *added = &history->keys[operation->key].added;
+        *added -= operation->value_id < *added ? operation->value_id : *added;
+    }
+    for (uint32_t i = 0; i < operation->key_count; i++) {
+        history_note_doubt(&history->keys[operation->keys[i]], operation->start, run->world->now);
+    }
+    (void)excuse_grant(history, EXCUSE_REGION_LOST, operation);
+}
+
 void shipping_check_region_lost(struct region_run *run, uint32_t region) {
     struct history *history = run->history;
+    for (size_t i = 0; i < write_count(run); i++) {
+        struct op_record *operation = operation_of(run, write_at(run, i));
+        operation->has_left_region |=
+            operation->key_count == 1 && copies_in(run, write_at(run, i), ALL_REGIONS).all > 0;
+    }
     for (struct op_record *operation = history->operations; operation < history->operations + history->count;
          operation++) {
-        struct key_record *key = &history->keys[operation->key];
-        const bool was_there = run->cluster->nodes[operation->node].region == region || operation->was_forwarded;
-        if (operation->outcome != OP_OK || !operation_writes_its_keys(operation->name) || !was_there ||
-            operation->has_left_region || operation->end.ns < run->shipping.safe_until[region].ns) {
-            continue;
+        /* The client's node has the redo record of a commit that is not over. */
+        const bool was_there = regions_have(operation->regions, region) ||
+                               (operation->outcome != OP_OK && run->cluster->nodes[operation->node].region == region);
+        const bool is_safe = operation->outcome == OP_OK &&
+                             (operation->has_left_region || operation->end.ns < run->shipping.safe_until[region].ns);
+        operation->is_in_lost_region = operation_writes_its_keys(operation->name) && was_there && !is_safe;
+        if (operation->is_in_lost_region && operation->outcome == OP_OK) {
+            put_in_doubt(run, operation);
         }
-        operation->outcome = OP_IN_DOUBT;
-        key->added -= operation->name == OP_ADD ? operation->value_id : 0;
-        history_note_doubt(key, operation->start, run->world->now);
-        (void)excuse_grant(history, EXCUSE_REGION_LOST, operation);
     }
     /* No node reports a lag for what one survivor has and another lacks. */
     for (size_t i = 0; i < write_count(run); i++) {

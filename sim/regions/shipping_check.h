@@ -24,8 +24,8 @@ struct shipping_check {
 void shipping_check_release(struct shipping_check *check);
 void shipping_check_tick(struct region_run *run);
 void shipping_check_on_answer(struct region_run *run, struct client *client, const struct resp_reply *reply);
-/* The region's acknowledged writes are in doubt from now on, unless the cluster has said that they had left it. The
- * other checkers go on demanding the rest. */
+/* The region's acknowledged writes are in doubt from now on, unless another region has them or the cluster has said so.
+ * The other checkers go on demanding the rest. */
 void shipping_check_region_lost(struct region_run *run, uint32_t region);
 /* No running node reports an unshipped write from before `until`, or so many nodes are down that a partition may have
  * no replica left. */

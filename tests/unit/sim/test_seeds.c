@@ -1,6 +1,7 @@
 /* A seed replays to the identical trace; and lives of each kind, for the sanitizers to watch. */
 #include "budget.h"
 #include "lives.h"
+#include "sim/regions/region_plan.h"
 #include "sim/scenarios.h"
 
 #include <setjmp.h>
@@ -95,6 +96,27 @@ static void lives_of_each_kind_pass_under_faults(void **state) {
     }
 }
 
+static void regions_pass_while_they_change(void **state) {
+    static const uint32_t faults[] = {REGION_FAULT_BIT(RELAY) | REGION_FAULT_BIT(ADD) | REGION_FAULT_BIT(REMOVE),
+                                      REGION_FAULT_BIT(LINK) | REGION_FAULT_BIT(LOSE)};
+    (void)state;
+    for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
+        const struct run_options options = {.seed = 1 + i,
+                                            .shard_count = 1,
+                                            .client_count = 2,
+                                            .operations_per_s = 20,
+                                            .time_ns = TEN_SECONDS_NS / 2,
+                                            .faults = FAULT_BIT(CRASH),
+                                            .has_regions = true,
+                                            .region_faults = faults[i],
+                                            .is_basic = true,
+                                            .hashes = HASHES_SOME,
+                                            .transactions = TRANSACTIONS_SOME,
+                                            .guests = GUESTS_NONE};
+        assert_true(live(&options).passed);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_seed_replays_to_the_identical_trace),
@@ -105,6 +127,7 @@ int main(void) {
         cmocka_unit_test(queues_without_faults_succeed),
         cmocka_unit_test(lives_of_each_kind_pass_under_faults),
         cmocka_unit_test(scenarios_without_faults_need_no_excuse),
+        cmocka_unit_test(regions_pass_while_they_change),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
