@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from harness import ReplyError, encode, eventually, replies
 from members import address, commit, gramme_cluster, told, wait_for_newcomers, wait_settled
 from regions import RegionCluster
+from test_detection import all_say
 
 DEFAULTS = {"partitions": 1024}
 CARTS, COUNTERS, BOARDS, STREAMS, PLAYERS, SESSIONS = 5000, 200, 4, 4, 20_000, 20_000
@@ -156,8 +157,7 @@ def region_added_and_lost():
             node.kill()
         for writer in writers:
             writer.join()
-        eventually(lambda: all(sum(member["verdict"] == "dead" for member in told(node)["members"]) == 3
-                               for node in west), 60, "the survivors notice the loss")
+        eventually(lambda: all(all_say(west, node, "dead") for node in east), 60, "the survivors notice the loss")
         removal = ("region", "remove", "east", "--lost", address(west[0]))
         version = told(west[0])["version"]
         gramme_cluster(*removal, "--confirm", gramme_cluster(*removal).split("--confirm ")[-1].split()[0], seconds=600)
