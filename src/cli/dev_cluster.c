@@ -150,6 +150,11 @@ static void write_regions(FILE *file, const struct dev_cluster *cluster, uint32_
         fprintf(file, "region %s %u\n", cluster->nodes[i].region, replicas);
     }
     fprintf(file, "listen-peers 127.0.0.1:%u\n", cluster->nodes[own].proxied_port);
+    for (const struct dev_node *other = cluster->nodes; other < cluster->nodes + cluster->node_count; other++) {
+        if (strcmp(other->region, cluster->nodes[own].region) == 0) {
+            fprintf(file, "peer-route 127.0.0.1:%u 127.0.0.1:%u\n", other->peer_port, other->proxied_port);
+        }
+    }
 }
 
 static void write_config(FILE *file, const struct dev_cluster *cluster, const struct birth *birth,

@@ -1,4 +1,5 @@
-/* The distance between the regions of `gramme dev`, without root: a proxy in front of each node's peer port.
+/* The distance between the regions of `gramme dev`, without root: a proxy in front of each node's peer port. Nodes of
+ * one region bypass it with `peer-route`.
  *
  * The proxy learns from the handshake which node has dialled, and delays the bytes between two regions. While the file
  * DIR/separated exists, it closes those connections instead. It looks for the file before it relays anything, so the

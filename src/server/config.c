@@ -105,6 +105,7 @@ bool config_parse(struct view text, const char *file_name, struct config *ret_co
 void config_release(struct config *config) {
     free(config->members);
     free(config->seeds);
+    free(config->routes);
     buffer_release(&config->users);
     buffer_release(&config->password);
     memset(config, 0, sizeof(*config));

@@ -73,6 +73,11 @@ struct config_region {
     uint32_t replicas;
 };
 
+struct config_route {
+    char address[MEMBER_ADDRESS_SIZE];
+    char via[MEMBER_ADDRESS_SIZE];
+};
+
 struct config {
     struct token_secrets secrets; /* cluster id and secrets */
     struct node_id node;
@@ -81,6 +86,8 @@ struct config {
     size_t self;                        /* this node among the members */
     char (*seeds)[MEMBER_ADDRESS_SIZE]; /* owned */
     size_t seed_count;
+    struct config_route *routes; /* owned */
+    size_t route_count;
     struct config_region regions[LIMIT_REGIONS];
     size_t region_count;
     struct config_discovery discovery;
@@ -142,6 +149,8 @@ bool config_load(const char *path, struct config *ret_config, struct config_erro
  * quorums that it doesn't say follow from them. On failure *config is untouched. */
 bool config_take_shape(struct config *config, struct ring_options shape, struct config_error *ret_error);
 void config_release(struct config *config);
+/* Where to connect in order to reach that peer address. */
+const char *config_route_to(const struct config *config, const char *address);
 
 /* Whether the environment describes a node, so that no file is needed. */
 bool config_is_in_environment(void);

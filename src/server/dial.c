@@ -35,7 +35,7 @@ void dial_want(struct loop *loop, struct link *link, const char *address) {
     struct dial *dial = pool_take(&loop->dial_pool);
     dial->loop = loop;
     dial->link = link;
-    (void)snprintf(dial->peer, sizeof(dial->peer), "%s", address);
+    (void)snprintf(dial->peer, sizeof(dial->peer), "%s", config_route_to(loop->node->config, address));
     list_push_back(&loop->dials, &dial->node);
     loop->has_work = true;
 }

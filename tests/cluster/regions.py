@@ -107,10 +107,12 @@ class RegionCluster(Cluster):
         self.proxy_port = free_ports(count + room)
         self.regions = {}
         names = [name for name, size in sizes.items() for _ in range(size)]
-        own = [self.place(node, name) for node, name in zip(self.nodes, names)]
+        self.direct_ports = {}
+        for node, name in zip(self.nodes, names):
+            self.place(node, name)
         lines = {f"region {name}": replicas for name in sizes} if declared else {"replicas": replicas}
         for node in self.nodes:
-            self.write_config(node, {**lines, **own[node.index]})
+            self.write_config(node, {**lines, **self.peer_settings(node)})
         self.start()
 
     def command(self, *words):
@@ -119,18 +121,26 @@ class RegionCluster(Cluster):
         return int(self.proxy.stdout.readline())
 
     def place(self, node, region):
-        """Puts the node behind the proxy, and returns the setting that it needs there."""
+        """Puts the node behind the proxy."""
         port, node.peer_port = node.peer_port, self.proxy_port + node.index
         node.zone = f"{region}/z{node.index}"
         self.regions.setdefault(region, []).append(node)
         self.command("add", node.id, region, node.peer_port, port)
-        return {"listen-peers": f"{node.host}:{port}"}
+        self.direct_ports[node.index] = port
+
+    def peer_settings(self, node):
+        """Nodes of one region bypass the proxy."""
+        routes = {f"peer-route {other.host}:{other.peer_port}": f"{other.host}:{self.direct_ports[other.index]}"
+                  for other in self.regions[node.zone.split("/")[0]]}
+        return {"listen-peers": f"{node.host}:{self.direct_ports[node.index]}", **routes}
 
     def start_newcomers(self, region, count, seeds):
         """Starts nodes that wait to join that region."""
         newcomers = [self.add_node(seeds) for _ in range(count)]
         for node in newcomers:
-            self.write_config(node, self.place(node, region), seeds)
+            self.place(node, region)
+        for node in newcomers:
+            self.write_config(node, self.peer_settings(node), seeds)
             node.start()
         return newcomers
 

@@ -85,6 +85,10 @@ bool fits_member(const struct words *words) {
     return words->count == 6 && words->word[1].text.size == 2 * sizeof(struct node_id);
 }
 
+bool fits_peer_route(const struct words *words) {
+    return words->count == 3;
+}
+
 bool fits_seed(const struct words *words) {
     return words->count == 2;
 }
@@ -153,6 +157,37 @@ static bool check_bind(struct parser *parser, const char *address, bool is_guard
                        "a certificate with 'tls-clients yes' and 'tls-peers require' ('gramme init' does this); to let "
                        "anyone who can connect read and write all data, add 'insecure-bind yes-i-know'",
                        address);
+}
+
+const char *config_route_to(const struct config *config, const char *address) {
+    for (size_t i = 0; i < config->route_count; i++) {
+        if (strcasecmp(config->routes[i].address, address) == 0) {
+            return config->routes[i].via;
+        }
+    }
+    return address;
+}
+
+bool parse_peer_route(struct parser *parser) {
+    struct config *config = &parser->config;
+    struct config_route route;
+    if (!fits_peer_route(&parser->words)) {
+        return parser_fail(parser, "expected 'peer-route PEER-ADDRESS VIA', each as HOST:PORT");
+    }
+    if (config->route_count == LIMIT_MEMBERS) {
+        return parser_fail(parser, "too many peer-route lines; the limit is %d", LIMIT_MEMBERS);
+    }
+    if (!parse_address(parser, "a peer address", parser->words.word[1].text, route.address) ||
+        !parse_address(parser, "a route", parser->words.word[2].text, route.via)) {
+        return false;
+    }
+    if (config_route_to(config, route.address) != route.address) {
+        return parser_fail(parser, "%s already has a peer-route", route.address);
+    }
+    config->routes = realloc(config->routes, (config->route_count + 1) * sizeof(route));
+    ENSURE(config->routes != NULL);
+    config->routes[config->route_count++] = route;
+    return true;
 }
 
 bool parse_seed(struct parser *parser) {

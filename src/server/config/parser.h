@@ -80,12 +80,14 @@ bool fits_keyspace(const struct words *words);
 bool fits_member(const struct words *words);
 bool fits_region(const struct words *words);
 bool fits_seed(const struct words *words);
+bool fits_peer_route(const struct words *words);
 
 bool parse_keyspace(struct parser *parser);
 bool parse_region_option(struct parser *parser, struct keyspace_line *keyspace, size_t option, struct view value);
 bool parse_member(struct parser *parser);
 bool parse_region(struct parser *parser);
 bool parse_seed(struct parser *parser);
+bool parse_peer_route(struct parser *parser);
 void parser_keep_member(struct parser *parser, const struct member *member);
 
 /* Lines of users are split in their own way (users.c). */

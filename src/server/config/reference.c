@@ -149,6 +149,10 @@ static const struct description network[] = {
              "IPv6 addresses. If the host is a name, the node waits until DNS gives it an address of this machine."},
     {"listen-peers", .default_text = "the peer address in this node's `member` line",
      .text = "Where the node listens for other nodes. Set it if the node cannot bind its peer address."},
+    {"peer-route", .syntax = "peer-route PEER-ADDRESS VIA",
+     .text = "Makes this node connect to `VIA` when it wants the member with that peer address. Repeat the line for "
+             "more members. Use it to keep the traffic within a region on a private network, if the peer addresses "
+             "lead through a gateway."},
     {"http-port", .text = "The port of the status page, the metrics and the health checks, on the host where the node "
                           "listens for clients. 0 turns HTTP off. `gramme init` and `gramme dev` choose a port, "
                           "usually 1000 above the client port. See [Monitoring](../operations/monitoring.md)."},

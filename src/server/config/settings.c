@@ -297,6 +297,7 @@ static const struct setting settings[] = {
     {"auto-join", CHOICE(config.auto_join, switch_names, 0)},
     {"listen-clients", .read = read_address, .show = show_text, .place = {PLACE(config.listen_clients)}},
     {"listen-peers", .read = read_address, .show = show_text, .place = {PLACE(config.listen_peers)}},
+    {"peer-route", .read_line = parse_peer_route, .fits_line = fits_peer_route},
     {"http-port", NUMBER(config.http_port, 0, UINT16_MAX, 0)},
     {"listen-http", .read = read_address, .show = show_text, .place = {PLACE(config.listen_http)}},
     {"unix-socket", PATH(config.unix_socket)},

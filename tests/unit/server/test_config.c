@@ -457,6 +457,17 @@ static void test_load(void **state) {
 }
 
 /* Damaged files are refused or read, and nothing else happens. */
+static void test_peer_routes(void **state) {
+    (void)state;
+    struct config config = parse(HEAD "peer-route Gate:1 10.0.0.1:5\npeer-route gate:2 [::1]:5\n" MEMBER2);
+    assert_string_equal(config_route_to(&config, "gate:1"), "10.0.0.1:5");
+    assert_string_equal(config_route_to(&config, "gate:2"), "[::1]:5");
+    assert_string_equal(config_route_to(&config, "gate:3"), "gate:3");
+    config_release(&config);
+    refuse(HEAD "peer-route a:1\n" MEMBER2, "gramme.conf:5: expected 'peer-route PEER-ADDRESS VIA', each as HOST:PORT");
+    refuse(HEAD "peer-route a:1 b:1\npeer-route a:1 c:1\n" MEMBER2, "gramme.conf:6: a:1 already has a peer-route");
+}
+
 static void test_seeds(void **state) {
     (void)state;
     struct config config = parse(HEAD "seed 127.0.0.1:7001\nseed [::1]:7002\nread-quorum 5\n" MEMBER2);
@@ -559,6 +570,7 @@ int main(void) {
         cmocka_unit_test(test_description_keeps_secrets),
         cmocka_unit_test(test_load),
         cmocka_unit_test(test_seeds),
+        cmocka_unit_test(test_peer_routes),
         cmocka_unit_test(test_the_cluster_has_the_shape),
         cmocka_unit_test(test_mutations),
     };
