@@ -5,7 +5,9 @@
 #include "replica/unsynced_batches.h"
 
 enum {
-    GATHER_MS = 4,
+    /* A shipment and its receipt cost several system calls, which local clients would feel at one for each write. */
+    GATHER_MS = 20,
+    SOON_MS = 2,
     SHIPMENT_BYTES = 32 * 1024,
     OPEN_SHIPMENTS_MAX = 32,
     /* The window grows while receipts are prompt, so a narrow link gets a short queue and a wide one is filled. */
@@ -93,9 +95,22 @@ static bool choose_receiver(const struct shard *shard, const struct destination 
     return false;
 }
 
-static void send_soon(struct shard *shard, struct outbox *outbox) {
-    if (!timer_is_scheduled(&outbox->alarm.timer)) {
-        timers_schedule(&shard->timers, &outbox->alarm.timer, instant_after_ms(shard_now(shard), GATHER_MS));
+static void send_within(struct shard *shard, struct outbox *outbox, uint64_t ms) {
+    const struct instant at = instant_after_ms(shard_now(shard), ms);
+    if (!timer_is_scheduled(&outbox->alarm.timer) || at.ns < outbox->send_at.ns) {
+        outbox->send_at = at;
+        timers_schedule(&shard->timers, &outbox->alarm.timer, at);
+    }
+}
+
+static void plan_sending(struct shard *shard, struct outbox *outbox, const struct outbox_queue *queue) {
+    bool gathers = queue == &outbox->queues[OUTBOX_WRITES] && queue->bytes < queue->sent_bytes + SHIPMENT_BYTES;
+    send_within(shard, outbox, gathers ? GATHER_MS : SOON_MS);
+}
+
+void outbox_hurry(struct shard *shard, struct outbox *outbox) {
+    if (!list_empty(&outbox->queues[OUTBOX_WRITES].queued)) {
+        send_within(shard, outbox, SOON_MS);
     }
 }
 
@@ -105,7 +120,7 @@ static struct entry *add_entry(struct shard *shard, struct destination *to, stru
     *entry = (struct entry){.puts = blob_copy(&shard->blobs, puts), .partition = partition, .queue = queue};
     entry->queue->bytes += puts.size;
     list_push_back(&entry->queue->queued, &entry->node);
-    send_soon(shard, &to->outbox);
+    plan_sending(shard, &to->outbox, queue);
     return entry;
 }
 
@@ -197,7 +212,7 @@ static void end_shipment(struct shard *shard, struct destination *to, struct out
     list_remove(&shipment->node);
     pool_give(&to->outbox.shipments, shipment);
     if (!list_empty(&queue->queued)) {
-        send_soon(shard, &to->outbox);
+        plan_sending(shard, &to->outbox, queue);
     }
 }
 
@@ -361,7 +376,7 @@ void outbox_tick(struct shard *shard, struct destination *to) {
         if (shard_now(shard).ns >= entry_of(node)->retry_at.ns) {
             list_remove(node);
             list_push_back(&entry_of(node)->queue->queued, node);
-            send_soon(shard, outbox);
+            send_within(shard, outbox, SOON_MS);
         }
     }
 }

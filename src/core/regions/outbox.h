@@ -36,6 +36,7 @@ struct outbox {
     struct pool entries;
     struct pool shipments;
     struct alarm alarm;
+    struct instant send_at; /* while the alarm is scheduled */
 };
 
 void outbox_init(struct outbox *outbox);
@@ -53,6 +54,8 @@ struct instant outbox_oldest(const struct outbox *outbox);
 /* The garbage-collection epoch of the oldest object of a sync, or UINT64_MAX. */
 uint64_t outbox_sync_epoch(const struct outbox *outbox);
 
+/* A client has begun to wait for the writes that are being gathered. */
+void outbox_hurry(struct shard *shard, struct outbox *outbox);
 void outbox_send(struct shard *shard, struct destination *to);
 void outbox_tick(struct shard *shard, struct destination *to);
 void outbox_on_receipt(struct shard *shard, struct destination *to, struct member_index from, struct view body);

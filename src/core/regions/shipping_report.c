@@ -78,6 +78,7 @@ void shipping_report_write(struct shard *shard, bool wants_recount, struct buffe
     };
     for (size_t i = 0; i < report.region_count; i++) {
         struct destination *to = &shard->shipping->destinations[i];
+        outbox_hurry(shard, &to->outbox);
         report.to[i] = report_on(shard, to);
         if (wants_recount && to->is_active) {
             recount_if_useful(shard, to, &report.to[i]);
