@@ -56,8 +56,7 @@ struct message_receipt {
 void message_encode_receipt(struct buffer *buffer, const struct message_receipt *message);
 bool message_decode_receipt(struct view body, struct message_receipt *ret_message);
 
-/* CONFIRM is answered with SAME when all that the target has stored is durable. */
-enum sync_question { SYNC_COMPARE, SYNC_LIST, SYNC_CONFIRM, SYNC_KEEP_LEASE, SYNC_END_LEASE };
+enum sync_question { SYNC_COMPARE, SYNC_LIST, SYNC_KEEP_LEASE, SYNC_END_LEASE };
 
 enum sync_flag {
     SYNC_IS_ROUTINE = 1, /* the sender knows of no unshipped write */

@@ -147,7 +147,7 @@ static struct partition renumber(struct shard *shard, struct delivery *delivery,
             progress->key = blob_copy(&shard->blobs, put.key);
         }
         put.request = SHIPPING_WIRE_ID_BIT | (delivery->by_id.hash * SHIPMENT_PUTS_MAX + delivery->put_count);
-        put.flags = 0;
+        put.flags &= PUT_HANDOFF;
         put.fence = MUTANT(SHIPMENT_GETS_NEW_EPOCH) ? shard->label->now : put.fence;
         group_add_put(renumbered, &put);
     }

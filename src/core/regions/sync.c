@@ -22,7 +22,7 @@ enum {
 enum sync_purpose { FOR_MARK, FOR_ROUTINE, FOR_HANDOFF };
 
 /* In the states up to LISTING, the target owes an answer. */
-enum sync_state { COMPARING, CONFIRMING, LISTING, AWAITING_SCAN, SCANNING, SHIPPING, AWAITING_LEASE };
+enum sync_state { COMPARING, LISTING, AWAITING_SCAN, SCANNING, SHIPPING, AWAITING_LEASE };
 
 struct sync {
     struct map_node by_id;
@@ -192,21 +192,12 @@ static void visit_next_target(struct shard *shard, struct sync *sync) {
 }
 
 static void finish_target_if_shipped(struct shard *shard, struct sync *sync) {
-    if (sync->state != SHIPPING || sync->in_flight > 0) {
-        return;
-    }
-    if (sync->family == STORAGE_HINTS) {
+    if (sync->state == SHIPPING && sync->in_flight == 0 && sync->family == STORAGE_HINTS) {
         end(shard, sync, sync->fewest_copies);
-        return;
-    }
-    (void)ask(shard, sync, SYNC_END_LEASE);
-    if (sync->purpose != FOR_HANDOFF) {
+    } else if (sync->state == SHIPPING && sync->in_flight == 0) {
+        (void)ask(shard, sync, SYNC_END_LEASE);
         sync->targets_done++;
         visit_next_target(shard, sync);
-    } else if (ask(shard, sync, SYNC_CONFIRM)) {
-        sync->state = CONFIRMING;
-    } else {
-        end(shard, sync, 0);
     }
 }
 
@@ -304,8 +295,7 @@ void syncs_on_answer(struct shard *shard, struct member_index from, struct view 
     }
     bool is_comparing = sync->state == COMPARING && tree_of(shard, sync->partition, sync->purpose) != NULL;
     shard->shipping->syncs.answered_at = shard_now(shard);
-    if ((is_comparing || sync->state == CONFIRMING) &&
-        (answer.verdict == SYNC_SAME || answer.verdict == SYNC_DECLINED)) {
+    if (is_comparing && (answer.verdict == SYNC_SAME || answer.verdict == SYNC_DECLINED)) {
         sync->targets_done += answer.verdict == SYNC_SAME ? 1 : 0;
         visit_next_target(shard, sync);
     } else if (is_comparing && answer.verdict == SYNC_BUSY && sync->targets_done > 0) {
@@ -332,7 +322,8 @@ static bool is_on_its_way(struct shard *shard, struct view bytes) {
 }
 
 static void ship(struct shard *shard, struct sync *sync, struct view key, struct view object) {
-    const struct message_put put = replica_put_message(shard, shard->ring, sync->partition, key, object);
+    struct message_put put = replica_put_message(shard, shard->ring, sync->partition, key, object);
+    put.flags = sync->purpose == FOR_HANDOFF ? PUT_HANDOFF : 0;
     if (shard_traces_keys(shard)) {
         shard_trace(shard, &(struct trace_record){.kind = TRACE_REPAIRED, .key = key, .peer = sync->target});
     }
@@ -587,7 +578,10 @@ void syncs_cancel(struct shard *shard, struct destination *to) {
 bool syncs_hand_off(struct shard *shard, struct destination *to, struct partition partition) {
     struct sync_partition *state = &to->schedule.partitions[partition.value];
     const struct hash_tree *tree = tree_of(shard, partition, FOR_HANDOFF);
-    if (state->handoff == HANDOFF_DONE && tree != NULL && digest_equal(tree->sum, state->handed_off)) {
+    /* After a restart, a partition that was already deleted must not be taken for one whose keys were all evicted. */
+    bool has_nothing = tree != NULL && digest_equal(tree->sum, (struct digest){0}) &&
+                       unshipped_since(&to->unshipped, partition).ns <= UNSHIPPED_SINCE_UNKNOWN;
+    if (has_nothing || (state->handoff == HANDOFF_DONE && tree != NULL && digest_equal(tree->sum, state->handed_off))) {
         return true;
     }
     state->handoff = state->handoff == HANDOFF_RUNNING ? HANDOFF_RUNNING : HANDOFF_WANTED;

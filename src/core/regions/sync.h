@@ -11,8 +11,8 @@
  * A sync for an unshipped mark visits a majority of the region's replicas, or all of them in a new region. A *routine*
  * sync visits one, and leaves out values that are probably on their way.
  *
- * A *handoff* sync runs at a former replica whose region is leaving. It visits all replicas, and each one confirms that
- * its data is durable, so that the former replica can delete its copy.
+ * A *handoff* sync runs at a former replica whose region is leaving. It visits all replicas, which fsync its objects
+ * whatever their keyspaces say, so that the former replica can delete its copy.
  *
  * A fallback node has no tree to compare, so it ships all its hints for a marked partition. */
 #ifndef GRAMME_CORE_REGIONS_SYNC_H

@@ -163,9 +163,7 @@ static void scan_next(struct shard *shard) {
     }
 }
 
-void sync_target_on_scanned(struct shard *shard, const struct scan_result *result) {
-    struct sync_target *target = &shard->shipping->target;
-    struct range_listing *listing = first_listing(target);
+static void answer_listing(struct shard *shard, const struct range_listing *listing, const struct scan_result *result) {
     uint64_t *entries = ARENA_ARRAY(&shard->scratch, uint64_t, result->count + 1);
     struct buffer evictable = {0};
     size_t count = 0;
@@ -183,6 +181,17 @@ void sync_target_on_scanned(struct shard *shard, const struct scan_result *resul
                    &(struct message_sync_answer){listing->question.id, SYNC_ENTRIES, last_place,
                                                  view_of(entries, count * sizeof(*entries)), buffer_view(&evictable)});
     buffer_release(&evictable);
+}
+
+void sync_target_on_scanned(struct shard *shard, const struct scan_result *result) {
+    struct sync_target *target = &shard->shipping->target;
+    struct range_listing *listing = first_listing(target);
+    if (result->has_succeeded || listing->question.horizon.value == 0) {
+        answer_listing(shard, listing, result);
+    } else {
+        turn_down(shard, &listing->asker, listing->question.id,
+                  SYNC_DECLINED); /* the asker would miss evictable keys */
+    }
     end_listing(target, listing);
     scan_next(shard);
 }
@@ -210,8 +219,6 @@ void sync_target_receive(struct shard *shard, const struct source *source, struc
         turn_down(shard, source, question.id, SYNC_DECLINED);
     } else if (question.question == SYNC_COMPARE) {
         compare(shard, source, &question);
-    } else if (question.question == SYNC_CONFIRM) {
-        answer_durably(shard, source, &(struct message_sync_answer){.id = question.id, .verdict = SYNC_SAME});
     } else {
         renew_lease(shard, source->lane->peer->member, question.partition,
                     question.question == SYNC_END_LEASE ? 0 : SYNC_LEASE_MS);

@@ -13,6 +13,7 @@
 #include "shared/shard_state.h"
 #include "shared/token.h"
 #include "regions/shipping.h"
+#include "replica/horizons.h"
 
 _Static_assert(HASH_TREE_SEGMENTS == (int)EXCHANGE_SEGMENTS, "a tree goes into a message");
 
@@ -128,6 +129,9 @@ static void begin_deleting(struct shard *shard) {
     if (!owners_are_the_same(shard)) {
         begin_anew(shard);
         return;
+    }
+    if (goes_to_another_region(shard, farewell->partition)) {
+        horizons_clear(shard, farewell->partition); /* another sync would take the deleted keys for evicted ones */
     }
     farewell->state = FAREWELL_DELETING;
     farewell->next_hash = 0;

@@ -133,6 +133,12 @@ static bool is_flushed_away(struct shard *shard, struct view key, struct object 
     return !MUTANT(FLUSH_TAKES_OLD) && !floor_leaves(shard, held_to, &incoming, object);
 }
 
+/* An eviction from another region can arrive after its keyspace has stopped being a cache. */
+static bool evicts_outside_cache(const struct shard *shard, struct view key, const struct object *incoming) {
+    return lifetime_is_over(incoming->lifetime) && object_is_placeholder(incoming) &&
+           !keyspace_is_cache(keyspace_of_key(shard->options.keyspaces, key));
+}
+
 /* The planted bug of sending the put instead of the stamped object: this replica makes a dot of its own for it. */
 static struct object stamp_here(struct shard *shard, const struct copy *copy, const struct object *incoming) {
     const struct value *value = object_latest(incoming);
@@ -321,7 +327,7 @@ static void take_put(struct shard *shard, const struct source *source, const str
         answer_put(shard, source, put.request, ANSWER_STORED, false, (struct view){0});
         return;
     }
-    if (is_flushed_away(shard, put.key, &incoming)) {
+    if (is_flushed_away(shard, put.key, &incoming) || evicts_outside_cache(shard, put.key, &incoming)) {
         answer_put(shard, source, put.request, ANSWER_STORED, false, (struct view){0});
         return;
     }
