@@ -308,6 +308,7 @@ static void peer_observe_pause(struct peer *peer, uint64_t ns) {
 }
 
 void link_heard(struct shard *shard, struct link *link, size_t bytes) {
+    link->pinged_at = (struct instant){0};
     enum { PING_AND_PONG_BYTES = 72 };
     link->used_at = bytes > PING_AND_PONG_BYTES ? shard_now(shard) : link->used_at;
     if (link->lane != NULL && link->state == LINK_UP) {
@@ -649,6 +650,7 @@ void link_ping(struct shard *shard, struct link *link) {
     }
     link_say_ping(shard, link, MESSAGE_PING);
     link->pings_open++;
+    link->pinged_at = link->pinged_at.ns != 0 ? link->pinged_at : shard_clock(shard);
     if (link->timed_pongs == 0 && !link->lane->is_bulk) { /* on a bulk link, a ping may wait behind megabytes */
         link->timed_pongs = link->pings_open;
         link->timed_at = shard_now(shard);

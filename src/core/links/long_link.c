@@ -24,12 +24,12 @@ bool long_link_needs_ping(const struct shard *shard, const struct link *link) {
     uint64_t quiet_ms = (uint64_t)(watches ? WATCHED_MS : IDLE_MS) + (link->lane->dialed_here ? 0 : MARGIN_MS);
     bool measures = (link->lane->peer->round_trip_ns == 0 && !link->lane->is_bulk) ||
                     (watches && now >= instant_after_ms(link->probe_at, MEASURE_MS).ns);
-    return now >= instant_after_ms(link->last_sent, quiet_ms).ns ||
-           (link->pings_open == 0 && (measures || now >= instant_after_ms(link->last_heard, quiet_ms).ns));
+    return now >= instant_after_ms(link->last_sent, quiet_ms).ns || (link->pings_open == 0 && measures) ||
+           (link->pinged_at.ns == 0 && now >= instant_after_ms(link->last_heard, quiet_ms).ns);
 }
 
 uint64_t long_link_silence_ns(const struct shard *shard, const struct link *link) {
-    uint64_t since = link->probed.ns > link->last_heard.ns ? link->probed.ns : link->last_heard.ns;
+    uint64_t since = link->pinged_at.ns > link->last_heard.ns ? link->pinged_at.ns : link->last_heard.ns;
     uint64_t due = since + link->lane->peer->round_trip_ns;
-    return link->pings_open > 0 && shard_now(shard).ns > due ? shard_now(shard).ns - due : 0;
+    return link->pinged_at.ns != 0 && shard_now(shard).ns > due ? shard_now(shard).ns - due : 0;
 }

@@ -17,6 +17,7 @@ enum {
     SILENCE_MS_MAX = 4000,
     ANSWER_MS_MAX = 30000,
     ON_ITS_WAY_MS = 2000,
+    REMEMBERED_BYTES_MAX = 64 * 1024,
 };
 
 enum sync_purpose { FOR_MARK, FOR_ROUTINE, FOR_HANDOFF };
@@ -47,6 +48,10 @@ struct sync {
     struct blob entries;         /* the target's in that range, sorted */
     struct blob evictable;       /* the target's in that range (missed_evictions.h) */
     struct reader next_evictable;
+    /* The entries of the objects that were shipped. A replica that has merged one with a newer write does not list it,
+     * so it would cross again for each target. */
+    struct buffer shipped;
+    size_t shipped_sorted_bytes; /* of those for the earlier targets */
     uint32_t in_flight;
     uint16_t questions; /* the low bits of a question's id, so that a repeated answer is ignored */
     struct instant asked_at;
@@ -78,8 +83,39 @@ void syncs_init(struct syncs *syncs) {
 }
 
 void syncs_release(struct syncs *syncs) {
+    for (struct sync *sync; (sync = sync_of(list_take_first(&syncs->all))) != NULL;) {
+        buffer_release(&sync->shipped);
+    }
     map_release(&syncs->by_id);
     pool_release(&syncs->pool);
+}
+
+/* ---- lists of entries, which are the 8-byte hashes of objects ---- */
+
+static int compare_entries(const void *left, const void *right) {
+    return memcmp(left, right, sizeof(uint64_t));
+}
+
+static void sort_entries(struct shard *shard, uint8_t *entries, size_t bytes) {
+    if (bytes > 0) {
+        memmove(entries,
+                sort_stable(entries, bytes / sizeof(uint64_t), sizeof(uint64_t), compare_entries, &shard->scratch),
+                bytes);
+    }
+}
+
+static bool has_entry(struct view sorted, uint64_t entry) {
+    const uint64_t wanted = htole64(entry);
+    for (size_t low = 0, high = sorted.size / sizeof(wanted); low < high;) {
+        size_t middle = low + (high - low) / 2;
+        int order = compare_entries(sorted.data + middle * sizeof(wanted), &wanted);
+        if (order == 0) {
+            return true;
+        }
+        low = order < 0 ? middle + 1 : low;
+        high = order < 0 ? high : middle;
+    }
+    return false;
 }
 
 /* ---- one sync ---- */
@@ -151,6 +187,7 @@ static void end(struct shard *shard, struct sync *sync, uint32_t copies) {
     map_remove(&syncs->by_id, &sync->by_id);
     list_remove(&sync->node);
     forget_listing(shard, sync);
+    buffer_release(&sync->shipped);
     pool_give(&syncs->pool, sync);
     continue_after(shard, 0);
 }
@@ -252,38 +289,17 @@ static void take_segments(struct shard *shard, struct sync *sync, struct view ha
             segment_set_add(&sync->occupied, segment);
         }
     }
+    sync->shipped_sorted_bytes = buffer_size(&sync->shipped);
+    sort_entries(shard, sync->shipped.data, sync->shipped_sorted_bytes);
     sync->place = 0;
     begin_range(shard, sync, false);
 }
 
-static int compare_entries(const void *left, const void *right) {
-    return memcmp(left, right, sizeof(uint64_t));
-}
-
 static void take_entries(struct shard *shard, struct sync *sync, const struct message_sync_answer *answer) {
-    const struct view hashes = answer->hashes;
     sync->evictable = blob_copy(&shard->blobs, answer->evictable);
     sync->next_evictable = reader_of(blob_view(&sync->evictable));
-    sync->entries = blob_copy(&shard->blobs, hashes);
-    if (hashes.size > 0) {
-        const void *sorted = sort_stable(sync->entries.data, hashes.size / sizeof(uint64_t), sizeof(uint64_t),
-                                         compare_entries, &shard->scratch);
-        memmove(sync->entries.data, sorted, hashes.size);
-    }
-}
-
-static bool target_has(const struct sync *sync, struct digest entry) {
-    const uint64_t wanted = htole64(entry.low);
-    for (size_t low = 0, high = sync->entries.size / sizeof(wanted); low < high;) {
-        size_t middle = low + (high - low) / 2;
-        int order = compare_entries(sync->entries.data + middle * sizeof(wanted), &wanted);
-        if (order == 0) {
-            return true;
-        }
-        low = order < 0 ? middle + 1 : low;
-        high = order < 0 ? high : middle;
-    }
-    return false;
+    sync->entries = blob_copy(&shard->blobs, answer->hashes);
+    sort_entries(shard, sync->entries.data, sync->entries.size);
 }
 
 void syncs_on_answer(struct shard *shard, struct member_index from, struct view body) {
@@ -346,9 +362,14 @@ static void ship_if_missing(struct shard *shard, struct sync *sync, const struct
         !replica_scanned_object(shard, scanned, &object)) {
         return;
     }
-    bool is_there = target_has(sync, trees_entry(shard, scanned->key, object));
+    uint64_t entry = trees_entry(shard, scanned->key, object).low;
+    bool is_there = has_entry(blob_view(&sync->entries), entry) ||
+                    has_entry(view_of(sync->shipped.data, sync->shipped_sorted_bytes), entry);
     if (!is_there && (sync->purpose != FOR_ROUTINE || !is_on_its_way(shard, object))) {
         ship(shard, sync, scanned->key, object);
+        if (buffer_size(&sync->shipped) < REMEMBERED_BYTES_MAX) {
+            write_u64(&sync->shipped, entry);
+        }
     }
 }
 
