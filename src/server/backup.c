@@ -61,6 +61,7 @@ static void describe(struct backup *backup, time_t began) {
     append_line(text, "cluster-id %s", id);
     node_id_to_text(config->node, id);
     append_line(text, "node-id %s", id);
+    append_line(text, "store %016llx", (unsigned long long)node->store_id);
     append_line(text, "time %s", when);
     append_line(text, "ring %016llx%016llx", (unsigned long long)ring.high, (unsigned long long)ring.low);
     append_line(text, "ring-version %llu", (unsigned long long)ring_version(backup->ring));

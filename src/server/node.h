@@ -46,6 +46,7 @@ struct node_name {
 struct node {
     const struct config *config;
     struct node_leaf *leaf;
+    uint64_t store_id;                 /* drawn when the data folder was created */
     struct certificates *certificates; /* NULL: this node speaks no TLS */
     struct mail *mail;
     struct password_thread *passwords;

@@ -453,6 +453,7 @@ static bool make_loops(struct stage *stage) {
         options.seed = seeds[index];
         loop_init(&loops[index], node, index, node_leaf_port(node->leaf, index), &options, store_options);
     }
+    node->store_id = stage->birth.lineage.store;
     store_birth_release(&stage->birth);
     atomic_store(&node->loops, loops);
     return true;

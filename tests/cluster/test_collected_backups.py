@@ -94,6 +94,26 @@ def test_later_backups_copy_only_the_changes_and_each_stays_restorable():
         assert states(folder) == ["complete"] * 2 and result_of("backup", "--verify", folder)["keys"] == len(expected)
 
 
+def test_keep_spares_foreign_folders_and_the_backups_from_before_a_rebuild():
+    with Folder() as folder, Cluster(1, settings=ALONE) as cluster:
+        node = cluster.nodes[0]
+        foreign = os.path.join(folder, "2020-01-01T00-00-00Z.partial", "photos")
+        os.makedirs(foreign)
+        run(node, [["SET", "key", 1]])
+        first = collect(cluster, folder)
+        node.stop()
+        cluster.start()
+        good = collect(cluster, folder, "--keep", 1)
+        assert good["removed"] == [first["path"]] and os.path.exists(foreign), good
+        node.kill()
+        shutil.rmtree(node.folder)
+        cluster.start()
+        empty = collect(cluster, folder, "--keep", 1)
+        assert empty["removed"] == [] and "cluster-rebuilt" in kinds(empty["notes"]), empty
+        assert collect(cluster, folder, "--keep", 1)["removed"] == [empty["path"]]
+        assert restore(cluster, good["path"])["restored"] == 1
+
+
 def test_damage_is_found_and_the_next_backup_does_not_inherit_it():
     with Folder() as folder, Cluster(1, settings=ALONE) as cluster:
         node = cluster.nodes[0]

@@ -90,6 +90,18 @@ def test_every_type_comes_back_after_a_flush_a_delete_and_an_overwrite():
         assert kinds(restore(cluster, folder, "--prefix", "small:*", code=1)["missing"]) == {"no-keys"}
 
 
+def test_replace_brings_back_keys_whose_tombstones_were_purged():
+    with Folder() as folder, Cluster(1, settings=ALONE) as cluster:
+        node = cluster.nodes[0]
+        run(node, [*collections("", 6, ""), ["SET", "string", 1], ["INCRBY", "counter", 40]])
+        before = describe(node, 0)
+        collect(cluster, folder)
+        run(node, [["DEL", *before]])
+        eventually(lambda: int(node.info()["gramme_tombstones_reaped"]) >= len(before), 120, "the tombstones are purged")
+        assert restore(cluster, folder, "--replace")["restored"] == len(before)
+        expect(node, {0: before})
+
+
 def test_a_backup_of_0_2_0_gives_the_same_keys_after_a_flush_as_in_a_new_cluster():
     with Folder() as folder, Cluster(1, settings=ALONE) as cluster:
         with tarfile.open(ROOT + "/tests/cluster/old_data/0.2.0-histories.tar.xz") as archive:

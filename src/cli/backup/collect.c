@@ -65,23 +65,43 @@ static bool find_members(struct collector *collector) {
            job_fail(job, "%s reports no members; check that it is a Gramme node", address->text);
 }
 
-/* With two clusters in one repository, --keep would remove the backups of one for those of the other. */
+struct values {
+    struct view *items;
+    size_t count;
+};
+
+/* That value of each node's manifest. A folder that another program has named after its time has none. */
+static struct values read_manifests(struct collector *collector, const struct stored_backup *backup, const char *name) {
+    struct node_folders folders = {0};
+    node_folders_of_backup(&folders, backup->path);
+    struct values values = {ARENA_ARRAY(&collector->arena, struct view, folders.count), folders.count};
+    for (size_t i = 0; i < folders.count; i++) {
+        struct buffer manifest = {0};
+        (void)small_file_read(folders.paths[i], BACKUP_MANIFEST, &manifest);
+        values.items[i] = arena_copy(&collector->arena, manifest_value(buffer_view(&manifest), name));
+        buffer_release(&manifest);
+    }
+    arena_release(&folders.arena);
+    return values;
+}
+
+static bool values_have(struct values values, struct view wanted) {
+    for (size_t i = 0; i < values.count; i++) {
+        if (view_equal(values.items[i], wanted)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* With two clusters in one repository, a restore could take the backup of one for that of the other. */
 static bool check_cluster(struct collector *collector) {
     const struct repository *repository = &collector->repository;
-    struct node_folders folders = {0};
-    struct buffer manifest = {0};
-    for (size_t i = repository->count; i > 0 && folders.count == 0; i--) {
-        node_folders_of_backup(&folders, repository->backups[i - 1].path);
+    struct values ids = {0};
+    for (size_t i = repository->count; i > 0 && ids.count == 0; i--) {
+        ids = read_manifests(collector, &repository->backups[i - 1], "cluster-id");
     }
-    bool is_same = folders.count == 0;
-    for (size_t i = 0; i < folders.count && !is_same; i++) {
-        buffer_clear(&manifest);
-        (void)small_file_read(folders.paths[i], BACKUP_MANIFEST, &manifest);
-        is_same = view_equal(manifest_value(buffer_view(&manifest), "cluster-id"), collector->cluster_id);
-    }
-    buffer_release(&manifest);
-    arena_release(&folders.arena);
-    return is_same ||
+    return ids.count == 0 || values_have(ids, collector->cluster_id) ||
            job_fail(collector->job, "%s has the backups of another cluster; choose another folder", repository->path);
 }
 
@@ -159,20 +179,26 @@ static enum backup_state judge(struct collector *collector, const struct stored_
     return state;
 }
 
-/* Another program may name its folders after their time too. */
-static bool has_node_backups(const char *path) {
-    struct node_folders folders = {0};
-    bool has_manifest = false;
-    node_folders_of_backup(&folders, path);
-    for (size_t i = 0; i < folders.count && !has_manifest; i++) {
-        has_manifest = access(backup_path(folders.paths[i], BACKUP_MANIFEST).text, F_OK) == 0;
+/* A cluster that was created again can have its old ids, but every data folder gets a random store id. Adds a backup's
+ * stores to those of the later backups, unless they have none in common. */
+static bool extend_history(struct collector *collector, struct values *later, struct values stores) {
+    bool is_related = later->count == 0;
+    for (size_t i = 0; i < stores.count; i++) {
+        is_related = is_related || values_have(*later, stores.items[i]);
     }
-    arena_release(&folders.arena);
-    return has_manifest;
+    for (size_t i = 0; is_related && i < stores.count; i++) {
+        if (!values_have(*later, stores.items[i])) {
+            later->items = arena_grow(&collector->arena, later->items, later->count, sizeof(*later->items));
+            later->items[later->count++] = stores.items[i];
+        }
+    }
+    return is_related;
 }
 
 static void remove_old_backups(struct collector *collector) {
     struct repository *repository = &collector->repository;
+    struct values history = {0};
+    json_t *unrelated = NULL;
     uint32_t kept = 0;
     if (collector->has_lost_data) {
         (void)restore_report_add(
@@ -183,10 +209,17 @@ static void remove_old_backups(struct collector *collector) {
     for (size_t i = repository->count; i > 0; i--) {
         struct stored_backup *backup = &repository->backups[i - 1];
         const char *path = backup->path;
-        if (!has_node_backups(path)) {
+        const struct values stores = read_manifests(collector, backup, "store");
+        if (stores.count == 0) {
             continue;
         }
-        if (kept < collector->options->keep) {
+        if (!extend_history(collector, &history, stores)) {
+            unrelated = unrelated != NULL ? unrelated
+                                          : restore_report_add(&collector->report, FINDING_NOTE, "cluster-rebuilt",
+                                                               "--keep leaves these backups for you to delete, because "
+                                                               "every node has got a new data folder since");
+            finding_add_item(unrelated, report_string(path));
+        } else if (kept < collector->options->keep) {
             kept += backup->state == BACKUP_COMPLETE ? 1 : 0;
         } else if (backup->state != BACKUP_PARTIAL && repository_remove(repository, backup, collector->job)) {
             json_array_append_new(collector->removed, report_string(path));

@@ -88,6 +88,21 @@ bool repository_read(struct repository *repository, const char *path, struct job
     return find_backups(repository, job);
 }
 
+/* Another program may name its folders after their time too. A backup has nothing but a folder for each node. */
+static bool has_only_node_folders(const char *path) {
+    DIR *folder = opendir(path);
+    bool is_ours = folder != NULL;
+    for (const struct dirent *entry; is_ours && (entry = readdir(folder)) != NULL;) {
+        struct node_id node;
+        is_ours = strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
+                  (entry->d_type != DT_REG && node_id_from_text(entry->d_name, &node));
+    }
+    if (folder != NULL) {
+        closedir(folder);
+    }
+    return is_ours;
+}
+
 bool repository_lock(struct repository *repository, const char *path, struct job *job) {
     *repository = (struct repository){.path = path, .lock = -1};
     if (folder_make(path)) {
@@ -99,7 +114,7 @@ bool repository_lock(struct repository *repository, const char *path, struct job
     }
     (void)find_backups(repository, job);
     for (size_t i = 0; i < repository->count; i++) {
-        if (repository->backups[i].state == BACKUP_PARTIAL) {
+        if (repository->backups[i].state == BACKUP_PARTIAL && has_only_node_folders(repository->backups[i].path)) {
             (void)repository_remove(repository, &repository->backups[i], job);
         }
     }
