@@ -2,6 +2,7 @@
 
 #include "cli/options.h"
 #include "cli/own_certificate.h"
+#include "ring/regions.h"
 #include "server/certificates.h"
 #include "cli/certificate_access.h"
 #include "tls/acceptance.h"
@@ -194,6 +195,19 @@ static void print_hint(void *context, struct view hint) {
     printf("note: %.*s\n", (int)hint.size, (const char *)hint.data);
 }
 
+static void print_small_regions(const struct config *config) {
+    struct ring *ring = config_ring(config);
+    for (struct region region = {0}; region.value < ring_region_count(ring); region.value++) {
+        const uint32_t copies = ring_region_replicas(ring, region, (struct partition){0}).current;
+        const uint32_t wanted = ring_region_configured_replicas(ring, region);
+        if (copies < wanted) {
+            printf("note: region %s has too few members for %u replicas, so its number of copies of each key is %u\n",
+                   ring_region_name(ring, region), wanted, copies);
+        }
+    }
+    ring_free(ring);
+}
+
 static void print_notes(const struct config *config) {
     for (size_t i = 0; i < config->keyspaces.count; i++) {
         const struct keyspace *keyspace = &config->keyspaces.keyspaces[i];
@@ -212,6 +226,8 @@ static void print_notes(const struct config *config) {
         printf("note: this node joins an existing cluster (seeds: %zu), which sets the number of partitions and "
                "replicas\n",
                config->seed_count);
+    } else if (config->region_count > 0) {
+        print_small_regions(config);
     } else if (config->member_count < config->replicas) {
         printf("note: too few members (%zu) for %u replicas, so the number of copies of each key is %zu\n",
                config->member_count, config->replicas, config->member_count);
@@ -221,13 +237,20 @@ static void print_notes(const struct config *config) {
 
 static void print_members(const struct config *config) {
     struct ring *ring = config_ring(config);
-    printf("members:\n  %-33s%-12s%-7s%-24s%-24s%s\n", "id", "zone", "weight", "clients", "peers", "partitions");
+    int zone_width = 11;
+    for (size_t i = 0; i < config->member_count; i++) {
+        int width = (int)strlen(config->members[i].zone);
+        zone_width = width > zone_width ? width : zone_width;
+    }
+    printf("members:\n  %-33s%-*s %-7s%-24s%-24s%s\n", "id", zone_width, "zone", "weight", "clients", "peers",
+           "partitions");
     for (size_t i = 0; i < config->member_count; i++) {
         const struct member *member = &config->members[i];
         char id[NODE_ID_TEXT_SIZE];
         node_id_to_text(member->id, id);
-        printf("  %-33s%-11s %-7u%-23s %-23s %u%s\n", id, member->zone, member->weight, member->client_address,
-               member->peer_address, ring_first_owned_count(ring, (struct member_index){(uint16_t)i}),
+        printf("  %-33s%-*s %-7u%-23s %-23s %u%s\n", id, zone_width, member->zone, member->weight,
+               member->client_address, member->peer_address,
+               ring_first_owned_count(ring, (struct member_index){(uint16_t)i}),
                i == config->self ? "  (this node)" : "");
     }
     ring_free(ring);

@@ -99,7 +99,7 @@ static const char *const shared_settings[] = {
     "user",
 };
 
-static bool is_shared(struct view line) {
+static bool is_shared(const struct config *member, struct view line) {
     struct view name = word_strip(line);
     size_t size = 0;
     while (size < name.size && name.data[size] > ' ' && name.data[size] != '=' && name.data[size] != ':') {
@@ -108,19 +108,33 @@ static bool is_shared(struct view line) {
     name = view_slice(name, 0, size);
     for (size_t i = 0; i < sizeof(shared_settings) / sizeof(shared_settings[0]); i++) {
         if (word_is(name, shared_settings[i])) {
-            return true;
+            return !config_setting_is_in_environment(member, shared_settings[i]);
         }
     }
     return false;
 }
 
-static void copy_shared(FILE *to, struct view text) {
+static void copy_shared(FILE *to, const struct config *member, struct view text) {
     struct view line;
     while (line_take(&text, &line)) {
-        if (is_shared(line)) {
+        if (is_shared(member, line)) {
             (void)fprintf(to, "%.*s\n", (int)line.size, (const char *)line.data);
         }
     }
+}
+
+static bool copy_shared_variables(FILE *to, const struct config *member, struct config_error *ret_error) {
+    struct buffer lines = {0};
+    bool is_read = true;
+    for (size_t i = 0; is_read && i < sizeof(shared_settings) / sizeof(shared_settings[0]); i++) {
+        is_read = !config_setting_is_in_environment(member, shared_settings[i]) ||
+                  config_lines_of_variable(shared_settings[i], &lines, ret_error);
+    }
+    if (buffer_size(&lines) > 0) {
+        (void)fwrite(buffer_view(&lines).data, 1, buffer_size(&lines), to);
+    }
+    buffer_release(&lines);
+    return is_read;
 }
 
 static void write_seeds(FILE *to, const struct config *member) {
@@ -162,9 +176,13 @@ static int write_joined(struct new_nodes *nodes, FILE *to) {
     memcpy(id.bytes, member.secrets.cluster.bytes, sizeof(id.bytes));
     node_id_to_text(id, cluster);
     (void)fprintf(to, "cluster-id %s\n", cluster);
+    if (!copy_shared_variables(to, &member, &error)) {
+        config_release(&member);
+        return new_nodes_fail(nodes, EXIT_CODE_CONFIGURATION, "%s", error.text);
+    }
     buffer_init(&text);
     bool is_read = read_text(nodes->member, &text);
-    copy_shared(to, buffer_view(&text));
+    copy_shared(to, &member, buffer_view(&text));
     write_seeds(to, &member);
     nodes->speaks_tls = member.tls.certificate[0] != '\0';
     nodes->is_insecure = nodes->is_insecure || member.insecure_bind;

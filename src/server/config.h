@@ -154,6 +154,10 @@ const char *config_route_to(const struct config *config, const char *address);
 
 /* Whether the environment describes a node, so that no file is needed. */
 bool config_is_in_environment(void);
+bool config_setting_is_in_environment(const struct config *config, const char *setting);
+/* Appends the lines that a file needs in place of the setting's variable. `requirepass` and the cluster's secrets were
+ * kept out of the file on purpose, so their lines only refer to the variable. */
+bool config_lines_of_variable(const char *setting, struct buffer *lines, struct config_error *ret_error);
 /* Removes all settings from this process's environment. */
 void config_clear_environment(void);
 /* Reports the variables that look like a setting but are none. They are not errors, because other programs set

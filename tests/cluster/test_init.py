@@ -120,6 +120,26 @@ def test_a_cluster_that_other_machines_may_reach():
         assert "4 members agree" in desk.run("cluster", "check", "--config", "fourth/gramme.conf")
 
 
+def test_a_new_node_gets_the_shared_settings_of_the_environment():
+    with Desk() as desk:
+        taken, free = addresses(2)
+        desk.run("init", taken)
+        variables = {"GRAMME_ANSWERS_FOR": "node", "GRAMME_KEYSPACE": "a: conflict lww\nb: durability none",
+                     "GRAMME_REQUIREPASS": 'a "pass" #word', "GRAMME_SHARDS": "3"}
+        subprocess.run([BINARY, "init", free, "--join", "gramme/gramme.conf", "--folder", "new"], cwd=desk.path(),
+                       env={**os.environ, **variables}, capture_output=True, timeout=60, check=True)
+        text = pathlib.Path(desk.path("new", "gramme.conf")).read_text()
+        assert re.findall(r"(?m)^(?:answers-for|keyspace|requirepass|shards) (.*)", text) == [
+            "a: conflict lww", "b: durability none", "node", "${GRAMME_REQUIREPASS}"], text
+        assert "cannot be expanded" in desk.run("check-config", "new/gramme.conf", code=3)
+
+
+def test_a_region_with_too_few_members_is_noted():
+    with Desk() as desk:
+        desk.run("init", *(f"{region}/{address}" for region, address in zip(["east"] * 3 + ["west"], addresses(4))))
+        assert re.findall(r"region (\w+) has too few", desk.run("check-config", "gramme/node1/gramme.conf")) == ["west"]
+
+
 def test_new_files_are_checked_against_the_cluster():
     with Desk() as desk:
         taken, free = addresses(2)

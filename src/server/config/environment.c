@@ -128,6 +128,16 @@ bool environment_expand(struct parser *parser, struct view *word) {
     return is_valid;
 }
 
+/* Releases up to 0.2.0 took passwords literally, and a generated one can contain anything. */
+bool environment_expand_password(struct parser *parser, struct view *word, size_t prefix_size) {
+    struct view password = skip(*word, prefix_size);
+    password = view_starts_with(password, VIEW("$$")) ? skip(password, 1) : password;
+    bool is_reference = reference_size(password) > 0 && password.data[password.size - 1] == '}';
+    return !is_reference || environment_expand(parser, word) ||
+           parser_fail(parser, "the password has the form ${NAME}, but that variable cannot be expanded; set it to one "
+                               "line of text, or put another $ in front to keep the password as it is");
+}
+
 /* ---- GRAMME_SETTING ---- */
 
 /* A setting that the file may repeat has one entry on each line. Seeds may also be separated by commas. */
@@ -193,6 +203,37 @@ bool environment_replaces(const struct parser *parser, struct view setting) {
     size_t index = settings_index_of(setting);
     return parser->line < FIRST_ENVIRONMENT_LINE && settings_name_at(index) != NULL &&
            parser->config.from_environment[index];
+}
+
+bool config_setting_is_in_environment(const struct config *config, const char *setting) {
+    size_t index = settings_index_of(view_of_string(setting));
+    return settings_name_at(index) != NULL && config->from_environment[index];
+}
+
+bool config_lines_of_variable(const char *setting, struct buffer *lines, struct config_error *ret_error) {
+    char name[VARIABLE_NAME_SIZE];
+    char reference[VARIABLE_NAME_SIZE + 3];
+    struct variable variable;
+    struct view line;
+    environment_variable_of(setting, name);
+    struct parser *parser = calloc(1, sizeof(*parser));
+    ENSURE(parser != NULL);
+    parser->file_name = name;
+    parser->error = ret_error;
+    bool is_read = look_up(parser, name, &variable);
+    if (strcmp(setting, "requirepass") == 0 || strstr(setting, "secret") != NULL) {
+        (void)snprintf(reference, sizeof(reference), "${%s}", name);
+        variable.value = view_of_string(reference);
+    }
+    while (is_read && line_take(&variable.value, &line)) {
+        if (word_strip(line).size > 0) {
+            buffer_append_view(lines, parser_join(parser, view_of_string(setting), line));
+            buffer_append_byte(lines, '\n');
+        }
+    }
+    arena_release(&parser->arena);
+    free(parser);
+    return is_read;
 }
 
 /* ---- the whole environment ---- */

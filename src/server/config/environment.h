@@ -20,5 +20,8 @@ bool environment_replaces(const struct parser *parser, struct view setting);
 
 /* Expands `${NAME}` and `${NAME:-default}`. The result lasts as long as the parser. */
 bool environment_expand(struct parser *parser, struct view *word);
+/* Expands a password only if it has the form `${...}`, and never quotes it in an error. Its first `prefix_size` bytes
+ * are not part of it. */
+bool environment_expand_password(struct parser *parser, struct view *word, size_t prefix_size);
 
 #endif

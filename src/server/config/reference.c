@@ -385,7 +385,8 @@ static void append_environment(struct buffer *page) {
         "`gramme dev` ignores these variables.\n"
         "A value can refer to any variable as `${NAME}` or `${NAME:-default}`, as in `user shop on >${SHOP_PASSWORD}`. "
         "The result stays one word, whatever it contains. A variable that is unset or empty and has no default is "
-        "an error. Write `$${NAME}` to keep the text. A path that exists as written is not expanded.\n"
+        "an error. Write `$${NAME}` to keep the text. A path that exists as written is not expanded, and "
+        "neither is a reference that is only a part of a password.\n"
         "In both uses, `NAME_FILE` can take the place of `NAME`. It names a file whose text is the value, without "
         "the final line break.");
 }

@@ -86,7 +86,7 @@ bool parse_password(struct parser *parser, struct view password) {
     if (buffer_size(&parser->config.password) > 0) {
         return parser_fail(parser, "'requirepass' is set twice");
     }
-    if (!environment_expand(parser, &password)) {
+    if (!environment_expand_password(parser, &password, 0)) {
         return false;
     }
     buffer_init(&rules);
@@ -113,7 +113,8 @@ static bool parse_rules(struct parser *parser, struct view name, struct view lin
     command_index_init(&commands);
     write_sized(rules, VIEW("reset"));
     while (problem == NULL && take_word(&line, &rule)) {
-        if (!environment_expand(parser, &rule)) {
+        bool is_password = view_starts_with(rule, VIEW(">")) || view_starts_with(rule, VIEW("<"));
+        if (!(is_password ? environment_expand_password(parser, &rule, 1) : environment_expand(parser, &rule))) {
             user_release(&user);
             return false;
         }

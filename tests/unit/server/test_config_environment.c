@@ -129,10 +129,10 @@ static void a_reference_becomes_one_word(void **state) {
     (void)state;
     set("WORD", "a\" nopass # ${B}");
     set("SIZE", "512");
-    accepts(NODE "requirepass \"${WORD}\"\nuser shop on >${WORD}!\nmemory-limit ${SIZE} Mi # ${UNSET}\n"
+    accepts(NODE "requirepass \"${WORD}\"\nuser shop on >${WORD}\nmemory-limit ${SIZE} Mi # ${UNSET}\n"
                  "shards ${UNSET:-7}\ndata /srv/$${SIZE}/${SIZE:-1}/${5}/$SIZE/${\n");
     assert_last_rule(&config.password, ">a\" nopass # ${B}");
-    assert_last_rule(&config.users, ">a\" nopass # ${B}!");
+    assert_last_rule(&config.users, ">a\" nopass # ${B}");
     assert_int_equal(config.memory_limit_bytes, UINT64_C(512) << 20);
     assert_int_equal(config.shards, 7);
     assert_string_equal(config.data, "/srv/${SIZE}/512/${5}/$SIZE/${");
@@ -143,15 +143,37 @@ static void a_reference_becomes_one_word(void **state) {
 
 static void a_reference_is_never_taken_literally(void **state) {
     (void)state;
-    refuses(NODE "requirepass ${UNSET}", "gramme.conf:6: the environment variable UNSET is not set");
-    refuses(NODE "user shop >${UNSET}", "gramme.conf:6: the environment variable UNSET is not set");
+    refuses(NODE "user shop ~${UNSET}", "gramme.conf:6: the environment variable UNSET is not set");
     refuses(NODE "keyspace ${UNSET}:", "gramme.conf:6: the environment variable UNSET is not set");
-    refuses(NODE "requirepass ${UNSET:?}", "gramme.conf:6: cannot expand UNSET");
-    refuses(NODE "requirepass ${UNSET:-${OTHER}}", "gramme.conf:6: cannot expand UNSET");
+    refuses(NODE "shards ${UNSET:?}", "gramme.conf:6: cannot expand UNSET");
+    refuses(NODE "shards ${UNSET:-${OTHER}}", "gramme.conf:6: cannot expand UNSET");
     set("WORD", "");
-    refuses(NODE "requirepass ${WORD}", "gramme.conf:6: the environment variable WORD is empty");
+    refuses(NODE "shards ${WORD}", "gramme.conf:6: the environment variable WORD is empty");
     set("WORD", "a\ninsecure-bind yes-i-know");
-    refuses(NODE "requirepass ${WORD}", "gramme.conf:6: the value of WORD has several lines");
+    refuses(NODE "shards ${WORD}", "gramme.conf:6: the value of WORD has several lines");
+}
+
+static void an_error_does_not_quote_a_password(void **state) {
+    (void)state;
+    const char *const texts[] = {NODE "requirepass ${hunter2}",   NODE "user shop >${hunter2}",
+                                 NODE "requirepass ${hunter2:?}", NODE "requirepass ${hunter2:-${OTHER}}",
+                                 NODE "requirepass ${EMPTY}",     NODE "requirepass ${LINES}"};
+    set("EMPTY", "");
+    set("LINES", "a\ninsecure-bind yes-i-know");
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        refuses(texts[i], "gramme.conf:6: the password has the form ${NAME}");
+        assert_null(strstr(load(texts[i]), "hunter2"));
+    }
+}
+
+static void a_password_of_an_old_release_may_contain_a_reference(void **state) {
+    (void)state;
+    set("WORD", "new");
+    accepts(NODE "requirepass x${q7}$${WORD}\nuser shop on >${WORD}!\n");
+    assert_last_rule(&config.password, ">x${q7}$${WORD}");
+    assert_last_rule(&config.users, ">${WORD}!");
+    accepts(NODE "requirepass $${WORD}");
+    assert_last_rule(&config.password, ">${WORD}");
 }
 
 static void a_folder_that_an_old_release_named_literally_is_kept(void **state) {
@@ -222,6 +244,8 @@ int main(void) {
         cmocka_unit_test_teardown(a_secret_file_is_read_as_editors_save_it, reset),
         cmocka_unit_test_teardown(a_reference_becomes_one_word, reset),
         cmocka_unit_test_teardown(a_reference_is_never_taken_literally, reset),
+        cmocka_unit_test_teardown(an_error_does_not_quote_a_password, reset),
+        cmocka_unit_test_teardown(a_password_of_an_old_release_may_contain_a_reference, reset),
         cmocka_unit_test_teardown(a_folder_that_an_old_release_named_literally_is_kept, reset),
         cmocka_unit_test_teardown(only_a_misspelt_variable_is_reported, reset),
         cmocka_unit_test_teardown(discovery_derives_the_same_ids_everywhere, reset),
