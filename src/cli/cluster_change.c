@@ -382,9 +382,7 @@ static int change_region(const struct cluster_call *call,
                          int (*change)(struct cluster_state *state, const struct cluster_call *call)) {
     struct cluster_state state;
     if (!region_name_is_valid(call->words[0])) {
-        return command_usage_error(
-            call->command, "the name of a region must be 1 to 31 lower-case letters, digits, '-' or '_', not '%s'",
-            call->words[0]);
+        return command_usage_error(call->command, "'%s' is not valid: " REGION_NAME_RULE, call->words[0]);
     }
     if (call->words[1] != NULL && !check_replicas(call, call->words[1])) {
         return EXIT_CODE_USAGE;

@@ -164,10 +164,7 @@ static bool add_addresses(const struct command *command, const char *const *word
         if (slash != NULL &&
             (strchr(slash + 1, '/') != NULL ||
              !new_node_set_region(&nodes->nodes[i], view_of(addresses[i], (size_t)(slash - addresses[i]))))) {
-            command_usage_error(
-                command,
-                "'%s' is not a valid REGION/HOST: a region's name has 1 to 31 lower-case letters, digits, '-' or '_'",
-                addresses[i]);
+            command_usage_error(command, "'%s' is not a valid REGION/HOST: " REGION_NAME_RULE, addresses[i]);
             return false;
         }
         if ((slash == NULL) != (strchr(addresses[0], '/') == NULL)) {

@@ -70,7 +70,9 @@ enum membership_status { MEMBERSHIP_ADDED, MEMBERSHIP_KNOWN, MEMBERSHIP_INVALID 
 
 /* "host:port" or "[v6]:port", of printable characters, that fits. */
 bool member_address_is_plain(const char *address);
-/* Lower-case letters, digits, `-` and `_`. */
+/* `home-region none` removes a keyspace's home, so no region can have that name. */
+#define REGION_NAME_RULE                                                                                               \
+    "the name of a region must be 1 to 31 lower-case letters, digits, '-' or '_', other than 'none'"
 bool region_name_is_valid(const char *name);
 /* REPLICAS and REGION. */
 bool membership_sets_replicas(enum membership_kind kind);

@@ -207,13 +207,21 @@ static bool is_equivalent(const struct resp_reply *found, const struct keyspace 
            reply_field(found, "primary-write-quorum")->integer >= keyspace->primary_write_quorum;
 }
 
+static void change_keyspace(struct restore *sender, const struct keyspace *keyspace, const char *options) {
+    change(sender, "keyspaces", view_of_string(options),
+           WORDS(VIEW("GRAMME.KEYSPACE"), VIEW("SET"), keyspace_prefix(keyspace)));
+}
+
 static void set_keyspace(struct restore *sender, const struct keyspace *keyspace, enum keyspace_part part) {
     char text[240];
     if (part == KEYSPACE_REGIONS) {
         const struct region_options *options = &keyspace->regions;
-        (void)snprintf(text, sizeof(text), "write-scope %s home-region %s home-unreachable %s region-failover %s",
-                       write_scope_names[options->scope], region_option_text(options, REGION_OPTION_HOME),
-                       home_outage_names[options->outage], failover_names[options->failover]);
+        (void)snprintf(text, sizeof(text), "write-scope %s home-unreachable %s region-failover %s",
+                       write_scope_names[options->scope], home_outage_names[options->outage],
+                       failover_names[options->failover]);
+        change_keyspace(sender, keyspace, text);
+        /* The cluster refuses a home that it does not have, which must not cost the other options. */
+        (void)snprintf(text, sizeof(text), "home-region %s", region_option_text(options, REGION_OPTION_HOME));
     } else if (part == KEYSPACE_BUDGET) {
         (void)snprintf(text, sizeof(text), "maxmemory %llu maxmemory-policy %s",
                        (unsigned long long)keyspace->max_bytes, policy_names[keyspace->policy]);
@@ -224,8 +232,7 @@ static void set_keyspace(struct restore *sender, const struct keyspace *keyspace
             keyspace->read_quorum, keyspace->write_quorum, keyspace->primary_read_quorum,
             keyspace->primary_write_quorum, conflict_names[keyspace->conflict], durability_names[keyspace->durability]);
     }
-    change(sender, "keyspaces", view_of_string(text),
-           WORDS(VIEW("GRAMME.KEYSPACE"), VIEW("SET"), keyspace_prefix(keyspace)));
+    change_keyspace(sender, keyspace, text);
 }
 
 /* The default keyspace always exists. It is taken from the backup if only the old cluster's table was changed by

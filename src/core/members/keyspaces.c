@@ -121,11 +121,21 @@ static const char *region_options_problem(const struct shard *shard, const struc
                     : "ERR home-region must be a serving region of this cluster; 'gramme cluster status' lists them";
 }
 
+/* A region with fewer replicas lowers the quorums to its own number. */
+static uint32_t most_replicas(const struct ring *ring) {
+    uint32_t most = ring_replica_count(ring);
+    for (struct region region = {0}; region.value < ring_region_count(ring); region.value++) {
+        uint32_t count = ring_region_replicas(ring, region, (struct partition){0}).current;
+        most = count > most && ring_region_state(ring, region) == REGION_SERVING ? count : most;
+    }
+    return most;
+}
+
 void keyspaces_begin(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     struct keyspace_change change;
     struct keyspace_table table = *shard->options.keyspaces;
     const char *problem = keyspace_change_decode(operation->value, &change)
-                              ? keyspace_table_change(&table, &change, ring_replica_count(shard->ring))
+                              ? keyspace_table_change(&table, &change, most_replicas(shard->ring))
                               : "ERR the keyspace change is malformed, or this version does not support it";
     if (problem == NULL && keyspace_table_limits_memory(&table) && !lanes_all_speak(shard, PROTOCOL_WITH_EVICTION)) {
         problem = "ERR a member of the cluster runs a version without maxmemory: upgrade all nodes first";

@@ -127,7 +127,7 @@ static void read_region_name(struct words *words, struct membership_event *event
     event->kind = MEMBERSHIP_REGION;
     read_text(words, event->member.zone, sizeof(event->member.zone));
     if (!region_name_is_valid(event->member.zone)) {
-        fail(words, VIEW("ERR the name of a region must be 1 to 31 lower-case letters, digits, '-' or '_'"));
+        fail(words, VIEW("ERR " REGION_NAME_RULE));
     }
 }
 

@@ -30,9 +30,7 @@ bool parse_region(struct parser *parser) {
         return false;
     }
     if (!region_name_is_valid(region.name)) {
-        return parser_fail(parser,
-                           "the name of a region may have only lower-case letters, digits, '-' and '_', not '%s'",
-                           region.name);
+        return parser_fail(parser, "'%s' is not valid: " REGION_NAME_RULE, region.name);
     }
     if (find_region(config, region.name) != NULL) {
         return parser_fail(parser, "region %s is defined twice", region.name);
