@@ -291,6 +291,7 @@ static void adopt(struct shard *shard, struct ring *ring) {
     farewell_adopt(shard);
     hint_count_adopt(shard);
     shipping_adopt(shard);
+    remote_copies_adopt(shard, before);
     records_adopt(shard);
     lanes_adopt(shard);
     detection_adopt(shard);
@@ -433,6 +434,17 @@ static struct shard *take_whole(struct arena *permanent) {
     return shard;
 }
 
+/* A session tracks its writes for WAIT only if their results name a region. */
+static void answer_client(struct shard *shard, uint64_t token, const struct result *result) {
+    struct result local;
+    if (shipping_is_on(shard) && result->regions == 0) {
+        local = *result;
+        local.regions = (uint8_t)(1U << ring_home(shard->ring).value);
+        result = &local;
+    }
+    front_complete(shard->front, token, result, shard_now(shard), shard_wall(shard), &shard->scratch);
+}
+
 static void answer(struct shard *shard, const struct origin *origin, const struct result *result) {
     switch (origin->kind) {
     case ORIGIN_MESSAGE:
@@ -441,7 +453,7 @@ static void answer(struct shard *shard, const struct origin *origin, const struc
     case ORIGIN_NOBODY:
         break;
     case ORIGIN_CLIENT:
-        front_complete(shard->front, origin->token, result, shard_now(shard), shard_wall(shard), &shard->scratch);
+        answer_client(shard, origin->token, result);
         break;
     case ORIGIN_RELAY:
         router_on_stand_in_answer(shard, origin->token, result);

@@ -395,17 +395,36 @@ static bool outcome_is_good(enum outcome outcome) {
     return outcome == OUTCOME_DONE || outcome == OUTCOME_UNCHANGED;
 }
 
+static void keep_earliest(struct instant *earliest, struct instant instant) {
+    *earliest = earliest->ns == 0 || instant.ns < earliest->ns ? instant : *earliest;
+}
+
+/* WAIT does not cover a write in doubt, but the client may repeat it and find a part of the work done. */
 static void add_write(struct write_span *span, const struct pending *pending, const struct result *result) {
-    span->since = span->since.ns == 0 || pending->begun.ns < span->since.ns ? pending->begun : span->since;
-    span->regions |= result->regions;
-    span->has_own_region |= result->regions == 0;
+    keep_earliest(&span->state_since, result->has_no_op ? (struct instant){SINCE_EVER_NS} : pending->begun);
+    if (result->outcome != OUTCOME_INDOUBT) {
+        keep_earliest(&span->since, pending->begun);
+        span->regions |= result->regions;
+        span->sole_holders |= result->sole_holders;
+    }
+}
+
+static void track_write(const struct pending *pending, const struct result *result) {
+    if (!pending->writes || pending->session == NULL ||
+        (!outcome_is_good(result->outcome) && result->outcome != OUTCOME_INDOUBT)) {
+        return;
+    }
+    struct session_writes *writes = &pending->session->writes;
+    writes->all.regions &= (uint8_t)~writes->lost_regions;
+    writes->uncounted.regions &= (uint8_t)~writes->lost_regions;
+    writes->lost_regions = 0;
+    add_write(&writes->all, pending, result);
+    add_write(&writes->uncounted, pending, result);
 }
 
 void pending_answer(struct front *front, struct flight *flight, struct answer *answer) {
-    struct session *session = flight->pending->session;
-    if (flight->pending->writes && session != NULL && outcome_is_good(answer->result->outcome)) {
-        add_write(&session->writes.all, flight->pending, answer->result);
-        add_write(&session->writes.uncounted, flight->pending, answer->result);
+    if (answer->result->regions != 0) { /* only in a cluster with regions */
+        track_write(flight->pending, answer->result);
     }
     if (answer->result->object.size > flight->pending->largest_result_bytes) {
         flight->pending->largest_result_bytes = answer->result->object.size;

@@ -160,6 +160,8 @@ struct session_writes {
     struct write_span all;
     struct write_span uncounted; /* since the last WAIT that got the remote copies it asked for */
     uint8_t counted_copies;      /* of the others */
+    uint8_t lost_regions;        /* WAIT has failed because of them, and the next write leaves them behind */
+    struct instant loss_reported_at;
 };
 
 struct session {

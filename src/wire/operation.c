@@ -1,5 +1,7 @@
 #include "wire/operation.h"
 
+#include "base/hash.h"
+
 enum {
     HAS_VALUE = 1 << 0,
     HAS_CONTEXT = 1 << 1,
@@ -101,10 +103,17 @@ bool operation_decode(struct reader *reader, struct operation *ret_operation) {
     return true;
 }
 
+uint64_t sole_holder_bit(struct node_id node) {
+    return UINT64_C(1) << hash64(view_of(node.bytes, sizeof(node.bytes)), 0) % 64;
+}
+
 void result_encode(struct buffer *buffer, const struct result *result) {
-    write_u8(buffer, (uint8_t)((uint8_t)result->outcome | (result->regions != 0 ? HAS_REGIONS : 0)));
-    if (result->regions != 0) {
+    const bool has_regions = result->regions != 0 || result->has_no_op || result->sole_holders != 0;
+    write_u8(buffer, (uint8_t)((uint8_t)result->outcome | (has_regions ? HAS_REGIONS : 0)));
+    if (has_regions) {
         write_u8(buffer, result->regions);
+        write_u8(buffer, result->has_no_op ? 1 : 0);
+        write_varint(buffer, result->sole_holders);
     }
     write_sized(buffer, result->object);
     write_sized(buffer, result->context);
@@ -113,8 +122,13 @@ void result_encode(struct buffer *buffer, const struct result *result) {
 
 bool result_decode(struct reader *reader, struct result *ret_result) {
     uint8_t outcome = read_u8(reader);
-    struct result result = {.regions = (outcome & HAS_REGIONS) != 0 ? read_u8(reader) : 0};
-    outcome = result.regions != 0 ? (uint8_t)(outcome - HAS_REGIONS) : outcome;
+    struct result result = {0};
+    if ((outcome & HAS_REGIONS) != 0) {
+        outcome -= HAS_REGIONS;
+        result.regions = read_u8(reader);
+        result.has_no_op = read_u8(reader) != 0;
+        result.sole_holders = read_varint(reader);
+    }
     result.outcome = (enum outcome)outcome;
     result.object = read_sized(reader);
     result.context = read_sized(reader);

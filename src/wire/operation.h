@@ -137,11 +137,17 @@ enum outcome {
 struct result {
     enum outcome outcome;
     uint8_t regions; /* a bit for each region that has coordinated a part of it; 0: only that of the answering node */
-    struct view object;  /* encoded. LIST: the answer. READ, EXPIRE: merged; PUT with a condition or RETURN_OLD: the
-                            object before. Empty: absent. EDIT: what it tells */
-    struct view context; /* PUT without PLAIN: the encoded context to give the client */
+    /* Only in a cluster with regions (coordinator/no_ops.h): */
+    bool has_no_op;
+    uint64_t sole_holders; /* the nodes that may have the only copy of what was read, by sole_holder_bit() */
+    struct view object;    /* encoded. LIST: the answer. READ, EXPIRE: merged; PUT with a condition or RETURN_OLD: the
+                              object before. Empty: absent. EDIT: what it tells */
+    struct view context;   /* PUT without PLAIN: the encoded context to give the client */
     struct view detail; /* of a slow one that was DONE or UNCHANGED: where its time went (coordinator/participants.h) */
 };
+
+/* Nodes that share a bit make WAIT count less, never more. */
+uint64_t sole_holder_bit(struct node_id node);
 
 /* Evicts a pinned key (coordinator/eviction.h). With EXPIRY_SOME, the key must have a TTL. No client's command has all
  * of these flags. From PROTOCOL_WITH_EVICTION on. */

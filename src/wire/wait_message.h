@@ -5,22 +5,32 @@
 #include "base/limits.h"
 #include "wire/message.h"
 
+/* Precedes every other instant. */
+enum { SINCE_EVER_NS = 1 };
+
 /* Some of a connection's acknowledged writes. */
 struct write_span {
-    struct instant since; /* when the first one began; 0: there are none */
-    uint8_t regions;      /* that have coordinated them, as in `struct result` */
-    bool has_own_region;
+    struct instant since;       /* when the first one began; 0: there are none */
+    struct instant state_since; /* when the first write began whose effect they may rely on; no later than `since` */
+    uint8_t regions;            /* that have coordinated them, as in `struct result` */
+    uint64_t sole_holders;      /* likewise */
 };
 
 /* The value of an OPERATION_WAIT. It never leaves the node, so it is not encoded.
  *
- * The result's object is one byte, the number of remote copies. Its context must be that of the command's next
- * operation. UNCHANGED means that the node is shutting down. */
+ * The result's object is a `struct wait_answer`. Its context must be that of the command's next operation. UNCHANGED
+ * means that the node is shutting down. */
 struct wait_question {
     struct write_span writes;
+    struct instant losses_known_until; /* `writes` leaves out the regions that were lost before then */
     uint32_t remote_copies;
     uint32_t write_quorum; /* the least of any of the writes */
     uint32_t time_ms;
+};
+
+struct wait_answer {
+    uint8_t remote_copies;
+    uint8_t lost_regions; /* those of the writes that were declared lost, so that waiting is in vain */
 };
 
 /* What one shard has shipped to one region. All instants are on the reporting node's clock. */

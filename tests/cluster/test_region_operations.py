@@ -8,9 +8,10 @@ import subprocess
 import sys
 from pathlib import Path
 
-from harness import BINARY, ROOT, Cluster, die_with_parent, eventually, run_tests
-from members import Refused, address, gramme_cluster, refusal, told, wait_for_newcomers
+from harness import BINARY, ROOT, Cluster, ReplyError, die_with_parent, eventually, run_tests
+from members import Refused, address, commit, gramme_cluster, refusal, told, wait_for_newcomers, wait_settled
 from regions import RegionCluster
+from test_collected_backups import collect, restore
 from test_findings import alerts_fire, problems_in, wait_for
 from test_metrics import FAMILIES_OF_REGIONS, promtool
 from test_monitor import ask
@@ -85,6 +86,8 @@ def test_a_cluster_gains_a_region_and_gives_up_the_first():
         assert "region name" in operator.refusal(adding[0].replace("--service", ""))
         assert "region name" in operator.refusal(adding[3])
         assert "lower-case" in operator.refusal("cluster region name East")
+        for command in "cluster region name none", f"init none/{HOSTS[3]}":
+            assert "other than 'none'" in operator.refusal(command)
         assert "Region east: no data moves" in operator.follow(commands_of("Turn a cluster into a region"))
         assert "only one" in operator.refusal("cluster region remove east")
         assert "no waiting nodes" in operator.refusal(adding[3])
@@ -164,6 +167,58 @@ def test_a_region_is_lost():
         assert missing(east[2], KEYS) == []
         west[0].start()
         assert west[0].process.wait(60) == 3
+
+
+def test_wait_and_restore_outlive_a_home_region():
+    names = "east", "west", "north", "south"
+    with RegionCluster(dict.fromkeys(names, 1), 1, 0, {"partitions": 16, "shards": 1, "deadline-ms": 5000}) as cluster:
+        east, south = cluster.nodes[::3]
+        wait_healthy(east)
+        insist(east, ("GRAMME.KEYSPACE", "SET", "north:", "home-region", "north", "write-scope", "all-regions"))
+        insist(east, ("GRAMME.KEYSPACE", "SET", "south:", "home-region", "south"))
+        collect(cluster, cluster.folder + "/backups")
+        with east.connect(120) as client:
+            def wait_after(*keys):
+                for key in keys:
+                    eventually(lambda: succeeds(client.command, "SET", key, 1), 60, "the key is written")
+                return client.command("WAIT", 1, 60000)
+
+            def remove_south():
+                words = "region", "remove", "south", "--lost", address(east)
+                gramme_cluster(*words, "--confirm", re.search(r"--confirm (\w+)", gramme_cluster(*words))[1])
+
+            eventually(lambda: succeeds(client.command, "SET", "north:a", 1), 60, "north takes a write")
+            gramme_cluster("region", "remove", "north", address(east))
+            wait_settled(east, commit(east))
+            assert wait_after() >= 1, "a region that leaves hands its writes off"
+            eventually(lambda: succeeds(client.command, "SET", "south:a", 1), 60, "south takes a write")
+            south.kill()
+            eventually(lambda: succeeds(remove_south), 90, "south is declared lost")
+            assert [wait_after("b"), wait_after(), wait_after("south:a")] == [0, 0, 1]
+
+        insist(east, ("GRAMME.KEYSPACE", "SET", "north:", "home-region", "none", "write-scope", "local"))
+        assert "home-region must be" in str(restore(cluster, cluster.folder + "/backups", "--settings", code=1))
+        assert "all-regions" in str(insist(east, ("GRAMME.KEYSPACES",)))
+
+
+def succeeds(action, *arguments):
+    try:
+        action(*arguments)
+    except (Refused, ReplyError):
+        return False
+    return True
+
+
+def test_quorums_are_limited_by_the_largest_region():
+    with RegionCluster({"east": 2, "west": 2}, 2, 0, {"storage": "memory", "partitions": 16, "shards": 1}) as cluster:
+        first = min(cluster.nodes, key=lambda node: node.id)  # the member that checks a change of keyspaces
+        wait_healthy(first)
+        gramme_cluster("region", "replicas", first.zone.split("/")[0], "1", address(first))
+        wait_settled(first, commit(first))
+        insist(first, ("GRAMME.KEYSPACE", "SET", "a:", "write-quorum", 2))
+        insist(first, ("SET", "a:key", 1))
+        with first.connect() as client:
+            assert not succeeds(client.command, "GRAMME.KEYSPACE", "SET", "a:", "write-quorum", 3)
 
 
 def test_nodes_without_disks_restart_in_turn_while_separated():

@@ -62,12 +62,15 @@ def test_counted_and_scoped_writes_are_in_the_other_region_when_the_link_fails(c
     assert run(east, *writes(*keys[:6]), ["WAIT", 4, 0])[-1] == 4
     assert run(west, ["SET", "home:waited", 1], ["WAIT", 3, 0])[-1] >= 3
     assert run(east, *writes(*keys[6:]))[-1] == [1, "OK"]
+    no_ops = [["SETNX", "all:a", 2],
+              ["EVAL", "for i = 1, 6 do redis.call('setnx', KEYS[i], 2) end return 0", 6, *keys[6:]]]
+    assert [ask(node, *words) for node in cluster.nodes for words in no_ops] == [0] * 12
     ask(east, "GRAMME.PUT", "scoped", 1, "SCOPE", "all-regions")
     with separated(cluster):
         assert ask(west, "MGET", "scoped", *keys) == [b"1"] * 13
         for words in (["SET", "all:a", 2], ["HSET", "all:h", "f", 2], ["MSET", "all:a", 2, "w:a", 2],
                       ["EVAL", INCREMENT_ALL, 1, "all:a"], ["EVAL", INCREMENT_ALL, 2, "w:a", "all:a"],
-                      ["GRAMME.DEL", "w:a", "SCOPE", "all-regions"]):
+                      ["GRAMME.DEL", "w:a", "SCOPE", "all-regions"], *no_ops):
             await_error(west, words, "NOREPLICAS write-scope is all-regions")
         assert ask(west, "MGET", "all:a", "w:a", "all:h") == [b"1", b"1", None]
         waiting = east.connect(120)

@@ -97,7 +97,7 @@ def test_replace_brings_back_keys_whose_tombstones_were_purged():
         before = describe(node, 0)
         collect(cluster, folder)
         run(node, [["DEL", *before]])
-        eventually(lambda: int(node.info()["gramme_tombstones_reaped"]) >= len(before), 120, "the tombstones are purged")
+        eventually(lambda: int(node.info()["gramme_tombstones_reaped"]) >= len(before), 120, "all are purged")
         assert restore(cluster, folder, "--replace")["restored"] == len(before)
         expect(node, {0: before})
 

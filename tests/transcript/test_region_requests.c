@@ -149,6 +149,111 @@ static void a_request_can_ask_for_all_regions(void **state) {
     group_free(group);
 }
 
+/* ---- writes that change nothing ---- */
+
+/* A command that prepares the keys, a write, and the reply when that write is repeated. */
+static const char *const repeated[][3] = {
+    {"SET k v", "DEL k", ":0"},
+    {"SET x 1", "SETNX k v", ":0"},
+    {"SADD k a b c d e f g h i j k l", "SREM k a", ":0"},
+    {"SET x 1", "SADD k a", ":0"},
+    {"MSET x 1 y 2", "DEL x y", ":0"},
+    {"SET k v", "EVAL return(redis.call('del',KEYS[1])) 1 k", ":0"},
+};
+
+static void wait_counts_the_copies_of_what_a_repeated_write_found(void **state) {
+    (void)state;
+    for (size_t i = 0; i < sizeof(repeated) / sizeof(repeated[0]); i++) {
+        struct group *group = two_regions((struct region_options){0});
+        (void)group_ask(group, 'A', "%s", repeated[i][0]);
+        expect(group, 'A', "SETNX old 1", ":1");
+        expect(group, 'A', "SETNX old 1", ":0");
+        expect(group, 'A', "WAIT 4 0", ":4"); /* counts the copies of everything from before the start */
+        group->stalled_disk = 'F';
+        (void)group_ask(group, 'A', "%s", repeated[i][1]);
+        expect(group, 'A', "WAIT 3 0", ":3");
+        group_run(group, 50);
+        expect(group, 'B', repeated[i][1], repeated[i][2]);
+        expect(group, 'B', "WAIT 3 0", ":3");
+        group->stalled_disk = 0;
+        expect(group, 'B', "WAIT 4 0", ":4");
+        group_free(group);
+    }
+}
+
+static void wait_needs_the_only_node_that_has_what_a_repeated_write_found(void **state) {
+    (void)state;
+    struct group *group = two_regions((struct region_options){0});
+    expect(group, 'A', "SET k v", "OK");
+    group_run(group, 100);
+    group->holds[MESSAGE_SHIPMENT] = true;
+    group->holds[MESSAGE_PUT] = true;
+    expect_error(group, 'B', "DEL k", "INDOUBT");
+    expect(group, 'C', "DEL k", ":0");
+    group_disconnect(group, 'A', "BCDEF");
+    memset(group->holds, 0, sizeof(group->holds));
+    expect(group, 'C', "WAIT 2 3000", ":1");
+    expect(group, 'D', "GET k", "v");
+    group_connect(group, 'A', "BCDEF");
+    assert_string_not_equal(group_ask(group, 'C', "WAIT 2 0"), ":1");
+    expect(group, 'D', "EXISTS k", ":0");
+    group_free(group);
+}
+
+static void wait_covers_a_write_in_doubt_that_only_other_replicas_stored(void **state) {
+    (void)state;
+    struct group *group = two_regions((struct region_options){0});
+    expect(group, 'A', "RPUSH k a b", ":2");
+    expect(group, 'A', "WAIT 4 0", ":4");
+    group->holds[MESSAGE_PUT_ANSWER] = true;
+    expect_error(group, 'A', "LREM k 0 a", "INDOUBT");
+    group->holds[MESSAGE_PUT_ANSWER] = false;
+    expect(group, 'B', "LREM k 0 a", ":0");
+    assert_string_not_equal(group_ask(group, 'B', "WAIT 2 0"), ":1");
+    expect(group, 'D', "LLEN k", ":1");
+    group_free(group);
+}
+
+static void a_repeated_write_to_all_regions_waits_for_what_it_found(void **state) {
+    (void)state;
+    for (size_t i = 0; i < sizeof(repeated) / sizeof(repeated[0]); i++) {
+        struct group *group = two_regions((struct region_options){.scope = WRITE_SCOPE_ALL_REGIONS});
+        (void)group_ask(group, 'A', "%s", repeated[i][0]);
+        group->holds[MESSAGE_SHIPMENT] = true;
+        const char *doubt = strstr(repeated[i][1], "EVAL") != NULL ? "closed" : "INDOUBT";
+        expect_error(group, 'A', repeated[i][1], doubt);
+        expect_error(group, 'C', repeated[i][1], doubt);
+        for (const char *member = "DEF"; *member != '\0'; member++) {
+            group_lose(group, *member);
+        }
+        group->holds[MESSAGE_SHIPMENT] = false;
+        expect(group, 'B', repeated[i][1], repeated[i][2]);
+        expect(group, 'D', repeated[i][1], repeated[i][2]);
+        separate(group);
+        expect_error(group, 'B', repeated[i][1], "NOREPLICAS write-scope");
+        expect(group, 'B', "EVAL return(redis.call('exists',KEYS[1])*0) 2 k x", ":0");
+        group_free(group);
+    }
+}
+
+static void a_pop_waits_for_all_regions_but_never_loses_its_item(void **state) {
+    (void)state;
+    static const char *const pops[][2] = {
+        {"BLPOP k 0", "one"}, {"LPOP k", "two"}, {"BLMPOP 0 1 k LEFT", "three"}, {"BZPOPMIN z 0", "four"}};
+    struct group *group = two_regions((struct region_options){.scope = WRITE_SCOPE_ALL_REGIONS});
+    expect(group, 'A', "RPUSH k one two three", ":3");
+    expect(group, 'A', "ZADD z 1 four", ":1");
+    group->holds[MESSAGE_RECEIPT] = true;
+    for (size_t i = 0; i < sizeof(pops) / sizeof(pops[0]); i++) {
+        rig_forget(group_rig(group, 'B'));
+        client(group_rig(group, 'B'), "%s", pops[i][0]);
+        group_run(group, 200);
+        assert_null(last_reply(group_rig(group, 'B'), 0));
+        assert_non_null(strstr(group_reply(group, 'B', 0), pops[i][1]));
+    }
+    group_free(group);
+}
+
 /* ---- home regions and failover ---- */
 
 static void a_home_that_does_not_exist_is_replaced_by_the_first_region(void **state) {
@@ -212,6 +317,11 @@ int main(void) {
         cmocka_unit_test(a_write_to_all_regions_holds_its_reply_but_not_its_key),
         cmocka_unit_test(a_write_to_all_regions_is_in_doubt_with_too_few_remote_copies),
         cmocka_unit_test(a_request_can_ask_for_all_regions),
+        cmocka_unit_test(wait_counts_the_copies_of_what_a_repeated_write_found),
+        cmocka_unit_test(wait_needs_the_only_node_that_has_what_a_repeated_write_found),
+        cmocka_unit_test(wait_covers_a_write_in_doubt_that_only_other_replicas_stored),
+        cmocka_unit_test(a_repeated_write_to_all_regions_waits_for_what_it_found),
+        cmocka_unit_test(a_pop_waits_for_all_regions_but_never_loses_its_item),
         cmocka_unit_test(a_home_that_does_not_exist_is_replaced_by_the_first_region),
         cmocka_unit_test(a_home_without_a_quorum_does_not_fail_over),
         cmocka_unit_test(sets_of_one_key_cross_together_and_in_order),

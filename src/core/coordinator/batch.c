@@ -6,6 +6,7 @@
 #include "coordinator/lifecycle.h"
 #include "coordinator/lifetimes.h"
 #include "coordinator/long_writes.h"
+#include "coordinator/no_ops.h"
 #include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
@@ -302,6 +303,8 @@ static enum step_outcome apply_operation(struct shard *shard, struct batch *batc
     }
     update_leases(shard, request, effect);
     keep_reply_context(shard, batch, request, stamp);
+    request->write.has_no_op = (effect->kind == EFFECT_NONE || !draft->is_changed) &&
+                               operation_was_no_op(shard, &request->operation, &draft->object, ret_result);
     uint32_t arrivals = count_arrivals(batch->copy, effect);
     batch->arrivals = arrivals > UINT32_MAX - batch->arrivals ? UINT32_MAX : batch->arrivals + arrivals;
     if (batch->leader->write.mode == WRITE_SHARED) {
@@ -551,6 +554,7 @@ static void commit_long(struct shard *shard, struct request *request, struct cop
     if (write->result.outcome == OUTCOME_REFUSED || error != NULL) {
         request_refuse(shard, request, error != NULL ? view_of_string(error) : write->result.detail);
     } else if (!write->draft.is_changed) {
+        request->write.has_no_op = operation_was_no_op(shard, &request->operation, &copy->object, &write->result);
         request_finish(shard, request, &write->result);
     } else if (!participants_suffice_to_write(shard, request)) {
         request_fail(shard, request);

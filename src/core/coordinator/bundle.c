@@ -8,7 +8,7 @@
 
 void bundle_release(struct shard *shard) {
     struct bundle *bundle = shard->bundle;
-    buffer_release(&bundle->single);
+    buffer_release(&bundle->shipped);
     for (uint32_t i = 0; i < sizeof(bundle->parts) / sizeof(bundle->parts[0]); i++) {
         buffer_release(&bundle->parts[i].puts);
     }
@@ -17,7 +17,10 @@ void bundle_release(struct shard *shard) {
 struct bundle_frame bundle_begin(struct shard *shard, struct partition partition) {
     struct bundle *bundle = shard->bundle;
     struct bundle_frame outer = bundle->open;
-    bundle->open = (struct bundle_frame){.is_open = true, .partition = partition, .first = bundle->part_count};
+    bundle->open = (struct bundle_frame){.is_open = true,
+                                         .partition = partition,
+                                         .first = bundle->part_count,
+                                         .first_shipped = buffer_size(&bundle->shipped)};
     return outer;
 }
 
@@ -38,10 +41,13 @@ static struct bundle_part *part_of(struct bundle *bundle, struct member_index me
     return part;
 }
 
+static bool takes(const struct bundle *bundle, const struct message_put *put) {
+    return bundle->open.is_open && put->partition.value == bundle->open.partition.value && !MUTANT(GROUP_IN_PIECES);
+}
+
 bool bundle_add(struct shard *shard, struct member_index member, const struct message_put *put) {
     struct bundle *bundle = shard->bundle;
-    if (!bundle->open.is_open || MUTANT(GROUP_IN_PIECES) || put->partition.value != bundle->open.partition.value ||
-        (!member_index_equal(member, shard->self) && shard->peers[member.value].version < PROTOCOL_WITH_GROUPS)) {
+    if (!takes(bundle, put) || shard->peers[member.value].version < PROTOCOL_WITH_GROUPS) {
         return false;
     }
     struct bundle_part *part = part_of(bundle, member);
@@ -53,13 +59,21 @@ bool bundle_add(struct shard *shard, struct member_index member, const struct me
     return true;
 }
 
+/* Ships the PUTs from that offset on as one atomic batch. */
+static void ship_from(struct shard *shard, size_t offset, struct partition partition, struct instant since) {
+    struct buffer *shipped = &shard->bundle->shipped;
+    if (buffer_size(shipped) > offset) {
+        shipping_add(shard, partition, view_slice(buffer_view(shipped), offset, buffer_size(shipped) - offset), since);
+        buffer_truncate(shipped, offset);
+        buffer_shrink(shipped, BULK_BYTES);
+    }
+}
+
 void bundle_ship(struct shard *shard, const struct message_put *put, struct instant since) {
-    struct buffer *single = &shard->bundle->single;
-    if (MUTANT(SHIPMENT_SPLITS_BATCH) || !bundle_add(shard, shard->self, put)) {
-        group_add_put(single, put);
-        shipping_add(shard, put->partition, buffer_view(single), since);
-        buffer_clear(single);
-        buffer_shrink(single, BULK_BYTES);
+    const size_t offset = buffer_size(&shard->bundle->shipped);
+    group_add_put(&shard->bundle->shipped, put);
+    if (MUTANT(SHIPMENT_SPLITS_BATCH) || !takes(shard->bundle, put)) {
+        ship_from(shard, offset, put->partition, since);
     }
 }
 
@@ -79,9 +93,7 @@ void bundle_end(struct shard *shard, struct bundle_frame outer) {
         struct view puts = buffer_view(&part->puts);
         /* It was in reach when each of them was added, in this very step. */
         struct buffer *output = lane_output(shard, part->member, bundle->open.partition, puts.size);
-        if (member_index_equal(part->member, shard->self)) {
-            shipping_add(shard, bundle->open.partition, puts, shard_now(shard));
-        } else if (output != NULL && (part->count == 1 || puts.size > LIMIT_MESSAGE_BYTES)) {
+        if (output != NULL && (part->count == 1 || puts.size > LIMIT_MESSAGE_BYTES)) {
             send_one_by_one(output, puts);
         } else if (output != NULL) {
             size_t frame = frame_begin(output, MESSAGE_GROUP);
@@ -90,6 +102,7 @@ void bundle_end(struct shard *shard, struct bundle_frame outer) {
         buffer_clear(&part->puts);
         buffer_shrink(&part->puts, 64 * 1024);
     }
+    ship_from(shard, bundle->open.first_shipped, bundle->open.partition, shard_now(shard));
     bundle->part_count = bundle->open.first;
     bundle->open = outer;
 }

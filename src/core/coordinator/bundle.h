@@ -9,7 +9,7 @@
 struct shard;
 
 struct bundle_part {
-    struct member_index member; /* this node stands for the other regions */
+    struct member_index member;
     uint32_t count;
     struct buffer puts; /* the body of the GROUP (wire/message.h) */
 };
@@ -18,13 +18,14 @@ struct bundle_part {
 struct bundle_frame {
     bool is_open;
     struct partition partition;
-    uint32_t first; /* of its parts */
+    uint32_t first;       /* of its parts */
+    size_t first_shipped; /* where its PUTs begin in `shipped` */
 };
 
 struct bundle {
     struct bundle_frame open;
     uint32_t part_count;
-    struct buffer single;                         /* for bundle_ship() */
+    struct buffer shipped; /* the PUTs for other regions, with those of the innermost bundle last */
     struct bundle_part parts[4 * LIMIT_REPLICAS]; /* PARTICIPANTS_MAX (quorum.h) */
 };
 

@@ -11,6 +11,7 @@
 #include "queues/held_replies.h"
 #include "queues/item_leases.h"
 #include "queues/waits.h"
+#include "regions/shipping.h"
 
 /* At most this many bytes of large values are being written at once, or a single larger value. Disks and connections
  * work in order, so small writes would otherwise queue behind all the large ones. */
@@ -180,7 +181,9 @@ void request_inspect(struct shard *shard, struct request *request) {
     if (status == STORAGE_PENDING) {
         request_await_disk(shard, request, WAIT_DISK);
     } else if (status == STORAGE_FOUND || status == STORAGE_ABSENT) {
-        struct view object = status == STORAGE_FOUND ? copy.record.object_bytes : (struct view){0};
+        request->write.has_no_op = request->operation.awaits_all_regions; /* transactions/no_op_keys.h */
+        struct view object =
+            status == STORAGE_FOUND && !request->write.has_no_op ? copy.record.object_bytes : (struct view){0};
         request_finish(shard, request, &(struct result){.outcome = OUTCOME_DONE, .object = object});
     } else {
         request_refuse(shard, request, VIEW("IOERR this node cannot read its copy of the key"));
@@ -216,9 +219,21 @@ static struct view release(struct shard *shard, struct request *request) {
     return key;
 }
 
+static struct result result_of_no_op(const struct shard *shard, const struct request *request, struct result result) {
+    if (request->write.receipts.put == 0 && write_scope_is_unreachable(shard, &request->operation)) {
+        return (struct result){.outcome = OUTCOME_NOREPLICAS};
+    }
+    result.has_no_op = true;
+    result.sole_holders = request->read.sole_holder;
+    return result;
+}
+
 static void answer(struct shard *shard, const struct request *request, struct result result) {
     struct coordinator *coordinator = shard->coordinator;
     struct view key = request->operation.key;
+    if (request->write.has_no_op && is_success(result.outcome)) {
+        result = result_of_no_op(shard, request, result);
+    }
     coordinator->no_replicas += result.outcome == OUTCOME_NOREPLICAS ? 1 : 0;
     coordinator->in_doubt += result.outcome == OUTCOME_INDOUBT ? 1 : 0;
     coordinator->no_quorum += result.outcome == OUTCOME_NOQUORUM ? 1 : 0;
@@ -232,7 +247,8 @@ static void answer(struct shard *shard, const struct request *request, struct re
     if (result.outcome == OUTCOME_NOREPLICAS && write_scope_is_unreachable(shard, &request->operation)) {
         result.detail = VIEW(WRITE_SCOPE_REFUSAL);
     }
-    if (is_success(result.outcome) && request->write.receipts.put != 0) {
+    if ((is_success(result.outcome) && request->write.receipts.put != 0) ||
+        (result.has_no_op && write_scope_is_all_regions(shard, &request->operation))) {
         write_scope_hold(shard, request, &result);
         return;
     }
@@ -248,6 +264,7 @@ void request_finish_followers(struct shard *shard, struct request *leader, const
         struct request *follower = CONTAINER_OF(node, struct request, waiting);
         const struct result own = is_success(result->outcome) ? kept_reply(follower) : *result;
         follower->write.receipts = leader->write.receipts;
+        follower->read.sole_holder = leader->read.sole_holder;
         request_finish(shard, follower, &own);
     }
 }
@@ -255,6 +272,7 @@ void request_finish_followers(struct shard *shard, struct request *leader, const
 void request_finish(struct shard *shard, struct request *request, const struct result *result) {
     if (request->state == REQUEST_PROPOSED) {
         versioning_retire_actor(shard, request);
+        shipping_proposal_failed(shard, request->partition, request->begun);
     }
     answer(shard, request, *result);
     request_finish_followers(shard, request, result);

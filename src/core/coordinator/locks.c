@@ -123,6 +123,7 @@ void locks_grant(struct shard *shard, struct request *request, const struct copy
     struct origin origin = request->origin;
     const uint8_t obstacle = (uint8_t)obstacle_of(shard, request);
     struct result result = {.outcome = OUTCOME_DONE,
+                            .sole_holders = request->read.sole_holder,
                             .context = view_of(&obstacle, obstacle != OBSTACLE_NONE ? 1 : 0),
                             .object = arena_copy(&shard->scratch, blob_view(&request->reply.object))};
     struct view key = arena_copy(&shard->scratch, request->operation.key);

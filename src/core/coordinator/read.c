@@ -10,6 +10,7 @@
 #include "links/progress.h"
 #include "queues/held_replies.h"
 #include "queues/waits.h"
+#include "regions/shipping_types.h"
 #include "replica/label.h"
 #include "types/type_call.h"
 #include "replica/catch_ups.h"
@@ -148,24 +149,38 @@ static void send_repair(struct shard *shard, const struct request *request, stru
 }
 
 /* A replica that matched this node's copy is not stale unless another node had more. Whatever else this node has
- * received since then is on its way to that replica too. */
-static void repair_stale_replicas(struct shard *shard, const struct request *request, struct view merged) {
+ * received since then is on its way to that replica too. Returns how many other replicas needed no repair. */
+static uint32_t repair_stale_replicas(struct shard *shard, const struct request *request, struct view merged) {
     const struct quorum *quorum = &request->quorum;
     struct digest digest = {0, 0};
     bool has_digest = false;
+    uint32_t current = 0;
     for (uint32_t i = 0; i < quorum->replica_count && merged.size > 0; i++) {
         const struct participant *replica = &quorum->participants[i];
-        if (replica->state != PARTICIPANT_ANSWERED || i == quorum->self ||
-            (!request->read.has_merged && digest_equal(replica->digest, request->read.own_digest))) {
+        if (replica->state != PARTICIPANT_ANSWERED || i == quorum->self) {
+            continue;
+        }
+        if (!request->read.has_merged && digest_equal(replica->digest, request->read.own_digest)) {
+            current++;
             continue;
         }
         if (!has_digest) {
             digest = replica_digest(shard, merged);
             has_digest = true;
         }
-        if (!digest_equal(replica->digest, digest)) {
+        if (digest_equal(replica->digest, digest)) {
+            current++;
+        } else {
             send_repair(shard, request, replica->member, merged);
         }
+    }
+    return current;
+}
+
+/* Nothing waits for a repair, so the merged copy may stay on fewer than W nodes (no_ops.h). */
+static void note_sole_holder(const struct shard *shard, struct request *request) {
+    if (shipping_is_on(shard)) {
+        request->read.sole_holder = sole_holder_bit(ring_member(shard->ring, shard->self)->id);
     }
 }
 
@@ -255,6 +270,7 @@ static void give_up(struct shard *shard, struct request *request) {
             return;
         }
         request->write.mode = request->write.mode == WRITE_SHARED ? WRITE_SHARED : WRITE_UNREAD;
+        note_sole_holder(shard, request);
         batch_begin(shard, request);
     } else if (quorum_outstanding(&request->quorum).late == 0) {
         request_fail(shard, request);
@@ -323,7 +339,10 @@ static void end_phase(struct shard *shard, struct request *request) {
         read_begin(shard, request); /* the answers were merged into a record that may be gone */
         return;
     }
-    repair_stale_replicas(shard, request, copy.record.object_bytes);
+    const uint32_t holders = 1 + repair_stale_replicas(shard, request, copy.record.object_bytes);
+    if (status == STORAGE_FOUND && holders < request->quorum.placements[PLACEMENT_READ].write_quorum) {
+        note_sole_holder(shard, request);
+    }
     use_merged_copy(shard, request, &copy);
 }
 

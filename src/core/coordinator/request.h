@@ -93,6 +93,7 @@ struct request_read {
     struct blob own_object; /* a GET keeps a small copy, which is cheaper than loading it again */
     bool has_merged;        /* another node's object was merged into this node's copy */
     bool is_overdue;        /* the hedging timer has fired */
+    uint64_t sole_holder;   /* with regions: this node's sole_holder_bit(), if fewer than W nodes had what it read */
 };
 
 /* The version that was assigned to a write, and the key's local actor before and after it. */
@@ -120,6 +121,7 @@ struct request_write {
     struct blob proposal;     /* the encoded delta of an optimistic write */
     struct blob removed_item; /* a list item whose lease ends when the write succeeds */
     struct write_receipts receipts;
+    bool has_no_op; /* no_ops.h */
 };
 
 struct request_lock {

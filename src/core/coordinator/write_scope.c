@@ -1,6 +1,8 @@
 #include "coordinator/write_scope.h"
 
 #include "base/mutant.h"
+#include "coordinator/bundle.h"
+#include "coordinator/no_ops.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/request.h"
 #include "links/lane.h"
@@ -13,6 +15,7 @@ struct scoped_reply {
     struct origin origin;
     struct partition partition;
     uint32_t write_quorum;
+    bool is_pop;
     struct write_receipts receipts;
     struct request_reply reply;
 };
@@ -102,6 +105,31 @@ static void answer_soon_if_decided(struct shard *shard, struct scoped_reply *hel
     }
 }
 
+/* The copy includes whatever the request's batch has written, so its receipt replaces that of the write. Returns false
+ * if there is no copy to ship. */
+static bool ship_copy(struct shard *shard, const struct request *request, struct write_receipts *ret_receipts) {
+    const struct view key = request->operation.key;
+    struct view object;
+    const enum storage_status status = replica_load_bytes(shard, request->partition, key, &object);
+    *ret_receipts = (struct write_receipts){.put = shard->next_request++ << WIRE_ID_SHIFT};
+    if (status == STORAGE_FOUND) {
+        struct message_put put = replica_put_message(shard, request->ring, request->partition, key, object);
+        put.request = ret_receipts->put;
+        bundle_ship(shard, &put, shard_now(shard));
+    } else if (status == STORAGE_ABSENT && !request_writes_hint(shard, request) &&
+               request_replica_is_in_sync(shard, request)) {
+        memset(ret_receipts->copies, LIMIT_REPLICAS, sizeof(ret_receipts->copies)); /* the key has just been purged */
+    }
+    return status == STORAGE_FOUND;
+}
+
+/* The reply to a pop must reach a node that has forwarded it before that node gives up. */
+static uint64_t hold_limit_ms(const struct shard *shard, const struct request *request, bool is_pop) {
+    return write_scope_delay_ms(shard, &request->operation) +
+           (is_pop ? request_left_ms(shard, request, request->operation.deadline_ms) / 2
+                   : progress_pace_ms(request->bytes.size) + shard->options.deadline_ms);
+}
+
 void write_scope_hold(struct shard *shard, const struct request *request, const struct result *result) {
     const struct operation *operation = &request->operation;
     struct scoped_reply *held = pool_take(&shard->scoped_replies->pool);
@@ -110,11 +138,12 @@ void write_scope_hold(struct shard *shard, const struct request *request, const 
         .origin = request->origin,
         .partition = request->partition,
         .write_quorum = write_quorum_of(shard, operation),
+        .is_pop = operation_is_pop(operation),
         .receipts = request->write.receipts,
         .reply = {result->outcome, blob_copy(&shard->blobs, result->object), blob_copy(&shard->blobs, result->context)},
     };
-    uint64_t limit_ms =
-        progress_pace_ms(request->bytes.size) + shard->options.deadline_ms + write_scope_delay_ms(shard, operation);
+    const bool expects_receipts = !result->has_no_op || ship_copy(shard, request, &held->receipts);
+    const uint64_t limit_ms = expects_receipts ? hold_limit_ms(shard, request, held->is_pop) : 0;
     load_began(shard, held->reply.object.size);
     map_insert(&shard->scoped_replies->by_put, &held->node, held->receipts.put >> WIRE_ID_SHIFT);
     timers_schedule(&shard->timers, &held->alarm.timer, instant_after_ms(shard_now(shard), limit_ms));
@@ -142,7 +171,7 @@ void write_scope_on_alarm(struct shard *shard, struct alarm *alarm) {
     struct request_reply *reply = &held->reply;
     map_remove(&shard->scoped_replies->by_put, &held->node);
     load_ended(shard, reply->object.size);
-    if (judge(shard, held) == QUORUM_SUCCEEDED) {
+    if (held->is_pop || judge(shard, held) == QUORUM_SUCCEEDED) {
         const struct result result = {
             .outcome = reply->outcome, .object = blob_view(&reply->object), .context = blob_view(&reply->context)};
         origin_answer(shard, &held->origin, &result);

@@ -4,7 +4,9 @@
  * round trip. Only its reply is held:
  *
  *      local quorum --> held --a receipt with W copies from every region--> the reply
- *                         +----a receipt with fewer copies, or the deadline--> INDOUBT */
+ *                         +----a receipt with fewer copies, or the deadline--> INDOUBT
+ *
+ * A pop gets its reply in either case. Its item has certainly left this region's copy, so an error would lose it. */
 #ifndef GRAMME_CORE_COORDINATOR_WRITE_SCOPE_H
 #define GRAMME_CORE_COORDINATOR_WRITE_SCOPE_H
 
@@ -39,7 +41,8 @@ bool write_scope_is_unreachable(const struct shard *shard, const struct operatio
 /* How much longer the write is expected to take because of its scope. */
 uint32_t write_scope_delay_ms(const struct shard *shard, const struct operation *operation);
 
-/* Takes the result of a request that has succeeded locally and awaits receipts, and answers in a later step. */
+/* Takes the result of a request that has succeeded locally, and answers in a later step. For a no-op (no_ops.h), it
+ * ships the key's copy first. */
 void write_scope_hold(struct shard *shard, const struct request *request, const struct result *result);
 void write_scope_on_receipt(struct shard *shard, uint64_t put, struct region region, uint32_t copies);
 void write_scope_on_alarm(struct shard *shard, struct alarm *alarm);

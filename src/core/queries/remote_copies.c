@@ -23,7 +23,8 @@ struct waiter {
     struct list_node node;
     struct alarm alarm;
     struct origin origin;
-    struct wait_question question; /* its `regions` include this node's own, if that counts */
+    struct wait_question question; /* its `regions` are those to poll */
+    uint8_t lost_regions;
     struct blob progress;
     size_t barrier_count;
 };
@@ -43,7 +44,7 @@ static bool wrote_in(const struct waiter *waiter, size_t region) {
 }
 
 static uint8_t copies_of(const struct waiter *waiter) {
-    uint8_t fewest = UINT8_MAX;
+    uint8_t fewest = waiter->lost_regions != 0 ? 0 : UINT8_MAX;
     for (size_t region = 0; region < LIMIT_REGIONS; region++) {
         uint8_t copies = progress_of(waiter)->copies[region];
         fewest = wrote_in(waiter, region) && copies < fewest ? copies : fewest;
@@ -80,6 +81,7 @@ struct poll {
     bool is_inconsistent;
     uint32_t answered;
     uint32_t absent;
+    uint64_t absent_holders; /* by sole_holder_bit() */
     struct instant neighbour_lost_at;
     struct instant confirmed_at[LIMIT_REGIONS][LIMIT_REPLICAS];
 };
@@ -87,8 +89,9 @@ struct poll {
 static void keep_latest(const struct shard *shard, const struct shipping_report *report, struct instant reported,
                         struct instant *latest) {
     uint64_t age_ns = report->now.ns - reported.ns;
-    if (reported.ns != 0 && age_ns < shard_now(shard).ns - latest->ns) {
-        latest->ns = shard_now(shard).ns - age_ns;
+    uint64_t ns = age_ns < shard_now(shard).ns ? shard_now(shard).ns - age_ns : SINCE_EVER_NS;
+    if (reported.ns != 0 && ns > latest->ns) {
+        latest->ns = ns;
     }
 }
 
@@ -133,7 +136,10 @@ static bool read_poll(struct shard *shard, struct view answers, struct poll *pol
         const struct node_reports *node = &poll->nodes[member.value];
         bool is_expected =
             ring_is_present(shard->ring, member) && ring_region_of(shard->ring, member).value == poll->region.value;
-        poll->absent += is_expected && node->count == 0 ? 1 : 0;
+        if (is_expected && node->count == 0) {
+            poll->absent++;
+            poll->absent_holders |= sole_holder_bit(ring_member(shard->ring, member)->id);
+        }
         poll->is_inconsistent |= node->count != node->shard_count;
     }
     return poll->answered > 0 && !poll->is_inconsistent && poll->processes == poll->neighbours;
@@ -144,7 +150,7 @@ static bool read_poll(struct shard *shard, struct view answers, struct poll *pol
 /* Nodes that this node's whole region had lost before the first write cannot have stored any of them. */
 static bool covers_writes(const struct shard *shard, const struct poll *poll, const struct wait_question *question) {
     bool is_local = poll->region.value == ring_home(shard->ring).value;
-    return (poll->absent < question->write_quorum &&
+    return (poll->absent < question->write_quorum && (poll->absent_holders & question->writes.sole_holders) == 0 &&
             poll->absent < ring_region_configured_replicas(shard->ring, poll->region)) ||
            (is_local && poll->neighbour_lost_at.ns < question->writes.since.ns);
 }
@@ -180,7 +186,7 @@ static void count_copies(const struct shard *shard, const struct poll *poll, con
         }
         const uint32_t replicas = ring_region_replicas(shard->ring, to, (struct partition){0}).current;
         uint32_t copies = 1;
-        while (copies < replicas && poll->confirmed_at[to.value][copies].ns < waiter->question.writes.since.ns) {
+        while (copies < replicas && poll->confirmed_at[to.value][copies].ns < waiter->question.writes.state_since.ns) {
             copies++;
         }
         total += copies;
@@ -207,6 +213,53 @@ void remote_copies_on_poll(struct shard *shard, uint64_t token, const struct res
         if (copies_of(waiter) >= waiter->question.remote_copies) {
             timers_schedule(&shard->timers, &waiter->alarm.timer, shard_now(shard));
         }
+    }
+}
+
+/* ---- regions that are gone ---- */
+
+static unsigned regions_with_members(const struct ring *ring) {
+    unsigned regions = 0;
+    for (struct member_index member = {0}; member.value < ring_member_count(ring); member.value++) {
+        regions |= ring_is_awaited(ring, member) ? 1U << ring_region_of(ring, member).value : 0;
+    }
+    return regions;
+}
+
+void remote_copies_adopt(struct shard *shard, const struct ring *before) {
+    struct remote_copies *state = shard->remote_copies;
+    const unsigned remaining = regions_with_members(shard->ring);
+    for (struct member_index member = {0}; member.value < ring_member_count(before); member.value++) {
+        const struct region region = ring_region_of(before, member);
+        if (ring_is_awaited(before, member) && (remaining >> region.value & 1) == 0) {
+            bool is_lost = ring_was_declared_dead(shard->ring, ring_member(before, member)->id);
+            (is_lost ? state->lost_at : state->removed_at)[region.value] = shard_now(shard);
+        }
+    }
+}
+
+/* A removed region has handed its writes off, and any remaining one may have to ship them. The times matter because a
+ * new region can have taken its index. */
+static void choose_regions(const struct shard *shard, struct waiter *waiter) {
+    const struct remote_copies *state = shard->remote_copies;
+    struct write_span *writes = &waiter->question.writes;
+    unsigned removed = ~regions_with_members(shard->ring);
+    unsigned serving = 0;
+    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+        const uint8_t bit = (uint8_t)(1U << region.value);
+        const uint64_t lost_ns = state->lost_at[region.value].ns;
+        if (lost_ns >= writes->since.ns && lost_ns > waiter->question.losses_known_until.ns) {
+            waiter->lost_regions |= writes->regions & bit;
+        }
+        removed |= state->removed_at[region.value].ns >= writes->since.ns ? bit : 0U;
+        serving |= ring_region_state(shard->ring, region) == REGION_SERVING ? bit : 0U;
+    }
+    if ((writes->regions & removed) != 0) {
+        writes->regions = (uint8_t)((writes->regions & ~removed) | serving);
+        writes->state_since.ns = SINCE_EVER_NS;
+    }
+    if (writes->regions == 0) {
+        writes->regions = (uint8_t)(1U << region_serving(shard->ring).value);
     }
 }
 
@@ -256,13 +309,10 @@ void remote_copies_await(struct shard *shard, const struct operation *operation,
     if (operation->context.size > 0) {
         memcpy(waiter->progress.data, operation->context.data, operation->context.size);
     }
-    struct write_span *writes = &waiter->question.writes;
-    if (writes->has_own_region || writes->regions == 0) {
-        struct region own = writes->has_own_region ? ring_home(shard->ring) : region_serving(shard->ring);
-        writes->regions |= (uint8_t)(1U << own.value);
-    }
+    choose_regions(shard, waiter);
     list_push_back(&shard->remote_copies->waiters, &waiter->node);
-    timers_schedule(&shard->timers, &waiter->alarm.timer, instant_after_ms(shard_now(shard), waiter->question.time_ms));
+    timers_schedule(&shard->timers, &waiter->alarm.timer,
+                    instant_after_ms(shard_now(shard), waiter->lost_regions != 0 ? 0 : waiter->question.time_ms));
     schedule_poll(shard, waiter);
 }
 
@@ -272,9 +322,9 @@ void remote_copies_on_alarm(struct shard *shard, struct alarm *alarm) {
         return;
     }
     struct waiter *waiter = CONTAINER_OF(alarm, struct waiter, alarm);
-    const uint8_t copies = copies_of(waiter);
+    const struct wait_answer answer = {copies_of(waiter), waiter->lost_regions};
     const struct result result = {.outcome = shard->is_leaving ? OUTCOME_UNCHANGED : OUTCOME_DONE,
-                                  .object = view_of(&copies, 1),
+                                  .object = view_of(&answer, sizeof(answer)),
                                   .context = blob_view(&waiter->progress)};
     list_remove(&waiter->node);
     origin_answer(shard, &waiter->origin, &result);

@@ -7,7 +7,7 @@
  * Invariant: another region is counted only if, in one poll,
  * - no shard has anything unshipped from before its barrier, or has passed a mark on since the poll began;
  * - every shard hears exactly the processes that have answered, so it has inherited the backlog of all others; and
- * - one of the W nodes that stored each write has answered. */
+ * - one of the W nodes that stored each write has answered, and so has the sole holder of what a no-op has read. */
 #ifndef GRAMME_CORE_QUERIES_REMOTE_COPIES_H
 #define GRAMME_CORE_QUERIES_REMOTE_COPIES_H
 
@@ -23,10 +23,15 @@ struct remote_copies {
     uint64_t polls;
     uint64_t open_poll[LIMIT_REGIONS]; /* its number, or 0 */
     struct instant poll_began[LIMIT_REGIONS];
+    /* When the last member of a region with that index left, or was declared dead. 0: never. */
+    struct instant removed_at[LIMIT_REGIONS];
+    struct instant lost_at[LIMIT_REGIONS];
 };
 
 void remote_copies_init(struct shard *shard);
 void remote_copies_release(struct shard *shard);
+/* The shard's ring has replaced `before`. */
+void remote_copies_adopt(struct shard *shard, const struct ring *before);
 /* Serves an OPERATION_WAIT (wire/wait_message.h). */
 void remote_copies_await(struct shard *shard, const struct operation *operation, const struct origin *origin);
 void remote_copies_on_poll(struct shard *shard, uint64_t token, const struct result *result);

@@ -11,7 +11,7 @@ struct reply_group {
     enum group_state state;
     struct alarm alarm;
     struct instant until;
-    struct buffer replies; /* of each: its struct origin, then the result's object and detail, both sized */
+    struct buffer replies; /* of each: its struct origin, then the encoded result */
     struct buffer movers;  /* struct mover */
 };
 
@@ -114,8 +114,7 @@ bool held_replies_take(struct shard *shard, const struct operation *operation, s
     group->until = half_deadline.ns < group->until.ns ? half_deadline : group->until;
     timers_schedule(&shard->timers, &group->alarm.timer, shard_now(shard));
     buffer_append(&group->replies, origin, sizeof(*origin));
-    write_sized(&group->replies, result->object);
-    write_sized(&group->replies, result->detail);
+    result_encode(&group->replies, result);
     return true;
 }
 
@@ -172,10 +171,10 @@ void held_replies_on_alarm(struct shard *shard, struct alarm *alarm) {
     struct reader replies = reader_of(buffer_view(&group->replies));
     while (reader_left(&replies) > 0) {
         struct origin origin;
-        struct result result = {.outcome = OUTCOME_DONE};
+        struct result result;
         memcpy(&origin, read_bytes(&replies, sizeof(origin)).data, sizeof(origin));
-        result.object = read_sized(&replies);
-        result.detail = read_sized(&replies);
+        bool is_valid = result_decode(&replies, &result);
+        ENSURE(is_valid);
         origin_answer(shard, &origin, &result);
     }
     free_group(shard->held_replies, group);

@@ -115,6 +115,12 @@ void shipping_partition_lost(struct shard *shard, struct partition partition) {
     }
 }
 
+void shipping_proposal_failed(struct shard *shard, struct partition partition, struct instant since) {
+    for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
+        unshipped_hand_over(shard, to, partition, since);
+    }
+}
+
 void shipping_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
     if (!shipping_is_on(shard) || source->lane == NULL) {
         return;

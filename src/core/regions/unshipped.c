@@ -192,11 +192,16 @@ static void hand_over(struct shard *shard, struct unshipped_handover *handover, 
                                             .ring_version = ring_version(shard->ring)};
 }
 
+void unshipped_hand_over(struct shard *shard, struct destination *to, struct partition partition,
+                         struct instant since) {
+    count_mark(&to->unshipped, partition, since);
+    hand_over(shard, &to->unshipped.partitions[partition.value].handover, since);
+}
+
 void unshipped_data_lost(struct shard *shard, struct destination *to, struct partition partition) {
     struct instant since = earliest(unshipped_since(&to->unshipped, partition), outbox_oldest(&to->outbox));
     if (since.ns != 0) {
-        count_mark(&to->unshipped, partition, since);
-        hand_over(shard, &to->unshipped.partitions[partition.value].handover, since);
+        unshipped_hand_over(shard, to, partition, since);
     }
 }
 

@@ -60,6 +60,8 @@ void unshipped_begin(struct shard *shard, struct destination *to);
 void unshipped_mark_all(struct shard *shard, struct destination *to, struct instant since);
 void unshipped_mark_puts(struct shard *shard, struct destination *to, struct view puts, struct instant since);
 void unshipped_inherit(struct shard *shard, struct member_index neighbour);
+/* Makes the other replicas ship what they have stored in the partition since then. */
+void unshipped_hand_over(struct shard *shard, struct destination *to, struct partition partition, struct instant since);
 /* Makes the other replicas responsible too for the partition's unshipped writes. */
 void unshipped_data_lost(struct shard *shard, struct destination *to, struct partition partition);
 

@@ -123,7 +123,8 @@ bool script_apply(struct shard *shard, struct request *request, const struct cop
         ret_result->detail = buffer_view(&scripting->refusal);
         return true;
     }
-    if (key->copy.is_changed && !draft->is_changed && !participants_suffice_to_write(shard, request)) {
+    if ((key->copy.is_changed && !draft->is_changed && !participants_suffice_to_write(shard, request)) ||
+        (key->has_no_op && write_scope_is_unreachable(shard, &request->operation))) {
         if (is_follower) {
             return true; /* it fails when its own turn comes */
         }
@@ -138,6 +139,7 @@ bool script_apply(struct shard *shard, struct request *request, const struct cop
     }
     scripting_publish(shard, buffer_view(&scripting->published));
     *draft = key->copy;
+    request->write.has_no_op = key->has_no_op;
     ret_result->outcome = OUTCOME_DONE;
     return true;
 }

@@ -1,5 +1,6 @@
 #include "transactions/scripting.h"
 
+#include "coordinator/no_ops.h"
 #include "front/front.h"
 #include "links/lane.h"
 #include "queries/publish.h"
@@ -163,6 +164,9 @@ static struct result apply_to_copy(struct scripting *scripting, struct scripting
     struct result result = apply(&key->copy, operation, &env);
     if (key->copy.is_changed) {
         record_change(&scripting->run, key, operation, seed);
+    } else if (key->copy.trees->failed == NULL &&
+               operation_was_no_op(scripting->shard, operation, &key->before.object, &result)) {
+        key->has_no_op = true;
     }
     if (key->copy.is_changed && (operation->flags & OPERATION_ADD) != 0 && shard_traces_keys(scripting->shard)) {
         shard_trace(

@@ -5,7 +5,8 @@
 #include "base/blobs.h"
 #include "transactions/commit_state.h"
 #include "coordinator/apply.h"
-#include "transactions/transactions.h"
+#include "shared/origin.h"
+#include "transactions/transaction_table.h"
 #include "wire/group_message.h"
 #include "wire/script_message.h"
 
@@ -44,6 +45,7 @@ struct transaction_key {
     struct node_id partition_holder; /* likewise: the holder of the partition's first lock */
     bool takes_away;                 /* the first key of a partition only: from any of its keys */
     bool adds;                       /* the first key of a partition only: to any of its keys */
+    bool awaits_regions;             /* no_op_keys.h */
     bool is_question;                /* `name` is a question to the cluster, as for KEYS, and `held` is its answer */
 };
 
@@ -53,7 +55,8 @@ enum transaction_phase {
     PHASE_COMMITTING,
     PHASE_RESTARTING, /* it unlocks its keys, and may rest */
     PHASE_ENDING,     /* it unlocks its keys */
-    PHASE_FREEING,    /* and then frees them, and answers */
+    PHASE_CONFIRMING, /* it waits for other regions (no_op_keys.h) */
+    PHASE_FREEING,    /* it frees its keys, and answers */
 };
 
 struct transaction_chance {
@@ -118,8 +121,11 @@ struct transaction {
     bool must_restart;     /* a lock has ended */
     bool has_written;
     bool is_in_doubt;
-    uint8_t regions;      /* in which it has locked or written keys, as in `struct result` */
-    enum outcome failure; /* DONE: none */
+    uint8_t regions; /* in which it has locked or written keys, as in `struct result` */
+    bool has_no_op;
+    uint64_t sole_holders;
+    struct list_node *unconfirmed; /* the first key that may await other regions, or NULL */
+    enum outcome failure;          /* DONE: none */
     struct blob detail;
     struct transaction_commit commit;
 

@@ -4,6 +4,7 @@
 #include "coordinator/old_formats.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/router.h"
+#include "coordinator/write_scope.h"
 #include "links/lane.h"
 #include "links/progress.h"
 #include "members/flush.h"
@@ -11,6 +12,7 @@
 #include "shared/shard_state.h"
 #include "transactions/atomic_batch.h"
 #include "transactions/lock_leases.h"
+#include "transactions/no_op_keys.h"
 #include "transactions/runners.h"
 #include "transactions/transaction_commit.h"
 #include "transactions/transaction_run.h"
@@ -186,6 +188,8 @@ static void free_and_answer(struct shard *shard, struct transaction *transaction
     const struct result result = {
         .outcome = transaction->failure,
         .regions = transaction->regions,
+        .has_no_op = transaction->has_no_op,
+        .sole_holders = transaction->has_no_op ? transaction->sole_holders : 0,
         .object = transaction->failure == OUTCOME_DONE ? blob_view(&reply) : (struct view){0},
         .detail = blob_view(&detail),
     };
@@ -209,7 +213,7 @@ static void go_on_ending(struct shard *shard, struct transaction *transaction) {
         transaction->origin = (struct origin){.kind = ORIGIN_NOBODY};
     }
     drop_transfer(transaction);
-    transaction->phase = PHASE_FREEING;
+    transaction->phase = transaction->unconfirmed != NULL ? PHASE_CONFIRMING : PHASE_FREEING;
 }
 
 /* Returns false once the transaction is gone. */
@@ -332,6 +336,10 @@ static void finish_run(struct shard *shard, struct transaction *transaction) {
     const struct scripting *scripting = transaction_run_scripting(transaction);
     blob_give(&shard->blobs, &transaction->reply);
     transaction->reply = blob_copy(&shard->blobs, buffer_view(&scripting->reply));
+    if (!no_op_keys_find(shard, transaction)) {
+        end_with(shard, transaction, OUTCOME_NOREPLICAS, VIEW(WRITE_SCOPE_REFUSAL));
+        return;
+    }
     if (scripting->run.transfer.kind != 0) {
         begin_transfer(shard, transaction, &scripting->run.transfer);
         return;
@@ -456,6 +464,8 @@ static void work_until(struct shard *shard, struct transaction *transaction, uin
             go_on_restarting(shard, transaction);
         } else if (transaction->phase == PHASE_ENDING) {
             go_on_ending(shard, transaction);
+        } else if (transaction->phase == PHASE_CONFIRMING) {
+            transaction->phase = no_op_keys_confirm(shard, transaction) ? PHASE_CONFIRMING : PHASE_FREEING;
         } else if (!go_on_freeing(shard, transaction)) {
             return;
         }
@@ -512,6 +522,7 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
         transaction_key_keep_read(shard, key, result->object);
         buffer_clear(&key->changes);
         key->used = NULL;
+        transaction->sole_holders |= result->sole_holders;
         key->hold = held.hold;
         key->holder = held.holder;
         transaction_commit_note_lock(key, &held, result);
@@ -568,7 +579,9 @@ void transactions_answered(struct shard *shard, uint64_t token, const struct res
     transaction->awaited--;
     transaction->regions |= regions_of_result(shard, result);
     transaction->leases.work += transaction->phase == PHASE_LOCKING && result->outcome == OUTCOME_DONE ? 1 : 0;
-    if (key->is_question) {
+    if (transaction->phase == PHASE_CONFIRMING) {
+        no_op_keys_answered(shard, transaction, result);
+    } else if (key->is_question) {
         take_told(shard, key, result);
     } else if (key->state == KEY_ASKED) {
         take_held(shard, key, result);

@@ -29,24 +29,8 @@
 #define GRAMME_CORE_TRANSACTIONS_TRANSACTIONS_H
 
 #include "base/figure.h"
-#include "base/list.h"
-#include "base/map.h"
-#include "base/pool.h"
-#include "shared/alarm.h"
 #include "shared/origin.h"
-
-struct transactions {
-    struct map keys;       /* struct transaction_key by id */
-    struct map names;      /* by transaction and name */
-    struct map partitions; /* by transaction and partition: the first key of each */
-    struct list all;
-    struct list with_transfers;
-    struct list ready; /* those that wait for their next time slice */
-    struct alarm turn; /* for them */
-    struct pool pool;
-    struct pool key_pool;
-    uint64_t begun, begun_anew, transfers, node_requests;
-};
+#include "transactions/transaction_table.h"
 
 void transactions_init(struct shard *shard);
 void transactions_release(struct shard *shard);

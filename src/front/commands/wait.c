@@ -19,13 +19,20 @@ static struct wait *wait_of(const struct pending *pending) {
 
 static void gather_copies(struct answer *answer) {
     struct wait *wait = wait_of(answer->pending);
-    const struct view copies = answer->result->object;
+    struct session_writes *writes = &answer->pending->session->writes;
+    struct wait_answer counted = {0};
     answer_count(answer);
-    if (copies.size == 1) {
-        wait->remote_copies = copies.data[0] < wait->earlier_copies ? copies.data[0] : wait->earlier_copies;
+    if (answer->result->object.size == sizeof(counted)) {
+        memcpy(&counted, answer->result->object.data, sizeof(counted));
+        wait->remote_copies =
+            counted.remote_copies < wait->earlier_copies ? counted.remote_copies : wait->earlier_copies;
     }
-    wait->blocking.is_over |=
-        answer->result->outcome != OUTCOME_DONE || wait->remote_copies >= wait->question.remote_copies;
+    if (counted.lost_regions != 0) {
+        writes->lost_regions = counted.lost_regions;
+        writes->loss_reported_at = answer->front->now;
+    }
+    wait->blocking.is_over |= answer->result->outcome != OUTCOME_DONE || counted.lost_regions != 0 ||
+                              wait->remote_copies >= wait->question.remote_copies;
 }
 
 static bool ask_for_copies(struct answer *answer, struct operation *ret_operation) {
@@ -75,7 +82,9 @@ static void wait_for_regions(struct call *call, const struct blocking *blocking,
     wait->earlier_copies = is_counted_in_part ? writes->counted_copies : UINT8_MAX;
     wait->question.writes.since = span->since.ns != 0 ? span->since : call->turn->now;
     wait->question.writes.regions = span->regions;
-    wait->question.writes.has_own_region = span->has_own_region;
+    wait->question.writes.state_since = span->state_since.ns != 0 ? span->state_since : call->turn->now;
+    wait->question.writes.sole_holders = span->sole_holders;
+    wait->question.losses_known_until.ns = writes->lost_regions == 0 ? writes->loss_reported_at.ns : 0;
     wait->question.remote_copies = copies < UINT8_MAX ? (uint32_t)copies : UINT8_MAX;
     wait->question.write_quorum = write_quorum;
     pending_block(call->front, pending);

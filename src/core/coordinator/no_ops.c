@@ -1,0 +1,26 @@
+#include "coordinator/no_ops.h"
+
+#include "types/type_call.h"
+
+static bool is_on_type(const struct operation *operation) {
+    return (operation->flags & OPERATION_ON_TYPE) != 0;
+}
+
+bool operation_is_pop(const struct operation *operation) {
+    static const char *const pops[] = {"lpop",       "rpop",         "spop",        "zpopmin",     "zpopmax",
+                                       "gramme.pop", "gramme.offer", "gramme.take", "gramme.leave"};
+    for (size_t i = 0; is_on_type(operation) && i < sizeof(pops) / sizeof(pops[0]); i++) {
+        if (view_equal_ignoring_case(type_arguments_name(operation->value), view_of_string(pops[i]))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* An absent key relies on no write, because a tombstone is purged only when all regions have it. */
+bool operation_was_no_op(const struct shard *shard, const struct operation *operation, const struct object *object,
+                         const struct result *result) {
+    return shipping_is_on(shard) && operation_writes_key(operation) && !object_is_absent(object) &&
+           result->outcome != OUTCOME_REFUSED &&
+           !(is_on_type(operation) && view_starts_with(result->object, VIEW("-"))) && !operation_is_pop(operation);
+}

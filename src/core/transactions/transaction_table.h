@@ -1,0 +1,23 @@
+/* A shard's running transactions and their keys (transactions.h). */
+#ifndef GRAMME_CORE_TRANSACTIONS_TRANSACTION_TABLE_H
+#define GRAMME_CORE_TRANSACTIONS_TRANSACTION_TABLE_H
+
+#include "base/list.h"
+#include "base/map.h"
+#include "base/pool.h"
+#include "shared/alarm.h"
+
+struct transactions {
+    struct map keys;       /* struct transaction_key by id */
+    struct map names;      /* by transaction and name */
+    struct map partitions; /* by transaction and partition: the first key of each */
+    struct list all;
+    struct list with_transfers;
+    struct list ready; /* those that wait for their next time slice */
+    struct alarm turn; /* for them */
+    struct pool pool;
+    struct pool key_pool;
+    uint64_t begun, begun_anew, transfers, node_requests;
+};
+
+#endif
