@@ -21,11 +21,6 @@ command_handler *command_handler_of(const struct command *command);
 /* What Redis has and Gramme refuses, each with a reason that goes behind "'name' is not supported". */
 const struct refusal *refusal_table(size_t *ret_count);
 
-/* NULL: there is none. */
-const struct command_note *command_note_find(struct view full_name);
-/* Of those that are on no collection. */
-const struct command_note *general_note_find(struct view full_name);
-
 enum { COMMAND_INDEX_SLOTS = 1024 };
 
 /* Names to commands and refusals, built once per front. */

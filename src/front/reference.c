@@ -82,7 +82,6 @@ static const struct section sections[] = {
 /* The commands and subcommands of one section, in the order of the command table. */
 struct entries {
     const struct command *commands[SECTION_COMMANDS_MAX];
-    const struct command_note *notes[SECTION_COMMANDS_MAX];
     size_t count;
 };
 
@@ -128,23 +127,21 @@ static void append_paragraph(struct buffer *text, const char *paragraph) {
     append_wrapped(text, view_of_string(paragraph), VIEW(""));
 }
 
-/* Appends `CLIENT ID` for the full name "client|id". */
-static void append_name(struct buffer *text, const char *full_name) {
-    struct view name = view_of_string(full_name);
-    size_t bar = view_find(name, '|');
+/* Appends `CLIENT ID` for "client" and "id". `parent` can be NULL. */
+static void append_name(struct buffer *text, const char *parent, const char *name) {
     append(text, "`");
-    text_append_upper(text, view_slice(name, 0, bar));
-    if (bar < name.size) {
+    if (parent != NULL) {
+        text_append_upper(text, view_of_string(parent));
         append(text, " ");
-        text_append_upper(text, view_slice(name, bar + 1, name.size - bar - 1));
     }
+    text_append_upper(text, view_of_string(name));
     append(text, "`");
 }
 
 /* A list item is collected in its own buffer, names first, because it can only be wrapped as a whole. */
-static void item_add_name(struct buffer *item, const char *full_name) {
+static void item_add_name(struct buffer *item, const char *parent, const char *name) {
     append(item, buffer_size(item) == 0 ? "- " : ", ");
-    append_name(item, full_name);
+    append_name(item, parent, name);
 }
 
 static void item_finish(struct buffer *item, struct buffer *text) {
@@ -158,14 +155,11 @@ static bool is_same_text(const char *a, const char *b) {
     return view_equal(view_of_string(a), view_of_string(b));
 }
 
-/* Skips commands without a note: HELP, and those that only have subcommands. */
+/* Skips commands without a cost: HELP, and those that only have subcommands. */
 static void entries_add(struct entries *entries, const struct command *command) {
-    char name[COMMAND_NAME_BYTES];
-    const struct command_note *note = command_note_find(view_of(name, command_full_name(command, name)));
-    if (note != NULL) {
+    if (command->cost != NULL) {
         ENSURE(entries->count < SECTION_COMMANDS_MAX);
-        entries->commands[entries->count] = command;
-        entries->notes[entries->count++] = note;
+        entries->commands[entries->count++] = command;
     }
 }
 
@@ -187,11 +181,11 @@ static void append_table(struct buffer *text, const struct entries *entries) {
     append(text, "\n| command | what it does | cost |\n|---|---|---|\n");
     for (size_t i = 0; i < entries->count; i++) {
         append(text, "| ");
-        append_name(text, entries->notes[i]->name);
+        append_name(text, entries->commands[i]->parent, entries->commands[i]->name);
         append(text, " | ");
         append(text, entries->commands[i]->summary);
         append(text, " | ");
-        append(text, entries->notes[i]->complexity);
+        append(text, entries->commands[i]->cost);
         append(text, " |\n");
     }
 }
@@ -201,14 +195,14 @@ static void append_notes(struct buffer *text, const struct entries *entries, str
     bool is_listed[SECTION_COMMANDS_MAX] = {false};
     const char *before_item = "\n";
     for (size_t i = 0; i < entries->count; i++) {
-        const char *note = entries->notes[i]->meaning;
+        const char *note = entries->commands[i]->note;
         if (is_listed[i] || note[0] == '\0') {
             continue;
         }
         for (size_t other = i; other < entries->count; other++) {
-            if (is_same_text(note, entries->notes[other]->meaning)) {
+            if (is_same_text(note, entries->commands[other]->note)) {
                 is_listed[other] = true;
-                item_add_name(item, entries->notes[other]->name);
+                item_add_name(item, entries->commands[other]->parent, entries->commands[other]->name);
             }
         }
         append(item, ": ");
@@ -239,7 +233,7 @@ static void append_refusals(struct buffer *text, struct buffer *item) {
     append(text,
            "\n## Unsupported commands\n\nGramme refuses these Redis commands with an error that gives the reason.\n\n");
     for (size_t i = 0; i < count; i++) {
-        item_add_name(item, table[i].name);
+        item_add_name(item, NULL, table[i].name);
         if (i + 1 == count || !is_same_text(table[i].reason, table[i + 1].reason)) {
             append(item, table[i].reason);
             append(item, ".");

@@ -8,28 +8,27 @@
 #include "types/type_call.h"
 #include "wire/command_rows.h"
 
-/* A command on one key. The columns from `arity` to `summary` are those of `struct command`. `cost` and `note` go into
- * COMMAND DOCS and the command reference. */
+/* A command on one key. The columns from `arity` to `note` are those of `struct command`. */
 /* clang-format off */
 #define ON_KEY(name, handler, use, arity, flags, group, keys, tips, since, summary, cost, note) \
-    {{name, NULL, arity, (flags) | COMMAND_ON_COLLECTION, group, keys, tips, since, summary, LEAF}, \
-     {name, cost, note}, handler, use, ROUTE_KEY}
+    {{name, NULL, arity, (flags) | COMMAND_ON_COLLECTION, group, keys, tips, since, summary, cost, note, LEAF}, \
+     handler, use, ROUTE_KEY}
 
 /* A command that removes a range of members by name, which can take several writes. */
 #define REMOVAL(name, handler, arity, flags, group, keys, tips, since, summary, cost, note) \
-    {{name, NULL, arity, (flags) | COMMAND_ON_COLLECTION, group, keys, tips, since, summary, LEAF}, \
-     {name, cost, note}, handler, TYPE_WRITES, ROUTE_REMOVAL}
+    {{name, NULL, arity, (flags) | COMMAND_ON_COLLECTION, group, keys, tips, since, summary, cost, note, LEAF}, \
+     handler, TYPE_WRITES, ROUTE_REMOVAL}
 
 /* A command that can have several keys. */
 #define ON_KEYS(name, handler, use, route, arity, flags, group, keys, later, tips, since, summary, cost, note) \
-    {{name, NULL, arity, (flags) | COMMAND_ON_COLLECTION, group, keys, tips, since, summary, NULL, NULL, 0, later}, \
-     {name, cost, note}, handler, use, route}
+    {{name, NULL, arity, (flags) | COMMAND_ON_COLLECTION, group, keys, tips, since, summary, cost, note, \
+      NULL, NULL, 0, later}, handler, use, route}
 
 /* A command that only nodes send. These rows come last in their table. */
-#define INTERNAL(full_name, handler, use) {{.name = (full_name)}, {0}, handler, use, ROUTE_INTERNAL}
+#define INTERNAL(full_name, handler, use) {{.name = (full_name)}, handler, use, ROUTE_INTERNAL}
 /* Likewise for a write that stands for a client's command on a stream. `command_flags` may have COMMAND_DENYOOM. */
 #define INTERNAL_ON_STREAM(full_name, handler, command_flags) \
-    {{.name = (full_name), .flags = (command_flags), .group = GROUP_STREAM}, {0}, handler, TYPE_WRITES, ROUTE_INTERNAL}
+    {{.name = (full_name), .flags = (command_flags), .group = GROUP_STREAM}, handler, TYPE_WRITES, ROUTE_INTERNAL}
 /* clang-format on */
 
 struct type_table {

@@ -1,4 +1,4 @@
-/* Costs and notes that several tables of commands share (`struct command_note`). Notes are Markdown. The reference
+/* Costs and notes that several tables of commands share. Notes are Markdown. The reference
  * prints commands that have the same note as one entry, so a note must not depend on the name before it. */
 #ifndef GRAMME_TYPES_NOTES_H
 #define GRAMME_TYPES_NOTES_H

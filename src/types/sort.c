@@ -223,12 +223,13 @@ static void type_sort(struct type_call *call) {
 
 static const struct type_command rows[] = {
     ON_KEYS("sort", type_sort, TYPE_WRITES, ROUTE_SORT, -2,
-            COMMAND_JOINT | COMMAND_WRITE | COMMAND_DENYOOM | COMMAND_MOVABLE_KEYS | COMMAND_DANGEROUS, GROUP_GENERIC,
-            ONE_KEY(KEY_RO | KEY_ACCESS), NO_KEYS, NULL, "1.0.0",
+            COMMAND_JOINT | COMMAND_WRITE | COMMAND_DENYOOM | COMMAND_MOVABLE_KEYS | COMMAND_DANGEROUS |
+                COMMAND_ACL_SORTABLE,
+            GROUP_GENERIC, ONE_KEY(KEY_RO | KEY_ACCESS), NO_KEYS, NULL, "1.0.0",
             "Sorts a list, set or sorted set, and returns or stores the result", COST_WHOLE_SORTED, NO_PATTERNS),
-    ON_KEY("sort_ro", type_sort_ro, TYPE_READS, -2, COMMAND_READONLY | COMMAND_MOVABLE_KEYS | COMMAND_DANGEROUS,
-           GROUP_GENERIC, ONE_KEY(KEY_RO | KEY_ACCESS), NULL, "7.0.0", "The read-only form of SORT", COST_WHOLE_SORTED,
-           NO_PATTERNS),
+    ON_KEY("sort_ro", type_sort_ro, TYPE_READS, -2,
+           COMMAND_READONLY | COMMAND_MOVABLE_KEYS | COMMAND_DANGEROUS | COMMAND_ACL_SORTABLE, GROUP_GENERIC,
+           ONE_KEY(KEY_RO | KEY_ACCESS), NULL, "7.0.0", "The read-only form of SORT", COST_WHOLE_SORTED, NO_PATTERNS),
 };
 
 const struct type_table sort_commands = TYPE_TABLE(rows);

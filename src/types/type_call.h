@@ -82,7 +82,6 @@ enum type_route {
 /* One row of a table in commands.h. */
 struct type_command {
     struct command info; /* an internal command has little more than a name */
-    struct command_note note;
     void (*run)(struct type_call *call);
     enum type_use use;
     enum type_route route;

@@ -1,5 +1,5 @@
 /* The description of a client command: what COMMAND and COMMAND DOCS report about it. The front's own commands are
- * described in front/table.c, and those on collections beside their handlers (types/commands.h). Source: Redis command
+ * described in front/tables/, and those on collections beside their handlers (types/commands.h). Source: Redis command
  * reference, COMMAND and key specifications. */
 #ifndef GRAMME_WIRE_COMMAND_INFO_H
 #define GRAMME_WIRE_COMMAND_INFO_H
@@ -33,6 +33,12 @@ enum command_flag {
     COMMAND_SECRET = 1 << 18,        /* has arguments that other clients must not see (front/secrets.h) */
     COMMAND_MAY_REPLICATE = 1 << 19, /* changes no key, but is a write for CLIENT PAUSE and read-only scripts */
     COMMAND_ON_COLLECTION = 1 << 20, /* is the first member of a `struct type_command` */
+
+    /* ACL categories that replace the category of the command's group. */
+    COMMAND_ACL_KEYSPACE = 1 << 27,
+    COMMAND_ACL_CONNECTION = 1 << 28,
+    COMMAND_ACL_SCRIPTING = 1 << 29,
+    COMMAND_ACL_SORTABLE = 1 << 30, /* @list, @set and @sortedset */
 };
 
 enum command_group {
@@ -89,18 +95,13 @@ struct command {
     const char *tips; /* separated by spaces, or NULL */
     const char *since;
     const char *summary;
+    const char *cost;   /* a request to a quorum counts as O(1); NULL for HELP, and if only its subcommands run */
+    const char *note;   /* how the command differs from Redis, in Markdown, or "" if it does not */
     const char *parent; /* of a subcommand */
     const struct command *subcommands;
     size_t subcommand_count;
     /* The keys after the first, if the command uses them differently. `keys` includes them unless they are counted. */
     struct command_keys later_keys;
-};
-
-/* The documentation of a command beyond its summary. HELP, and commands that only have subcommands, have none. */
-struct command_note {
-    const char *name; /* the full name, such as "client|id" */
-    const char *complexity;
-    const char *meaning; /* how the command differs from Redis, or "" if it does not */
 };
 
 #endif

@@ -40,6 +40,9 @@
 #define ALL_PAIRS(flags)                                                                                               \
     { 1, -1, 2, (flags), 0 }
 
+/* The cost and the note of a command that the reference does not list. */
+#define UNDOCUMENTED NULL, NULL
+
 /* The last four columns of a row: parent, subcommands, their number, and later keys. */
 #define LEAF             NULL, NULL, 0, NO_KEYS
 #define PART_OF(parent)  (parent), NULL, 0, NO_KEYS

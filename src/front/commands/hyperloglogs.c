@@ -1,7 +1,6 @@
 /* HyperLogLogs: strings that count different elements (base/hyperloglog.h). What writes is done where the key is held
  * (wire/edit.h); logs that were written at the same time on two sides are read as one (version/shown.h). */
 #include "front/table_parts.h"
-#include "types/notes.h"
 #include "types/type_call.h"
 #include "wire/edit.h"
 
@@ -150,20 +149,16 @@ static void run_pfmerge(struct call *call) {
 
 static const struct command rows[] = {
     {"pfadd", run_pfadd, -2, ADD_FLAGS, GROUP_HYPERLOGLOG, ONE_KEY(KEY_RW | KEY_INSERT), NULL, "2.8.9",
-     "Adds elements and reports whether the estimate may have changed", LEAF},
+     "Adds elements and reports whether the estimate may have changed", "O(N) for N elements",
+     "Elements added concurrently are all counted, including those added on both sides of a network partition. A value "
+     "takes 12 KiB from its first element.",
+     LEAF},
     {"pfcount", run_pfcount, -2, COMMAND_READONLY | COMMAND_MAY_REPLICATE, GROUP_HYPERLOGLOG,
-     ALL_KEYS(KEY_RW | KEY_ACCESS), NULL, "2.8.9", "Estimates the number of distinct elements across keys", LEAF},
+     ALL_KEYS(KEY_RW | KEY_ACCESS), NULL, "2.8.9", "Estimates the number of distinct elements across keys",
+     "O(N) for N keys", "The standard error is about 0.8%. " NOTE_READS_SEPARATELY, LEAF},
     {"pfmerge", run_pfmerge, -2, COMMAND_JOINT | COMMAND_WRITE | COMMAND_DENYOOM, GROUP_HYPERLOGLOG,
      ALL_KEYS(KEY_RW | KEY_ACCESS | KEY_INSERT), NULL, "2.8.9", "Merges HyperLogLogs into the first key",
-     SOURCES_BEHIND_FIRST(KEY_RO | KEY_ACCESS)},
+     "O(N) for N keys", NOTE_ATOMIC, SOURCES_BEHIND_FIRST(KEY_RO | KEY_ACCESS)},
 };
 
-static const struct command_note notes[] = {
-    {"pfadd", "O(N) for N elements",
-     "Elements added concurrently are all counted, including those added on both sides of a network partition. A value "
-     "takes 12 KiB from its first element."},
-    {"pfcount", "O(N) for N keys", "The standard error is about 0.8%. " NOTE_READS_SEPARATELY},
-    {"pfmerge", "O(N) for N keys", NOTE_ATOMIC},
-};
-
-const struct command_part hyperloglog_part = PART_OF_ROWS(rows, notes);
+const struct command_part hyperloglog_command_part = PART_OF_ROWS(rows);

@@ -5,9 +5,11 @@
 #include "wire/command_rows.h"
 
 static const struct command reading = {
-    "sort_ro", run_on_type, -2, COMMAND_READONLY, GROUP_GENERIC, ONE_KEY(KEY_RO | KEY_ACCESS), NULL, "7.0.0", "", LEAF};
+    "sort_ro", run_on_type, -2, COMMAND_READONLY, GROUP_GENERIC, ONE_KEY(KEY_RO | KEY_ACCESS),
+    NULL,      "7.0.0",     "", UNDOCUMENTED,     LEAF};
 static const struct command storing = {
-    "sort", run_on_types, -3, COMMAND_WRITE, GROUP_GENERIC, TWO_KEYS(KEY_OW | KEY_UPDATE), NULL, "1.0.0", "", LEAF};
+    "sort", run_on_types, -3, COMMAND_WRITE, GROUP_GENERIC, TWO_KEYS(KEY_OW | KEY_UPDATE),
+    NULL,   "1.0.0",      "", UNDOCUMENTED,  LEAF};
 
 /* How many arguments the option at `place` is; of what is none, or not whole, the command tells later. */
 static size_t option_size(const struct view *arguments, size_t count, size_t place) {

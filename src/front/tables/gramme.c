@@ -1,0 +1,94 @@
+/* The rows of Gramme's own commands. */
+#include "front/table_parts.h"
+
+#define NEEDS_ALL   "Needs every member to be reachable, and otherwise fails without changing anything."
+#define FOR_CLI     "Used by `gramme cluster`, which you should run instead."
+#define FOR_JOINING "Used by nodes that are joining the cluster and by Gramme's own tools."
+
+static const struct command keyspace_table[] = {
+    {"set", run_gramme_keyspace_set, -3, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
+     "Creates or changes the keyspace for a key prefix", COST_MEMBERS,
+     "Takes a prefix and any of `read-quorum n`, `write-quorum n`, `primary-read-quorum n`, `primary-write-quorum n`, "
+     "`maxmemory bytes`, `maxmemory-policy name`, "
+     "`conflict siblings|lww`, `durability sync|interval|none`, `write-scope local|all-regions`, "
+     "`home-region name|none`, `home-unreachable refuse|local` and `region-failover yes|no`. " NEEDS_ALL,
+     PART_OF("gramme.keyspace")},
+    {"del", run_gramme_keyspace_del, 3, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
+     "Removes a keyspace's settings and keeps its keys", COST_MEMBERS, "Takes a prefix. " NEEDS_ALL,
+     PART_OF("gramme.keyspace")},
+    HELP_OF("gramme.keyspace", 0),
+};
+
+static const struct command members_table[] = {
+    {"log", run_gramme_members_log, 3, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
+     "Returns the membership log after a given version", COST_ENTRIES, FOR_JOINING, PART_OF("gramme.members")},
+    {"change", run_gramme_members_change, -3, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
+     "Changes the membership immediately, without a plan", COST_CONSTANT,
+     "Needs a majority of the members, except with `FORCE`. Prefer `gramme cluster`, which shows a plan before it "
+     "commits.",
+     PART_OF("gramme.members")},
+    {"stage", run_gramme_members_stage, -3, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
+     "Stages a membership change", COST_CONSTANT, FOR_CLI, PART_OF("gramme.members")},
+    {"unstage", run_gramme_members_unstage, 3, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
+     "Discards the staged changes for one node, or all of them", COST_CONSTANT, FOR_CLI, PART_OF("gramme.members")},
+    {"commit", run_gramme_members_commit, -2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
+     "Starts the staged membership changes", COST_CONSTANT, FOR_CLI, PART_OF("gramme.members")},
+    {"acknowledge-loss", run_gramme_members_acknowledge_loss, 2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.3.0",
+     "Clears the warning that every replica of some partitions lost its data", COST_CONSTANT, FOR_CLI,
+     PART_OF("gramme.members")},
+    {"seek", run_gramme_members_seek, 9, ADMIN_FLAGS | COMMAND_NO_AUTH | COMMAND_SECRET, GROUP_SERVER, NO_KEYS, NULL,
+     "0.1.0", "Returns what a new node needs to join the cluster", COST_ENTRIES, FOR_JOINING,
+     PART_OF("gramme.members")},
+    HELP_OF("gramme.members", 0),
+};
+
+static const struct command gramme_rows[] = {
+    {"gramme.get", run_gramme_get, -2, READ_FLAGS, GROUP_GENERIC, ONE_KEY(KEY_RO | KEY_ACCESS), NULL, "0.1.0",
+     "Returns a key's context and all its siblings", COST_CONSTANT,
+     "Takes `key [R n] [PR n]`. Tombstones are not returned.", LEAF},
+    {"gramme.put", run_gramme_put, -3, COMMAND_WRITE | COMMAND_DENYOOM, GROUP_GENERIC, ONE_KEY(KEY_RW | KEY_UPDATE),
+     NULL, "0.1.0", "Writes a value that replaces the versions in a context", COST_CONSTANT,
+     "Takes `key value [CONTEXT c] [W n] [PW n] [SCOPE all-regions] [EX seconds | PX milliseconds]`, and returns the "
+     "new context. Versions "
+     "that the context does not cover remain as siblings.",
+     LEAF},
+    {"gramme.del", run_gramme_del, -2, COMMAND_WRITE, GROUP_GENERIC, ONE_KEY(KEY_RM | KEY_DELETE), NULL, "0.1.0",
+     "Deletes the versions in a context", COST_CONSTANT,
+     "Takes `key [CONTEXT c] [W n] [PW n] [SCOPE all-regions]`. Versions that the context does not cover survive.",
+     LEAF},
+    {"gramme.hget", run_gramme_hget, -3, READ_FLAGS, GROUP_HASH, ONE_KEY(KEY_RO | KEY_ACCESS), NULL, "0.2.0",
+     "Returns a hash field's context and all its siblings", COST_CONSTANT,
+     "Takes `key field [R n] [PR n]`, and returns null if the field does not exist.", LEAF},
+    {"gramme.hset", run_gramme_hset, -4, COMMAND_WRITE | COMMAND_DENYOOM, GROUP_HASH, ONE_KEY(KEY_RW | KEY_UPDATE),
+     NULL, "0.2.0", "Writes a hash field, replacing the versions in a context", COST_CONSTANT,
+     "Takes `key field value [CONTEXT c] [W n] [PW n] [SCOPE all-regions]`. Versions of the field that the context "
+     "does not cover remain "
+     "as siblings.",
+     LEAF},
+    {"gramme.explain", run_gramme_explain, 2, COMMAND_READONLY, GROUP_SERVER, ONE_KEY(KEY_RO | KEY_ACCESS),
+     TIP_RANDOM_OUTPUT, "0.1.0", "Shows a key's replicas and what each of them stores", COST_CONSTANT,
+     "Takes `key`, and also shows the key's slot and partition. `gramme key explain` formats the reply.", LEAF},
+
+    {"gramme.keyspaces", run_gramme_keyspaces, 1, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
+     "Lists the keyspaces and the version of their table", "O(N) for N keyspaces", NOTE_NONE, LEAF},
+    {"gramme.keyspace", NULL, -2, 0, GROUP_SERVER, NO_KEYS, NULL, "0.1.0", "Commands for managing keyspaces",
+     UNDOCUMENTED, PARENT_OF(keyspace_table)},
+    {"gramme.members", run_gramme_members, -1, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
+     "Reports the members and the progress of a membership change", COST_MEMBERS,
+     "Returns this node's view as JSON, including staged changes. It does not wait for other members.",
+     PARENT_OF(members_table)},
+
+    {"gramme.backup", run_gramme_backup, 2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
+     "Copies this node's data to a new folder on its machine", "O(N) for N data files",
+     "Takes an absolute path. This is an admin command. To back up all nodes, run `gramme backup --to`.", LEAF},
+    {"gramme.snapshot", run_gramme_snapshot, 2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.3.0",
+     "Sends this node's data to a client that collects a backup", "O(N) for N records",
+     "Used by `gramme backup --to`. This admin command reads all keys, whatever the user's key patterns are.", LEAF},
+    {"gramme.restore", run_gramme_restore, -3, COMMAND_WRITE | COMMAND_DENYOOM | COMMAND_ADMIN, GROUP_SERVER,
+     ONE_KEY(KEY_RW | KEY_UPDATE), NULL, "0.1.0", "Merges one record from a backup into a key", COST_CONSTANT,
+     "Used by `gramme restore`. Restoring the same record twice has no further effect. With `NX`, it writes a string "
+     "as a new version, and returns null if the key exists.",
+     LEAF},
+};
+
+const struct command_part gramme_command_part = PART_OF_ROWS(gramme_rows);
