@@ -2,13 +2,15 @@
 """Generated commands to redis-server 7.0 and to Gramme, side by side: the replies must be the same, errors included,
 but for what is documented to differ.
 
-Usage: differential.py [--commands N] [--seed S] [--nodes N] [--scripts] [--tiny]
+Usage: differential.py [--commands N] [--seed S] [--nodes N] [--scripts] [--tiny] [--reference PROGRAM]
 
   --commands N  so many, 50,000 unless told
   --seed S      of the first batch; a batch that differs says its seed
   --nodes N     of Gramme, 1 unless told: commands of one batch go to one of them, the next batch to another
   --scripts     commands on keys are sent by scripts, several together
   --tiny        tree nodes are tiny, so that a few elements make a deep tree
+  --reference PROGRAM
+                a redis-server 7.2 or later, or a valkey-server: compare the commands of generated_recent.py instead
 
 Each batch is one connection's, begins with no keys, and is sent in one go, in RESP2 or RESP3. It ends with a look
 at everything there is. Commands on collections are made in generated_collections.py; what may differ, and why, stands
@@ -21,8 +23,9 @@ import sys
 import time
 
 from generated_collections import PAYLOADS as COLLECTIONS, FORMS, SCORES, WAITING, cleared_away, look_at
+from generated_recent import RECENT
 from same_replies import differences, harness, read_reply
-from servers import MOVED_OFFSET, RedisCluster, require_redis_7_0
+from servers import MOVED_OFFSET, RedisCluster, Reference, require_redis_7_0
 
 BATCH = 400
 PATIENCE_S = 15
@@ -60,6 +63,7 @@ return replies
 
 class Generator:
     held = {}  # names of elements that there are from the start, by type
+    look_at = staticmethod(look_at)
 
     def __init__(self, seed):
         self.random = random.Random(seed)
@@ -292,8 +296,21 @@ class Generator:
             else:
                 commands += self.command()
         for key in KEYS:
-            commands += [["TYPE", key], ["PTTL", key], ["GET", key], *look_at(key)]
+            commands += [["TYPE", key], ["PTTL", key], ["GET", key], *self.look_at(key)]
         return commands + [["KEYS", "*"], ["DBSIZE"]]
+
+
+class RecentGenerator(Generator):
+    def __init__(self, seed, reference):
+        super().__init__(seed)
+        self.reference = reference
+        self.forms = {make: forms for make in RECENT if (forms := make(self))}
+        self.kinds = self.random.choices(list(self.forms), k=2)
+
+    @staticmethod
+    def look_at(key):
+        """Redis 8 reports features in XINFO that Gramme does not have."""
+        return [command for command in look_at(key) if command[0] != "XINFO"]
 
 
 # --- the run ----------------------------------------------------------------------------------------------------------
@@ -350,9 +367,9 @@ def told_by_scripts(ordered, replies):
     return told
 
 
-def compare(seed, redis_port, gramme_port, by_scripts=False):
+def compare(seed, redis_port, gramme_port, by_scripts=False, reference=None):
     """What differs in one batch, as lines."""
-    commands = Generator(seed).batch()
+    commands = (RecentGenerator(seed, reference) if reference else Generator(seed)).batch()
     before = [["HELLO", str(2 + seed // 3 % 2)], ["FLUSHALL"]]
     ordered, sent = in_scripts(redis_port, commands) if by_scripts else ([[command] for command in commands], commands)
     theirs = ask(redis_port, before + sent)[len(before):]
@@ -375,9 +392,11 @@ def become_cache(gramme, policy):
         harness.replies(gramme.nodes[0], [harness.encode("SET", key, "v", "EX", 999) for key in range(8000)])
 
 
-def run(count, seed, nodes, by_scripts=False, is_tiny=False, most_told=20, policy=None):
+def run(count, seed, nodes, by_scripts=False, is_tiny=False, most_told=20, policy=None, program=None):
     """The number of commands, and lines that tell of differences."""
-    require_redis_7_0()
+    reference = Reference(program) if program else None
+    if reference is None:
+        require_redis_7_0()
     sent, told = 0, []
     settings = {"storage": "memory", "partitions": 16, "answers-for": "cluster", "moved-port-offset": MOVED_OFFSET}
     with harness.Cluster(nodes, start=False, settings=settings, room=MOVED_OFFSET) as gramme:
@@ -386,11 +405,11 @@ def run(count, seed, nodes, by_scripts=False, is_tiny=False, most_told=20, polic
         gramme.start()
         if policy:
             become_cache(gramme, policy)
-        redis = RedisCluster(1)
+        redis = RedisCluster(1, program or "redis-server")
         try:
             while sent < count and len(told) < most_told:
                 port = gramme.nodes[seed % nodes].port
-                commands, lines = compare(seed, redis.nodes[0].port, port, by_scripts)
+                commands, lines = compare(seed, redis.nodes[0].port, port, by_scripts, reference)
                 sent += commands
                 told += lines
                 seed += 1
@@ -406,10 +425,12 @@ def main():
     parser.add_argument("--nodes", type=int, default=1)
     parser.add_argument("--scripts", action="store_true")
     parser.add_argument("--tiny", action="store_true")
+    parser.add_argument("--reference")
     arguments = parser.parse_args()
     began = time.monotonic()
     try:
-        sent, told = run(arguments.commands, arguments.seed, arguments.nodes, arguments.scripts, arguments.tiny)
+        sent, told = run(arguments.commands, arguments.seed, arguments.nodes, arguments.scripts, arguments.tiny,
+                         program=arguments.reference)
     except harness.Skipped as reason:
         return f"differential.py cannot run: {reason}"
     for line in told:

@@ -17,12 +17,12 @@ MOVED_OFFSET = 8  # within the ports that the harness keeps for one cluster
 
 
 class RedisNode(harness.Node):
-    """redis-server 7.0, a member of a Redis Cluster unless it is alone."""
+    """redis-server, a member of a Redis Cluster unless it is alone."""
 
     def start(self):
         os.makedirs(self.folder, exist_ok=True)
         alone = len(self.cluster.nodes) == 1
-        arguments = ["redis-server", "--port", str(self.port), "--bind", "127.0.0.1", "--dir", self.folder]
+        arguments = [self.cluster.program, "--port", str(self.port), "--bind", "127.0.0.1", "--dir", self.folder]
         arguments += ["--save", "", "--appendonly", "yes", "--appendfsync", "always"]
         arguments += ["--cluster-enabled", "no" if alone else "yes"]
         if not alone:
@@ -49,8 +49,9 @@ class RedisNode(harness.Node):
 
 
 class RedisCluster(harness.Cluster):
-    def __init__(self, nodes=3):
+    def __init__(self, nodes=3, program="redis-server"):
         super().__init__(nodes=0, start=False)
+        self.program = program
         self.base_port = harness.free_ports(nodes)
         self.nodes = [RedisNode(self, index) for index in range(nodes)]
         for node in self.nodes:
@@ -62,6 +63,19 @@ class RedisCluster(harness.Cluster):
             subprocess.run(["redis-cli", "--cluster", "create", *addresses, "--cluster-yes"], check=True, timeout=30,
                            stdout=subprocess.DEVNULL)
         self.wait_ready()
+
+
+class Reference:
+    """The name and version of a redis-server or valkey-server."""
+
+    def __init__(self, program):
+        banner = subprocess.check_output([program, "--version"], text=True)
+        self.name = banner.split()[0].lower()
+        self.version = tuple(int(part) for part in banner.split("v=")[1].split(".")[:2])
+
+    def has(self, **since):
+        """For example has(redis=(8, 4), valkey=(9, 0))."""
+        return self.name in since and self.version >= since[self.name]
 
 
 def require_redis_7_0():
