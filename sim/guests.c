@@ -416,11 +416,13 @@ bool guests_are_settled(struct guests *guests) {
         for (uint32_t at = 0; node_takes_part(node) && at < node->shard_count; at++) {
             const struct shard *shard = node->shards[at].shard;
             first = first == NULL ? shard : first;
-            if (shard->users->version != first->users->version || !view_equal(users_table(shard), users_table(first))) {
+            if (shard->users->table->version != first->users->table->version ||
+                !view_equal(users_table(shard), users_table(first))) {
                 violate(guests, "users: nodes go by different tables though everything healed");
             }
         }
-        if (node_takes_part(node) && (!users_let_in(first_shard(node)) || !users_are_seated(first_shard(node)))) {
+        if (node_takes_part(node) &&
+            (!users_let_in(first_shard(node)) || !cluster_tables_have_current_voters(first_shard(node)))) {
             violate(guests, "users: node %u lets nobody in, or others should vote, though everything healed",
                     node->index);
         }

@@ -14,6 +14,7 @@
 #include "members/keyspaces.h"
 #include "members/member_records.h"
 #include "members/roster.h"
+#include "members/shared_tables.h"
 #include "members/users.h"
 #include "members/witness.h"
 #include "repair/fence.h"
@@ -58,9 +59,11 @@ static void link_send_hello(struct shard *shard, struct link *link, const struct
         .keyspaces_version = shard->options.keyspaces->version,
         .remembered = peer != NULL ? shard->witness->of[peer->member.value] : (struct witnessed){0},
         .to = peer != NULL ? peer->id : (struct node_id){{0}},
-        .users = shard->users->version,
         .release = release_of_this_build(),
     };
+    for (int id = 0; id < TABLE_COUNT; id++) {
+        hello.tables[id] = shard->tables->of[id].version;
+    }
     link->has_greeted = true;
     link_wake(shard, link);
     message_encode_hello(&link->output, &hello);
@@ -113,11 +116,14 @@ static const char *hello_refusal(const struct shard *shard, const struct message
         return "keyspace tables differ: every node needs the same keyspaces in its configuration; use GRAMME.KEYSPACE "
                "to change them on all nodes";
     }
-    if (shard->users->version > 0 && common_version(shard, hello) < PROTOCOL_WITH_USERS) {
+    if (shard->users->table->version > 0 && common_version(shard, hello) < PROTOCOL_WITH_USERS) {
         return "the peer runs a version without users and would let any client bypass this cluster's ACLs: upgrade it";
     }
     if (shard->has_trees && common_version(shard, hello) < PROTOCOL_WITH_TREES) {
         return "the peer runs a release before 0.3.0, which cannot read this cluster's collections: upgrade it";
+    }
+    if (shared_tables_are_used(shard) && common_version(shard, hello) < PROTOCOL_WITH_TABLES) {
+        return "the peer runs a release before 0.3.0, which lacks this cluster's functions and settings: upgrade it";
     }
     if (is_connected_as_another(shard, *ret_member, hello->run)) {
         return "another process with that node-id is connected: two nodes share a node-id, or the node has just "
@@ -161,7 +167,7 @@ static void link_come_up(struct shard *shard, struct link *link) {
     if (!lane->is_bulk) {
         link_wake(shard, link);
         witness_tell(shard, &link->output);
-        users_link_up(shard, link);
+        cluster_tables_on_link_up(shard, link);
         recovery_link_up(shard, link);
         readiness_update(shard);
     }
@@ -269,10 +275,10 @@ static void link_trade_tables(struct shard *shard, struct link *link, const stru
         link_wake(shard, link);
         keyspaces_tell(shard, &link->output);
     }
-    link->awaits_users = hello->users > shard->users->version && !MUTANT(USERS_UNTOLD);
-    if (hello->users < shard->users->version && !MUTANT(USERS_UNTOLD)) {
+    link->awaits_users = hello->tables[TABLE_USERS] > shard->users->table->version && !MUTANT(USERS_UNTOLD);
+    if (hello->tables[TABLE_USERS] < shard->users->table->version && !MUTANT(USERS_UNTOLD)) {
         link_wake(shard, link);
-        users_tell(shard, &link->output);
+        cluster_table_encode(shard->users->table, &link->output);
     }
 }
 
@@ -317,7 +323,7 @@ static bool link_greet(struct shard *shard, struct link *link, const struct mess
         due_runs_changed(shard);
     }
     fence_greeted(shard, member, hello->fence, is_new_run);
-    users_greeted(shard, hello->users, is_new_run);
+    cluster_tables_on_handshake(shard, hello->tables, is_new_run);
     council_greeted(shard, member, hello, is_new_run);
     records_greeted(shard, member, hello);
     peer_observe_clocks(shard, peer, hello->wall, hello->now);
@@ -354,13 +360,13 @@ static bool link_take_keyspaces(struct shard *shard, struct link *link, const st
 }
 
 static bool link_take_users(struct shard *shard, struct link *link, const struct frame *frame) {
-    if (frame->kind != MESSAGE_USERS) {
+    if (frame->kind != MESSAGE_TABLE) {
         link_abandon(shard, link, "the peer did not send the user table that it announced");
         return false;
     }
     struct source source = {.lane = link->lane, .generation = link->lane->generation};
     link->awaits_users = false;
-    users_receive(shard, &source, frame->kind, frame->body);
+    cluster_tables_receive(shard, &source, frame->kind, frame->body);
     link_go_on(shard, link);
     return true;
 }

@@ -115,6 +115,6 @@ struct cluster_settings shard_cluster_settings(const struct shard *shard) {
         .ring = shard->ring,
         .keyspaces = shard->options.keyspaces,
         .users = users_table(shard),
-        .users_version = shard->users->version,
+        .users_version = shard->users->table->version,
     };
 }

@@ -27,6 +27,7 @@
 #include "members/keyspaces.h"
 #include "members/member_records.h"
 #include "members/roster.h"
+#include "members/shared_tables.h"
 #include "members/stage.h"
 #include "members/users.h"
 #include "members/witness.h"
@@ -256,7 +257,7 @@ static void shard_open_front(struct shard *shard) {
         .flush_log = shard->options.driver.flush_log,
     };
     shard->front = front_new(options, port);
-    front_take_users(shard->front, shard->users->version, users_table(shard));
+    front_take_users(shard->front, shard->users->table->version, users_table(shard));
 }
 
 /* ---- what modules below ask for ---- */
@@ -299,7 +300,7 @@ static void adopt(struct shard *shard, struct ring *ring) {
     forced_removal_adopt(shard);
     fence_adopt(shard);
     council_adopt(shard);
-    users_adopt_ring(shard);
+    cluster_tables_adopt_ring(shard);
     ring_free(before);
 }
 
@@ -315,6 +316,7 @@ struct whole {
     struct stage stage;
     struct flush flush;
     struct keyspaces keyspaces;
+    struct cluster_tables tables;
     struct users users;
     struct witness witness;
     struct data_loss data_loss;
@@ -379,6 +381,7 @@ static struct shard *take_whole(struct arena *permanent) {
     shard->stage = &whole->stage;
     shard->flush = &whole->flush;
     shard->keyspaces = &whole->keyspaces;
+    shard->tables = &whole->tables;
     shard->users = &whole->users;
     shard->witness = &whole->witness;
     shard->data_loss = &whole->data_loss;
@@ -610,6 +613,7 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     catch_up_init(shard);
     shard->options.summaries = NULL;
     shard_open_front(shard);
+    shared_tables_init(shard);
     shard->heartbeat.kind = ALARM_HEARTBEAT;
     shard->later.kind = ALARM_LATER;
     timers_schedule(&shard->timers, &shard->heartbeat.timer, moment.now);
@@ -649,7 +653,7 @@ void shard_free(struct shard *shard) {
     listing_release(shard);
     reaper_release(shard);
     council_release(shard);
-    users_release(shard);
+    cluster_tables_release(shard);
     records_release(shard);
     addresses_release(shard);
     for (uint32_t index = 0; index < shard->options.shard_count; index++) {
@@ -740,7 +744,7 @@ bool shard_lets_clients_in(const struct shard *shard) {
 }
 
 uint64_t shard_users_version(const struct shard *shard) {
-    return shard->users->version;
+    return shard->users->table->version;
 }
 
 struct floors shard_flush_floor(const struct shard *shard) {

@@ -15,6 +15,7 @@
 #include "members/advance.h"
 #include "members/auto_join.h"
 #include "members/clock_bound.h"
+#include "members/cluster_table.h"
 #include "members/council.h"
 #include "members/data_loss.h"
 #include "members/everyone.h"
@@ -25,7 +26,6 @@
 #include "members/region_reports.h"
 #include "members/roster.h"
 #include "members/stage.h"
-#include "members/users.h"
 #include "members/witness.h"
 #include "queries/listing.h"
 #include "queries/publish.h"
@@ -125,7 +125,7 @@ static void shard_beat(struct shard *shard) {
     long_tasks_tick(shard);
     node_sweep_beat(shard);
     keyspaces_beat(shard);
-    users_beat(shard);
+    cluster_tables_tick(shard);
     witness_beat(shard);
     front_beat(shard->front, shard_now(shard));
     clock_bound_keep(shard);
@@ -351,15 +351,16 @@ static void receive_of_members(struct shard *shard, const struct source *source,
     case MESSAGE_CONSENSUS_BEHIND:
         council_receive(shard, source, kind, body);
         break;
-    case MESSAGE_CONSENSUS_PREPARE + CONSENSUS_OF_USERS:
-    case MESSAGE_CONSENSUS_PROMISE + CONSENSUS_OF_USERS:
-    case MESSAGE_CONSENSUS_ACCEPT + CONSENSUS_OF_USERS:
-    case MESSAGE_CONSENSUS_ACCEPTED + CONSENSUS_OF_USERS:
-    case MESSAGE_CONSENSUS_REFUSED + CONSENSUS_OF_USERS:
-    case MESSAGE_CONSENSUS_BEHIND + CONSENSUS_OF_USERS:
-    case MESSAGE_USERS:
-    case MESSAGE_USERS_KNOWN:
-        users_receive(shard, source, kind, body);
+    case MESSAGE_CONSENSUS_PREPARE + CONSENSUS_OF_TABLE:
+    case MESSAGE_CONSENSUS_PROMISE + CONSENSUS_OF_TABLE:
+    case MESSAGE_CONSENSUS_ACCEPT + CONSENSUS_OF_TABLE:
+    case MESSAGE_CONSENSUS_ACCEPTED + CONSENSUS_OF_TABLE:
+    case MESSAGE_CONSENSUS_REFUSED + CONSENSUS_OF_TABLE:
+    case MESSAGE_CONSENSUS_BEHIND + CONSENSUS_OF_TABLE:
+    case MESSAGE_TABLE:
+    case MESSAGE_TABLE_PROGRESS:
+    case MESSAGE_OF_TABLE:
+        cluster_tables_receive(shard, source, kind, body);
         break;
     case MESSAGE_PUBLISH:
     case MESSAGE_PUBLISHED:
@@ -670,11 +671,11 @@ void shard_storage_written(struct shard *shard, uint64_t token, enum storage_sta
     case WRITE_COUNCIL:
         council_on_durable(shard, token, is_durable);
         break;
-    case WRITE_USERS:
-        users_on_durable(shard, is_durable);
+    case WRITE_TABLE:
+        cluster_tables_on_durable(shard, token, is_durable);
         break;
-    case WRITE_USERS_PROMISE:
-        users_on_promise_durable(shard, token, is_durable);
+    case WRITE_TABLE_PROMISE:
+        table_changes_on_durable(shard, token, is_durable);
         break;
     case WRITE_MOVES:
         moves_on_durable(shard, token, is_durable);

@@ -39,6 +39,10 @@ struct front *front_new(struct front_options options, struct front_port port) {
     return front;
 }
 
+struct function_index *front_functions(struct front *front) {
+    return &front->functions;
+}
+
 void front_free(struct front *front) {
     struct list_node *node;
     while ((node = list_first(&front->sessions)) != NULL) {
@@ -46,6 +50,7 @@ void front_free(struct front *front) {
     }
     subscriptions_release(&front->subscriptions);
     front_users_release(front);
+    function_index_release(&front->functions);
     latency_release(front);
     pool_release(&front->session_pool);
     pool_release(&front->pending_pool);

@@ -21,6 +21,7 @@
 #include "wire/script_message.h"
 
 struct front;
+struct function_index;
 struct session;
 
 /* Keys, by database, and what became of some. */
@@ -194,6 +195,8 @@ void front_drop_errors(struct front *from);
 /* The table of users (users/table.h) is this from now on, unless one as new is known. Closes the sessions of users who
  * are gone or off, or whose password was taken away. */
 void front_take_users(struct front *front, uint64_t version, struct view table);
+/* The function libraries that this thread has (script/function_table.h). */
+struct function_index *front_functions(struct front *front);
 /* The users that this node went by until now were never those of the cluster: whoever came in by them goes. */
 void front_send_away(struct front *front);
 /* Now and then: what waited for the end of a pause goes on. */

@@ -109,7 +109,7 @@ void pending_orphan_all(struct front *front, struct session *session) {
 static struct operation with_deadline(const struct front *front, const struct operation *operation) {
     struct operation submitted = *operation;
     bool is_brief = operation->deadline_ms > 0 && operation->deadline_ms < front->options.deadline_ms;
-    bool waits_for_many = (operation->flags & OPERATION_ON_KEYS) != 0 || operation->kind == OPERATION_USERS;
+    bool waits_for_many = (operation->flags & OPERATION_ON_KEYS) != 0 || operation->kind == OPERATION_TABLE;
     submitted.deadline_ms = is_brief         ? operation->deadline_ms
                             : waits_for_many ? front->options.deadline_ms * DEADLINES_OF_MANY
                                              : front->options.deadline_ms;

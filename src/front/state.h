@@ -22,6 +22,7 @@
 #include "front/subscriptions.h"
 #include "front/texts.h"
 #include "front/transaction_queue.h"
+#include "script/function_table.h"
 #include "wire/resp.h"
 #include "wire/wait_message.h"
 
@@ -279,6 +280,8 @@ struct front {
     struct backlogs backlogs;
     struct buffer users; /* the table of users (users/table.h), ... */
     uint64_t users_version;
+    struct view shared_settings; /* shared_settings.h */
+    struct function_index functions;
     struct list strangers; /* sessions that are nobody's yet, the oldest first */
     uint32_t stranger_count;
     struct list rights; /* of users who have sessions, ... */

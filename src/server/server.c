@@ -325,11 +325,12 @@ static uint64_t place_seed(const struct config *config) {
 
 /* The users with whom the cluster was born; it may have others since. */
 static void read_users(struct stage *stage) {
-    struct users_kept kept;
-    struct users_record record;
+    struct stored_table kept;
+    struct table_record record;
     config_users(stage->config, &stage->users);
-    bool are_old = buffer_size(&stage->users) > 0 && users_kept_read(buffer_view(&stage->birth.users), &kept) &&
-                   users_record_decode(kept.record, &record) && !view_equal(record.table, buffer_view(&stage->users));
+    bool are_old = buffer_size(&stage->users) > 0 &&
+                   stored_table_decode(buffer_view(&stage->birth.tables[TABLE_USERS]), &kept) &&
+                   table_record_decode(kept.record, &record) && !view_equal(record.table, buffer_view(&stage->users));
     if (are_old) {
         log_event(CONFIG_LOG_INFO, "users-of-configuration-unused",
                   "why=\"users have been changed by command, so the user and requirepass lines are ignored\"");
@@ -399,8 +400,8 @@ static bool make_loops(struct stage *stage) {
         .was_cleaned = stage->birth.is_new || stage->kept.cleaned == membership_lamport(&stage->log),
         .addresses = stage->kept.addresses,
         .promise = buffer_view(&stage->birth.promise),
-        .users_kept = buffer_view(&stage->birth.users),
-        .users_promise = buffer_view(&stage->birth.users_promise),
+        .tables = stage->birth.tables,
+        .table_promises = stage->birth.table_promises,
         .shard_count = node->shard_count,
         .keyspaces = stage->birth.keyspaces.version > 0 ? &stage->birth.keyspaces : &config->keyspaces,
         .secrets = config->secrets,

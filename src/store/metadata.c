@@ -158,6 +158,16 @@ static void survey_number(struct survey *survey, struct view key, struct view re
     *kept = number > *kept ? number : *kept;
 }
 
+static void survey_table(struct store_birth *birth, struct view key, struct view record) {
+    for (enum table_id id = 0; id < TABLE_COUNT; id++) {
+        if (view_equal(key, metadata_membership_key(storage_table_record(id)))) {
+            buffer_append_view(&birth->tables[id], record);
+        } else if (view_equal(key, metadata_membership_key(storage_table_promise(id)))) {
+            buffer_append_view(&birth->table_promises[id], record);
+        }
+    }
+}
+
 /* Records that this build doesn't know are left alone: a later one may have written them. */
 static bool survey_visit(void *self, struct view key, struct view value) {
     struct survey *survey = self;
@@ -197,16 +207,14 @@ static bool survey_visit(void *self, struct view key, struct view value) {
         buffer_append_view(&survey->birth.membership, record);
     } else if (view_equal(key, metadata_membership_key(STORAGE_MEMBERSHIP_PROMISE))) {
         buffer_append_view(&survey->birth.promise, record);
-    } else if (view_equal(key, metadata_membership_key(STORAGE_MEMBERSHIP_USERS))) {
-        buffer_append_view(&survey->birth.users, record);
-    } else if (view_equal(key, metadata_membership_key(STORAGE_MEMBERSHIP_USERS_PROMISE))) {
-        buffer_append_view(&survey->birth.users_promise, record);
     } else if (view_equal(key, metadata_rolled_back_key())) {
         survey->birth.is_rolled_back = true;
     } else if (view_equal(key, VIEW("runs"))) {
         survey->is_damaged = survey->is_damaged || !lineage_decode(record, &survey->birth.lineage);
     } else if (key.size == METADATA_SHARD_KEY_BYTES) {
         survey_number(survey, key, record);
+    } else {
+        survey_table(&survey->birth, key, record);
     }
     return true;
 }
@@ -467,8 +475,6 @@ enum leaf_status store_open_metadata(struct leaf_port *port, const struct store_
     buffer_init(&survey.birth.witnessed);
     buffer_init(&survey.birth.membership);
     buffer_init(&survey.birth.promise);
-    buffer_init(&survey.birth.users);
-    buffer_init(&survey.birth.users_promise);
     buffer_init(&survey.birth.data_loss);
     buffer_init(&survey.birth.exclusion);
     enum leaf_status status = survey_and_make(port, &survey, opening);
@@ -501,8 +507,10 @@ void store_birth_release(struct store_birth *birth) {
     summaries_release(&birth->summaries);
     buffer_release(&birth->membership);
     buffer_release(&birth->promise);
-    buffer_release(&birth->users);
-    buffer_release(&birth->users_promise);
+    for (int id = 0; id < TABLE_COUNT; id++) {
+        buffer_release(&birth->tables[id]);
+        buffer_release(&birth->table_promises[id]);
+    }
     buffer_release(&birth->data_loss);
     buffer_release(&birth->exclusion);
 }

@@ -21,6 +21,7 @@
  *      "exclusion"         the members that the last forced removal was about (members/forced_removal.h)
  *      "users"             the table of users, once it was changed (members/users.h)
  *      "users promise"     as "promise", of that table
+ *      "setting table", "setting promise", "function table", "function promise"    likewise (members/shared_tables.h)
  *      "rolled back"       present once others have said so of this store (members/witness.h)
  *      "runs"              the processes that ran on this store (version/lineage.h)
  *
@@ -63,8 +64,11 @@ void metadata_horizon_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_i
 void metadata_cause_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index);
 
 static inline struct view metadata_membership_key(enum storage_membership which) {
-    const struct view keys[] = {VIEW("membership"),    VIEW("promise"),   VIEW("users"),
-                                VIEW("users promise"), VIEW("data loss"), VIEW("exclusion")};
+    const struct view keys[STORAGE_MEMBERSHIP_COUNT] = {
+        VIEW("membership"),     VIEW("promise"),          VIEW("data loss"),     VIEW("exclusion"),
+        VIEW("users"),          VIEW("users promise"),    VIEW("setting table"), VIEW("setting promise"),
+        VIEW("function table"), VIEW("function promise"),
+    };
     return keys[which];
 }
 

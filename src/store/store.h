@@ -79,28 +79,28 @@ void store_statistics(const struct store *store, struct store_statistics *ret_st
 /* Node-wide metadata, blocking, at start and clean stop: the clock bound to begin above, the clean-stop mark (present
  * only after a clean stop; start removes it before it returns), the format. */
 struct store_birth {
-    struct hybrid_time clock_floor;  /* greatest bound that any shard remembered */
-    struct keyspace_table keyspaces; /* the latest that any shard remembered; version 0: none */
-    struct floors flush_floor;       /* the greatest of each that any shard remembered (members/flush.h) */
-    struct hybrid_time horizon;      /* the greatest eviction horizon of any shard (replica/horizons.h) */
-    uint64_t fence_floor;            /* greatest fence that any shard remembered; 0: none */
-    bool is_new;                     /* nothing was ever stored here */
-    bool was_clean;                  /* the last run stopped cleanly */
-    bool doubts_all;                 /* new, or not filled since it was: any record may be missing */
-    enum refill_cause refill_cause;  /* of `doubts_all` */
-    bool doubts_unsynced;            /* so may what was not synced: the last stop was not clean, or an earlier one */
-    struct unsynced_keys unsynced;   /* the keys that `doubts_unsynced` applies to */
-    bool is_rolled_back;             /* found so by an earlier process, and not accepted since: refuse */
-    bool is_foreign;                 /* belongs to another node or cluster: refuse */
-    struct lineage lineage;          /* the processes that ran on it, this one the last */
-    struct buffer witnessed;         /* what its shards remembered of others' stores (members/witness.h); owned */
-    struct buffer membership;        /* the log (ring/membership.h); empty: none was kept yet; owned */
-    struct buffer promise;           /* of this node as an acceptor (members/consensus.h); owned */
-    struct buffer users;             /* the table of users, with its version (members/users.h); owned */
-    struct buffer users_promise;     /* as `promise`, of that table; owned */
-    struct buffer exclusion;         /* members/forced_removal.h; empty: none; owned */
-    struct buffer data_loss;         /* the report of lost data (members/data_loss.h); empty: none; owned */
-    struct summaries summaries;      /* owned */
+    struct hybrid_time clock_floor;    /* greatest bound that any shard remembered */
+    struct keyspace_table keyspaces;   /* the latest that any shard remembered; version 0: none */
+    struct floors flush_floor;         /* the greatest of each that any shard remembered (members/flush.h) */
+    struct hybrid_time horizon;        /* the greatest eviction horizon of any shard (replica/horizons.h) */
+    uint64_t fence_floor;              /* greatest fence that any shard remembered; 0: none */
+    bool is_new;                       /* nothing was ever stored here */
+    bool was_clean;                    /* the last run stopped cleanly */
+    bool doubts_all;                   /* new, or not filled since it was: any record may be missing */
+    enum refill_cause refill_cause;    /* of `doubts_all` */
+    bool doubts_unsynced;              /* so may what was not synced: the last stop was not clean, or an earlier one */
+    struct unsynced_keys unsynced;     /* the keys that `doubts_unsynced` applies to */
+    bool is_rolled_back;               /* found so by an earlier process, and not accepted since: refuse */
+    bool is_foreign;                   /* belongs to another node or cluster: refuse */
+    struct lineage lineage;            /* the processes that ran on it, this one the last */
+    struct buffer witnessed;           /* what its shards remembered of others' stores (members/witness.h); owned */
+    struct buffer membership;          /* the log (ring/membership.h); empty: none was kept yet; owned */
+    struct buffer promise;             /* of this node as an acceptor (members/consensus.h); owned */
+    struct buffer tables[TABLE_COUNT]; /* with their versions (members/cluster_table.h); owned */
+    struct buffer table_promises[TABLE_COUNT]; /* as `promise`, of those tables; owned */
+    struct buffer exclusion;                   /* members/forced_removal.h; empty: none; owned */
+    struct buffer data_loss;                   /* the report of lost data (members/data_loss.h); empty: none; owned */
+    struct summaries summaries;                /* owned */
 };
 /* Whose store it should be, and who opens it. */
 struct store_opening {

@@ -19,8 +19,7 @@ static struct ballot read_ballot(struct reader *reader) {
     return ballot;
 }
 
-static void encode(struct buffer *buffer, uint8_t frame_kind, const struct consensus_word *word) {
-    size_t begun = frame_begin(buffer, frame_kind);
+void consensus_word_write(struct buffer *buffer, const struct consensus_word *word) {
     write_varint(buffer, word->version);
     if (word->kind != MESSAGE_CONSENSUS_BEHIND) {
         write_ballot(buffer, word->ballot);
@@ -31,15 +30,12 @@ static void encode(struct buffer *buffer, uint8_t frame_kind, const struct conse
     if (word->kind == MESSAGE_CONSENSUS_PROMISE || word->kind == MESSAGE_CONSENSUS_ACCEPT) {
         write_sized(buffer, word->entry);
     }
-    frame_end(buffer, begun);
 }
 
 void message_encode_consensus(struct buffer *buffer, const struct consensus_word *word) {
-    encode(buffer, (uint8_t)word->kind, word);
-}
-
-void message_encode_consensus_of_users(struct buffer *buffer, const struct consensus_word *word) {
-    encode(buffer, (uint8_t)(word->kind + CONSENSUS_OF_USERS), word);
+    size_t frame = frame_begin(buffer, (uint8_t)word->kind);
+    consensus_word_write(buffer, word);
+    frame_end(buffer, frame);
 }
 
 /* Nothing is accepted under a greater ballot than was promised, nor an entry under none. */

@@ -1,7 +1,7 @@
 /* Words of the agreement on the next entry of a chain (members/consensus.h): bytes and back, little-endian with
  * varints. One struct for six kinds; each says of which version it speaks: that of the sender, the number of entries
- * that it knows. There are two chains, so each kind has two numbers of frames: the membership log's are those of the
- * enum, the table of users has them CONSENSUS_OF_USERS further on.
+ * that it knows. Each kind has two numbers of frames: the membership log's are those of the
+ * enum, a cluster table has them CONSENSUS_OF_TABLE further on.
  *
  *      kind       ballot                  accepted              entry
  *      PREPARE    asked for
@@ -25,9 +25,9 @@ enum consensus_kind {
     MESSAGE_CONSENSUS_BEHIND = 75,   /* you know more entries than I do */
 };
 
-enum { CONSENSUS_OF_USERS = 30 };
+enum { CONSENSUS_OF_TABLE = 30 };
 
-enum { CONSENSUS_ENTRY_BYTES_MOST = 1152 * 1024 }; /* a table of users (wire/users_message.h) */
+enum { CONSENSUS_ENTRY_BYTES_MOST = 4224 * 1024 }; /* the largest cluster table (wire/table_message.h) */
 
 /* Beyond any that counting reaches: those from a damaged or hostile word must not exhaust what follows. */
 #define CONSENSUS_COUNTER_MOST (UINT64_MAX >> 8)
@@ -67,8 +67,8 @@ static inline int ballot_compare(struct ballot a, struct ballot b) {
 
 /* Encodes one whole frame at the end of the buffer, of the membership log. */
 void message_encode_consensus(struct buffer *buffer, const struct consensus_word *word);
-/* The same of the table of users. */
-void message_encode_consensus_of_users(struct buffer *buffer, const struct consensus_word *word);
+/* Appends only the body. */
+void consensus_word_write(struct buffer *buffer, const struct consensus_word *word);
 /* Of a frame's body, whose kind is one of the enum; false on anything malformed. The entry is borrowed from the body.
  */
 bool message_decode_consensus(uint8_t kind, struct view body, struct consensus_word *ret_word);

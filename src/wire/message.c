@@ -11,6 +11,21 @@ static bool time_is_sane(uint64_t time) {
 /* What the link is for, as one byte. */
 enum { LINK_SMALL = 0, LINK_BULK = 1, LINK_KNOCK = 2 };
 
+/* These are left out while both tables are unused. */
+static void write_table_versions(struct buffer *buffer, const uint64_t versions[TABLE_COUNT]) {
+    if (versions[TABLE_SETTINGS] > 0 || versions[TABLE_FUNCTIONS] > 0) {
+        write_u64(buffer, versions[TABLE_SETTINGS]);
+        write_u64(buffer, versions[TABLE_FUNCTIONS]);
+    }
+}
+
+static void read_table_versions(struct reader *reader, uint64_t ret_versions[TABLE_COUNT]) {
+    if (reader_left(reader) >= 2 * sizeof(uint64_t)) {
+        ret_versions[TABLE_SETTINGS] = read_u64(reader);
+        ret_versions[TABLE_FUNCTIONS] = read_u64(reader);
+    }
+}
+
 void message_encode_hello(struct buffer *buffer, const struct message_hello *message) {
     size_t frame = frame_begin(buffer, MESSAGE_HELLO);
     write_u32(buffer, message->magic);
@@ -35,9 +50,10 @@ void message_encode_hello(struct buffer *buffer, const struct message_hello *mes
     witness_encode(buffer, &message->remembered);
     write_bytes(buffer, view_of(message->to.bytes, sizeof(message->to.bytes)));
     floors_encode_rest(buffer, &message->flushed);
-    write_u64(buffer, message->users);
+    write_u64(buffer, message->tables[TABLE_USERS]);
     if (message->version >= PROTOCOL_WITH_RELEASE) {
         release_encode(buffer, &message->release);
+        write_table_versions(buffer, message->tables);
     }
     frame_end(buffer, frame);
 }
@@ -71,14 +87,17 @@ bool message_decode_hello(struct view body, struct message_hello *ret_message) {
         read_into(&reader, message.to.bytes, sizeof(message.to.bytes));
     }
     message.flushed = floors_decode_rest(&reader, flushed);
-    message.users = reader_left(&reader) >= sizeof(message.users) ? read_u64(&reader) : 0;
+    message.tables[TABLE_USERS] = reader_left(&reader) >= sizeof(uint64_t) ? read_u64(&reader) : 0;
     bool has_release = message.version >= PROTOCOL_WITH_RELEASE && reader_left(&reader) >= RELEASE_BYTES;
     message.release = has_release ? release_decode(&reader) : release_of_protocol(message.version);
+    if (has_release) {
+        read_table_versions(&reader, message.tables);
+    }
     /* A later protocol may append: only what this version knows is required. */
     if (reader.failed || message.magic != HELLO_MAGIC || purpose > LINK_KNOCK || message.shard_count == 0 ||
         message.shard_count > LIMIT_SHARDS || message.shard_index >= message.shard_count ||
         message.target_shard >= LIMIT_SHARDS || message.fence > FENCE_NUMBER_MOST || !time_is_sane(message.wall.ms) ||
-        !time_is_sane(message.now.ns) || message.users > CONSENSUS_VERSION_MOST) {
+        !time_is_sane(message.now.ns) || message.tables[TABLE_USERS] > CONSENSUS_VERSION_MOST) {
         return false;
     }
     *ret_message = message;

@@ -12,6 +12,7 @@
 #include "wire/frame.h"
 #include "wire/operation.h"
 #include "wire/release.h"
+#include "wire/table_id.h"
 
 /* Nodes of neighbouring versions run side by side while a cluster is upgraded. Each says in its HELLO the least and the
  * latest protocol that it speaks, and the link between two speaks the latest that both do. HELLO itself, and the
@@ -61,6 +62,7 @@ enum {
     PROTOCOL_WITH_TREES = 10,          /* objects with a collection part, and wire/catch_up_message.h */
     PROTOCOL_WITH_READ_BATCHES = 10,   /* wire/compare_message.h */
     PROTOCOL_WITH_EVICTION = 10,       /* budgets of keyspaces, lifetimes of objects, wire/eviction_message.h */
+    PROTOCOL_WITH_TABLES = 10,         /* MESSAGE_OF_TABLE, and calls of functions */
     PROTOCOL_WITH_REGIONS = 10,
     PROTOCOL_WITH_MOVE_WAITS = 10, /* OPERATION_FOR_MOVE; a blocked client waits on past a key of another type */
 };
@@ -115,10 +117,10 @@ struct message_hello {
     uint64_t keyspaces_version; /* a greater one's table follows (members/keyspaces.h) */
     bool is_agreeing;           /* an entry of the log is being chosen, as far as the sender knows */
     struct floors flushed;      /* as the sender keeps them (members/flush.h) */
-    struct witnessed remembered; /* of the receiver's store (members/witness.h); store 0: nothing */
-    struct node_id to;           /* the node that is meant; zero: whoever it is */
-    uint64_t users;              /* the version of the sender's table of users; a greater one's follows */
-    struct release release;      /* that the sender runs; inferred from `version` if the sender does not send it */
+    struct witnessed remembered;  /* of the receiver's store (members/witness.h); store 0: nothing */
+    struct node_id to;            /* the node that is meant; zero: whoever it is */
+    uint64_t tables[TABLE_COUNT]; /* the sender's versions; a later table of users follows */
+    struct release release;       /* that the sender runs; inferred from `version` if the sender does not send it */
 };
 
 /* Beyond any that counting reaches: a number from a damaged or hostile word must not exhaust those that follow. */

@@ -19,7 +19,7 @@ enum operation_kind {
     OPERATION_THREAD = 10,   /* `value` asks a thread of this node, `offset` says which (front/threads.h); no key */
     OPERATION_SETTLE = 11, /* `value` says what became of keys that `target` holds (wire/group_message.h); `key` is one
                               of them */
-    OPERATION_USERS = 12,  /* `value` is a change of the table of users (users/table.h); has no key */
+    OPERATION_TABLE = 12,  /* `value` changes the cluster table that `offset` names (wire/table_id.h); has no key */
     /* From PROTOCOL_WITH_REDO on (transactions/redo.h). REDO: `target` stores or drops a redo record, as `offset` says
      * (wire/redo_message.h). MERGE: `value` is the delta of an entry, `addend` the timestamp of its lock, and `context`
      * the record's epoch. */

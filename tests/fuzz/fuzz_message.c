@@ -23,7 +23,7 @@
 #include "wire/script_report.h"
 #include "wire/share_message.h"
 #include "wire/wait_message.h"
-#include "wire/users_message.h"
+#include "wire/table_message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -142,13 +142,13 @@ static void check_consensus(uint8_t kind, struct view body) {
 
 /* What is read can be followed: somebody chooses the next one. */
 static void check_users(uint8_t kind, struct view body) {
-    struct message_users users;
-    struct message_users_known known;
-    struct users_record record;
-    if (kind == MESSAGE_USERS && message_decode_users(body, &users)) {
-        ENSURE(users.version > 0 && users_record_decode(users.record, &record) && record.voters.size > 0);
+    struct message_table users;
+    struct table_progress known;
+    struct table_record record;
+    if (kind == MESSAGE_TABLE && message_decode_table(body, &users)) {
+        ENSURE(users.version > 0 && table_record_decode(users.record, &record) && record.voters.size > 0);
     }
-    if (kind == MESSAGE_USERS_KNOWN && message_decode_users_known(body, &known)) {
+    if (kind == MESSAGE_TABLE_PROGRESS && message_decode_table_progress(body, &known)) {
         ENSURE(known.whole <= known.version);
     }
 }
@@ -463,7 +463,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     uint8_t kind = data[0];
     if (kind >= MESSAGE_CONSENSUS_PREPARE && kind <= MESSAGE_CONSENSUS_BEHIND) {
         check_consensus(kind, body);
-    } else if (kind == MESSAGE_USERS || kind == MESSAGE_USERS_KNOWN) {
+    } else if (kind == MESSAGE_TABLE || kind == MESSAGE_TABLE_PROGRESS) {
         check_users(kind, body);
     } else if (kind == MESSAGE_ADDRESSES) {
         check_addresses(body);

@@ -8,8 +8,6 @@ void disk_init(struct disk *disk, disk_watch *watch, void *context) {
     disk->watch_context = context;
     buffer_init(&disk->membership);
     buffer_init(&disk->promise);
-    buffer_init(&disk->users[0]);
-    buffer_init(&disk->users[1]);
     buffer_init(&disk->data_loss);
 }
 
@@ -45,8 +43,6 @@ void disk_release(struct disk *disk) {
     buffer_release(&disk->membership);
     buffer_release(&disk->promise);
     buffer_release(&disk->data_loss);
-    buffer_release(&disk->users[0]);
-    buffer_release(&disk->users[1]);
 }
 
 struct disk_record *disk_record(struct disk *disk, struct view key) {
@@ -288,10 +284,9 @@ static enum storage_status disk_remember_membership(void *self, enum storage_mem
                                                     uint64_t token) {
     struct disk *disk = self;
     (void)token;
-    struct buffer *const places[] = {&disk->membership, &disk->promise, &disk->users[0], &disk->users[1],
-                                     &disk->data_loss};
-    struct buffer *kept = places[which];
-    if (!disk->has_stopped) {
+    struct buffer *const places[] = {&disk->membership, &disk->promise, &disk->data_loss};
+    if (!disk->has_stopped && which < sizeof(places) / sizeof(places[0])) {
+        struct buffer *kept = places[which];
         buffer_clear(kept);
         buffer_append_view(kept, record);
     }

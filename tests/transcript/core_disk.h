@@ -60,7 +60,6 @@ struct disk {
     struct hybrid_time clock_bound;
     struct buffer membership; /* kept last */
     struct buffer promise;    /* the same */
-    struct buffer users[2];   /* the same: the table, and what was promised of it */
     struct buffer data_loss;  /* the last report that was stored */
     disk_watch *watch;
     void *watch_context;

@@ -14,7 +14,7 @@
 #include "ring/page.h"
 #include "wire/resp_reader.h"
 #include "wire/stage_message.h"
-#include "wire/users_message.h"
+#include "wire/table_message.h"
 
 #include <stdio.h>
 
@@ -159,7 +159,7 @@ static const char *verb_of(const struct operation *operation) {
         return "thread";
     case OPERATION_SETTLE:
         return "settle";
-    case OPERATION_USERS:
+    case OPERATION_TABLE:
         return "users";
     case OPERATION_REDO:
         return operation->offset == 0 ? "store-redo" : "drop-redo";
@@ -222,7 +222,7 @@ static void print_operation(struct rig *rig, struct view body) {
     }
     bool may_wait = (message.operation.flags & OPERATION_HOLD) != 0 && message.operation.offset != 0;
     print_format(&rig->log, may_wait ? ", alone" : "");
-    bool is_text = message.operation.kind != OPERATION_KEYSPACES && message.operation.kind != OPERATION_USERS &&
+    bool is_text = message.operation.kind != OPERATION_KEYSPACES && message.operation.kind != OPERATION_TABLE &&
                    message.operation.kind != OPERATION_RESTORE && message.operation.kind != OPERATION_LIST &&
                    message.operation.kind != OPERATION_THREAD && message.operation.kind != OPERATION_SETTLE &&
                    message.operation.kind != OPERATION_REDO && message.operation.kind != OPERATION_MERGE;
@@ -451,13 +451,13 @@ static void print_publish(struct rig *rig, struct view body) {
 }
 
 static void print_users(struct rig *rig, const struct frame *frame) {
-    struct message_users users;
-    struct message_users_known known;
-    if (frame->kind == MESSAGE_USERS) {
-        assert_true(message_decode_users(frame->body, &users));
+    struct message_table users;
+    struct table_progress known;
+    if (frame->kind == MESSAGE_TABLE) {
+        assert_true(message_decode_table(frame->body, &users));
         print_format(&rig->log, "users of version %u", (unsigned)users.version);
     } else {
-        assert_true(message_decode_users_known(frame->body, &known));
+        assert_true(message_decode_table_progress(frame->body, &known));
         print_format(&rig->log, "knows users of version %u%s", (unsigned)known.version,
                      known.whole == known.version ? ", for good" : "");
     }
@@ -494,14 +494,14 @@ static void print_word_of_members(struct rig *rig, const struct frame *frame) {
     case MESSAGE_CONSENSUS_ACCEPTED:
         print_format(&rig->log, frame->kind == MESSAGE_CONSENSUS_ACCEPT ? "accept" : "accepted");
         break;
-    case MESSAGE_CONSENSUS_PREPARE + CONSENSUS_OF_USERS:
+    case MESSAGE_CONSENSUS_PREPARE + CONSENSUS_OF_TABLE:
         print_format(&rig->log, "users: prepare");
         break;
-    case MESSAGE_CONSENSUS_ACCEPT + CONSENSUS_OF_USERS:
+    case MESSAGE_CONSENSUS_ACCEPT + CONSENSUS_OF_TABLE:
         print_format(&rig->log, "users: accept");
         break;
-    case MESSAGE_USERS:
-    case MESSAGE_USERS_KNOWN:
+    case MESSAGE_TABLE:
+    case MESSAGE_TABLE_PROGRESS:
         print_users(rig, frame);
         break;
     case MESSAGE_MEMBERSHIP:

@@ -5,11 +5,11 @@
 
 /* What a voter answers to the proposal that is under way. */
 static void votes(struct rig *rig, char peer, enum consensus_kind kind) {
-    const struct consensus *machine = &rig->shard->users->paxos.machine;
+    const struct consensus *machine = &rig->shard->users->table->changes.paxos.machine;
     struct consensus_word word = {.kind = kind, .version = machine->version, .ballot = machine->proposer.ballot};
     struct buffer frames;
     buffer_init(&frames);
-    message_encode_consensus_of_users(&frames, &word);
+    message_encode_table_vote(&frames, TABLE_USERS, &word);
     peer_sends(rig, peer, 0, false, &frames);
     buffer_release(&frames);
 }
@@ -17,7 +17,7 @@ static void votes(struct rig *rig, char peer, enum consensus_kind kind) {
 static void knows(struct rig *rig, char peer, uint64_t version) {
     struct buffer frames;
     buffer_init(&frames);
-    message_encode_users_known(&frames, &(struct message_users_known){.version = version, .whole = version});
+    message_encode_table_progress(&frames, TABLE_USERS, &(struct table_progress){.version = version, .whole = version});
     peer_sends(rig, peer, 0, false, &frames);
     buffer_release(&frames);
 }
@@ -55,7 +55,7 @@ static void the_first_change_needs_every_member_beside_release_0_2_0(void **stat
     peer_dies(rig, 'C');
     rig_forget(rig);
     client(rig, "ACL SETUSER ann on");
-    says(rig, "client: -NOREPLICAS the first ACL change needs every member...");
+    says(rig, "client: -NOREPLICAS the first change of this kind needs every member...");
     rig_free(rig);
 }
 
@@ -94,13 +94,13 @@ static void who_does_not_say_that_he_has_it_is_told_again(void **state) {
     (void)state;
     struct rig *rig = with_ann();
     knows(rig, 'B', 1);
-    pass_ms(rig, USERS_AGAIN_MS - 100);
+    pass_ms(rig, TABLE_RESEND_MS - 100);
     rig_forget(rig);
     pass_ms(rig, 200);
     says(rig, "C: users of version 1");
     knows(rig, 'C', 1);
     says(rig, "client: OK");
-    pass_ms(rig, 3 * USERS_AGAIN_MS);
+    pass_ms(rig, 3 * TABLE_RESEND_MS);
     says_nothing(rig);
     rig_free(rig);
 }
@@ -110,7 +110,7 @@ static void who_is_told_again_says_that_he_has_it(void **state) {
     struct rig *rig = with_ann();
     struct buffer frames;
     buffer_init(&frames);
-    users_tell(rig->shard, &frames);
+    cluster_table_encode(rig->shard->users->table, &frames);
     peer_sends(rig, 'B', 0, false, &frames);
     buffer_release(&frames);
     says(rig, "B: knows users of version 1, for good");

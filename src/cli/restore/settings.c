@@ -4,7 +4,7 @@
 #include "cli/remote/remote.h"
 #include "members/users.h"
 #include "users/table.h"
-#include "wire/users_message.h"
+#include "wire/table_message.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -57,10 +57,10 @@ static bool find_newest_users(const struct backup_reader *reader, struct view *r
     uint64_t version = 0;
     for (size_t i = 0; i < backup_reader_count(reader); i++) {
         const struct backup_folder *folder = backup_reader_folder(reader, i);
-        struct users_kept kept;
-        struct users_record record;
-        if (users_kept_read(buffer_view(&folder->metadata.users), &kept) && kept.version > version &&
-            users_record_decode(kept.record, &record) && users_table_is_valid(record.table)) {
+        struct stored_table kept;
+        struct table_record record;
+        if (stored_table_decode(buffer_view(&folder->metadata.tables[TABLE_USERS]), &kept) && kept.version > version &&
+            table_record_decode(kept.record, &record) && users_table_is_valid(record.table)) {
             version = kept.version;
             *ret_table = users_all(record.table);
         } else if (ret_table->size == 0 && users_table_is_valid(buffer_view(&folder->users))) {

@@ -14,7 +14,7 @@
 #include "members/flush.h"
 #include "members/keyspaces.h"
 #include "members/operator.h"
-#include "members/users.h"
+#include "members/table_changes.h"
 #include "regions/shipping.h"
 #include "replica/redo_log.h"
 #include "replica/trees.h"
@@ -89,8 +89,8 @@ static void route_of_all(struct shard *shard, const struct operation *operation,
         shard->up.await_copies(shard, operation, origin);
     } else if (operation->kind == OPERATION_MEMBERS) {
         members_asked(shard, operation, origin);
-    } else if (operation->kind == OPERATION_USERS) {
-        users_begin(shard, operation, origin);
+    } else if (operation->kind == OPERATION_TABLE) {
+        table_changes_begin(shard, operation, origin);
     } else if (operation->kind == OPERATION_FLUSH) {
         /* Looked for only where it matters: they lie in thousands of partitions. */
         bool has_others = !lanes_all_speak(shard, PROTOCOL_WITH_DATABASES) && trees_have_others(shard);
@@ -210,7 +210,7 @@ static void route_to_region(struct shard *shard, const struct operation *operati
 static void route(struct shard *shard, const struct operation *operation, const struct origin *origin, bool hopped) {
     struct partition partition = ring_partition_of_key(shard->ring, operation->key);
     bool is_of_all = operation->kind == OPERATION_FLUSH || operation->kind == OPERATION_KEYSPACES ||
-                     operation->kind == OPERATION_MEMBERS || operation->kind == OPERATION_USERS ||
+                     operation->kind == OPERATION_MEMBERS || operation->kind == OPERATION_TABLE ||
                      operation->kind == OPERATION_WAIT;
     bool is_for_thread = operation->kind == OPERATION_THREAD;
     uint32_t to_shard = is_of_all       ? 0

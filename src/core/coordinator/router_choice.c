@@ -10,7 +10,7 @@ bool operation_is_write(const struct operation *operation) {
     return operation->kind == OPERATION_PUT || operation->kind == OPERATION_EXPIRE ||
            operation->kind == OPERATION_FLUSH || operation->kind == OPERATION_KEYSPACES ||
            operation->kind == OPERATION_MEMBERS || operation->kind == OPERATION_RESTORE ||
-           operation->kind == OPERATION_USERS || operation->kind == OPERATION_SETTLE ||
+           operation->kind == OPERATION_TABLE || operation->kind == OPERATION_SETTLE ||
            operation->kind == OPERATION_MERGE;
 }
 

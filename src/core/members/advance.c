@@ -2,10 +2,10 @@
 
 #include "base/mutant.h"
 #include "links/lane.h"
+#include "members/cluster_table.h"
 #include "members/council.h"
 #include "members/member_records.h"
 #include "members/roster.h"
-#include "members/users.h"
 #include "shared/shard_state.h"
 
 void advance_init(struct shard *shard) {
@@ -53,8 +53,8 @@ static struct message_report report_of_node(const struct shard *shard) {
     }
     report.drained = least(report.drained, roster_durable(shard));
     report.clean = least(report.clean, shard->roster->cleaned);
-    if (!users_are_seated(shard)) {
-        report.clean = least(report.clean, roster_version(shard) - 1); /* who leaves still votes on users */
+    if (!cluster_tables_have_current_voters(shard)) {
+        report.clean = least(report.clean, roster_version(shard) - 1); /* a leaving member still votes on a table */
     }
     report.all_drained = 0;
     return report;

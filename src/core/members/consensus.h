@@ -1,5 +1,5 @@
-/* Agreement on the next entry of a chain, of the members (members/council.h) or of the table of users
- * (members/users.h): one node's part in it. Pure: it is told the time, random numbers are drawn from a stream of its
+/* Agreement on the next entry of a chain, of the members (members/council.h) or of a cluster table
+ * (cluster_table.h): one node's part in it. Pure: it is told the time, random numbers are drawn from a stream of its
  * own, and what it wants leaves through its port. It runs on shard 0 of a node only.
  *
  * A node's version is the number of entries that it knows. The entry that follows version v is chosen by a majority of

@@ -1,9 +1,9 @@
 #include "members/council.h"
 
 #include "links/lane.h"
+#include "members/cluster_table.h"
 #include "members/roster.h"
 #include "members/rules.h"
-#include "members/users.h"
 #include "shared/shard_state.h"
 
 enum { ENTRY_EVENTS_MOST = LIMIT_MEMBERS, ENTRY_BYTES_MOST = 64 * 1024 };
@@ -15,7 +15,8 @@ static void finish_open_vote(struct shard *shard);
 
 /* ---- what Paxos reports ---- */
 
-static void on_chosen(struct shard *shard, uint64_t version, struct view entry) {
+static void on_chosen(struct paxos_host *host, uint64_t version, struct view entry) {
+    struct shard *shard = host->shard;
     ENSURE(version == roster_version(shard));
     bool follows = roster_chosen(shard, entry);
     ENSURE(follows); /* whoever proposed it had tried it */
@@ -42,7 +43,8 @@ static bool was_chosen(struct shard *shard) {
     return is_same;
 }
 
-static void on_proposal_ended(struct shard *shard) {
+static void on_proposal_ended(struct paxos_host *host) {
+    struct shard *shard = host->shard;
     if (!shard->council->is_proposing) {
         return;
     }
@@ -54,22 +56,28 @@ static void on_proposal_ended(struct shard *shard) {
     }
 }
 
-static void on_peer_behind(struct shard *shard, struct member_index peer, uint64_t version) {
+static void on_peer_behind(struct paxos_host *host, struct member_index peer, uint64_t version) {
+    struct shard *shard = host->shard;
     struct buffer *output = lane_first_output(shard, peer);
     if (output != NULL) {
         roster_tell(shard, output, version);
     }
 }
 
-static bool has_reported(const struct shard *shard, struct member_index member) {
-    return member_set_has(&shard->council->heard, member);
+static bool has_reported(const struct paxos_host *host, struct member_index member) {
+    return member_set_has(&host->shard->council->heard, member);
+}
+
+static void encode(const struct paxos_host *host, struct buffer *output, const struct consensus_word *word) {
+    (void)host;
+    message_encode_consensus(output, word);
 }
 
 static const struct paxos_subject membership_log = {
     .promise_record = STORAGE_MEMBERSHIP_PROMISE,
-    .write_owner = WRITE_COUNCIL,
+    .first_token = (uint64_t)WRITE_COUNCIL << TOKEN_NUMBER_BITS,
     .seed = UINT64_C(0x636f756e63696c),
-    .encode = message_encode_consensus,
+    .encode = encode,
     .on_chosen = on_chosen,
     .on_peer_behind = on_peer_behind,
     .on_proposal_ended = on_proposal_ended,
@@ -107,10 +115,11 @@ void council_log_is_to_be_kept(struct shard *shard) {
 static void try_rejoin(struct shard *shard) {
     struct council *council = shard->council;
     bool is_in_progress = council->is_being_chosen && council->greatest == roster_version(shard);
-    if (!users_await_first_table(shard) && paxos_host_try_rejoin(&council->paxos, council->greatest, is_in_progress)) {
+    if (!cluster_tables_await_first_version(shard) &&
+        paxos_host_try_rejoin(&council->paxos, council->greatest, is_in_progress)) {
         paxos_host_store_abstention(&council->paxos, council->paxos.machine.abstain_below);
     }
-    shard->users->is_store_new = council->paxos.is_wiped;
+    shard->tables->is_store_new = council->paxos.is_wiped;
 }
 
 void council_init(struct shard *shard) {

@@ -6,14 +6,14 @@
 /* ---- the machine's port ---- */
 
 /* A proposer that has adopted an entry from a promise offers that one instead of its own. */
-static void note_offer(const struct paxos_host *host) {
+static void note_offer(struct paxos_host *host) {
     if (host->subject->on_offered != NULL && host->machine.proposer.adopted.counter == 0) {
-        host->subject->on_offered(host->shard);
+        host->subject->on_offered(host);
     }
 }
 
 static void send_message(void *self, struct member_index to, const struct consensus_word *word) {
-    const struct paxos_host *host = self;
+    struct paxos_host *host = self;
     struct buffer *output = lane_first_output(host->shard, to);
     if (output == NULL) {
         return;
@@ -21,7 +21,7 @@ static void send_message(void *self, struct member_index to, const struct consen
     if (word->kind == MESSAGE_CONSENSUS_ACCEPT) {
         note_offer(host);
     }
-    host->subject->encode(output, word);
+    host->subject->encode(host, output, word);
 }
 
 static void store_promise(void *self, uint64_t number, const struct consensus_state *state) {
@@ -30,9 +30,8 @@ static void store_promise(void *self, uint64_t number, const struct consensus_st
     struct buffer bytes;
     buffer_init(&bytes);
     consensus_state_write(&bytes, state);
-    enum storage_status status =
-        storage->remember_membership(storage->self, host->subject->promise_record, buffer_view(&bytes),
-                                     write_token(host->subject->write_owner, number));
+    enum storage_status status = storage->remember_membership(storage->self, host->subject->promise_record,
+                                                              buffer_view(&bytes), host->subject->first_token + number);
     buffer_release(&bytes);
     if (ballot_compare(state->accepted, host->machine.proposer.ballot) == 0) {
         note_offer(host); /* this node has accepted it, and may be the only voter */
@@ -45,20 +44,20 @@ static void store_promise(void *self, uint64_t number, const struct consensus_st
 }
 
 static void on_chosen(void *self, uint64_t version, struct view entry) {
-    const struct paxos_host *host = self;
-    host->subject->on_chosen(host->shard, version, entry);
+    struct paxos_host *host = self;
+    host->subject->on_chosen(host, version, entry);
 }
 
 static void on_proposal_ended(void *self) {
-    const struct paxos_host *host = self;
+    struct paxos_host *host = self;
     if (host->subject->on_proposal_ended != NULL) {
-        host->subject->on_proposal_ended(host->shard);
+        host->subject->on_proposal_ended(host);
     }
 }
 
 static void on_peer_behind(void *self, struct member_index peer, uint64_t version) {
-    const struct paxos_host *host = self;
-    host->subject->on_peer_behind(host->shard, peer, version);
+    struct paxos_host *host = self;
+    host->subject->on_peer_behind(host, peer, version);
 }
 
 /* The machine has told the peer this node's version, and the peer will send the missing entries. */
@@ -115,7 +114,7 @@ void paxos_host_receive(struct paxos_host *host, const struct source *source, co
 }
 
 void paxos_host_on_durable(struct paxos_host *host, uint64_t token, bool is_durable) {
-    consensus_kept(&host->machine, token_number(token), is_durable);
+    consensus_kept(&host->machine, token - host->subject->first_token, is_durable);
     paxos_host_finish_writes(host);
 }
 
@@ -136,7 +135,7 @@ static bool all_have_reported(const struct paxos_host *host) {
     for (size_t index = 0; index < ring_member_count(shard->ring); index++) {
         struct member_index member = {(uint16_t)index};
         if (!member_index_equal(member, shard->self) && ring_is_awaited(shard->ring, member) &&
-            !host->subject->has_reported(shard, member)) {
+            !host->subject->has_reported(host, member)) {
             return false;
         }
     }

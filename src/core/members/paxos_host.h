@@ -1,5 +1,5 @@
-/* Runs one Paxos machine (consensus.h) on a node's first shard. The membership log (council.h) and the table of users
- * (users.h) each have a host. The host sends the machine's messages to the other nodes' first shards, stores its
+/* Runs one Paxos machine (consensus.h) on a node's first shard. The membership log (council.h) and each cluster table
+ * (cluster_table.h) have a host. The host sends the machine's messages to the other nodes' first shards, stores its
  * promises, and keeps a wiped voter from voting.
  *
  * A voter with a new store may have voted before and forgotten it. It abstains from every version until all awaited
@@ -17,25 +17,26 @@
 #include "shared/storage.h"
 #include "shared/token.h"
 
+struct paxos_host;
 struct shard;
 struct source;
 
 /* What differs between the things that the members agree on. */
 struct paxos_subject {
     enum storage_membership promise_record;
-    enum write_owner write_owner; /* its completions go to paxos_host_on_durable() */
-    uint64_t seed;                /* mixed into the shard's seed */
-    void (*encode)(struct buffer *output, const struct consensus_word *word);
+    uint64_t first_token; /* of its writes, whose completions go to paxos_host_on_durable() */
+    uint64_t seed;        /* mixed into the shard's seed */
+    void (*encode)(const struct paxos_host *host, struct buffer *output, const struct consensus_word *word);
     /* This node has counted the votes for the next entry. The other members do not know the result yet. */
-    void (*on_chosen)(struct shard *shard, uint64_t version, struct view entry);
+    void (*on_chosen)(struct paxos_host *host, uint64_t version, struct view entry);
     /* The peer knows only `version` entries, and should be sent the rest. */
-    void (*on_peer_behind)(struct shard *shard, struct member_index peer, uint64_t version);
+    void (*on_peer_behind)(struct paxos_host *host, struct member_index peer, uint64_t version);
     /* Optional. The version has advanced while this node was proposing. */
-    void (*on_proposal_ended)(struct shard *shard);
+    void (*on_proposal_ended)(struct paxos_host *host);
     /* Optional. A voter may have accepted this node's own entry, so withdrawing it no longer rules it out. */
-    void (*on_offered)(struct shard *shard);
+    void (*on_offered)(struct paxos_host *host);
     /* Whether the member has reported its version to this process. */
-    bool (*has_reported)(const struct shard *shard, struct member_index member);
+    bool (*has_reported)(const struct paxos_host *host, struct member_index member);
 };
 
 struct paxos_host {

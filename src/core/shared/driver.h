@@ -112,10 +112,10 @@ struct shard_options {
     struct view data_loss;          /* store_birth.data_loss: lent for shard_new() only */
     /* store_birth.unsynced, lent for shard_new() only. NULL: the last run had the same `keyspaces`. */
     const struct unsynced_keys *unsynced;
-    struct view users;      /* the table of the configuration (users/table.h), version 0: lent for shard_new() alone */
-    struct view users_kept; /* store_birth.users: the same */
-    struct view users_promise; /* store_birth.users_promise: the same */
-    struct view addresses;     /* that the store has (roster_read()): lent for shard_new() alone */
+    struct view users; /* the table of the configuration (users/table.h), version 0: lent for shard_new() alone */
+    const struct buffer *tables;         /* store_birth.tables: the same, or NULL */
+    const struct buffer *table_promises; /* store_birth.table_promises: the same, or NULL */
+    struct view addresses;               /* that the store has (roster_read()): lent for shard_new() alone */
     /* The same of the configuration, this node's own among them; what it does not name is where the log says. Lent for
      * shard_new() alone. */
     struct view configured_addresses;

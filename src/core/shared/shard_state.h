@@ -130,6 +130,7 @@ struct shard {
     struct advance *advance;
     struct flush *flush;
     struct keyspaces *keyspaces;
+    struct cluster_tables *tables;
     struct users *users;
     struct witness *witness;
     struct forced_removal *forced_removal;

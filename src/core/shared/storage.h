@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "ring/keyspace.h"
 #include "version/floors.h"
+#include "wire/table_id.h"
 
 enum storage_status {
     STORAGE_FOUND,   /* read: the record is there. write: already as durable as asked, no event follows */
@@ -44,11 +45,19 @@ static inline bool storage_holds_keys(struct partition partition) {
 enum storage_membership {
     STORAGE_MEMBERSHIP_LOG,
     STORAGE_MEMBERSHIP_PROMISE,
-    STORAGE_MEMBERSHIP_USERS,
-    STORAGE_MEMBERSHIP_USERS_PROMISE,
     STORAGE_MEMBERSHIP_DATA_LOSS, /* members/data_loss.h */
     STORAGE_MEMBERSHIP_EXCLUSION, /* members/forced_removal.h */
+    STORAGE_MEMBERSHIP_TABLES,    /* two records for each cluster table */
+    STORAGE_MEMBERSHIP_COUNT = STORAGE_MEMBERSHIP_TABLES + 2 * TABLE_COUNT,
 };
+
+static inline enum storage_membership storage_table_record(enum table_id id) {
+    return (enum storage_membership)(STORAGE_MEMBERSHIP_TABLES + 2 * id);
+}
+
+static inline enum storage_membership storage_table_promise(enum table_id id) {
+    return (enum storage_membership)(storage_table_record(id) + 1);
+}
 
 /* Why a store may lack any of its data. The values are stored. */
 enum refill_cause {
@@ -132,7 +141,7 @@ struct storage {
     /* Makes the table of keyspaces durable, as remember_clock() does. */
     enum storage_status (*remember_keyspaces)(void *self, struct view table, uint64_t token);
 
-    /* Makes a record of what the members agree on durable, as remember_clock() does: the log, or the table of users; or
+    /* Makes a record of what the members agree on durable, as remember_clock() does: the log, or a cluster table; or
      * what this node promised as an acceptor of either (members/consensus.h). Only a node's first shard does it. */
     enum storage_status (*remember_membership)(void *self, enum storage_membership which, struct view record,
                                                uint64_t token);

@@ -4,6 +4,7 @@
 #include "front/denials.h"
 #include "front/passwords.h"
 #include "front/scripted.h"
+#include "front/table_change.h"
 #include "front/text.h"
 #include "front/threads.h"
 #include "front/users.h"
@@ -218,52 +219,11 @@ void run_acl_dryrun(struct call *call) {
 
 /* ---- ACL SETUSER, ACL DELUSER ---- */
 
-/* What is said of keys elsewhere does not fit here. */
-static struct view change_problem(const struct result *result) {
-    switch (result->outcome) {
-    case OUTCOME_NOQUORUM:
-        return VIEW("NOQUORUM a majority of the members is not reachable; no user was changed");
-    case OUTCOME_INDOUBT:
-        return VIEW("INDOUBT the users may or may not have been changed, or some reachable members have not applied "
-                    "the change yet; run the command again");
-    default:
-        return (struct view){0};
-    }
-}
-
-static void finish_change(struct answer *answer) {
-    struct view problem = change_problem(answer->result);
-    if (answer->pending->session != NULL) {
-        answer->pending->session->changes_users = false;
-    }
-    if (problem.size > 0) {
-        answer_error(answer, problem);
-        return;
-    }
-    if (!answer_is_good(answer)) {
-        return;
-    }
-    if (answer->pending->option == UINT32_MAX) {
-        resp_write_raw(answer->reply, VIEW("+OK\r\n"));
-    } else {
-        resp_write_integer(answer->reply, answer->pending->option);
-    }
-}
-
-static const struct pending_kind change_kind = {.finish = finish_change, .is_alone = true};
-
-/* `number`: the reply; UINT32_MAX: OK. */
-static void submit_change(struct call *call, const struct users_change *change, uint32_t number) {
+static void submit_change(struct call *call, const struct users_change *change, struct view reply) {
     struct buffer *encoding = &call->front->encoding;
-    if (call_must_wait_alone(call)) {
-        return;
-    }
     buffer_clear(encoding);
     users_change_encode(encoding, change);
-    call->session->changes_users = true;
-    struct operation operation = {.kind = OPERATION_USERS,
-                                  .value = arena_copy(call->turn->arena, buffer_view(encoding))};
-    call_submit(call, &change_kind, number, &operation);
+    table_change_submit(call, TABLE_USERS, buffer_view(encoding), reply);
 }
 
 /* It names a password, or the SHA-256 of one, and not what the table keeps of it. */
@@ -364,7 +324,7 @@ void acl_set_user(struct call *call, struct view name, const struct view *typed,
         replace_passwords(call, name, &user, rules, count) && rules_are_good(call, &user, typed, rules, count);
     user_release(&user);
     if (is_good) {
-        submit_change(call, &(struct users_change){.name = name, .words = rules, .count = count}, UINT32_MAX);
+        submit_change(call, &(struct users_change){.name = name, .words = rules, .count = count}, VIEW("+OK\r\n"));
     }
 }
 
@@ -389,7 +349,10 @@ void run_acl_deluser(struct call *call) {
         }
         known += users_find(buffer_view(&call->front->users), change.words[i], &line) ? 1 : 0;
     }
-    submit_change(call, &change, known); /* also if it is 0: there may be a later table than this one */
+    struct buffer reply = {0};
+    resp_write_integer(&reply, known);
+    submit_change(call, &change, buffer_view(&reply)); /* also if it is 0: there may be a later table than this one */
+    buffer_release(&reply);
 }
 
 /* Users are always kept. */

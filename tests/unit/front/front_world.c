@@ -248,7 +248,7 @@ static void do_list(struct world *world, const struct operation *operation, stru
 
 static void operate(struct world *world, const struct operation *operation, uint64_t token) {
     bool has_key =
-        operation->kind != OPERATION_LIST && operation->kind != OPERATION_USERS && operation->kind != OPERATION_THREAD;
+        operation->kind != OPERATION_LIST && operation->kind != OPERATION_TABLE && operation->kind != OPERATION_THREAD;
     struct world_entry none = {.object = {0}};
     struct world_entry *entry = has_key ? entry_of(world, operation->key) : &none;
     struct result result = {.outcome = OUTCOME_DONE};
@@ -260,7 +260,7 @@ static void operate(struct world *world, const struct operation *operation, uint
         result = (struct result){.outcome = world->outcome, .detail = view_of_string(world->detail)};
     } else if (operation->kind == OPERATION_LIST) {
         do_list(world, operation, &result);
-    } else if (operation->kind == OPERATION_USERS) {
+    } else if (operation->kind == OPERATION_TABLE) {
         do_users(world, operation, &result);
     } else if (operation->kind == OPERATION_THREAD) {
         buffer_clear(&world->scratch);

@@ -89,9 +89,9 @@ static void asks(struct scene *scene, uint32_t node, uint64_t token, const char 
     struct buffer bytes;
     buffer_init(&bytes);
     users_change_encode(&bytes, &change);
-    struct operation operation = {.kind = OPERATION_USERS, .deadline_ms = 1000, .value = buffer_view(&bytes)};
+    struct operation operation = {.kind = OPERATION_TABLE, .deadline_ms = 1000, .value = buffer_view(&bytes)};
     struct origin origin = {.token = token};
-    users_begin(shard_of(scene, node, 0), &operation, &origin);
+    table_changes_begin(shard_of(scene, node, 0), &operation, &origin);
     buffer_release(&bytes);
 }
 
@@ -124,7 +124,7 @@ static void a_change_is_answered_when_every_shard_goes_by_it(void **state) {
     passes_until_answered(scene, 0);
     assert_int_equal(answers[0], OUTCOME_DONE);
     assert_int_equal(shards_with(scene, "ann"), NODES * SHARDS);
-    assert_int_equal(shard_of(scene, 2, 1)->users->version, 1);
+    assert_int_equal(shard_of(scene, 2, 1)->users->table->version, 1);
     scene_free(scene);
 }
 
@@ -151,7 +151,7 @@ static void a_bad_rule_is_told_and_nothing_changes(void **state) {
     assert_int_equal(answers[0], OUTCOME_REFUSED);
     assert_non_null(strstr(details[0], "nonsense"));
     pass_ms(scene, 500);
-    assert_int_equal(shard_of(scene, 1, 0)->users->version, 0);
+    assert_int_equal(shard_of(scene, 1, 0)->users->table->version, 0);
     scene_free(scene);
 }
 
@@ -239,7 +239,7 @@ static void a_node_that_lost_its_disk_learns_and_votes_again(void **state) {
     start(scene, 2);
     pass_ms(scene, 6000);
     assert_int_equal(shards_with(scene, "ann"), NODES * SHARDS);
-    assert_true(shard_of(scene, 0, 0)->users->version > 1); /* the same table, chosen again for its sake */
+    assert_true(shard_of(scene, 0, 0)->users->table->version > 1); /* the same table, chosen again for its sake */
     node_crash(&scene->cluster.nodes[0], 0);
     pass_ms(scene, 2000);
     asks(scene, 1, 1, "bob", "on");

@@ -1,5 +1,5 @@
 /* The table of users on its way, and as it is chosen: bytes and back, and no other bytes. */
-#include "wire/users_message.h"
+#include "wire/table_message.h"
 
 #include "base/limits.h"
 #include "message_body.h"
@@ -8,28 +8,28 @@
 static const uint8_t ids[3 * sizeof(struct node_id)] = {1, 2, 3};
 
 static void encode(struct buffer *bytes, size_t voter_bytes) {
-    struct users_record record = {
+    struct table_record record = {
         .marks = {7, 6, 5}, .voters = view_of(ids, voter_bytes), .table = VIEW("user ann on")};
-    users_record_encode(bytes, &record);
+    table_record_encode(bytes, &record);
 }
 
 static void a_table_comes_back_with_its_voters(void **state) {
     (void)state;
     struct buffer bytes;
     struct buffer frames;
-    struct users_record record;
-    struct message_users read;
+    struct table_record record;
+    struct message_table read;
     buffer_init(&bytes);
     buffer_init(&frames);
     encode(&bytes, sizeof(ids));
-    message_encode_users(&frames, &(struct message_users){300, buffer_view(&bytes)});
-    struct view body = body_of(&frames, MESSAGE_USERS);
-    assert_true(message_decode_users(body, &read));
-    assert_true(read.version == 300 && users_record_decode(read.record, &record));
-    assert_true(record.marks[0] == 7 && record.marks[2] == 5 && record.marks[USERS_MARKS - 1] == 0);
+    message_encode_table(&frames, TABLE_USERS, &(struct message_table){300, buffer_view(&bytes)});
+    struct view body = body_of(&frames, MESSAGE_TABLE);
+    assert_true(message_decode_table(body, &read));
+    assert_true(read.version == 300 && table_record_decode(read.record, &record));
+    assert_true(record.marks[0] == 7 && record.marks[2] == 5 && record.marks[TABLE_MARKS - 1] == 0);
     assert_true(view_equal(record.voters, view_of(ids, sizeof(ids))) && view_equal(record.table, VIEW("user ann on")));
     for (size_t size = 0; size < body.size; size++) {
-        assert_false(message_decode_users(view_slice(body, 0, size), &read));
+        assert_false(message_decode_table(view_slice(body, 0, size), &read));
     }
     buffer_release(&frames);
     buffer_release(&bytes);
@@ -38,12 +38,12 @@ static void a_table_comes_back_with_its_voters(void **state) {
 static void a_table_that_nobody_could_follow_is_none(void **state) {
     (void)state;
     static const size_t sizes[] = {0, 1, sizeof(ids) - 1};
-    struct users_record record;
+    struct table_record record;
     for (size_t index = 0; index < sizeof(sizes) / sizeof(sizes[0]); index++) {
         struct buffer bytes;
         buffer_init(&bytes);
         encode(&bytes, sizes[index]);
-        assert_false(users_record_decode(buffer_view(&bytes), &record));
+        assert_false(table_record_decode(buffer_view(&bytes), &record));
         buffer_release(&bytes);
     }
 }
@@ -51,18 +51,18 @@ static void a_table_that_nobody_could_follow_is_none(void **state) {
 static void how_far_a_node_is_comes_back(void **state) {
     (void)state;
     struct buffer frames;
-    struct message_users_known read;
+    struct table_progress read;
     buffer_init(&frames);
-    message_encode_users_known(&frames, &(struct message_users_known){300, 299, true});
-    struct view body = body_of(&frames, MESSAGE_USERS_KNOWN);
-    assert_true(message_decode_users_known(body, &read));
+    message_encode_table_progress(&frames, TABLE_USERS, &(struct table_progress){300, 299, true});
+    struct view body = body_of(&frames, MESSAGE_TABLE_PROGRESS);
+    assert_true(message_decode_table_progress(body, &read));
     assert_true(read.version == 300 && read.whole == 299 && read.is_new);
     for (size_t size = 0; size < body.size; size++) {
-        assert_false(message_decode_users_known(view_slice(body, 0, size), &read));
+        assert_false(message_decode_table_progress(view_slice(body, 0, size), &read));
     }
     buffer_clear(&frames);
-    message_encode_users_known(&frames, &(struct message_users_known){300, 301, false});
-    assert_false(message_decode_users_known(body_of(&frames, MESSAGE_USERS_KNOWN), &read));
+    message_encode_table_progress(&frames, TABLE_USERS, &(struct table_progress){300, 301, false});
+    assert_false(message_decode_table_progress(body_of(&frames, MESSAGE_TABLE_PROGRESS), &read));
     buffer_release(&frames);
 }
 
