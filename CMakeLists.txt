@@ -58,13 +58,14 @@ gramme_layer(coordinator SOURCE src/core/coordinator DEPENDS regions members)
 gramme_layer(queries SOURCE src/core/queries DEPENDS coordinator)
 gramme_layer(transactions SOURCE src/core/transactions DEPENDS queries)
 gramme_layer(upgrade SOURCE src/core/upgrade DEPENDS coordinator repair)
-gramme_layer(core FLAT DEPENDS transactions upgrade)
+gramme_layer(tracking SOURCE src/core/tracking DEPENDS coordinator)
+gramme_layer(core FLAT DEPENDS transactions upgrade tracking)
 gramme_layer(store DEPENDS shared)
 
 # The tests of threads link these, and hardly run them: to optimise them would take longer than all of those tests.
 if(GRAMME_SANITIZE STREQUAL thread)
     foreach(layer users http rdb types script front links replica members repair queues regions coordinator queries
-            transactions upgrade core)
+            transactions upgrade tracking core)
         target_compile_options(gramme_${layer} PRIVATE -O0)
     endforeach()
 endif()

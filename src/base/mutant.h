@@ -132,6 +132,9 @@
     X(ALL_REGIONS_IS_LOCAL, "all-regions-is-local", "write-scope all-regions waits for one region")                    \
     X(HOME_IS_IGNORED, "home-is-ignored", "every region coordinates a key that has a home region")                     \
     X(REQUESTS_LEAVE_REGION, "requests-leave-region", "a healthy region forwards its requests")                        \
+    X(MERGE_IS_SILENT, "merge-is-silent", "a repair changes a copy without invalidating client caches")                \
+    X(TRACKING_IGNORES_GAP, "tracking-ignores-gap", "a lost invalidation does not flush client caches")                \
+    X(WATCH_IS_UNCHECKED, "watch-is-unchecked", "a replica does not compare a new watch with its copy")                \
     X(REPAIR_OVERWRITES, "repair-overwrites", "read repair replaces the replica's object instead of merging")
 
 /* These break the rules of collections, and the model in models/collections must find them. */

@@ -33,16 +33,17 @@
 #include "replica/replica.h"
 #include "replica/trees.h"
 #include "shared/shard_state.h"
+#include "tracking/tracking.h"
 #include "transactions/transactions.h"
 
 void shard_figures(void *self, const struct figure_list *list) {
     static void (*const modules[])(const struct shard *shard, const struct figure_list *list) = {
-        roster_figures,   lanes_figures,       keyspaces_figures,  coordinator_figures, router_figures,
-        replica_figures,  catch_ups_figures,   hint_count_figures, hints_figures,       trees_figures,
-        informed_figures, exchange_figures,    moves_figures,      filling_figures,     shipping_figures,
-        farewell_figures, due_figures,         reaper_figures,     label_figures,       fence_figures,
-        load_figures,     floor_figures,       publish_figures,    records_figures,     transactions_figures,
-        users_figures,    conversions_figures, redos_figures,      eviction_figures,
+        roster_figures,       lanes_figures,     keyspaces_figures,   coordinator_figures, router_figures,
+        replica_figures,      catch_ups_figures, hint_count_figures,  hints_figures,       trees_figures,
+        informed_figures,     exchange_figures,  moves_figures,       filling_figures,     shipping_figures,
+        farewell_figures,     due_figures,       reaper_figures,      label_figures,       fence_figures,
+        load_figures,         floor_figures,     publish_figures,     tracking_figures,    records_figures,
+        transactions_figures, users_figures,     conversions_figures, redos_figures,       eviction_figures,
     };
     const struct shard *shard = self;
     for (size_t index = 0; index < sizeof(modules) / sizeof(modules[0]); index++) {

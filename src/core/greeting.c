@@ -25,6 +25,7 @@
 #include "replica/replica.h"
 #include "replica/replica_answers.h"
 #include "shared/shard_state.h"
+#include "tracking/tracking.h"
 #include "wire/moving_message.h"
 #include "wire/removal_message.h"
 
@@ -623,6 +624,7 @@ void shard_link_input(struct shard *shard, struct link *link, struct view bytes,
     read_batches_gather(shard);
     receive_frames(shard, link, bytes, moment);
     read_batches_start(shard);
+    tracking_end_step(shard);
 }
 
 void *link_handle(const struct link *link) {

@@ -67,6 +67,9 @@
 #include "replica/unsynced_batches.h"
 #include "shared/cleanup.h"
 #include "shared/shard_state.h"
+#include "tracking/tracking.h"
+#include "tracking/transport.h"
+#include "tracking/watchers.h"
 #include "transactions/atomic_batch.h"
 #include "transactions/runners.h"
 #include "transactions/script.h"
@@ -223,7 +226,9 @@ static void shard_open_front(struct shard *shard) {
         .max_pipelined = shard->options.max_pipelined,
         .reply_bytes = shard->load.budget.reply_bytes,
         .command_bytes = shard->load.budget.command_bytes,
-        .client_id_base = (uint64_t)shard->options.shard_index << 48,
+        .client_id_base = (uint64_t)transport_own_address(shard).value << CLIENT_COUNTER_BITS,
+        .tracked_keys_max = shard->options.tracked_keys_max,
+        .tracking_bytes = shard->load.budget.tracking_bytes,
         .secrets = shard->options.secrets,
     };
     struct front_port port = {
@@ -250,6 +255,7 @@ static void shard_open_front(struct shard *shard) {
         .ask_password = port_ask_password,
         .draw = port_draw,
         .placement = cluster_view_placement,
+        .tracking = tracking_port(shard),
         .publish = publish_spread,
         .show = publish_show,
         .kill_scripts = port_kill_scripts,
@@ -265,6 +271,7 @@ static void shard_open_front(struct shard *shard) {
 static void peer_lost(struct shard *shard, struct member_index member) {
     shipping_peer_lost(shard, member);
     hints_peer_lost(shard, member);
+    watchers_on_peer_lost(shard, member);
     coordinator_peer_lost(shard, member);
     router_peer_lost(shard, member);
     redo_log_peer_lost(shard, member);
@@ -273,6 +280,7 @@ static void peer_lost(struct shard *shard, struct member_index member) {
 
 static void partition_lost(struct shard *shard, struct partition partition) {
     exchange_on_lost(shard);
+    watchers_reset(shard);
     moves_lost(shard, partition);
     shipping_partition_lost(shard, partition);
     recovery_partition_lost(shard, partition);
@@ -294,6 +302,7 @@ static void adopt(struct shard *shard, struct ring *ring) {
     shipping_adopt(shard);
     records_adopt(shard);
     lanes_adopt(shard);
+    watchers_reset(shard);
     detection_adopt(shard);
     due_runs_changed(shard);
     roster_tell_all(shard);
@@ -507,6 +516,7 @@ static struct shard_calls calls_up(void) {
                                 .await_copies = remote_copies_await,
                                 .shipped = write_scope_on_receipt,
                                 .record_dropped = catch_ups_abandon,
+                                .storing = watchers_on_store,
                                 .generation_stored = staging_on_stored,
                                 .intercept_start = delegation_intercepts,
                                 .intercept_lagging = delegation_begin,
@@ -622,7 +632,9 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
 
 void shard_free(struct shard *shard) {
     transactions_release(shard); /* first, because suspended scripts run to their end */
+    tracking_stop(shard);
     front_free(shard->front);
+    tracking_release(shard);
     lanes_release(shard);
     router_release(shard);
     coordinator_release(shard);

@@ -59,6 +59,8 @@
 #include "replica/unsynced_batches.h"
 #include "shared/shard_state.h"
 #include "shared/token.h"
+#include "tracking/tracking.h"
+#include "tracking/watchers.h"
 #include "transactions/redo.h"
 #include "transactions/transactions.h"
 #include "upgrade/conversion.h"
@@ -127,6 +129,7 @@ static void shard_beat(struct shard *shard) {
     keyspaces_beat(shard);
     cluster_tables_tick(shard);
     witness_beat(shard);
+    tracking_tick(shard);
     front_beat(shard->front, shard_now(shard));
     clock_bound_keep(shard);
     buffer_clear(&shard->encoded);
@@ -142,6 +145,8 @@ static void on_alarm_of_waiting_client(struct shard *shard, struct alarm *alarm)
         listing_on_late(shard, alarm);
     } else if (alarm->kind == ALARM_WAIT) {
         waits_on_alarm(shard, alarm);
+    } else if (alarm->kind == ALARM_TRACKING) {
+        tracking_settle(shard);
     } else if (alarm->kind == ALARM_HELD_REPLIES) {
         held_replies_on_alarm(shard, alarm);
     } else {
@@ -188,6 +193,7 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
     case ALARM_LISTING:
     case ALARM_WAIT:
     case ALARM_HELD_REPLIES:
+    case ALARM_TRACKING:
     case ALARM_REMOTE_COPIES:
         on_alarm_of_waiting_client(shard, alarm);
         break;
@@ -267,6 +273,7 @@ void shard_session_input(struct shard *shard, struct session *session, struct vi
     read_batches_gather(shard);
     front_input(shard->front, session, bytes, moment.now, moment.wall, &shard->scratch);
     read_batches_start(shard);
+    tracking_end_step(shard);
 }
 
 void shard_session_resume(struct shard *shard, struct session *session, struct moment moment) {
@@ -274,6 +281,7 @@ void shard_session_resume(struct shard *shard, struct session *session, struct m
     read_batches_gather(shard);
     front_resume(shard->front, session, moment.now, moment.wall, &shard->scratch);
     read_batches_start(shard);
+    tracking_end_step(shard);
 }
 
 void shard_session_closed(struct shard *shard, struct session *session, struct moment moment) {
@@ -392,6 +400,9 @@ static void receive_of_keys(struct shard *shard, const struct source *source, ui
     case MESSAGE_REGION_REPORT:
         region_reports_receive(shard, source, body);
         break;
+    case MESSAGE_TRACKING:
+        tracking_receive(shard, body);
+        break;
     case MESSAGE_USED:
         cache_usage_on_message(shard, body);
         break;
@@ -502,6 +513,7 @@ void shard_mail_input(struct shard *shard, uint32_t from_shard, struct view byte
         ENSURE(status != FRAME_CORRUPT); /* it never left this process */
         if (status == FRAME_MORE) {
             read_batches_start(shard);
+            tracking_end_step(shard);
             return;
         }
         shard_receive(shard, &source, frame.kind, frame.body);
@@ -548,6 +560,9 @@ static void run_parked(struct shard *shard, const struct parked *parked) {
         break;
     case PARKED_NODE_READ:
         node_reads_resume(shard, body);
+        break;
+    case PARKED_WATCH:
+        watchers_check_key(shard, blob_view(&parked->key));
         break;
     case PARKED_VICTIM:
         eviction_on_loaded(shard, blob_view(&parked->key));

@@ -92,7 +92,8 @@ static bool may_skip_read(const struct call *call) {
 static bool is_barrier(const struct command *command) {
     const struct view name = view_of_string(command->parent != NULL ? command->parent : command->name);
     return (command->flags & (COMMAND_WRITE | COMMAND_READONLY)) != 0 || command->group == GROUP_SCRIPTING ||
-           command->run == run_hello || command->run == run_auth || view_equal(name, VIEW("acl")) ||
+           command->run == run_hello || command->run == run_auth || command->run == run_client_tracking ||
+           command->run == run_client_caching || view_equal(name, VIEW("acl")) ||
            view_starts_with(name, VIEW("gramme."));
 }
 

@@ -8,6 +8,7 @@
 #include "front/scripted.h"
 #include "front/secrets.h"
 #include "front/text.h"
+#include "front/tracking/accesses.h"
 #include "front/users.h"
 #include "ring/database.h"
 #include "ring/page.h"
@@ -536,6 +537,9 @@ bool call_run(struct front *front, struct session *session, const struct view *a
     if (session->has_looked_up) {
         session->has_looked_up = false;
         buffer_release(&session->passwords);
+    }
+    if (session->cache != NULL) {
+        accesses_end_command(session, call.command);
     }
     latency_end(&call, call.did_run);
     settle_reply(&call);

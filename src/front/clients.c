@@ -2,6 +2,7 @@
 
 #include "front/pending.h"
 #include "front/text.h"
+#include "front/tracking/cache_clients.h"
 #include "front/users.h"
 
 static void append_text_field(struct buffer *text, struct view name, struct view value) {
@@ -29,6 +30,9 @@ static void append_flags(struct buffer *text, const struct session *session) {
         {listening_count(&session->listening) > 0, VIEW("P")},
         {session->batch != NULL, VIEW("x")},
         {session_is_blocked(session) || session->waits_paused, VIEW("b")},
+        {session_tracking_mode(session) != TRACK_OFF, VIEW("t")},
+        {session_redirect_is_broken(session), VIEW("R")},
+        {session_tracking_mode(session) == TRACK_BCAST, VIEW("B")},
     };
     bool has_any = false;
     append_text_field(text, VIEW("flags"), (struct view){0});
@@ -76,7 +80,11 @@ void client_append(struct buffer *text, const struct session *session, struct in
     append_text_field(text, VIEW("events"), VIEW("r"));
     append_text_field(text, VIEW("cmd"), command_size > 0 ? view_of(command, command_size) : VIEW("NULL"));
     append_text_field(text, VIEW("user"), session_user_name(session));
-    append_text_field(text, VIEW("redir"), VIEW("-1"));
+    if (session_tracking_mode(session) != TRACK_OFF) {
+        append_number_field(text, VIEW("redir"), session->cache->redirect);
+    } else {
+        append_text_field(text, VIEW("redir"), VIEW("-1"));
+    }
     append_number_field(text, VIEW("resp"), (uint64_t)session->protocol);
     append_text_field(text, VIEW("lib-name"), blob_view(&session->library_name));
     append_text_field(text, VIEW("lib-ver"), blob_view(&session->library_version));
@@ -101,6 +109,7 @@ void client_filter_write(struct buffer *question, const struct client_filter *fi
                        (filter->has_address ? FILTER_ADDRESS : 0) |
                        (filter->has_local_address ? FILTER_LOCAL_ADDRESS : 0)));
     write_u64(question, filter->asker);
+    write_u64(question, filter->age_min_s);
     write_sized(question, filter->address);
     write_sized(question, filter->local_address);
     write_sized(question, filter->user);
@@ -118,6 +127,7 @@ static struct client_filter filter_read(struct reader *question) {
         .has_local_address = (flags & FILTER_LOCAL_ADDRESS) != 0,
         .asker = read_u64(question),
     };
+    filter.age_min_s = read_u64(question);
     filter.address = read_sized(question);
     filter.local_address = read_sized(question);
     filter.user = read_sized(question);
@@ -163,7 +173,7 @@ uint64_t clients_kill(struct front *front, struct reader *question) {
     uint64_t count = 0;
     for (struct list_node *node = list_first(sessions); node != NULL; node = list_next(sessions, node)) {
         struct session *session = CONTAINER_OF(node, struct session, link);
-        if (is_meant(session, &filter)) {
+        if (is_meant(session, &filter) && seconds_since(session->opened, front->now) >= filter.age_min_s) {
             session_kill(front, session, session->id == filter.asker);
             count++;
         }

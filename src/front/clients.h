@@ -18,7 +18,8 @@ struct client_filter {
     bool wants_normal;    /* TYPE normal */
     bool wants_none;      /* of a type that there is not here */
     bool skips_asker;
-    uint64_t asker; /* its session's id; it is closed behind its reply */
+    uint64_t age_min_s; /* MAXAGE */
+    uint64_t asker;     /* its session's id; it is closed behind its reply */
 };
 
 void client_append(struct buffer *text, const struct session *session, struct instant now);

@@ -1,6 +1,7 @@
 #include "front/figures.h"
 
 #include "base/codec.h"
+#include "front/tracking/cache_clients.h"
 
 /* ---- telling ---- */
 
@@ -31,6 +32,7 @@ static void tell_of_shard(const struct front *front, struct buffer *text) {
 void figures_tell(const struct front *front, struct buffer *text) {
     struct key_counts keys = {0};
     const uint64_t numbers[] = {count_blocked(front), front->pending_pool.in_use};
+    const struct tracking_counts tracking = cache_clients_count(front);
     if (front->port.count_keys != NULL) {
         front->port.count_keys(front->port.self, &keys);
     }
@@ -41,6 +43,7 @@ void figures_tell(const struct front *front, struct buffer *text) {
     buffer_append(text, numbers, sizeof(numbers));
     buffer_append(text, &front->subscriptions.counts, sizeof(front->subscriptions.counts));
     buffer_append(text, &keys, sizeof(keys));
+    buffer_append(text, &tracking, sizeof(tracking));
     texts_tell(&front->texts, text);
     tell_of_shard(front, text);
     write_u32(text, front->latency.error_names);
@@ -148,12 +151,15 @@ void figures_add(struct figures *figures, struct view told) {
     struct reader reader = reader_of(told);
     struct front_statistics statistics = {0};
     struct key_counts keys = {0};
+    struct tracking_counts tracking = {0};
     uint64_t numbers[2] = {0};
     uint32_t channels[CHANNEL_KINDS] = {0};
     read_numbers(&reader, &statistics, sizeof(statistics));
     read_numbers(&reader, numbers, sizeof(numbers));
     read_numbers(&reader, channels, sizeof(channels));
     read_numbers(&reader, &keys, sizeof(keys));
+    read_numbers(&reader, &tracking, sizeof(tracking));
+    add_numbers((uint64_t *)&figures->tracking, (const uint64_t *)&tracking, sizeof(tracking));
     add_numbers((uint64_t *)&figures->statistics, (const uint64_t *)&statistics, sizeof(statistics));
     add_numbers((uint64_t *)&figures->keys, (const uint64_t *)&keys, sizeof(keys));
     figures->blocked += numbers[0];
@@ -182,6 +188,7 @@ void figures_add(struct figures *figures, struct view told) {
 void figures_list_clients(const struct figures *figures, const struct figure_list *list) {
     figure_level(list, VIEW("connected_clients"), figures->statistics.connections_now);
     figure_level(list, VIEW("blocked_clients"), figures->blocked);
+    figure_level(list, VIEW("tracking_clients"), figures->tracking.clients);
 }
 
 void figures_list_stats(const struct figures *figures, const struct figure_list *list) {
@@ -202,6 +209,9 @@ void figures_list_stats(const struct figures *figures, const struct figure_list 
     figure_level(list, VIEW("pubsub_channels"), figures->channels[CHANNEL_PLAIN]);
     figure_level(list, VIEW("pubsub_patterns"), figures->channels[CHANNEL_PATTERN]);
     figure_level(list, VIEW("pubsubshard_channels"), figures->channels[CHANNEL_SHARDED]);
+    figure_level(list, VIEW("tracking_total_keys"), figures->tracking.keys);
+    figure_level(list, VIEW("tracking_total_items"), figures->tracking.items);
+    figure_level(list, VIEW("tracking_total_prefixes"), figures->tracking.prefixes);
     figure_count(list, VIEW("keyspace_hits"), statistics->keyspace_hits);
     figure_count(list, VIEW("keyspace_misses"), statistics->keyspace_misses);
     figure_level(list, VIEW("gramme_operations_now"), figures->operations_now);

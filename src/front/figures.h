@@ -31,11 +31,16 @@ struct figures_figure {
     uint64_t value;
 };
 
+struct tracking_counts {
+    uint64_t clients, keys, items, prefixes;
+};
+
 struct figures {
     struct front_statistics statistics;
     uint64_t blocked; /* clients that wait for a key, and those that CLIENT PAUSE holds */
     uint64_t operations_now;
     uint64_t channels[CHANNEL_KINDS];
+    struct tracking_counts tracking;
     struct key_counts keys;
     struct figures_command commands[FIGURES_COMMANDS_MOST];
     uint32_t command_count;

@@ -1,6 +1,7 @@
 #include "front/front.h"
 
 #include "front/pending.h"
+#include "front/tracking/cache_clients.h"
 #include "front/users.h"
 #include "script/script.h"
 
@@ -48,6 +49,7 @@ void front_free(struct front *front) {
     while ((node = list_first(&front->sessions)) != NULL) {
         front_close(front, CONTAINER_OF(node, struct session, link));
     }
+    cache_clients_release(front);
     subscriptions_release(&front->subscriptions);
     front_users_release(front);
     function_index_release(&front->functions);

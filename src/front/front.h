@@ -23,6 +23,7 @@
 struct front;
 struct function_index;
 struct session;
+struct tracking_port;
 
 /* Keys, by database, and what became of some. */
 struct key_counts {
@@ -98,6 +99,7 @@ struct front_port {
     /* GRAMME.EXPLAIN: placement as known here; the front gathers the replicas' records through INSPECT operations to
      * each of the nodes that this lists. Returns their number. */
     size_t (*placement)(void *self, struct view key, struct placement *ret_placement);
+    const struct tracking_port *tracking; /* front/tracking/port.h; may be NULL */
 };
 
 struct front_options {
@@ -108,7 +110,9 @@ struct front_options {
     size_t reply_bytes;            /* the longest reply of one command; 0: LIMIT_OUTPUT_BYTES */
     size_t command_bytes;          /* memory for the elements of one command (types/element_cost.h); 0: no limit */
     uint32_t max_strangers;        /* clients that have not logged in yet; the oldest give way. 0: any number */
-    uint64_t client_id_base;       /* CLIENT ID: unique over the node's shards */
+    uint64_t client_id_base;       /* CLIENT ID: unique in the cluster */
+    uint32_t tracked_keys_max;     /* tracking-table-max-keys, until CONFIG SET changes it */
+    size_t tracking_bytes;         /* for those keys */
     uint32_t moved_port_offset;    /* ports of sessions that redirect lie so far above those that members tell */
     bool answers_for_cluster;      /* other sessions are told of all that the cluster has, and CLUSTER tells them of
                                       those ports */

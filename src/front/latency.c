@@ -15,6 +15,7 @@ void latency_init(struct front *front) {
     latency->slow_most = front->options.slow_most;
     latency->threshold_ms = front->options.latency_threshold_ms;
     latency->script_ms = front->options.script_time_limit_ms;
+    latency->tracked_keys = front->options.tracked_keys_max;
     list_init(&latency->slow);
     buffer_init(&latency->text);
     pool_init(&latency->slow_pool, sizeof(struct slow_entry), ENTRIES_PER_SLAB);
@@ -121,14 +122,16 @@ const struct latency_bounds latency_settings[LATENCY_SETTINGS] = {
     [LATENCY_SLOW_MOST] = {"slowlog-max-len", 0, SLOW_MOST, NULL},
     [LATENCY_THRESHOLD_MS] = {"latency-monitor-threshold", 0, INT32_MAX, NULL},
     [LATENCY_SCRIPT_MS] = {"busy-reply-threshold", 0, INT32_MAX, "lua-time-limit"},
+    [LATENCY_TRACKED_KEYS] = {"tracking-table-max-keys", 0, INT32_MAX, NULL},
 };
 
 int64_t latency_get(const struct front *front, enum latency_setting setting) {
     const struct latency *latency = &front->latency;
-    return setting == LATENCY_SLOW_US     ? latency->slow_us
-           : setting == LATENCY_SLOW_MOST ? latency->slow_most
-           : setting == LATENCY_SCRIPT_MS ? latency->script_ms
-                                          : latency->threshold_ms;
+    return setting == LATENCY_SLOW_US        ? latency->slow_us
+           : setting == LATENCY_SLOW_MOST    ? latency->slow_most
+           : setting == LATENCY_SCRIPT_MS    ? latency->script_ms
+           : setting == LATENCY_TRACKED_KEYS ? latency->tracked_keys
+                                             : latency->threshold_ms;
 }
 
 void latency_set(struct front *front, enum latency_setting setting, int64_t number) {
@@ -143,6 +146,9 @@ void latency_set(struct front *front, enum latency_setting setting, int64_t numb
     } else if (setting == LATENCY_SCRIPT_MS) {
         latency->script_ms = (uint32_t)number;
         latency->script_ms_was_set = true;
+    } else if (setting == LATENCY_TRACKED_KEYS) {
+        latency->tracked_keys = (uint32_t)number;
+        latency->tracked_keys_was_set = true;
     }
 }
 

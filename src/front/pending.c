@@ -1,6 +1,7 @@
 #include "front/pending.h"
 
 #include "front/latency.h"
+#include "front/tracking/accesses.h"
 
 #include "ring/database.h"
 #include "types/type_call.h"
@@ -25,6 +26,7 @@ struct pending *pending_begin(struct front *front, struct session *session, cons
     pending->begun = front->now;
     pending->is_muted = session->replies == REPLIES_OFF || session->replies == REPLIES_SKIP;
     pending->command = session->last_command;
+    pending->tracking = session->cache != NULL ? accesses_wanted(session) : PENDING_UNTRACKED;
     if (kind != NULL) {
         latency_follow(&front->latency, pending);
     }
@@ -34,6 +36,16 @@ struct pending *pending_begin(struct front *front, struct session *session, cons
         session->tail->next = pending;
     }
     session->tail = pending;
+    session->in_flight++;
+    return pending;
+}
+
+struct pending *pending_begin_ahead(struct front *front, struct session *session, const struct pending_kind *kind) {
+    struct pending *pending = pool_take(&front->pending_pool);
+    *pending = (struct pending){
+        .next = session->head, .session = session, .session_id = session->id, .kind = kind, .parts = 1};
+    session->tail = session->head == NULL ? pending : session->tail;
+    session->head = pending;
     session->in_flight++;
     return pending;
 }
@@ -123,6 +135,9 @@ void pending_submit(struct front *front, struct pending *pending, uint32_t part,
     pending->submitted++;
     pending->writes |= operation_writes_key(operation);
     uint64_t token = flight_begin(&front->flights, pending, part);
+    if (pending->tracking != PENDING_UNTRACKED) {
+        accesses_prepare(front, token, &submitted);
+    }
     if (pending->uses_queue) {
         transaction_queue_submit(front, &submitted, token);
     } else {
@@ -187,6 +202,9 @@ static void submit_waiter(struct front *front, struct key_waiter *waiter) {
         pending->begun = front->now; /* that it stood in line is not counted as time that it took */
     }
     pool_give(&front->busy_keys.waiter_pool, waiter);
+    if (pending->tracking != PENDING_UNTRACKED) {
+        accesses_prepare(front, token, &operation);
+    }
     front->port.submit(front->port.self, &operation, token);
     blob_give(&front->blobs, &encoded);
 }
@@ -246,6 +264,12 @@ struct buffer *session_reply_buffer(struct front *front, struct session *session
 static void pending_finish(struct front *front, struct answer *answer) {
     struct pending *pending = answer->pending;
     struct session *session = pending->session;
+    if (pending->tracking == PENDING_BROADCASTS && pending->writes) {
+        /* The reply leaves together with the write's invalidation, so the client cannot read its old value in between.
+         */
+        leave_blocked(front, pending);
+        accesses_sync(front, session, false);
+    }
     bool is_head = session->head == pending;
     ENSURE(buffer_size(&front->scratch) == 0 && session->scatter != pending);
     answer->reply = is_head && !pending->is_muted ? &session->output : &front->scratch;
@@ -403,6 +427,9 @@ static void add_write(struct write_span *span, const struct pending *pending, co
 
 void pending_answer(struct front *front, struct flight *flight, struct answer *answer) {
     struct session *session = flight->pending->session;
+    if (flight->access != FLIGHT_UNTRACKED) {
+        accesses_take_result(flight, answer);
+    }
     if (flight->pending->writes && session != NULL && outcome_is_good(answer->result->outcome)) {
         add_write(&session->writes.all, flight->pending, answer->result);
         add_write(&session->writes.uncounted, flight->pending, answer->result);

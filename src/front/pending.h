@@ -59,6 +59,14 @@ struct chain_turn {
     bool is_over; /* the pending command is gone */
 };
 
+/* What CLIENT TRACKING does about a command (tracking/accesses.h). */
+enum pending_tracking {
+    PENDING_UNTRACKED,
+    PENDING_TRACKS_WRITES,
+    PENDING_TRACKS_READS, /* and writes */
+    PENDING_BROADCASTS,
+};
+
 struct pending {
     struct pending *next;
     struct session *session; /* NULL: closed */
@@ -76,6 +84,7 @@ struct pending {
     bool uses_queue; /* its operation goes through transaction_queue.h */
     bool writes;     /* one of its operations does */
     int protocol;    /* of the session when the command came */
+    enum pending_tracking tracking;
     struct tally tally;
     struct blob detail; /* of the worst failure, when that is REFUSED */
     struct blob reply;  /* is_done */
@@ -104,6 +113,8 @@ static inline struct reader pending_pieces(const struct pending *pending) {
 /* Puts a command in the session's line. */
 struct pending *pending_begin(struct front *front, struct session *session, const struct pending_kind *kind,
                               uint32_t parts);
+/* Puts one with a single part at the head of the line, where it holds back all replies. */
+struct pending *pending_begin_ahead(struct front *front, struct session *session, const struct pending_kind *kind);
 /* Submits one part; without a deadline of its own it has the usual one, and never a later one. The pending command may
  * be gone when this returns from the last of its parts.
  */

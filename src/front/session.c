@@ -10,6 +10,8 @@
 #include "front/session.h"
 
 #include "front/commands/commands.h"
+#include "front/tracking/cache_clients.h"
+#include "front/tracking/invalidations.h"
 #include "front/users.h"
 #include "front/watched.h"
 
@@ -64,7 +66,8 @@ static bool session_may_begin(const struct front *front, const struct session *s
     if (session->scatter != NULL) {
         return scatter_has_room(session->scatter);
     }
-    if (session->waits_alone && session->in_flight > 0) {
+    if ((session->waits_alone && session->in_flight > 0) ||
+        (session->has_invalidations && !batch_is_running(session))) {
         return false;
     }
     /* It began when nothing else was under way, so it is the head; behind it there may be messages. */
@@ -88,6 +91,9 @@ void session_end_batch(struct front *front, struct session *session) {
         buffer_release(&session->batch->segment.replies);
         pool_give(&front->batch_pool, session->batch);
         session->batch = NULL;
+        if (session->cache != NULL) {
+            session->cache->has_exception = false;
+        }
     }
 }
 
@@ -211,6 +217,9 @@ static void session_drop(struct front *front, struct session *session) {
 
 /* The last thing of a step: the driver is told what it must look at. */
 static void session_settle(struct front *front, struct session *session, bool had_output) {
+    if (session->has_invalidations) {
+        invalidations_send(front, session);
+    }
     backlog_settle(front, session);
     bool has_output = buffer_size(&session->output) > 0;
     bool wants_close = session_wants_close(session);
@@ -288,6 +297,7 @@ void front_close(struct front *front, struct session *session) {
     backlog_forget(front, session);
     pending_orphan_all(front, session);
     subscriptions_end_all(front, session);
+    cache_client_free(front, session);
     session_end_batch(front, session);
     watched_clear(session);
     session_leave_user(front, session);

@@ -93,6 +93,9 @@ void busy_key_wait(struct busy_keys *keys, uint64_t session_id, uint64_t hash, c
 
 /* ---- operations in flight ---- */
 
+/* For CLIENT TRACKING (tracking/accesses.h). */
+enum flight_access { FLIGHT_UNTRACKED, FLIGHT_READS, FLIGHT_WRITES, FLIGHT_RUNS_SCRIPT };
+
 struct flight {
     struct pending *pending; /* NULL: free */
     struct busy_key *key;    /* NULL while it is being submitted: what is answered at once keeps nobody waiting */
@@ -100,6 +103,9 @@ struct flight {
     uint32_t part;
     uint32_t generation; /* in the token, so that a token answers once */
     uint32_t next_free;
+    enum flight_access access;
+    bool has_client; /* in its operation */
+    struct blob tracked_key;
 };
 
 struct flights {
@@ -208,6 +214,7 @@ struct session {
     bool is_restricted;      /* whether its user may run a command has to be looked at */
     bool is_operators;       /* front_enter_as_operator() */
     bool changes_users;      /* it waits for a change of the table of users, which may end it: behind the reply */
+    bool has_invalidations;  /* that wait for its replies (tracking/invalidations.h) */
     bool never_evict;
     bool never_touch;
     enum reply_mode replies; /* CLIENT REPLY */
@@ -226,6 +233,7 @@ struct session {
     struct blob library_name;
     struct blob library_version;
     struct subscribed listening;
+    struct cache_client *cache; /* tracking/state.h; usually NULL */
 };
 
 /* ---- the front ---- */
@@ -290,6 +298,7 @@ struct front {
     struct rights *rights_of_operator; /* of no user */
     struct denials denials;
     struct report report;
+    struct client_caches *caches; /* tracking/state.h; NULL until it is needed */
     uint64_t next_session;
 };
 

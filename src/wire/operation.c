@@ -12,7 +12,9 @@ enum {
 };
 
 /* In the byte of a result's outcome. */
-enum { HAS_REGIONS = 1 << 7 };
+enum { HAS_WRITTEN = 1 << 6, HAS_REGIONS = 1 << 7 };
+/* In the byte of an operation's kind. */
+enum { HAS_CLIENT = 1 << 7 };
 
 static const uint32_t known_flags =
     OPERATION_PLAIN | OPERATION_TOMBSTONE | OPERATION_IF_ABSENT | OPERATION_IF_PRESENT | OPERATION_RETURN_OLD |
@@ -28,7 +30,10 @@ void operation_encode(struct buffer *buffer, const struct operation *operation) 
                   (operation_has_target(operation) ? HAS_TARGET : 0) | (operation->expires_at_ms > 0 ? HAS_EXPIRY : 0) |
                   (operation->offset > 0 ? HAS_OFFSET : 0) | (operation->addend != 0 ? HAS_ADDEND : 0) |
                   (operation->awaits_all_regions ? HAS_ALL_REGIONS : 0));
-    write_u8(buffer, (uint8_t)operation->kind);
+    write_u8(buffer, (uint8_t)((uint8_t)operation->kind | (operation->client != 0 ? HAS_CLIENT : 0)));
+    if (operation->client != 0) {
+        write_varint(buffer, operation->client);
+    }
     write_u8(buffer, has);
     write_u8(buffer, operation->read_quorum);
     write_u8(buffer, operation->write_quorum);
@@ -61,6 +66,8 @@ void operation_encode(struct buffer *buffer, const struct operation *operation) 
 bool operation_decode(struct reader *reader, struct operation *ret_operation) {
     struct operation operation = {0};
     uint8_t kind = read_u8(reader);
+    operation.client = (kind & HAS_CLIENT) != 0 ? read_varint(reader) : 0;
+    kind = operation.client != 0 ? (uint8_t)(kind - HAS_CLIENT) : kind;
     uint8_t has = read_u8(reader);
     operation.read_quorum = read_u8(reader);
     operation.write_quorum = read_u8(reader);
@@ -102,7 +109,8 @@ bool operation_decode(struct reader *reader, struct operation *ret_operation) {
 }
 
 void result_encode(struct buffer *buffer, const struct result *result) {
-    write_u8(buffer, (uint8_t)((uint8_t)result->outcome | (result->regions != 0 ? HAS_REGIONS : 0)));
+    write_u8(buffer, (uint8_t)((uint8_t)result->outcome | (result->regions != 0 ? HAS_REGIONS : 0) |
+                               (result->has_written ? HAS_WRITTEN : 0)));
     if (result->regions != 0) {
         write_u8(buffer, result->regions);
     }
@@ -115,6 +123,8 @@ bool result_decode(struct reader *reader, struct result *ret_result) {
     uint8_t outcome = read_u8(reader);
     struct result result = {.regions = (outcome & HAS_REGIONS) != 0 ? read_u8(reader) : 0};
     outcome = result.regions != 0 ? (uint8_t)(outcome - HAS_REGIONS) : outcome;
+    result.has_written = (outcome & HAS_WRITTEN) != 0;
+    outcome &= (uint8_t)~HAS_WRITTEN;
     result.outcome = (enum outcome)outcome;
     result.object = read_sized(reader);
     result.context = read_sized(reader);

@@ -122,6 +122,9 @@ struct operation {
     struct view value;     /* PUT; READ: of which element, behind the sized key, if it has a page of its own */
     struct view context;   /* PUT without PLAIN: encoded context (version/object_codec.h); empty: follows nothing */
     struct node_id target; /* INSPECT, SETTLE, REDO */
+    /* The id of a client that uses CLIENT TRACKING, or 0. The result then says which versions were read: that of a READ
+     * before its context, and that of a script before its reply (wire/tracking_message.h). */
+    uint64_t client;
 };
 
 enum outcome {
@@ -136,7 +139,8 @@ enum outcome {
 
 struct result {
     enum outcome outcome;
-    uint8_t regions; /* a bit for each region that has coordinated a part of it; 0: only that of the answering node */
+    uint8_t regions;  /* a bit for each region that has coordinated a part of it; 0: only that of the answering node */
+    bool has_written; /* for an operation with a `client`: it has certainly changed its key */
     struct view object;  /* encoded. LIST: the answer. READ, EXPIRE: merged; PUT with a condition or RETURN_OLD: the
                             object before. Empty: absent. EDIT: what it tells */
     struct view context; /* PUT without PLAIN: the encoded context to give the client */

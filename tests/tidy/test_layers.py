@@ -52,7 +52,8 @@ DEPENDS = {
     "queries": ["coordinator"],
     "transactions": ["queries"],
     "upgrade": ["coordinator", "repair"],
-    "core": ["transactions", "upgrade"],
+    "tracking": ["coordinator"],
+    "core": ["transactions", "upgrade", "tracking"],
     "store": ["shared"],
     "rocksdb": ["store"],
     "tls": ["base"],
@@ -62,7 +63,7 @@ DEPENDS = {
 }
 # The folders of src/core.
 ROOMS = ["shared", "links", "replica", "members", "repair", "queues", "regions", "coordinator", "queries",
-         "transactions", "upgrade"]
+         "transactions", "upgrade", "tracking"]
 # The coordinator's other headers expose its requests. Only transactions, which extend the write path, may include them.
 COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "router", "router_choice", "apply", "bundle",
                                                            "delegation", "eviction", "node_reads", "old_formats",

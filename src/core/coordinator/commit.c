@@ -430,6 +430,7 @@ static bool store(struct shard *shard, struct request *request, struct copy *cop
                        VIEW("BUSY this fallback node cannot store any more hints; nothing was written"));
         return false;
     }
+    copy->writer = request_sole_client(request);
     enum storage_status status =
         replica_write(shard, request->partition, key, copy, object, request->id, request->write.round + 1);
     if (status == STORAGE_ERROR) {

@@ -225,6 +225,7 @@ static void answer(struct shard *shard, const struct request *request, struct re
     load_measured(shard, shard_now(shard).ns - request->begun.ns);
     if (is_success(result.outcome)) {
         result.detail = participants_describe_timing(shard, request);
+        result.has_written = request_sole_client(request) != 0 && request->write.round > 0;
     }
     if (result.outcome == OUTCOME_DONE && request->write.removed_item.size > 0) {
         item_leases_end(shard, key, blob_view(&request->write.removed_item));

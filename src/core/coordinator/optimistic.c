@@ -158,6 +158,7 @@ void optimistic_confirm(struct shard *shard, struct request *request) {
         request_await_disk(shard, request, WAIT_DISK);
         return;
     }
+    copy.writer = request_sole_client(request);
     status = status == STORAGE_FOUND
                  ? replica_write(shard, request->partition, key, &copy, &merged, request->id, request->write.round)
                  : STORAGE_ERROR;

@@ -13,6 +13,7 @@
 #include "replica/label.h"
 #include "types/type_call.h"
 #include "replica/catch_ups.h"
+#include "replica/key_version.h"
 #include "replica/unsynced_batches.h"
 
 enum { OWN_OBJECT_BYTES_MAX = 1024 };
@@ -201,6 +202,9 @@ static void answer_read(struct shard *shard, struct request *request, const stru
     bool reads_field = field_read_applies(&request->operation, &copy->object);
     if ((runs_command || expands || reads_field) && !batch_apply_read(shard, request, copy, &result)) {
         return;
+    }
+    if (request->operation.client != 0) {
+        result.context = key_access_prepend(shard, request->operation.key, copy->record.object_bytes, result.context);
     }
     shard->coordinator->reads += result.outcome == OUTCOME_DONE ? 1 : 0;
     if (runs_command && result.outcome == OUTCOME_DONE && request_has(request, OPERATION_WAITS)) {

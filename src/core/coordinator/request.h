@@ -227,6 +227,11 @@ static inline bool request_awaits_acknowledgements(const struct request *request
     return request->state == REQUEST_PROPOSED || request->state == REQUEST_COMMITTING;
 }
 
+/* The tracking client that the request's write belongs to, unless other requests share it. Otherwise 0. */
+static inline uint64_t request_sole_client(const struct request *request) {
+    return request->operation.client != 0 && list_empty(&request->write.followers) ? request->operation.client : 0;
+}
+
 /* Whether this node coordinates as a fallback, so that its copy of the key is a hint. */
 static inline bool request_writes_hint(const struct shard *shard, const struct request *request) {
     return replica_family(shard, request->partition) == STORAGE_HINTS;

@@ -367,6 +367,9 @@ static enum storage_status write_record(struct shard *shard, struct partition pa
         shard->up.record_dropped(shard, key);
     }
     object = object->collection != NULL ? collections_before_store(shard, object) : object;
+    if (shard->has_watchers && family == STORAGE_OBJECTS && !(MUTANT(MERGE_IS_SILENT) && waiting == NULL)) {
+        shard->up.storing(shard, partition, key, copy, object);
+    }
     trees_expect(shard, partition, key);
     buffer_clear(&shard->record);
     if (family == STORAGE_HINTS) {

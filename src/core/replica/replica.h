@@ -56,6 +56,7 @@ struct copy {
     struct key_life was; /* of what is stored */
     bool is_head;        /* the values' bytes are left out, of the object and of `stored`: */
     struct head_facts facts; /* known of such a one alone */
+    uint64_t writer;         /* for NOLOOP: the tracking client whose write alone replaces it, or 0 */
 };
 
 /* Storage is to have something else under that key: what was kept of it, decoded, is no use. */
@@ -191,6 +192,7 @@ enum parked_kind {
     PARKED_DELIVERY,
     PARKED_PROOF,
     PARKED_VICTIM, /* coordinator/eviction.h */
+    PARKED_WATCH,  /* tracking/watchers.h */
     PARKED_EVICTION_NOTICE,
     PARKED_WORK,             /* `request` is a work_kind (collection_work.h) */
     PARKED_CATCH_UP,         /* `request` is its id (catch_ups.h) */

@@ -50,6 +50,9 @@ enum storage_status replica_evict(struct shard *shard, struct partition partitio
     if (!MUTANT(EVICT_WITHOUT_HORIZON)) {
         horizons_raise(shard, partition, key, hybrid_time_max(horizon, horizon_covering(&copy->object)));
     }
+    if (shard->has_watchers) {
+        shard->up.storing(shard, partition, key, copy, NULL);
+    }
     replica_forget_parsed(shard, key);
     enum storage_status status =
         storage->remove(storage->self, STORAGE_OBJECTS, partition, key, durability, (uint64_t)(uintptr_t)waiting);

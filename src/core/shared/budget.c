@@ -15,6 +15,8 @@ enum {
     OUTBOX_DIVISOR = 64,
     OUTBOX_BYTES_MIN = 1024 * 1024,
     OUTBOX_BYTES_MAX = 32 * 1024 * 1024,
+    TRACKING_DIVISOR = 16,
+    TRACKING_BYTES_MAX = 1024 * 1024 * 1024,
     UNWRITTEN_DIVISOR = 64,
     UNWRITTEN_BYTES_MIN = 1024 * 1024,
     UNWRITTEN_BYTES_MAX = 16 * 1024 * 1024,
@@ -44,6 +46,7 @@ struct budget budget_for(uint64_t memory_limit, uint32_t shard_count) {
         .command_bytes = clamp(limit / COMMAND_DIVISOR, COMMAND_BYTES_MIN, COMMAND_BYTES_MAX),
         .step_bytes = STEP_BYTES,
         .outbox_bytes = clamp(limit / OUTBOX_DIVISOR / shard_count, OUTBOX_BYTES_MIN, OUTBOX_BYTES_MAX),
+        .tracking_bytes = clamp(limit / TRACKING_DIVISOR / shard_count, 0, TRACKING_BYTES_MAX),
         .unwritten_bytes = clamp(limit / UNWRITTEN_DIVISOR / shard_count, UNWRITTEN_BYTES_MIN, UNWRITTEN_BYTES_MAX),
     };
     budget_set_transaction_bytes(&budget, budget_default_transaction_bytes(memory_limit));

@@ -21,6 +21,9 @@ struct budget {
     size_t unwritten_bytes;
     /* Of writes that wait in memory for one other region. */
     size_t outbox_bytes;
+    /* For the keys that one shard's clients are caching, and as much again for the keys that it watches as a replica.
+     */
+    size_t tracking_bytes;
 };
 
 /* `memory_limit` is that of the whole node; 0: none. The largest value can always be read and renamed. */

@@ -62,6 +62,9 @@ struct shard_calls {
     void (*await_copies)(struct shard *shard, const struct operation *operation, const struct origin *origin);
     /* The key's record is being deleted, so what its catch-ups have merged no longer counts (replica/catch_ups.h). */
     void (*record_dropped)(struct shard *shard, struct view key);
+    /* While `has_watchers`: the object is about to replace the copy, or NULL to evict it (tracking/watchers.h). */
+    void (*storing)(struct shard *shard, struct partition partition, struct view key, const struct copy *copy,
+                    const struct object *object);
     /* A record has been stored with tree nodes of that generation (replica/staging.h). */
     void (*generation_stored)(struct shard *shard, uint64_t generation);
     /* Each of these three may send a request to another replica, and returns true if the request must not go on here:
@@ -96,8 +99,10 @@ struct shard {
     struct hybrid_clock clock;
     bool bound_pending; /* a new clock bound is on its way to the disk */
     struct hybrid_time bound_wanted;
-    bool has_trees;  /* like the option, but it follows what this shard stores */
-    bool is_leaving; /* see links/leaving.h */
+    bool has_trees;           /* like the option, but it follows what this shard stores */
+    bool is_leaving;          /* see links/leaving.h */
+    bool has_watchers;        /* client caches may depend on this replica */
+    bool has_prefix_watchers; /* ... in BCAST mode */
     struct alarm heartbeat;
     struct instant last_heartbeat;
     uint64_t next_request;
@@ -183,6 +188,7 @@ struct shard {
     struct scoped_replies *scoped_replies;
     struct remote_copies *remote_copies;
     struct shipping *shipping; /* NULL until there is a second region */
+    struct tracking *tracking; /* NULL until a client uses CLIENT TRACKING */
 };
 
 static inline struct instant shard_now(const struct shard *shard) {

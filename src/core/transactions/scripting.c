@@ -12,6 +12,7 @@
 #include "types/element_cost.h"
 #include "version/object_codec.h"
 #include "orset/print.h"
+#include "replica/key_version.h"
 #include "wire/group_message.h"
 #include "wire/limit_errors.h"
 #include "wire/resp_writer.h"
@@ -83,6 +84,7 @@ void scripting_add_key(struct scripting *scripting, struct scripting_key *key) {
     struct scripting_run *run = &scripting->run;
     key->before = key->copy;
     key->changed_bytes = 0;
+    key->access = 0;
     key->next = NULL;
     *(run->last_key != NULL ? &run->last_key->next : &run->first_key) = key;
     run->last_key = key;
@@ -161,6 +163,7 @@ static struct result apply_to_copy(struct scripting *scripting, struct scripting
     bool was_changed = key->copy.is_changed;
     key->copy.is_changed = false;
     struct result result = apply(&key->copy, operation, &env);
+    key->access |= key->copy.is_changed ? ACCESS_WRITTEN : operation->kind == OPERATION_READ ? ACCESS_READ : 0;
     if (key->copy.is_changed) {
         record_change(&scripting->run, key, operation, seed);
     }
@@ -226,15 +229,18 @@ static struct result leave_to_transfer(struct scripting *scripting, const struct
 }
 
 /* NULL if the run has ended. */
-static const struct draft **lock_sources(struct scripting *scripting, const struct recipe *recipe) {
+static const struct draft **lock_sources(struct scripting *scripting, const struct recipe *recipe, bool is_read) {
     const struct draft **copies =
         ARENA_ARRAY(workspace_arena(&scripting->workspace), const struct draft *, recipe->source_count);
     if (!find_keys(scripting, recipe->sources, recipe->source_count)) {
         (void)wait_for_host(scripting);
     }
     for (size_t i = 0; i < recipe->source_count && goes_on(scripting); i++) {
-        const struct scripting_key *source = lock_key(scripting, recipe->sources[i]);
-        copies[i] = source != NULL ? &source->copy : NULL;
+        struct scripting_key *source = lock_key(scripting, recipe->sources[i]);
+        if (source != NULL) {
+            source->access |= is_read ? ACCESS_READ : 0;
+            copies[i] = &source->copy;
+        }
     }
     return goes_on(scripting) ? copies : NULL;
 }
@@ -261,7 +267,7 @@ static struct result run_recipe(struct scripting *scripting, const struct operat
     struct shard *shard = scripting->shard;
     const struct recipe recipe = recipe_decode(operation->value, workspace_arena(&scripting->workspace));
     const struct scripting_key *key = lock_key(scripting, operation->key);
-    const struct draft **sources = lock_sources(scripting, &recipe);
+    const struct draft **sources = lock_sources(scripting, &recipe, operation->kind == OPERATION_READ);
     if (key == NULL || sources == NULL) {
         return abandoned();
     }
@@ -607,6 +613,41 @@ static void run_lone_operation(struct scripting *scripting) {
     (void)(result.outcome == OUTCOME_DONE ? check_memory(scripting) : refuse(scripting, result.detail));
 }
 
+/* ---- client-side caching ---- */
+
+/* A script that reads anything also depends on its declared keys, because clients cache its reply under those. */
+static void mark_declared_as_read(struct scripting *scripting) {
+    const struct script_message *message = scripting->run.job.message;
+    struct scripting_key *key = scripting->run.first_key;
+    while (key != NULL && (key->access & ACCESS_READ) == 0) {
+        key = key->next;
+    }
+    for (size_t i = 0; key != NULL && i < message->key_count && poll_host(scripting); i++) {
+        key = lock_key(scripting, database_stored(message->database, message->keys[i], &scripting->memory));
+        if (key != NULL && key->access == 0) {
+            key->access = ACCESS_READ;
+        }
+    }
+}
+
+static void prepend_accesses(struct scripting *scripting) {
+    struct buffer accesses = {0};
+    for (struct scripting_key *key = scripting->run.first_key; key != NULL && poll_host(scripting); key = key->next) {
+        struct key_access access = {.flags = key->access | ACCESS_UNCACHEABLE};
+        if (key->access == ACCESS_READ && !key->copy.is_changed) {
+            access = key_access_of(&key->copy.object, key->copy.trees->floor, scripting->run.job.wall,
+                                   &scripting->shard->scratch);
+        }
+        access.key = key->key;
+        key_access_encode(&accesses, &access);
+    }
+    /* Without them, the client's whole cache is flushed. */
+    if (buffer_size(&accesses) + buffer_size(&scripting->reply) <= scripting->shard->load.budget.reply_bytes) {
+        key_accesses_prepend(&scripting->reply, buffer_view(&accesses));
+    }
+    buffer_release(&accesses);
+}
+
 /* ---- one run ---- */
 
 static bool is_as_watched(struct scripting *scripting) {
@@ -657,6 +698,11 @@ enum scripting_end scripting_run(struct scripting *scripting) {
     } else {
         run_batch(&running, reply);
     }
+    const struct operation *operation = scripting->run.job.operation;
+    const bool is_tracked = operation->client != 0 && (operation->flags & OPERATION_SCRIPT) != 0;
+    if (is_tracked && scripting->run.has_lua && message->kind != SCRIPT_BATCH) {
+        mark_declared_as_read(scripting);
+    }
     if (buffer_size(reply) > shard->load.budget.reply_bytes) {
         (void)refuse(scripting, VIEW(LIMIT_ERROR_REPLY));
     }
@@ -668,6 +714,9 @@ enum scripting_end scripting_run(struct scripting *scripting) {
     front_take_counts(shard->front, scripting->front, goes_on(scripting) && message->kind != SCRIPT_COMMAND);
     if (goes_on(scripting)) {
         front_report_finish(scripting->front, reply, 0, shard->load.budget.reply_bytes);
+    }
+    if (goes_on(scripting) && is_tracked && scripting->run.transfer.kind == 0) {
+        prepend_accesses(scripting);
     }
     return scripting->run.end;
 }

@@ -28,6 +28,7 @@ struct scripting_key {
     /* Set by scripting_add_key(): */
     struct draft before;
     size_t changed_bytes; /* of the copy's values, once the run has changed it */
+    uint8_t access;       /* of enum key_access_flag */
     struct scripting_key *next;
 };
 

@@ -90,6 +90,7 @@ static void ask(struct shard *shard, struct transaction_key *key, bool may_wait)
         .expires_at_ms = lock_leases_of_new_lock_ms(shard, transaction),
         .addend = (int64_t)transaction->age,
         .offset = may_wait ? 1 : 0,
+        .client = transaction->operation.client,
     };
     router_route(shard, &operation, &origin);
 }

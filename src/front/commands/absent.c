@@ -1,4 +1,4 @@
-/* What Redis has and this store does not: functions, modules, tracking of keys. Test
+/* What Redis has and this store does not: functions, modules. Test
  * suites, libraries and frameworks clean it up before they begin, and ask what there is of it: there is nothing, and
  * that is the answer. Whatever would make some is refused. */
 #include "front/commands/commands.h"
@@ -54,39 +54,4 @@ void run_no_scripting(struct call *call) {
 
 void run_module_list(struct call *call) {
     resp_write_array(call->reply, 0);
-}
-
-/* ---- CLIENT TRACKING ---- */
-
-/* CLIENT TRACKING ON | OFF [option ...] */
-void run_client_tracking(struct call *call) {
-    if (call_is(call, 2, VIEW("off"))) {
-        call_ok(call);
-    } else if (call_is(call, 2, VIEW("on"))) {
-        call_error(call, VIEW("ERR CLIENT TRACKING ON is not supported: no single node sees every write; turn off "
-                              "client-side caching"));
-    } else {
-        call_syntax_error(call);
-    }
-}
-
-void run_client_trackinginfo(struct call *call) {
-    int protocol = call_protocol(call);
-    resp_write_map(call->reply, 3, protocol);
-    resp_write_bulk(call->reply, VIEW("flags"));
-    resp_write_set(call->reply, 1, protocol);
-    resp_write_bulk(call->reply, VIEW("off"));
-    resp_write_bulk(call->reply, VIEW("redirect"));
-    resp_write_integer(call->reply, -1);
-    resp_write_bulk(call->reply, VIEW("prefixes"));
-    resp_write_array(call->reply, 0);
-}
-
-void run_client_getredir(struct call *call) {
-    resp_write_integer(call->reply, -1);
-}
-
-void run_client_caching(struct call *call) {
-    call_error(call, VIEW("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or "
-                          "OPTOUT mode enabled"));
 }

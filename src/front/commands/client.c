@@ -197,6 +197,20 @@ static void finish_kill_at(struct answer *answer) {
 static const struct pending_kind count_kind = ASKS_THREADS(finish_count);
 static const struct pending_kind kill_at_kind = ASKS_THREADS(finish_kill_at);
 
+static bool read_max_age(struct call *call, struct view text, struct client_filter *filter) {
+    int64_t seconds = 0;
+    if (!view_to_int64(text, &seconds)) {
+        call_error(call, VIEW("ERR maxage is not an integer or out of range"));
+        return false;
+    }
+    if (seconds <= 0) {
+        call_error(call, VIEW("ERR maxage should be greater than 0"));
+        return false;
+    }
+    filter->age_min_s = (uint64_t)seconds;
+    return true;
+}
+
 static bool read_kill_option(struct call *call, size_t option, struct client_filter *filter) {
     struct view value = call->arguments[option + 1];
     if (call_is(call, option, VIEW("id"))) {
@@ -206,6 +220,9 @@ static bool read_kill_option(struct call *call, size_t option, struct client_fil
             return false;
         }
         return read_ids(call, option + 1, option + 2, filter);
+    }
+    if (call_is(call, option, VIEW("maxage"))) {
+        return read_max_age(call, value, filter);
     }
     if (call_is(call, option, VIEW("type"))) {
         return read_type(call, option + 1, filter);
@@ -239,7 +256,7 @@ static bool read_kill_option(struct call *call, size_t option, struct client_fil
 }
 
 /* CLIENT KILL address:port | (ID id | ADDR address:port | LADDR address:port | TYPE type | USER name | SKIPME
- * yes|no) ... */
+ * yes|no | MAXAGE seconds) ... */
 void run_client_kill(struct call *call) {
     struct client_filter filter = {.skips_asker = true};
     if (call->count == 3) {

@@ -2,10 +2,16 @@
 #include "front/users.h"
 #include "front/watched.h"
 #include "front/commands/commands.h"
+#include "front/tracking/accesses.h"
+#include "front/tracking/cache_clients.h"
 #include "ring/database.h"
 #include "wire/message.h"
 
+/* A BCAST client first gets the invalidations of all writes that this node has heard of. */
 void run_ping(struct call *call) {
+    if (session_tracking_mode(call->session) == TRACK_BCAST && call_must_sync(call)) {
+        return;
+    }
     bool listens = listening_count(&call->session->listening) > 0;
     if (call->count > 2) {
         call_wrong_arity(call, call->command);
@@ -33,6 +39,7 @@ void run_reset(struct call *call) {
     session_end_batch(call->front, call->session);
     watched_clear(call->session);
     subscriptions_end_all(call->front, call->session);
+    cache_client_turn_off(call->front, call->session);
     session_keep(call->front, &call->session->name, (struct view){0});
     call->session->protocol = 2;
     call->session->database = 0;

@@ -257,7 +257,8 @@ void run_config_rewrite(struct call *call) {
     struct buffer *text = &front->encoding;
     buffer_clear(text);
     for (unsigned i = 0; i < LATENCY_SETTINGS; i++) {
-        if (i == LATENCY_SCRIPT_MS && !front->latency.script_ms_was_set) {
+        if ((i == LATENCY_SCRIPT_MS && !front->latency.script_ms_was_set) ||
+            (i == LATENCY_TRACKED_KEYS && !front->latency.tracked_keys_was_set)) {
             continue; /* release 0.2.0 does not know it, and would refuse the file after a downgrade */
         }
         uint8_t number[1 + DECIMAL_BYTES_MOST];

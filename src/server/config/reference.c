@@ -182,6 +182,11 @@ static const struct description resources[] = {
     {"object-buffer", .default_text = "three quarters of `memory-limit`",
      .text = "An upper limit for the node's record cache. You seldom need to set it, because the cache takes only the "
              "memory that the rest of the node leaves free."},
+    {"tracking-table-max-keys",
+     .text =
+         "How many keys each thread remembers for clients that use `CLIENT TRACKING`. Past the limit it invalidates "
+         "the oldest ones. 0 turns this limit off, but all threads together never use more than a sixteenth of "
+         "`memory-limit` for these keys."},
     {"max-clients", .text = "How many clients may be connected at once. The node lowers the limit, and logs a warning, "
                             "if it has too few file descriptors."},
     {"max-requests", .text = "How many requests each shard may have in progress. Further requests fail with `-BUSY`."},

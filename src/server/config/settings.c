@@ -305,6 +305,7 @@ static const struct setting settings[] = {
     {"exchange-period-ms", TIME(config.exchange_period_ms, UNIT_MS, 100, 3600000, 5000)},
     {"scrub-period-s", TIME(config.scrub_period_s, UNIT_S, 1, 31536000, 86400)},
     {"max-clients", NUMBER(config.max_clients, 1, 1000000, LIMIT_CLIENTS)},
+    {"tracking-table-max-keys", NUMBER(config.tracked_keys_max, 0, INT32_MAX, 1000000), .is_live = true},
     {"max-requests", NUMBER(config.max_requests, 1, 1000000, 4096)},
     {"memory-limit", SIZE(config.memory_limit_bytes, 64 << 20, 0)},
     {"script-memory-limit", SIZE(config.script_memory_limit_bytes, 1 << 20, 0)},

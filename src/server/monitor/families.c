@@ -10,6 +10,12 @@ static const struct {
     /* Clients, and what they ask. */
     {"connected_clients", NULL, "Connected clients"},
     {"blocked_clients", NULL, "Clients blocked on a key or by CLIENT PAUSE"},
+    {"tracking_clients", NULL, "Clients that have turned on CLIENT TRACKING"},
+    {"tracking_total_keys", NULL, "Keys that this node's clients may be caching"},
+    {"tracking_total_items", NULL, "Pairs of a tracked key and a client that has read it"},
+    {"tracking_total_prefixes", NULL, "Prefixes that this node's clients track with BCAST"},
+    {"gramme_tracking_watches", NULL, "Keys that this replica watches for the client caches of any node"},
+    {"gramme_tracking_resets", NULL, "Invalidation streams that failed, which flushes client caches"},
     {"maxclients", "gramme_clients_limit", "Maximum number of connected clients (max-clients)"},
     {"gramme_clients", "", ""},
     {"total_connections_received", NULL, "Client connections accepted"},

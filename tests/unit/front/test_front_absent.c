@@ -15,8 +15,6 @@ static void test_functions(void **state) {
 static void test_tracking(void **state) {
     struct world *world = *state;
     ask(world, "CLIENT TRACKING OFF", "+OK\r\n");
-    world_send(world, "CLIENT TRACKING ON\r\n");
-    assert_true(view_has(world_take(world), "-ERR CLIENT TRACKING ON is not supported"));
     ask(world, "CLIENT TRACKING maybe", "-ERR syntax error\r\n");
     ask(world, "CLIENT TRACKINGINFO",
         "*6\r\n$5\r\nflags\r\n*1\r\n$3\r\noff\r\n$8\r\nredirect\r\n:-1\r\n$8\r\nprefixes\r\n*0\r\n");

@@ -1,0 +1,131 @@
+#include "tracking/changes.h"
+
+#include "links/lane.h"
+#include "tracking/transport.h"
+
+enum { REPORT_WAIT_MS = 50, WAITING_BYTES_MAX = 8 * 1024 * 1024 };
+
+struct change {
+    struct map_node node;
+    struct list_node write; /* unless it is an expiry */
+    struct timer timer;
+    struct blob key;
+    uint64_t ticket;
+    uint64_t version; /* of the first report */
+    uint64_t writer;
+    uint32_t awaited; /* reports */
+    bool has_several_versions;
+};
+
+void tracking_changes_init(struct tracking_changes *changes) {
+    map_init(&changes->by_key, 0);
+    list_init(&changes->writes);
+    timers_init(&changes->timers);
+    pool_init(&changes->pool, sizeof(struct change), 64);
+}
+
+void tracking_changes_release(struct tracking_changes *changes) {
+    map_release(&changes->by_key);
+    timers_release(&changes->timers);
+    pool_release(&changes->pool);
+}
+
+/* Finds a change of the same kind that will be sent no earlier than `earliest`, or adds one. */
+static struct change *change_for(struct shard *shard, const struct message_tracking *report, struct instant earliest) {
+    struct tracking_changes *changes = &shard->tracking->changes;
+    const uint64_t hash = hash64(report->bytes, report->verb);
+    for (struct map_node *node = map_first(&changes->by_key, hash); node != NULL; node = map_next(node)) {
+        struct change *change = CONTAINER_OF(node, struct change, node);
+        if (change->timer.due.ns >= earliest.ns && view_equal(blob_view(&change->key), report->bytes)) {
+            return change;
+        }
+    }
+    struct change *change = pool_take(&changes->pool);
+    change->key = blob_copy(&shard->blobs, report->bytes);
+    changes->bytes += sizeof(*change) + change->key.size;
+    map_insert(&changes->by_key, &change->node, hash);
+    timers_schedule(&changes->timers, &change->timer, instant_after_ms(earliest, REPORT_WAIT_MS));
+    return change;
+}
+
+static uint32_t count_reachable_replicas(const struct shard *shard, struct view key) {
+    const struct member_index *replicas = ring_preference(shard->ring, ring_partition_of_key(shard->ring, key));
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < ring_replica_count(shard->ring); i++) {
+        count += peer_is_alive(shard, replicas[i]) ? 1 : 0;
+    }
+    return count;
+}
+
+static void add_write(struct shard *shard, const struct message_tracking *report) {
+    struct tracking_changes *changes = &shard->tracking->changes;
+    struct change *change = change_for(shard, report, shard_now(shard));
+    if (!list_node_linked(&change->write)) {
+        list_push_back(&changes->writes, &change->write);
+        change->ticket = ++shard->tracking->last_ticket;
+        change->version = report->value;
+    }
+    change->has_several_versions = change->has_several_versions || report->value != change->version;
+    change->writer = report->id != 0 ? report->id : change->writer;
+    change->awaited = change->awaited > 0 ? change->awaited : count_reachable_replicas(shard, report->bytes);
+    if (change->awaited == 0 || --change->awaited == 0) {
+        timers_schedule(&changes->timers, &change->timer, shard_now(shard));
+    }
+}
+
+static void send_change(struct shard *shard, struct timer *timer) {
+    struct tracking_changes *changes = &shard->tracking->changes;
+    struct change *change = CONTAINER_OF(timer, struct change, timer);
+    front_broadcast(shard->front, blob_view(&change->key), change->has_several_versions ? 0 : change->writer);
+    if (list_node_linked(&change->write)) {
+        list_remove(&change->write);
+    }
+    changes->bytes -= sizeof(*change) + change->key.size;
+    map_remove(&changes->by_key, &change->node);
+    blob_give(&shard->blobs, &change->key);
+    pool_give(&changes->pool, change);
+}
+
+/* A write that finds no room is sent at once. An expiry may not be sent early, so a flush takes its place. */
+void tracking_changes_add(struct shard *shard, const struct message_tracking *report) {
+    struct tracking_changes *changes = &shard->tracking->changes;
+    const bool has_room = changes->bytes < WAITING_BYTES_MAX;
+    if (report->verb == TRACKING_STORED && has_room) {
+        add_write(shard, report);
+    } else if (report->verb == TRACKING_STORED) {
+        front_broadcast(shard->front, report->bytes, 0);
+    } else {
+        const struct instant due = instant_after_ms(
+            shard_now(shard), report->value < CLOCK_SKEW_LIMIT_MS ? report->value : CLOCK_SKEW_LIMIT_MS);
+        if (has_room) {
+            (void)change_for(shard, report, due);
+        } else if (due.ns > changes->flush_until.ns) {
+            changes->flush_until = due;
+        }
+    }
+}
+
+void tracking_changes_tick(struct shard *shard) {
+    struct tracking_changes *changes = &shard->tracking->changes;
+    if (changes->flush_until.ns != 0) {
+        front_flush_caches(shard->front, FLUSH_SUBSCRIBERS);
+        changes->flush_until.ns = shard_now(shard).ns > changes->flush_until.ns ? 0 : changes->flush_until.ns;
+    }
+}
+
+void tracking_changes_send_due(struct shard *shard) {
+    struct timers *timers = &shard->tracking->changes.timers;
+    struct timer *timer;
+    struct instant next;
+    while ((timer = timers_expire(timers, shard_now(shard))) != NULL) {
+        send_change(shard, timer);
+    }
+    if (timers_next(timers, &next)) {
+        transport_wake_at(shard, next);
+    }
+}
+
+uint64_t tracking_changes_oldest(const struct shard *shard) {
+    struct list_node *oldest = list_first(&shard->tracking->changes.writes);
+    return oldest != NULL ? CONTAINER_OF(oldest, struct change, write)->ticket : UINT64_MAX;
+}

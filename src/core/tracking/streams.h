@@ -1,0 +1,34 @@
+/* The tracker's end of its streams. A *tracker* is a shard with tracking clients. It has one stream to each shard that
+ * watches keys or prefixes for it, and another to each shard that its clients redirect to.
+ *
+ *     absent --first message--> open --nothing depends on it--> closed
+ *                                 +----gap, silence or RESET--> failed: the caches that depend on it are flushed
+ *
+ * A stream never recovers; the next one has a new id.
+ *
+ * Invariant: if a message is lost in either direction, or the other end forgets the stream, the stream fails within
+ * STREAM_SILENCE_MS. */
+#ifndef GRAMME_CORE_TRACKING_STREAMS_H
+#define GRAMME_CORE_TRACKING_STREAMS_H
+
+#include "tracking/tracking_state.h"
+
+void tracking_streams_init(struct shard *shard);
+void tracking_streams_release(struct shard *shard);
+void tracking_streams_tick(struct shard *shard);
+void tracking_streams_receive(struct shard *shard, const struct message_tracking *message);
+
+/* Sends a PING behind every new SUBSCRIBE and FIND. */
+void tracking_streams_ask_for_confirmation(struct shard *shard);
+/* No such request with a lower ticket is unconfirmed. */
+uint64_t tracking_streams_oldest(const struct shard *shard);
+
+/* See `struct tracking_port`. */
+uint64_t tracking_streams_watch(struct shard *shard, struct view key, uint64_t watch, uint64_t version);
+void tracking_streams_unwatch(struct shard *shard, uint64_t id, uint64_t key_hash, uint64_t watch);
+void tracking_streams_subscribe(struct shard *shard, struct view prefix);
+void tracking_streams_unsubscribe(struct shard *shard, struct view prefix);
+bool tracking_streams_find_client(struct shard *shard, uint64_t client);
+void tracking_streams_redirect(struct shard *shard, uint64_t client, struct view keys);
+
+#endif

@@ -1,0 +1,57 @@
+/* A shard's state for client-side caching. It is allocated on first use. */
+#ifndef GRAMME_CORE_TRACKING_TRACKING_STATE_H
+#define GRAMME_CORE_TRACKING_TRACKING_STATE_H
+
+#include "front/tracking/port.h"
+#include "shared/shard_state.h"
+
+/* The end that serves a stream waits longer, so that a redirection has stopped before its target is flushed. */
+enum { STREAM_PING_MS = 500, STREAM_SILENCE_MS = 3000, WATCHER_SILENCE_MS = 2 * STREAM_SILENCE_MS };
+
+/* streams.h */
+struct tracking_streams {
+    struct map by_destination;
+    struct pool pool;
+    uint64_t last_serial;
+    uint64_t failures;
+};
+
+/* watchers.h */
+struct tracking_watchers {
+    struct map by_stream;
+    struct list closed; /* whose watches are freed a little at a time */
+    struct map watches; /* by the hash of their key */
+    struct prefix_table prefixes;
+    struct pool pool;
+    struct pool watch_pool;
+    struct pool prefix_pool;
+    uint64_t last_report;
+    uint32_t reachable;    /* members of this region, at the last tick */
+    uint64_t clock_lag_ms; /* of the member whose clock is furthest behind */
+};
+
+/* changes.h */
+struct tracking_changes {
+    struct map by_key;
+    struct list writes; /* oldest first */
+    struct timers timers;
+    struct pool pool;
+    size_t bytes;
+    struct instant flush_until; /* covers the expiries that found no room; 0: there are none */
+};
+
+struct tracking {
+    struct alarm alarm;
+    struct partition path;  /* chooses the connection to each peer */
+    struct buffer loopback; /* messages from this shard to itself */
+    struct buffer syncs;    /* oldest first */
+    size_t new_syncs;       /* the last ones, which have no ticket yet */
+    uint64_t last_ticket;   /* orders syncs, and the requests and changes that they wait for */
+    uint32_t flushes_seen;
+    bool is_stopped;
+    struct tracking_streams streams;
+    struct tracking_watchers watchers;
+    struct tracking_changes changes;
+};
+
+#endif

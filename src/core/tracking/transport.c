@@ -1,0 +1,64 @@
+#include "tracking/transport.h"
+
+#include "links/lane.h"
+
+enum { OUTPUT_BYTES_MAX = 32 * 1024 * 1024 };
+
+bool transport_find_path(const struct shard *shard, struct partition *ret_path) {
+    for (ret_path->value = 0; ret_path->value < ring_partition_count(shard->ring); ret_path->value++) {
+        if (shard_of_partition(shard, *ret_path) == shard->options.shard_index) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool transport_reaches(const struct shard *shard, struct shard_address address) {
+    const struct member_index member = address_member(address);
+    if (member.value >= ring_member_count(shard->ring) ||
+        address.value % LIMIT_SHARDS >= peer_shard_count(shard, member)) {
+        return false;
+    }
+    return member_index_equal(member, shard->self) || (shard->peers[member.value].version >= PROTOCOL_WITH_TRACKING &&
+                                                       peer_is_reachable(shard, member, shard->tracking->path));
+}
+
+bool transport_is_silent(const struct shard *shard, struct shard_address address, struct instant heard, uint32_t ms) {
+    return !member_index_equal(address_member(address), shard->self) &&
+           shard_now(shard).ns > instant_after_ms(heard, ms).ns;
+}
+
+void transport_wake_at(struct shard *shard, struct instant due) {
+    struct timer *timer = &shard->tracking->alarm.timer;
+    if (!timer_is_scheduled(timer) || due.ns < timer->due.ns) {
+        timers_schedule(&shard->timers, timer, due);
+    }
+}
+
+static struct buffer *output_to(struct shard *shard, struct shard_address address) {
+    const struct member_index member = address_member(address);
+    const uint32_t index = address.value % LIMIT_SHARDS;
+    if (member_index_equal(member, shard->self)) {
+        return index < shard->options.shard_count ? mail_output(shard, index) : NULL;
+    }
+    if (peer_of(shard, member)->version < PROTOCOL_WITH_TRACKING) {
+        return NULL;
+    }
+    struct buffer *output = lane_output_even_silent(shard, member, shard->tracking->path);
+    return output != NULL && buffer_size(output) < OUTPUT_BYTES_MAX ? output : NULL;
+}
+
+void transport_send(struct shard *shard, const struct message_tracking *message) {
+    if (shard->tracking->is_stopped) {
+        return;
+    }
+    if (message->to.value == transport_own_address(shard).value) {
+        tracking_message_write(&shard->tracking->loopback, message);
+        transport_wake_at(shard, shard_now(shard));
+        return;
+    }
+    struct buffer *output = output_to(shard, message->to);
+    if (output != NULL) {
+        message_encode_tracking(output, message);
+    }
+}

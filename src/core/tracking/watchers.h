@@ -1,0 +1,28 @@
+/* The serving end of the trackers' streams (streams.h). A *watcher* is one such stream, with the keys and prefixes that
+ * this replica watches for it.
+ *
+ * Invariant: while a watch exists, this replica's copy has the watched version or is being loaded to check that. If the
+ * replica cannot keep this up key by key, it resets the stream. */
+#ifndef GRAMME_CORE_TRACKING_WATCHERS_H
+#define GRAMME_CORE_TRACKING_WATCHERS_H
+
+#include "tracking/tracking_state.h"
+
+void watchers_init(struct shard *shard);
+void watchers_release(struct shard *shard);
+void watchers_tick(struct shard *shard);
+void watchers_receive(struct shard *shard, const struct message_tracking *message);
+
+/* The copy is about to be replaced by the object, or to be evicted if that is NULL. */
+void watchers_on_store(struct shard *shard, struct partition partition, struct view key, const struct copy *copy,
+                       const struct object *object);
+/* The key or one of its fields has expired. Trackers time the expiry of watched keys themselves. */
+void watchers_on_expiry(struct shard *shard, struct view key);
+/* Compares the key's watches with its copy. PARKED_WATCH continues here. */
+void watchers_check_key(struct shard *shard, struct view key);
+
+/* Any key may have changed, or may change unnoticed. These two accept a shard that has never tracked anything. */
+void watchers_reset(struct shard *shard);
+void watchers_on_peer_lost(struct shard *shard, struct member_index member);
+
+#endif
