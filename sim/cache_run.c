@@ -8,6 +8,7 @@
 #include "sim/final.h"
 #include "sim/plan.h"
 #include "sim/trace_line.h"
+#include "sim/tracking_run.h"
 #include "store/object_buffer.h"
 #include "store/seal.h"
 #include "version/object_codec.h"
@@ -82,7 +83,7 @@ static struct keyspace *add_cache(struct keyspace_table *table, struct view pref
 static void init_cluster(struct cache_run *run, const struct run_options *options, struct rng *rng) {
     struct run_plan plan = plan_draw(options);
     struct keyspace_table table;
-    plan.has_strict_quorums = true;
+    plan.has_strict_quorums = plan.has_strict_quorums || !options->has_client_caches;
     plan_keyspaces(&plan, rng, &table);
     const struct keyspace *cache = add_cache(&table, VIEW("cache:"), rng);
     struct keyspace *shared = add_cache(&table, VIEW("shared:"), rng);
@@ -268,6 +269,17 @@ static void collect(const struct cache_run *run, struct run_result *result) {
     run_collect_totals(&run->nemesis, result);
 }
 
+static void run_clients(struct cache_run *run, const struct run_options *options, struct rng rng) {
+    cache_clients_start(&run->clients, &run->cluster, rng);
+    run_faults(run, options);
+    if (run->world.failed) {
+        cache_clients_stop(&run->clients);
+    } else {
+        run_outage(run);
+    }
+    collect(run, run->result);
+}
+
 void cache_run_seed(const struct run_options *options, struct run_result *ret_result) {
     struct cache_run *run = calloc(1, sizeof(*run));
     struct rng rng;
@@ -283,14 +295,11 @@ void cache_run_seed(const struct run_options *options, struct run_result *ret_re
         node_start(&run->cluster.nodes[index]);
     }
     pass_s(run, 3);
-    cache_clients_start(&run->clients, &run->cluster, rng_split(&rng));
-    run_faults(run, options);
-    if (run->world.failed) {
-        cache_clients_stop(&run->clients);
+    if (options->has_client_caches) {
+        tracking_run(&run->nemesis, options, rng_split(&rng), ret_result);
     } else {
-        run_outage(run);
+        run_clients(run, options, rng_split(&rng));
     }
-    collect(run, ret_result);
     world_close_trace(&run->world);
     nemesis_release(&run->nemesis);
     cluster_release(&run->cluster);

@@ -36,6 +36,7 @@ static const char *const usage_text =
     "  --regions        two or three regions of one to four nodes each, in place of --nodes\n"
     "  --region-faults A,B  regions, with only these faults between them: down, link, narrow, relay, late, add,\n"
     "                   remove, lose. With --no-faults, there are no other faults\n"
+    "  --client-caches  like --cache, with clients that use CLIENT TRACKING\n"
     "  --cache          run caches with tiny budgets instead of the other workloads\n"
     "  --upgrade        start as release 0.2.0, and upgrade the nodes one by one during the faults (1/5)\n"
     "  --long-tasks     run writes and merges of a few elements as long tasks (1/4)\n"
@@ -131,6 +132,7 @@ enum option_code {
     OPTION_OUTAGE,
     OPTION_RECONFIGURE,
     OPTION_UPGRADE,
+    OPTION_CLIENT_CACHES,
     OPTION_CACHE,
     OPTION_REGIONS,
     OPTION_REGION_FAULTS,
@@ -187,6 +189,7 @@ static const struct option long_options[] = {
     {"reconfigure", no_argument, NULL, OPTION_RECONFIGURE},
     {"regions", no_argument, NULL, OPTION_REGIONS},
     {"region-faults", required_argument, NULL, OPTION_REGION_FAULTS},
+    {"client-caches", no_argument, NULL, OPTION_CLIENT_CACHES},
     {"cache", no_argument, NULL, OPTION_CACHE},
     {"upgrade", no_argument, NULL, OPTION_UPGRADE},
     {"long-tasks", no_argument, NULL, OPTION_LONG_TASKS},
@@ -284,6 +287,9 @@ static bool take_workload_option(struct run_options *run, int option) {
         return true;
     case OPTION_UPGRADE:
         run->has_upgrade = true;
+        return true;
+    case OPTION_CLIENT_CACHES:
+        run->has_client_caches = run->is_cache = true;
         return true;
     case OPTION_CACHE:
         run->is_cache = true;

@@ -14,6 +14,7 @@ enum workload_kind {
     QUEUES,
     PAGES,
     CACHE,
+    CLIENT_CACHES,
     IDLE_KEYS,
     USERS,
     OUTAGE,
@@ -154,6 +155,9 @@ static const struct mutant_run {
     [MUTANT_ALL_REGIONS_IS_LOCAL] = {1, STRINGS, NO_FAULTS, 0, CALM},
     [MUTANT_HOME_IS_IGNORED] = {1, TRANSACTIONS, NO_FAULTS, 0, CALM},
     [MUTANT_REQUESTS_LEAVE_REGION] = {7, STRINGS, NO_FAULTS, 0, CALM},
+    [MUTANT_MERGE_IS_SILENT] = {1, CLIENT_CACHES, FAULT_BIT(LOSS), 3, 0},
+    [MUTANT_TRACKING_IGNORES_GAP] = {1, CLIENT_CACHES, FAULT_BIT(LOSS), 5, 0},
+    [MUTANT_WATCH_IS_UNCHECKED] = {1, CLIENT_CACHES, FAULT_BIT(SLOW), 5, 0},
     [MUTANT_REPAIR_OVERWRITES] = {1, STRINGS, MISSED_WRITES, 3, 0},
 };
 
@@ -193,7 +197,8 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.faults = run.is_quiet_network ? 0 : row->faults;
     run.is_basic = workload != OUTAGE && (row->traits & ALL_COMMANDS) == 0;
     run.draws_no_scenarios = true;
-    run.is_cache = workload == CACHE;
+    run.has_client_caches = workload == CLIENT_CACHES;
+    run.is_cache = workload == CACHE || run.has_client_caches;
     run.has_outage = workload == OUTAGE;
     run.has_long_tasks = (row->traits & LONG_TASKS) != 0;
     run.has_upgrade = workload == OLD_ELEMENTS || (row->traits & UPGRADE) != 0;

@@ -39,6 +39,7 @@ struct run_options {
     bool has_one_replica;   /* N is 1 */
     bool has_long_tasks;    /* ordinary writes of elements run as long tasks (replica/long_tasks.h) */
     bool is_cache;          /* sim/cache_run.h */
+    bool has_client_caches; /* with is_cache: sim/tracking_run.h */
     bool has_outage;        /* sim/outage.h */
     bool reconfigures;      /* sim/cluster.h */
     bool has_regions;       /* sim/regions/region_run.h */

@@ -517,6 +517,7 @@ static struct shard_calls calls_up(void) {
                                 .shipped = write_scope_on_receipt,
                                 .record_dropped = catch_ups_abandon,
                                 .storing = watchers_on_store,
+                                .reading = watchers_on_read,
                                 .generation_stored = staging_on_stored,
                                 .intercept_start = delegation_intercepts,
                                 .intercept_lagging = delegation_begin,

@@ -67,7 +67,7 @@ enum tracking_verb {
     /* To the tracker: */
     TRACKING_CHANGED, /* watch, hash of the key */
     TRACKING_STORED,  /* the client that wrote or 0, version, key */
-    TRACKING_EXPIRED, /* -, ms until every node's clock agrees, key */
+    TRACKING_EXPIRED, /* -, -, key */
     TRACKING_GONE,    /* client */
     TRACKING_PONG,    /* ticket */
     TRACKING_RESET,

@@ -24,8 +24,25 @@
 #include "wire/share_message.h"
 #include "wire/wait_message.h"
 #include "wire/table_message.h"
+#include "wire/tracking_message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void check_tracking(struct view body) {
+    struct message_tracking message;
+    struct key_access access;
+    struct view accesses = {0};
+    if (message_decode_tracking(body, &message) && message.verb == TRACKING_DELIVER) {
+        for (struct reader keys = reader_of(message.bytes); reader_left(&keys) > 0;) {
+            (void)read_sized(&keys);
+            ENSURE(!keys.failed);
+        }
+    }
+    (void)key_accesses_take(&body, &accesses);
+    for (struct reader reader = reader_of(accesses); key_access_decode(&reader, &access);) {
+        ENSURE(access.key.size < accesses.size);
+    }
+}
 
 static void check_exchange(uint8_t kind, struct view body) {
     struct message_summary summary;
@@ -482,6 +499,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_compare(kind, body);
     } else if (kind == MESSAGE_EVICTED || kind == MESSAGE_USED) {
         check_eviction(kind, body);
+    } else if (kind == MESSAGE_TRACKING) {
+        check_tracking(body);
     } else if (kind == MESSAGE_PARCEL) {
         check_parcel(body);
     } else if (kind >= MESSAGE_FAREWELL && kind <= MESSAGE_FILL) {

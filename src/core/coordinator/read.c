@@ -328,6 +328,9 @@ static void end_phase(struct shard *shard, struct request *request) {
         return;
     }
     repair_stale_replicas(shard, request, copy.record.object_bytes);
+    if (shard->has_prefix_watchers) {
+        shard->up.reading(shard, request->operation.key, copy.record.object_bytes);
+    }
     use_merged_copy(shard, request, &copy);
 }
 

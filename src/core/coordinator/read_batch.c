@@ -116,6 +116,9 @@ static void answer(struct shard *shard, struct read_batch *batch, struct batched
     if (took_ns / NS_PER_US >= front_slow_us(shard->front)) {
         result.detail = describe_timing(shard, batch, read);
     }
+    if (shard->has_prefix_watchers) {
+        shard->up.reading(shard, blob_view(&read->key), result.object);
+    }
     batch->open--;
     coordinator->reads++;
     coordinator->read_batches.answered++;

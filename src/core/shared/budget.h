@@ -21,7 +21,7 @@ struct budget {
     size_t unwritten_bytes;
     /* Of writes that wait in memory for one other region. */
     size_t outbox_bytes;
-    /* For the keys that one shard's clients are caching, and as much again for the keys that it watches as a replica.
+    /* For each of a shard's tables of client-side caching: tracked keys, watches, and expiries under prefixes.
      */
     size_t tracking_bytes;
 };

@@ -65,6 +65,8 @@ struct shard_calls {
     /* While `has_watchers`: the object is about to replace the copy, or NULL to evict it (tracking/watchers.h). */
     void (*storing)(struct shard *shard, struct partition partition, struct view key, const struct copy *copy,
                     const struct object *object);
+    /* While `has_prefix_watchers`: a request has read this encoded object. */
+    void (*reading)(struct shard *shard, struct view key, struct view object_bytes);
     /* A record has been stored with tree nodes of that generation (replica/staging.h). */
     void (*generation_stored)(struct shard *shard, uint64_t generation);
     /* Each of these three may send a request to another replica, and returns true if the request must not go on here:

@@ -30,13 +30,13 @@ void tracking_changes_release(struct tracking_changes *changes) {
     pool_release(&changes->pool);
 }
 
-/* Finds a change of the same kind that will be sent no earlier than `earliest`, or adds one. */
-static struct change *change_for(struct shard *shard, const struct message_tracking *report, struct instant earliest) {
+/* Finds a change of the same key and kind, or adds one. */
+static struct change *change_for(struct shard *shard, const struct message_tracking *report) {
     struct tracking_changes *changes = &shard->tracking->changes;
     const uint64_t hash = hash64(report->bytes, report->verb);
     for (struct map_node *node = map_first(&changes->by_key, hash); node != NULL; node = map_next(node)) {
         struct change *change = CONTAINER_OF(node, struct change, node);
-        if (change->timer.due.ns >= earliest.ns && view_equal(blob_view(&change->key), report->bytes)) {
+        if (view_equal(blob_view(&change->key), report->bytes)) {
             return change;
         }
     }
@@ -44,7 +44,7 @@ static struct change *change_for(struct shard *shard, const struct message_track
     change->key = blob_copy(&shard->blobs, report->bytes);
     changes->bytes += sizeof(*change) + change->key.size;
     map_insert(&changes->by_key, &change->node, hash);
-    timers_schedule(&changes->timers, &change->timer, instant_after_ms(earliest, REPORT_WAIT_MS));
+    timers_schedule(&changes->timers, &change->timer, instant_after_ms(shard_now(shard), REPORT_WAIT_MS));
     return change;
 }
 
@@ -59,7 +59,7 @@ static uint32_t count_reachable_replicas(const struct shard *shard, struct view 
 
 static void add_write(struct shard *shard, const struct message_tracking *report) {
     struct tracking_changes *changes = &shard->tracking->changes;
-    struct change *change = change_for(shard, report, shard_now(shard));
+    struct change *change = change_for(shard, report);
     if (!list_node_linked(&change->write)) {
         list_push_back(&changes->writes, &change->write);
         change->ticket = ++shard->tracking->last_ticket;
@@ -86,30 +86,14 @@ static void send_change(struct shard *shard, struct timer *timer) {
     pool_give(&changes->pool, change);
 }
 
-/* A write that finds no room is sent at once. An expiry may not be sent early, so a flush takes its place. */
+/* Any number of nodes may report an expiry, so it always waits for the whole time. */
 void tracking_changes_add(struct shard *shard, const struct message_tracking *report) {
-    struct tracking_changes *changes = &shard->tracking->changes;
-    const bool has_room = changes->bytes < WAITING_BYTES_MAX;
-    if (report->verb == TRACKING_STORED && has_room) {
-        add_write(shard, report);
-    } else if (report->verb == TRACKING_STORED) {
+    if (shard->tracking->changes.bytes >= WAITING_BYTES_MAX) {
         front_broadcast(shard->front, report->bytes, 0);
+    } else if (report->verb == TRACKING_STORED) {
+        add_write(shard, report);
     } else {
-        const struct instant due = instant_after_ms(
-            shard_now(shard), report->value < CLOCK_SKEW_LIMIT_MS ? report->value : CLOCK_SKEW_LIMIT_MS);
-        if (has_room) {
-            (void)change_for(shard, report, due);
-        } else if (due.ns > changes->flush_until.ns) {
-            changes->flush_until = due;
-        }
-    }
-}
-
-void tracking_changes_tick(struct shard *shard) {
-    struct tracking_changes *changes = &shard->tracking->changes;
-    if (changes->flush_until.ns != 0) {
-        front_flush_caches(shard->front, FLUSH_SUBSCRIBERS);
-        changes->flush_until.ns = shard_now(shard).ns > changes->flush_until.ns ? 0 : changes->flush_until.ns;
+        (void)change_for(shard, report);
     }
 }
 

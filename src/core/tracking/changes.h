@@ -14,7 +14,6 @@ void tracking_changes_release(struct tracking_changes *changes);
 /* Takes TRACKING_STORED or TRACKING_EXPIRED. */
 void tracking_changes_add(struct shard *shard, const struct message_tracking *report);
 void tracking_changes_send_due(struct shard *shard);
-void tracking_changes_tick(struct shard *shard);
 /* The ticket of the oldest write that still waits; UINT64_MAX: none does. */
 uint64_t tracking_changes_oldest(const struct shard *shard);
 

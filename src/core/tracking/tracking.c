@@ -158,9 +158,10 @@ void tracking_settle(struct shard *shard) {
         front_flush_caches(shard->front, FLUSH_ALL_TRACKING);
         watchers_reset(shard);
     }
+    timers_cancel(&shard->timers, &tracking->alarm.timer);
+    watchers_report_expiries(shard);
     do {
         deliver_loopback(shard);
-        timers_cancel(&shard->timers, &tracking->alarm.timer);
         tracking_changes_send_due(shard);
         complete_syncs(shard);
         front_send_invalidations(shard->front);
@@ -171,7 +172,6 @@ void tracking_tick(struct shard *shard) {
     if (shard->tracking != NULL) {
         watchers_tick(shard);
         tracking_streams_tick(shard);
-        tracking_changes_tick(shard);
         front_tracking_tick(shard->front, shard_wall(shard));
         tracking_settle(shard);
     }

@@ -37,7 +37,14 @@ struct tracking_changes {
     struct timers timers;
     struct pool pool;
     size_t bytes;
-    struct instant flush_until; /* covers the expiries that found no room; 0: there are none */
+};
+
+/* expiries.h */
+struct tracking_expiries {
+    struct map by_key;
+    struct timers timers;
+    struct pool pool;
+    struct blobs names;
 };
 
 struct tracking {
@@ -52,6 +59,7 @@ struct tracking {
     struct tracking_streams streams;
     struct tracking_watchers watchers;
     struct tracking_changes changes;
+    struct tracking_expiries expiries;
 };
 
 #endif

@@ -4,9 +4,10 @@
 #include "replica/key_version.h"
 #include "replica/replica.h"
 #include "ring/page.h"
+#include "tracking/expiries.h"
 #include "tracking/transport.h"
 
-enum { FREED_PER_TICK = 32768 };
+enum { FREED_PER_TICK = 32768, EXPIRIES_PER_STEP = 16384 };
 
 struct watcher {
     struct map_node node;
@@ -66,6 +67,7 @@ void watchers_init(struct shard *shard) {
     map_init(&watchers->watches, 0);
     list_init(&watchers->closed);
     prefix_table_init(&watchers->prefixes);
+    tracking_expiries_init(&shard->tracking->expiries);
     pool_init(&watchers->pool, sizeof(struct watcher), 16);
     pool_init(&watchers->watch_pool, sizeof(struct watch), 256);
     pool_init(&watchers->prefix_pool, sizeof(struct watched_prefix), 16);
@@ -77,6 +79,7 @@ void watchers_release(struct shard *shard) {
     map_release(&watchers->by_stream);
     map_release(&watchers->watches);
     prefix_table_release(&watchers->prefixes);
+    tracking_expiries_release(&shard->tracking->expiries);
     pool_release(&watchers->pool);
     pool_release(&watchers->watch_pool);
     pool_release(&watchers->prefix_pool);
@@ -213,21 +216,35 @@ static void report_write(struct shard *shard, struct view key, const struct copy
     if (!is_readable || key_version(&before, flushed_until) != version) {
         report(shard,
                (struct message_tracking){.verb = TRACKING_STORED, .id = copy->writer, .value = version, .bytes = key});
+        tracking_expiries_on_write(shard, key, object, copy->writer != 0);
     }
+}
+
+static bool is_under_prefix(const struct shard *shard, struct view key) {
+    return shard->has_prefix_watchers && !page_has_mark(key) &&
+           prefix_table_match(&watchers_of(shard)->prefixes, database_strip(key), NULL) != NULL;
 }
 
 void watchers_on_store(struct shard *shard, struct partition partition, struct view key, const struct copy *copy,
                        const struct object *object) {
     fire_outdated(shard, key, object);
-    if (shard->has_prefix_watchers && !replica_is_filling(shard, partition) && !page_has_mark(key) &&
-        prefix_table_match(&watchers_of(shard)->prefixes, database_strip(key), NULL) != NULL) {
+    if (is_under_prefix(shard, key) && !replica_is_filling(shard, partition)) {
         report_write(shard, key, copy, object);
     }
 }
 
-void watchers_on_expiry(struct shard *shard, struct view key) {
-    report(shard, (struct message_tracking){
-                      .verb = TRACKING_EXPIRED, .value = watchers_of(shard)->clock_lag_ms, .bytes = key});
+void watchers_on_read(struct shard *shard, struct view key, struct view object_bytes) {
+    struct object object;
+    if (object_bytes.size > 0 && is_under_prefix(shard, key) && object_decode(object_bytes, &shard->scratch, &object)) {
+        tracking_expiries_on_read(shard, key, &object);
+    }
+}
+
+void watchers_report_expiries(struct shard *shard) {
+    struct view key;
+    for (uint32_t count = 0; count < EXPIRIES_PER_STEP && tracking_expiries_take(shard, &key); count++) {
+        report(shard, (struct message_tracking){.verb = TRACKING_EXPIRED, .bytes = key});
+    }
 }
 
 /* ---- streams ---- */
@@ -312,7 +329,7 @@ static void free_closed(struct shard *shard, uint32_t count) {
 void watchers_receive(struct shard *shard, const struct message_tracking *message) {
     free_closed(shard, 2); /* as much as one message can add */
     struct watcher *watcher = watcher_for(shard, message);
-    const bool has_gap = message->number != watcher->received++;
+    const bool has_gap = message->number != watcher->received++ && !MUTANT(TRACKING_IGNORES_GAP);
     watcher->heard_at = shard_now(shard);
     if (message->verb == TRACKING_CLOSE) {
         close_watcher(shard, watcher, has_gap || message->value != 0);
@@ -333,17 +350,20 @@ void watchers_receive(struct shard *shard, const struct message_tracking *messag
     }
 }
 
-/* While a member was unreachable, a BCAST client may have read from a fallback node, which reports nothing. A replica
- * whose store has failed takes no more writes. */
+/* A BCAST client may have read from a fallback node while a member was unreachable, or may have seen an expired key on
+ * a clock that has just been set back. Nothing would report that. A replica whose store has failed takes no writes. */
 void watchers_tick(struct shard *shard) {
     struct tracking_watchers *watchers = watchers_of(shard);
     const uint32_t reachable_before = watchers->reachable;
+    const uint64_t lag_before_ms = watchers->clock_lag_ms;
     struct map_cursor cursor = {0};
     struct watcher *watcher;
     survey_members(shard);
+    const bool doubts_reads =
+        watchers->reachable > reachable_before || watchers->clock_lag_ms > lag_before_ms + CLOCK_MARGIN_MS;
     while ((watcher = each_watcher(shard, &cursor)) != NULL) {
         if (transport_is_silent(shard, watcher->tracker, watcher->heard_at, WATCHER_SILENCE_MS) ||
-            (watchers->reachable > reachable_before && !list_empty(&watcher->prefixes)) ||
+            (doubts_reads && !list_empty(&watcher->prefixes)) ||
             (shard->has_failed_store && !list_empty(&watcher->watches))) {
             reset(shard, watcher);
         }
@@ -351,4 +371,8 @@ void watchers_tick(struct shard *shard) {
     free_closed(shard, FREED_PER_TICK);
     shard->has_watchers = watchers->by_stream.size > 0;
     shard->has_prefix_watchers = watchers->prefixes.prefixes.size > 0;
+    if (!shard->has_prefix_watchers && shard->tracking->expiries.by_key.size > 0) {
+        tracking_expiries_release(&shard->tracking->expiries);
+        tracking_expiries_init(&shard->tracking->expiries);
+    }
 }

@@ -16,8 +16,9 @@ void watchers_receive(struct shard *shard, const struct message_tracking *messag
 /* The copy is about to be replaced by the object, or to be evicted if that is NULL. */
 void watchers_on_store(struct shard *shard, struct partition partition, struct view key, const struct copy *copy,
                        const struct object *object);
-/* The key or one of its fields has expired. Trackers time the expiry of watched keys themselves. */
-void watchers_on_expiry(struct shard *shard, struct view key);
+/* These two report expiries under prefixes. Trackers time the expiry of watched keys themselves. */
+void watchers_on_read(struct shard *shard, struct view key, struct view object_bytes);
+void watchers_report_expiries(struct shard *shard);
 /* Compares the key's watches with its copy. PARKED_WATCH continues here. */
 void watchers_check_key(struct shard *shard, struct view key);
 
