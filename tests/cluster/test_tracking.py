@@ -99,6 +99,8 @@ def check_invalidation(cluster, mode, before, read, change):
         run(writer, before, key)
         eventually(lambda: is_replicated(cluster, key), 30, "the replicas agree")
         with Client(cluster.nodes[0], *mode) as client:
+            client.command("PING")
+            client.invalidated.clear()  # BCAST may report a write from just before it began
             run(client, read + ";PING", key)
             assert key not in client.invalidated, (mode, read)
             run(writer, change, key)
