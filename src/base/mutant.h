@@ -25,6 +25,13 @@
     X(TOKEN_ANY_KEY, "token-any-key", "a context is accepted for any key")                                             \
     X(LOSE_EXPIRY_ON_MERGE, "lose-expiry-on-merge", "merging forgets the greater expiry stamp")                        \
     X(STAMP_NOT_ABOVE, "stamp-not-above", "a new value's time may be below what it replaces")                          \
+    X(FIELD_TTL_REWRITES_VALUE, "field-ttl-rewrites-value", "HEXPIRE writes the field's value again")                  \
+    X(FIELD_TTL_HITS_ANY_VALUE, "field-ttl-hits-any-value", "a field's TTL also applies to a concurrent HSET")         \
+    X(FIELD_TTLS_OUTLIVE_RANGE, "field-ttls-outlive-range", "removing a range of fields leaves their expiry times")    \
+    X(EXPIRED_FIELD_COUNTS_ON, "expired-field-counts-on", "HINCRBY adds to a field that has expired")                  \
+    X(EXPIRED_FIELDS_STAY, "expired-fields-stay", "expired fields are never reclaimed")                                \
+    X(LIVE_FIELDS_RECLAIMED, "live-fields-reclaimed", "reclaiming also removes fields that expire later")              \
+    X(HASH_OUTLIVES_FIELDS, "hash-outlives-fields", "a hash still exists after its last field has expired")            \
     X(FALLBACK_IS_OWNER, "fallback-is-owner", "a fallback counts for the owners that a strict quorum asks for")        \
     X(HANDOFF_UNSYNCED, "handoff-unsynced", "an owner acknowledges a hint before it is durable")                       \
     X(HINT_FORGOTTEN_AT_BOOT, "hint-forgotten-at-boot", "a restarted fallback does not look for the hints it holds")   \

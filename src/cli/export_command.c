@@ -26,9 +26,13 @@ static int run_export(const struct command *command, int argc, char **argv) {
         (address_parse(words[0], &mistaken) && mistaken.port != 0)) {
         return command_usage_error(command, "the first argument must be the FILE to write");
     }
-    if (!option_number(command, &options[VERSION], RDB_VERSION_REDIS_5, RDB_VERSION_REDIS_7, &export.version) ||
+    if (!option_number(command, &options[VERSION], RDB_VERSION_REDIS_5, RDB_VERSION_VALKEY_9, &export.version) ||
         !option_number(command, &options[TIMEOUT], 1, JOB_TIMEOUT_S_MAX, &job.timeout_s)) {
         return EXIT_CODE_USAGE;
+    }
+    if (export.version > RDB_VERSION_REDIS_7 && export.version != RDB_VERSION_REDIS_7_4 &&
+        export.version != RDB_VERSION_VALKEY_9) {
+        return command_usage_error(command, "--rdb-version must be 9, 10, 12 or 80");
     }
     struct remote gramme = {0};
     export.path = words[0];
@@ -53,7 +57,8 @@ const struct command command_export = {
             "                   runs on this machine, or else 127.0.0.1:7001)\n"
             "  --replace        overwrite FILE if it exists\n"
             "  --rdb-version N  10 for Redis 7 and later and for Valkey (the default), or 9,\n"
-            "                   which Redis 5 and 6 load too\n"
+            "                   which Redis 5 and 6 load too. Hashes with field TTLs need 12\n"
+            "                   for Redis 7.4 and later, or 80 for Valkey 9 and later\n"
             "  --new-listpacks  store stream values of two rare lengths as Redis 8.8 and\n"
             "                   Valkey 9 expect them; a warning says if the file has any\n"
             "  --timeout S      give up when reads have failed for S seconds (default: 300)\n" LOGIN_HELP "\n"

@@ -19,6 +19,7 @@ static const struct table_entry {
     {.own = &script_management_command_part},
     {.own = &inspection_command_part},
     {.on_collections = &hash_commands},
+    {.on_collections = &hash_expiry_commands},
     {.on_collections = &set_commands},
     {.on_collections = &set_operation_commands},
     {.on_collections = &sorted_set_commands},

@@ -136,6 +136,46 @@ bool cell_is_visible(struct cell cell) {
     return read_cell(cell).latest != NULL;
 }
 
+static struct dot target_of(const struct version *version) {
+    return (struct dot){version->dot.actor, version->role == VERSION_TOTAL ? version->began : version->dot.n};
+}
+
+/* Whether the TTL belongs to that value, or with NULL to the cell's totals. A fold may have absorbed the target. It
+ * cannot attract a stray TTL, because the increment that folds has seen any such TTL, and drops it first. */
+static bool ttl_applies(struct cell cell, const struct version *ttl, const struct version *value) {
+    if (value != NULL) {
+        return dot_equal(ttl->target, value->dot) || MUTANT(FIELD_TTL_HITS_ANY_VALUE);
+    }
+    for (uint32_t i = 0; i < cell.count; i++) {
+        const struct version *total = &cell.versions[i];
+        struct fixed amount;
+        if (total->role == VERSION_TOTAL && (dot_equal(ttl->target, target_of(total)) || total->folded > 0) &&
+            amount_left(cell, total, &amount)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct wall_time cell_value_expires_at(struct cell cell, const struct version *value) {
+    const struct version *latest = NULL;
+    for (uint32_t i = 0; i < cell.count; i++) {
+        const struct version *ttl = &cell.versions[i];
+        latest = ttl->role == VERSION_TTL && ttl_applies(cell, ttl, value) && is_later(ttl, latest) ? ttl : latest;
+    }
+    latest = latest != NULL ? latest : value;
+    return latest != NULL ? latest->expires_at : (struct wall_time){0};
+}
+
+struct wall_time cell_expires_at(struct cell cell) {
+    for (uint32_t i = 0; i < cell.count; i++) {
+        if (cell.versions[i].expires_at.ms != 0) {
+            return cell_value_expires_at(cell, read_cell(cell).value);
+        }
+    }
+    return (struct wall_time){0};
+}
+
 static uint64_t mix(uint64_t bits) {
     bits = (bits ^ bits >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
     bits = (bits ^ bits >> 27) * UINT64_C(0x94d049bb133111eb);
@@ -200,7 +240,8 @@ bool cell_show(struct cell cell, enum value_type kind, struct view name, struct 
     struct shown_element element = {.time = reading.latest->time,
                                     .dot = reading.first->dot,
                                     .added = reading.added,
-                                    .has_siblings = cell.count > 1};
+                                    .has_siblings = cell.count > 1,
+                                    .expires_at = cell_expires_at(cell)};
     if (kind == VALUE_SCORE) {
         element.bytes = score_bytes(&reading, &element, arena);
     } else if (kind == VALUE_ENTRY && name.size == 0) {
@@ -212,14 +253,16 @@ bool cell_show(struct cell cell, enum value_type kind, struct view name, struct 
     return true;
 }
 
-const struct view *cell_siblings(struct cell cell, struct arena *arena, uint32_t *ret_count) {
+const struct view *cell_siblings(struct cell cell, struct wall_time now, struct arena *arena, uint32_t *ret_count) {
+    cell = expiry_is_due(cell_expires_at(cell), now) ? (struct cell){0} : cell;
     struct reading reading = read_cell(cell);
     struct view *values = ARENA_ARRAY(arena, struct view, cell.count + 1);
     bool shows_total = false;
     uint32_t count = 0;
     for (uint32_t i = 0; i < cell.count; i++) {
         struct fixed number;
-        if (cell.versions[i].role == VERSION_VALUE) {
+        if (cell.versions[i].role == VERSION_VALUE &&
+            !expiry_is_due(cell_value_expires_at(cell, &cell.versions[i]), now)) {
             shows_total = shows_total || fixed_read(cell.versions[i].bytes, &number);
             values[count++] = field_bytes(&cell.versions[i], &reading, arena);
         }
@@ -340,8 +383,41 @@ static struct cell fold(struct cell cell, struct cell_writer writer, struct aren
     return cell_with((struct cell){kept, count}, &folded, arena);
 }
 
+/* The target of a stray TTL was removed or replaced by a concurrent write. */
+static bool is_stray(struct cell cell, const struct version *ttl) {
+    for (uint32_t i = 0; i < cell.count; i++) {
+        if (cell.versions[i].role == VERSION_VALUE && ttl_applies(cell, ttl, &cell.versions[i])) {
+            return false;
+        }
+    }
+    return !ttl_applies(cell, ttl, NULL);
+}
+
+/* Drops the stray TTLs, and with `drops_shown` also those of the shown value. */
+static struct cell without_ttls(struct cell cell, bool drops_shown, struct arena *arena) {
+    struct dot_set dropped = {0};
+    for (uint32_t i = 0; i < cell.count; i++) {
+        const struct version *ttl = &cell.versions[i];
+        if (ttl->role == VERSION_TTL &&
+            (is_stray(cell, ttl) || (drops_shown && ttl_applies(cell, ttl, read_cell(cell).value)))) {
+            dropped = dot_set_union(dropped, dot_set_of_dot(ttl->dot, arena), arena);
+        }
+    }
+    return dropped.count == 0 ? cell : cell_merge(cell, (struct dot_set){0}, (struct cell){0}, dropped, arena);
+}
+
+struct cell cell_expire(struct cell cell, struct version version, struct arena *arena) {
+    const struct reading reading = read_cell(cell);
+    if (reading.latest == NULL) {
+        return cell;
+    }
+    version.target = target_of(reading.value != NULL ? reading.value : reading.latest);
+    return cell_with(without_ttls(cell, true, arena), &version, arena);
+}
+
 struct cell cell_increment(struct cell cell, struct version version, struct cell_writer writer, struct arena *arena) {
     struct dot_set replaced = {0};
+    cell = without_ttls(cell, false, arena);
     version.began = version.dot.n;
     for (uint32_t i = 0; i < cell.count; i++) {
         const struct version *old = &cell.versions[i];

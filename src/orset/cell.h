@@ -11,7 +11,14 @@
  *      merged              100 + (41 - 40) = 101
  *
  * A removal keeps its resets in a hidden version. A writer needs no reset for its own total, or for that of a *closed*
- * writer, which will never write again. So a collection with one coordinator has no resets at all. */
+ * writer, which will never write again. So a collection with one coordinator has no resets at all.
+ *
+ * A field's value may be written with an expiry time. HEXPIRE and HPERSIST leave the value as it is, and add a TTL
+ * version whose *target* is that value. The field expires as the latest TTL of its shown value says. A field that has
+ * only totals is named by the dot that began one of them, which later increments keep.
+ *
+ * Invariant: a TTL version never makes a cell visible, and never applies to a value that its writer had not seen. It
+ * merges like any other version, and no merge reads a clock. */
 #ifndef GRAMME_ORSET_CELL_H
 #define GRAMME_ORSET_CELL_H
 
@@ -31,7 +38,7 @@ struct resets {
 };
 
 /* The values are stored. */
-enum version_role { VERSION_VALUE = 0, VERSION_TOTAL = 1, VERSION_HIDDEN = 2 };
+enum version_role { VERSION_VALUE = 0, VERSION_TOTAL = 1, VERSION_HIDDEN = 2, VERSION_TTL = 3 };
 
 struct version {
     struct dot dot;
@@ -40,11 +47,15 @@ struct version {
      * later than `time`. */
     struct wall_time born;
     enum version_role role;
+    uint32_t folded;      /* TOTAL: how many other totals were folded into it */
     struct view bytes;    /* VALUE */
     struct resets resets; /* VALUE and HIDDEN */
-    struct fixed amount;  /* TOTAL; the whole part wraps */
-    uint64_t began;       /* TOTAL: the number of its first dot. An older reset belongs to an earlier total. */
-    uint32_t folded;      /* TOTAL: how many other totals were folded into it */
+    union {
+        struct fixed amount; /* TOTAL; the whole part wraps */
+        struct dot target;   /* TTL */
+    };
+    uint64_t began;              /* TOTAL: the number of its first dot. An older reset belongs to an earlier total. */
+    struct wall_time expires_at; /* VALUE and TTL of a field; 0: never */
 };
 
 struct cell {
@@ -60,6 +71,7 @@ struct shown_element {
     double set_score;        /* a score is this plus `added` */
     struct fixed added;
     bool has_siblings;
+    struct wall_time expires_at; /* 0: never */
 };
 
 /* Everything that a client saw of one element, so that its write can replace just that. Increments that it saw stay if
@@ -76,14 +88,19 @@ struct cell_writer {
     struct dot_set known; /* a writer that has no dots here was closed and then forgotten */
 };
 
+/* A cell stays visible when it has expired. orset/read.h hides it then. */
 bool cell_is_visible(struct cell cell);
+/* 0 if the cell has no TTL or is not visible. */
+struct wall_time cell_expires_at(struct cell cell);
+/* The expiry time of one VALUE of the cell, shown or not. */
+struct wall_time cell_value_expires_at(struct cell cell, const struct version *value);
 /* Covers the dots, and the amounts of folded totals. Any other version is determined by its dot. */
 uint64_t cell_digest(struct cell cell);
 /* False if the cell is not visible. */
 bool cell_show(struct cell cell, enum value_type kind, struct view name, struct arena *arena,
                struct shown_element *ret_element);
-/* One value for each concurrent write, with the increments added to each number. */
-const struct view *cell_siblings(struct cell cell, struct arena *arena, uint32_t *ret_count);
+/* One value for each concurrent write that has not expired, with the increments added to each number. */
+const struct view *cell_siblings(struct cell cell, struct wall_time now, struct arena *arena, uint32_t *ret_count);
 struct cell_past cell_past_of(struct cell cell, struct arena *arena);
 
 /* Keeps each version that both sides have, or that one has and the other has not seen. */
@@ -101,5 +118,7 @@ struct cell cell_replace_past(struct cell cell, struct version version, const st
                               struct arena *arena);
 /* Adds the TOTAL `version` to its writer's total, and folds the totals of closed writers into one. */
 struct cell cell_increment(struct cell cell, struct version version, struct cell_writer writer, struct arena *arena);
+/* Makes `version` the TTL of a visible cell. */
+struct cell cell_expire(struct cell cell, struct version version, struct arena *arena);
 
 #endif

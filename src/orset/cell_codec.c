@@ -3,16 +3,18 @@
 /* table   = varint count, (u64 actor, varint base ms)*
  * cell    = version+
  * version = varint (writer << 4 | flags | role), varint n, signed (ms - base ms), varint (counter << 1 | has lead),
- *           [varint (ms - born)], [varint count, reset+], payload
+ *           [varint (ms - born)], [varint count, reset+], [varint (expires at << 1 | is TTL)], payload
  * reset   = u64 actor, varint n, amount
  * payload = sized bytes                              a value that is not the cell's last version
  *         | bytes to the end                         the last value
  *         | amount, varint folded, varint began      a total
+ *         | u64 actor, varint n                      the target of a TTL
  * amount  = signed whole, varint parts
  *
- * `signed` is a zigzag varint. */
+ * `signed` is a zigzag varint. The role TAG_HAS_EXPIRY stands for a TTL, or for a value with an expiry time. */
 enum {
     TAG_ROLE = 3,
+    TAG_HAS_EXPIRY = VERSION_TTL,
     TAG_HAS_RESETS = 4,
     TAG_IS_LAST = 8,
     TAG_BITS = 4,
@@ -92,9 +94,10 @@ static void write_version(struct buffer *buffer, const struct version *version, 
     uint64_t place = writer_table_find(table, version->dot.actor);
     uint64_t ms = hybrid_time_wall(version->time).ms;
     uint64_t lead_ms = ms - version->born.ms;
+    uint64_t role = version->expires_at.ms != 0 ? (uint64_t)TAG_HAS_EXPIRY : version->role;
     ENSURE(place < table->count && version->born.ms <= ms);
     write_varint(buffer, place << TAG_BITS | (is_last ? TAG_IS_LAST : 0) |
-                             (version->resets.count > 0 ? TAG_HAS_RESETS : 0) | version->role);
+                             (version->resets.count > 0 ? TAG_HAS_RESETS : 0) | role);
     write_varint(buffer, version->dot.n);
     write_signed(buffer, ms - table->writers[place].base_ms);
     write_varint(buffer, (version->time.value & UINT16_MAX) << 1 | (lead_ms > 0 ? 1 : 0));
@@ -109,7 +112,13 @@ static void write_version(struct buffer *buffer, const struct version *version, 
         write_varint(buffer, version->resets.items[i].dot.n);
         write_amount(buffer, version->resets.items[i].amount);
     }
-    if (version->role == VERSION_TOTAL) {
+    if (role == TAG_HAS_EXPIRY) {
+        write_varint(buffer, version->expires_at.ms << 1 | (version->role == VERSION_TTL ? 1 : 0));
+    }
+    if (version->role == VERSION_TTL) {
+        write_u64(buffer, version->target.actor);
+        write_varint(buffer, version->target.n);
+    } else if (version->role == VERSION_TOTAL) {
         write_amount(buffer, version->amount);
         write_varint(buffer, version->folded);
         write_varint(buffer, version->began);
@@ -193,6 +202,10 @@ static void read_payload(struct reader *reader, enum value_type kind, bool is_la
         version->folded = (uint32_t)folded;
         version->began = read_number(reader);
         require(reader, may_count && folded <= UINT32_MAX && version->resets.count == 0);
+    } else if (version->role == VERSION_TTL) {
+        version->target.actor = read_u64(reader);
+        version->target.n = read_number(reader);
+        require(reader, version->resets.count == 0);
     } else {
         require(reader, may_count && version->role == VERSION_HIDDEN && version->resets.count > 0);
     }
@@ -216,6 +229,12 @@ static bool read_version(struct reader *reader, enum value_type kind, const stru
     ret_version->born.ms = ms - lead_ms;
     if ((tag & TAG_HAS_RESETS) != 0) {
         ret_version->resets = read_resets(reader, arena);
+    }
+    if ((tag & TAG_ROLE) == TAG_HAS_EXPIRY) {
+        uint64_t expiry = read_varint(reader);
+        ret_version->role = (expiry & 1) != 0 ? VERSION_TTL : VERSION_VALUE;
+        ret_version->expires_at.ms = expiry >> 1;
+        require(reader, kind == VALUE_FIELD && expiry != 0 && expiry >> 1 <= FIELD_EXPIRY_MS_MAX);
     }
     read_payload(reader, kind, (tag & TAG_IS_LAST) != 0, ret_version);
     return (tag & TAG_IS_LAST) == 0 && !reader->failed;
@@ -252,6 +271,7 @@ bool cell_measure(struct view bytes, enum value_type kind, const struct writer_t
         return false;
     }
     *(cell_is_visible(cell) ? &summary->count : &summary->hidden) += 1;
+    summary->flagged += cell_expires_at(cell).ms != 0 ? 1 : 0;
     summary->digest += cell_digest(cell);
     for (uint32_t i = 0; i < cell.count; i++) {
         const struct version *version = &cell.versions[i];

@@ -2,12 +2,15 @@
 
 /* state  = registers, dot set context, dot set partial, u64 digest
  * header = u8 format, state, u8 kinds, varint count*, bounds, table of writers, varint earlier ms*,
- *          varint last node, varint garbage, u8 (jobs << 4 | roots), sized root*, sized key*, [varint unchecked node]
+ *          varint last node, varint garbage, u8 (jobs << 4 | roots), sized root*, sized key*, [expiries],
+ *          [varint unchecked node]
+ * expiries = varint count, varint first, varint (last - first), sized root, sized key, sized time      in format 2
  * bounds = varint (greatest - time min), varint (greatest ms - born min), varint (greatest ms - born max)
  *
  * `kinds`, `roots` and `jobs` have a bit for each entry that follows. With HAS_EARLIER in `kinds`, each writer has an
  * `earlier ms`. */
-enum { HEADER_FORMAT = 1, HAS_EARLIER = 0x80 };
+enum { HEADER_FORMAT = 1, HEADER_WITH_EXPIRIES_FORMAT = 2, HAS_EARLIER = 0x80 };
+enum { COMMON_TREES = ORSET_EXPIRIES, COMMON_JOBS = ORSET_JOB_EXPIRIES };
 
 void orset_state_write(struct buffer *buffer, const struct orset_state *state) {
     registers_write(buffer, &state->registers);
@@ -48,10 +51,33 @@ static void read_views(struct reader *reader, uint32_t bits, struct view *views,
     }
 }
 
+static bool has_expiries(const struct orset_header *header) {
+    return header->roots[ORSET_EXPIRIES].size > 0 || header->jobs[ORSET_JOB_EXPIRIES].size > 0 ||
+           header->jobs[ORSET_JOB_RECLAIM].size > 0;
+}
+
+static void write_expiries(struct buffer *buffer, const struct orset_header *header) {
+    write_varint(buffer, header->expiring_count);
+    write_varint(buffer, header->field_expiries.first.ms);
+    write_varint(buffer, header->field_expiries.last.ms - header->field_expiries.first.ms);
+    write_sized(buffer, header->roots[ORSET_EXPIRIES]);
+    write_sized(buffer, header->jobs[ORSET_JOB_EXPIRIES]);
+    write_sized(buffer, header->jobs[ORSET_JOB_RECLAIM]);
+}
+
+static void read_expiries(struct reader *reader, struct orset_header *header) {
+    header->expiring_count = read_varint(reader);
+    header->field_expiries.first.ms = read_varint(reader);
+    header->field_expiries.last.ms = header->field_expiries.first.ms + read_varint(reader);
+    header->roots[ORSET_EXPIRIES] = read_sized(reader);
+    header->jobs[ORSET_JOB_EXPIRIES] = read_sized(reader);
+    header->jobs[ORSET_JOB_RECLAIM] = read_sized(reader);
+}
+
 void orset_header_encode(struct buffer *buffer, const struct orset_header *header) {
     struct hybrid_time greatest = header->state.registers.greatest;
     uint8_t kinds = 0;
-    write_u8(buffer, HEADER_FORMAT);
+    write_u8(buffer, has_expiries(header) ? HEADER_WITH_EXPIRIES_FORMAT : HEADER_FORMAT);
     orset_state_write(buffer, &header->state);
     for (uint32_t i = 0; i < KIND_COUNT; i++) {
         kinds |= (uint8_t)(header->counts[i] > 0 ? 1U << i : 0);
@@ -74,10 +100,13 @@ void orset_header_encode(struct buffer *buffer, const struct orset_header *heade
     }
     write_varint(buffer, header->forest.last_id);
     write_varint(buffer, header->forest.garbage.value);
-    write_u8(buffer, (uint8_t)(bits_of_views(header->jobs, ORSET_JOBS) << ORSET_TREES) |
-                         bits_of_views(header->roots, ORSET_TREES));
-    write_views(buffer, header->roots, ORSET_TREES);
-    write_views(buffer, header->jobs, ORSET_JOBS);
+    write_u8(buffer, (uint8_t)(bits_of_views(header->jobs, COMMON_JOBS) << COMMON_TREES) |
+                         bits_of_views(header->roots, COMMON_TREES));
+    write_views(buffer, header->roots, COMMON_TREES);
+    write_views(buffer, header->jobs, COMMON_JOBS);
+    if (has_expiries(header)) {
+        write_expiries(buffer, header);
+    }
     if (header->forest.unchecked.value != 0) {
         write_varint(buffer, header->forest.unchecked.value);
     }
@@ -107,11 +136,14 @@ bool orset_header_decode(struct view bytes, struct arena *arena, struct orset_he
     header->forest.last_id = read_varint(&reader);
     header->forest.garbage.value = read_varint(&reader);
     uint8_t bits = read_u8(&reader);
-    read_views(&reader, bits, header->roots, ORSET_TREES);
-    read_views(&reader, bits >> ORSET_TREES, header->jobs, ORSET_JOBS);
+    read_views(&reader, bits, header->roots, COMMON_TREES);
+    read_views(&reader, bits >> COMMON_TREES, header->jobs, COMMON_JOBS);
+    if (format == HEADER_WITH_EXPIRIES_FORMAT) {
+        read_expiries(&reader, header);
+    }
     bool has_unchecked = reader_left(&reader) > 0;
     header->forest.unchecked.value = has_unchecked ? read_varint(&reader) : 0;
-    return format == HEADER_FORMAT && reader_finished(&reader) &&
+    return format == (has_expiries(header) ? HEADER_WITH_EXPIRIES_FORMAT : HEADER_FORMAT) && reader_finished(&reader) &&
            (!has_unchecked || header->forest.unchecked.value - 1 < header->forest.last_id);
 }
 

@@ -21,22 +21,27 @@ enum orset_tree {
     ORSET_SCORES,   /* orset/scores.h */
     ORSET_SEEN,     /* orset/seen.h */
     ORSET_DELETED,  /* the elements of the last DEL, until their resets have been written (orset/write.h) */
+    ORSET_EXPIRIES, /* orset/expiries.h */
     ORSET_TREES,
 };
 
 /* Work that takes several steps. The header remembers the key at which each job continues. */
 enum orset_job {
-    ORSET_JOB_SWEEP,  /* drops the elements that have expired or were flushed */
-    ORSET_JOB_INDEX,  /* rebuilds the tree of scores */
-    ORSET_JOB_RESETS, /* reads ORSET_DELETED */
-    ORSET_JOB_PURGE,  /* removes resets that nobody needs; it remembers a dot set in front of the key */
+    ORSET_JOB_SWEEP,    /* drops the elements that have expired or were flushed */
+    ORSET_JOB_INDEX,    /* rebuilds the tree of scores */
+    ORSET_JOB_RESETS,   /* reads ORSET_DELETED */
+    ORSET_JOB_PURGE,    /* removes resets that nobody needs; it remembers a dot set in front of the key */
+    ORSET_JOB_EXPIRIES, /* rebuilds the tree of expiry times */
+    ORSET_JOB_RECLAIM,  /* removes the fields that had expired by a time, which it remembers in place of a key */
     ORSET_JOBS,
 };
 
 struct orset_header {
     struct orset_state state;
     /* The rest is private to this replica. */
-    uint64_t counts[KIND_COUNT]; /* of visible elements */
+    uint64_t counts[KIND_COUNT];          /* of visible elements, including expired fields */
+    uint64_t expiring_count;              /* of the entries in ORSET_EXPIRIES */
+    struct field_expiries field_expiries; /* likewise */
     /* Bounds on all versions. They show without a search that nothing has expired or was flushed. */
     struct wall_time born_min;
     struct wall_time born_max;
@@ -56,7 +61,14 @@ bool orset_header_decode(struct view bytes, struct arena *arena, struct orset_he
 
 /* Whether orset_write_upkeep() has work. */
 static inline bool orset_header_owes_writes(const struct orset_header *header) {
-    return header->jobs[ORSET_JOB_RESETS].size > 0 || header->jobs[ORSET_JOB_PURGE].size > 0;
+    return header->jobs[ORSET_JOB_RESETS].size > 0 || header->jobs[ORSET_JOB_PURGE].size > 0 ||
+           header->jobs[ORSET_JOB_RECLAIM].size > 0;
+}
+
+/* Whether a job must end before a command can run. */
+static inline bool orset_header_blocks_commands(const struct orset_header *header) {
+    return header->jobs[ORSET_JOB_SWEEP].size > 0 || header->jobs[ORSET_JOB_INDEX].size > 0 ||
+           header->jobs[ORSET_JOB_EXPIRIES].size > 0;
 }
 
 uint64_t orset_header_count(const struct orset_header *header);

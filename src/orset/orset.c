@@ -1,5 +1,6 @@
 #include "orset/orset.h"
 
+#include "orset/expiries.h"
 #include "orset/scores.h"
 #include "tree/cursor.h"
 
@@ -22,6 +23,8 @@ struct orset *orset_open(struct view header, const struct orset_options *options
     set->step_bytes = options->step_bytes;
     set->work_bytes = 0;
     set->elements_read = 0;
+    set->now = (struct wall_time){0};
+    set->expired_count = 0;
     set->arena = arena;
     for (uint32_t tree = 0; tree < ORSET_TREES; tree++) {
         bool has_cells = tree == ORSET_ELEMENTS || tree == ORSET_DELETED;
@@ -109,6 +112,8 @@ void orset_put_cell(struct orset *set, struct view key, struct cell before, stru
     header->counts[element_key_kind(key) - KIND_FIRST] += (uint64_t)cell_is_visible(after) - cell_is_visible(before);
     if (element_key_kind(key) == VALUE_SCORE) {
         scores_update(set, key, before, after);
+    } else if (element_key_kind(key) == VALUE_FIELD) {
+        expiries_update(set, key, before, after);
     }
     if (after.count == 0) {
         (void)tree_remove(&set->trees[ORSET_ELEMENTS], key);
@@ -135,6 +140,8 @@ void orset_unlink(struct orset *set, struct key_range range) {
         }
         if (kind == VALUE_SCORE && *count > 0) {
             scores_remove_range(set, part);
+        } else if (kind == VALUE_FIELD) {
+            expiries_remove_range(set, part);
         }
         struct tree_summary removed = tree_remove_range(elements, part);
         *count -= removed.count;

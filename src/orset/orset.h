@@ -31,6 +31,8 @@ struct orset {
     size_t step_bytes;
     size_t work_bytes;      /* charged for work on nodes that are loaded already */
     uint64_t elements_read; /* by orset_read() */
+    struct wall_time now;   /* of orset_prepare(); before that it is 0, and no field counts as expired */
+    uint64_t expired_count; /* of the stored fields */
     struct arena *arena;
 };
 
@@ -58,7 +60,7 @@ bool orset_step_is_full(const struct orset *set);
 /* Decodes a value of ORSET_ELEMENTS or ORSET_DELETED. A malformed one counts as damage. */
 struct cell orset_decode_cell(struct orset *set, enum orset_tree tree, struct view key, struct view value);
 struct cell orset_get_cell(struct orset *set, struct view key);
-/* Stores `after` in place of `before`, and updates the counts, the digest and the tree of scores. */
+/* Stores `after` in place of `before`, and updates the counts, the digest and the trees of scores and expiries. */
 void orset_put_cell(struct orset *set, struct view key, struct cell before, struct cell after);
 /* Removes all cells of the range. That costs O(log n), unless it removes only a few members of a sorted set. */
 void orset_unlink(struct orset *set, struct key_range range);

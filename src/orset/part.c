@@ -1,5 +1,7 @@
 #include "orset/part.h"
 
+#include "base/mutant.h"
+#include "orset/expiries.h"
 #include "orset/merge.h"
 #include "orset/page_walk.h"
 #include "orset/part_values.h"
@@ -186,6 +188,26 @@ bool part_is_complete(const struct orset *set, struct part_env *env) {
     return is_complete;
 }
 
+struct wall_time part_next_field_expiry(const struct object *object, struct wall_time after, struct part_env *env,
+                                        struct arena *arena) {
+    const struct collection_part *part = object->collection;
+    if (part == NULL || part->field_expiries.last.ms <= after.ms) {
+        return (struct wall_time){0};
+    }
+    if (part->field_expiries.first.ms > after.ms) {
+        return part->field_expiries.first;
+    }
+    struct part_env no_nodes = {.limits = FOREST_DEFAULT_LIMITS};
+    struct expiring_field next = {.expires_at = {after.ms + 1}};
+    env = env != NULL ? env : &no_nodes;
+    struct orset *set = part_open(object, env, arena);
+    if (set != NULL) {
+        (void)expiries_read(set, expiries_count_until(set, after), 1, &next);
+        (void)part_is_complete(set, env);
+    }
+    return next.expires_at;
+}
+
 static struct view take_bytes(struct buffer *buffer, struct arena *arena) {
     struct view bytes = arena_copy(arena, buffer_view(buffer));
     buffer_release(buffer);
@@ -218,12 +240,17 @@ static void describe(struct collection_part *part, const struct orset *set) {
     bool has_writers =
         state->context.count > 0 && state->context.runs[0].actor != state->context.runs[state->context.count - 1].actor;
     part->kind = orset_header_kind(header);
+    bool all_fields_expire =
+        part->kind == VALUE_FIELD && header->expiring_count == header->counts[VALUE_FIELD - KIND_FIRST];
+    part->field_expiries = header->field_expiries;
     part->added = state->registers.added;
     part->oldest = has_cells ? header->time_min : (struct hybrid_time){0};
     part->expires_at = has_expired ? (struct wall_time){0} : ttl->at;
     part->flags =
         (part->expires_at.ms != 0 && header->born_max.ms >= ttl->cutoff.ms ? PART_OUTLIVES_TTL : 0) |
         (orset_header_is_untidy(header, set->floor) || orset_header_owes_writes(header) ? PART_IS_UNTIDY : 0) |
+        (header->expiring_count > 0 ? PART_HAS_FIELD_TTLS : 0) |
+        (all_fields_expire && !MUTANT(HASH_OUTLIVES_FIELDS) ? PART_ENDS_WITH_FIELDS : 0) |
         (has_writers || state->partial.count > 0 ? PART_MAY_FORGET : 0) |
         (dot_set_has(state->context, PAGE_WALK_END) ? PART_HAS_PAGES : 0);
 }

@@ -48,6 +48,12 @@ struct object part_of_update(const struct object *object, const struct update *u
 /* Its elements, including any that have expired; 0 for NULL. */
 uint64_t part_count(const struct collection_part *part);
 
+/* The first time after `after` at which a field expires; 0: none does. It reads the tree only if a stored field had
+ * expired by then. If that needs a node which is not in memory, the result is the lower bound `after` + 1, and the
+ * view is noted in `env`. Without an environment, only the header is in memory. */
+struct wall_time part_next_field_expiry(const struct object *object, struct wall_time after, struct part_env *env,
+                                        struct arena *arena);
+
 /* The records to write or delete when the part is stored. */
 const struct forest_change *part_node_changes(const struct collection_part *part, struct arena *arena,
                                               uint32_t *ret_count);

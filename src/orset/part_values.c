@@ -163,7 +163,7 @@ static struct object object_of_values(struct value *values, uint32_t count, stru
 static struct value *read_values(struct orset *set, struct wall_time now, size_t bytes_max, uint32_t *ret_count) {
     const struct registers *registers = &set->header.state.registers;
     enum value_type kind = orset_header_kind(&set->header);
-    uint64_t total = kind == VALUE_TOMBSTONE ? 0 : orset_count(set, kind);
+    uint64_t total = orset_live_count(set);
     if (total > bytes_max / VALUE_OVERHEAD_BYTES) {
         return NULL;
     }
@@ -174,7 +174,7 @@ static struct value *read_values(struct orset *set, struct wall_time now, size_t
     size_t bytes = total * VALUE_OVERHEAD_BYTES;
     uint32_t count = 0;
     for (uint64_t rank = 0; rank < total && bytes <= bytes_max; rank += EXPANDED_AT_ONCE) {
-        uint64_t read = orset_read(set, kind, ORDER_OF_KEYS, rank, EXPANDED_AT_ONCE, elements);
+        uint64_t read = orset_read(set, kind, ORDER_OF_LIVE, rank, EXPANDED_AT_ONCE, elements);
         for (uint64_t i = 0; i < read && bytes <= bytes_max; i++) {
             values[count] = value_of_element(&elements[i], kind, expiry, set->arena);
             bytes += 3 * values[count++].bytes.size;

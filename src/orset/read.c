@@ -1,7 +1,15 @@
 #include "orset/read.h"
 
+#include "orset/expiries.h"
 #include "orset/scores.h"
 #include "tree/cursor.h"
+
+uint64_t orset_live_count(const struct orset *set) {
+    enum value_type kind = orset_header_kind(&set->header);
+    uint64_t stored = kind == VALUE_TOMBSTONE ? 0 : orset_count(set, kind);
+    uint64_t expired = kind == VALUE_FIELD ? set->expired_count : 0;
+    return stored > expired ? stored - expired : 0;
+}
 
 struct wall_time orset_expires_at(const struct orset *set, struct wall_time now) {
     const struct registers *registers = &set->header.state.registers;
@@ -50,8 +58,52 @@ static bool read_score(struct orset *set, const struct tree_cursor *cursor, stru
     return true;
 }
 
+_Static_assert((int)VALUE_FIELD == (int)KIND_FIRST, "the ranks of fields are ranks in the whole tree");
+
+static uint64_t read_lasting_fields(struct orset *set, uint64_t rank, uint64_t count,
+                                    struct named_element *ret_elements) {
+    struct tree *tree = &set->trees[ORSET_ELEMENTS];
+    struct tree_cursor cursor;
+    uint64_t read = 0;
+    while (read < count &&
+           ((read > 0 && tree_next_in_leaf(&cursor)) || tree_seek_unflagged(&cursor, tree, rank + read))) {
+        read += read_element(set, &cursor, &ret_elements[read]) && ret_elements[read].shown.expires_at.ms == 0 ? 1 : 0;
+    }
+    if (orset_status(set) == FOREST_WAITING) {
+        tree_prefetch_unflagged(tree, rank, count);
+    }
+    return read;
+}
+
+/* It goes on after a missing node, so that it asks for the nodes of all its fields at once. */
+static uint64_t read_expiring_fields(struct orset *set, uint64_t rank, uint64_t count,
+                                     struct named_element *ret_elements) {
+    struct expiring_field *fields = ARENA_ARRAY(set->arena, struct expiring_field, count);
+    count = expiries_read(set, set->expired_count + rank, count, fields);
+    for (uint64_t i = 0; i < count; i++) {
+        struct view name = ret_elements[i].name = fields[i].name;
+        if (!cell_show(orset_find(set, VALUE_FIELD, name), VALUE_FIELD, name, set->arena, &ret_elements[i].shown)) {
+            expiries_report_damage(set, fields[i]);
+        }
+    }
+    return orset_status(set) == FOREST_COMPLETE ? count : 0;
+}
+
+static uint64_t read_live_fields(struct orset *set, uint64_t rank, uint64_t count, struct named_element *ret_elements) {
+    uint64_t lasting = orset_count(set, VALUE_FIELD) - set->header.expiring_count;
+    if (rank >= lasting) {
+        return read_expiring_fields(set, rank - lasting, count, ret_elements);
+    }
+    uint64_t wanted = count < lasting - rank ? count : lasting - rank;
+    uint64_t read = read_lasting_fields(set, rank, wanted, ret_elements);
+    return read < wanted ? read : read + read_expiring_fields(set, 0, count - read, ret_elements + read);
+}
+
 uint64_t orset_read(struct orset *set, enum value_type kind, enum orset_order order, uint64_t rank, uint64_t count,
                     struct named_element *ret_elements) {
+    if (order == ORDER_OF_LIVE && kind == VALUE_FIELD && set->expired_count > 0) {
+        return read_live_fields(set, rank, count, ret_elements);
+    }
     struct tree *tree = &set->trees[order == ORDER_OF_SCORES ? ORSET_SCORES : ORSET_ELEMENTS];
     uint64_t left = rank < orset_count(set, kind) ? orset_count(set, kind) - rank : 0;
     uint64_t first = rank + (order == ORDER_OF_SCORES ? 0 : count_before(set, kind));

@@ -9,11 +9,17 @@ struct named_element {
     struct shown_element shown; /* in the order of scores, only its bytes are known */
 };
 
-enum orset_order { ORDER_OF_KEYS, ORDER_OF_SCORES };
+/* ORDER_OF_KEYS includes expired fields, and ORDER_OF_LIVE does not. The two are equal if there are none. Otherwise the
+ * latter has the fields without a TTL by key, and then the others by expiry time, so no read has to skip anything. */
+enum orset_order { ORDER_OF_KEYS, ORDER_OF_SCORES, ORDER_OF_LIVE };
 
+/* It includes expired fields. */
 static inline uint64_t orset_count(const struct orset *set, enum value_type kind) {
     return set->header.counts[kind - KIND_FIRST];
 }
+
+/* The number of elements that clients see: those of the key's type that have not expired. */
+uint64_t orset_live_count(const struct orset *set);
 
 /* 0 if the collection does not expire. */
 struct wall_time orset_expires_at(const struct orset *set, struct wall_time now);

@@ -16,9 +16,10 @@ struct orset_write staged_write_begin(struct orset *staged, struct dot next, str
 
 /* Scores arrive in no order, so one step changes leaves all over their tree. After the first of them is missed, the
  * others are requested too, and the step waits for the disk once for each level. */
-void staged_write_add(struct orset_write *write, enum value_type kind, struct view name, struct view bytes) {
+void staged_write_add(struct orset_write *write, enum value_type kind, struct view name, struct view bytes,
+                      struct wall_time expires_at) {
     struct orset *set = write->set;
-    (void)orset_set(write, kind, name, bytes);
+    (void)orset_set_expiring(write, kind, name, bytes, expires_at);
     if (orset_status(set) != FOREST_WAITING) {
         return;
     }

@@ -11,7 +11,8 @@
 /* Continues the staged collection with the dot `next`. All its elements have the same time. */
 struct orset_write staged_write_begin(struct orset *staged, struct dot next, struct hybrid_time time,
                                       struct wall_time born);
-void staged_write_add(struct orset_write *write, enum value_type kind, struct view name, struct view bytes);
+void staged_write_add(struct orset_write *write, enum value_type kind, struct view name, struct view bytes,
+                      struct wall_time expires_at);
 void staged_write_end(struct orset_write *write);
 
 /* Gives a cleared replica the type and the TTL of the elements that it is about to get. `time` is later than all of

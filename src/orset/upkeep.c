@@ -1,6 +1,7 @@
 #include "orset/upkeep.h"
 
 #include "base/mutant.h"
+#include "orset/expiries.h"
 #include "orset/removal.h"
 #include "orset/scores.h"
 #include "orset/seen.h"
@@ -76,20 +77,25 @@ static bool finish_jobs(struct orset *set) {
     if (jobs[ORSET_JOB_SWEEP].size == 0 && jobs[ORSET_JOB_INDEX].size > 0) {
         scores_rebuild(set);
     }
-    return jobs[ORSET_JOB_SWEEP].size == 0 && jobs[ORSET_JOB_INDEX].size == 0;
+    if (jobs[ORSET_JOB_SWEEP].size == 0 && jobs[ORSET_JOB_EXPIRIES].size > 0) {
+        expiries_rebuild(set);
+    }
+    return !orset_header_blocks_commands(&set->header);
 }
 
 bool orset_prepare(struct orset *set, struct wall_time now) {
     apply_floor(set);
     expire_if_due(set, now);
-    return finish_jobs(set);
+    bool is_ready = finish_jobs(set);
+    set->now = now;
+    set->expired_count = expiries_count_until(set, now);
+    return is_ready;
 }
 
 bool orset_header_is_untidy(const struct orset_header *header, struct hybrid_time floor) {
     bool has_flushed = header->roots[ORSET_ELEMENTS].size > 0 && header->time_min.value <= floor.value;
     return has_flushed || has_flushed_ttl(header, floor) || header->forest.garbage.value != 0 ||
-           header->forest.unchecked.value != 0 || header->jobs[ORSET_JOB_SWEEP].size > 0 ||
-           header->jobs[ORSET_JOB_INDEX].size > 0;
+           header->forest.unchecked.value != 0 || orset_header_blocks_commands(header);
 }
 
 void orset_tidy(struct orset *set) {
@@ -119,6 +125,7 @@ void orset_forget_all(struct orset *set) {
     for (uint32_t tree = 0; tree < ORSET_TREES; tree++) {
         drop_tree(set, (enum orset_tree)tree);
     }
+    expiries_clear(set);
     memset(header->counts, 0, sizeof(header->counts));
     memset(header->jobs, 0, sizeof(header->jobs));
     header->state.digest = 0;
@@ -139,6 +146,9 @@ static void forget_range(struct orset *set, struct key_range range) {
     struct tree_summary lost = tree_remove_range(&set->trees[ORSET_ELEMENTS], range);
     header->counts[kind - KIND_FIRST] -= lost.count;
     header->state.digest -= lost.digest;
+    if (lost.flagged > 0) {
+        expiries_begin_rebuild(set);
+    }
     scores_drop(set);
     forget_context(set);
     struct key_range kept[] = {{ALL_KEYS.first, range.first},
@@ -156,6 +166,8 @@ void orset_forget_damaged(struct orset *set, const struct orset *damaged) {
         forget_range(set, damaged->trees[ORSET_ELEMENTS].damaged);
     } else if (damaged->trees[ORSET_SCORES].is_damaged) {
         scores_drop(set);
+    } else if (damaged->trees[ORSET_EXPIRIES].is_damaged) {
+        expiries_begin_rebuild(set);
     } else if (!deleted->is_damaged) {
         orset_forget_all(set);
     } else if (tree_is_empty(&set->trees[ORSET_DELETED])) {

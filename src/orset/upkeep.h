@@ -12,6 +12,8 @@
 /* Call it before each command. It drops the elements that have expired or were flushed, so that every stored element is
  * visible and counts and ranks are exact. False: the step was full; commit it, and call this again in a later step.
  *
+ * Fields with a TTL of their own are not dropped, but only counted, so that orset/read.h can hide them.
+ *
  * A committed expiry is final on all replicas. Merge the registers of a read quorum first, or a replica that has missed
  * a later EXPIRE or PERSIST deletes the elements. */
 bool orset_prepare(struct orset *set, struct wall_time now);

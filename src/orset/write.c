@@ -2,7 +2,9 @@
 
 #include "base/mutant.h"
 #include "base/sort.h"
+#include "orset/expiries.h"
 #include "orset/print.h"
+#include "orset/read.h"
 #include "orset/scores.h"
 #include "orset/seen.h"
 #include "tree/cursor.h"
@@ -43,8 +45,8 @@ void orset_command_begin(struct orset_write *write, struct hybrid_time time) {
 /* A replica that has missed writes cannot tell whether the collection is empty. */
 static void drop_ttl_if_empty(struct orset_write *write) {
     const struct orset_header *header = &write->set->header;
-    if (header->state.registers.ttl.at.ms != 0 && orset_header_count(header) == 0 && header->state.partial.count == 0 &&
-        !MUTANT(EMPTY_KEEPS_TTL)) {
+    if (header->state.registers.ttl.at.ms != 0 && orset_live_count(write->set) == 0 &&
+        header->state.partial.count == 0 && !MUTANT(EMPTY_KEEPS_TTL)) {
         orset_set_ttl(write, (struct wall_time){0});
     }
 }
@@ -162,8 +164,11 @@ static struct view begin_adding(struct orset_write *write, enum value_type kind,
     if (!write->has_removed && !registers_ttl_is_due(registers, write->now)) {
         drop_ttl_if_empty(write);
     }
+    /* Elements that a hash was hiding have ended with its last field, even if they are of the new kind. */
+    bool replaces_hash = kind != VALUE_FIELD && write->set->expired_count > 0 && orset_live_count(write->set) == 0;
     for (int other = KIND_FIRST; other <= KIND_LAST; other++) {
-        if (other != (int)kind && header->counts[other - KIND_FIRST] > 0 && !MUTANT(OTHER_KINDS_STAY)) {
+        if ((other != (int)kind || replaces_hash) && header->counts[other - KIND_FIRST] > 0 &&
+            !MUTANT(OTHER_KINDS_STAY)) {
             remove_range(write, keys_of_kind((enum value_type)other), (struct dot_set){0});
         }
     }
@@ -181,10 +186,16 @@ static bool is_repeat(const struct orset_write *write, enum value_type kind, str
 }
 
 struct dot orset_set(struct orset_write *write, enum value_type kind, struct view name, struct view bytes) {
+    return orset_set_expiring(write, kind, name, bytes, (struct wall_time){0});
+}
+
+struct dot orset_set_expiring(struct orset_write *write, enum value_type kind, struct view name, struct view bytes,
+                              struct wall_time expires_at) {
     struct view key = begin_adding(write, kind, name);
     struct cell before = orset_get_cell(write->set, key);
     struct version version = new_version(write, VERSION_VALUE);
     version.bytes = bytes;
+    version.expires_at = expires_at;
     write->repeats += is_repeat(write, kind, name, before, bytes) ? 1 : 0;
     orset_put_cell(write->set, key, before, cell_replace(before, version, write->writer, write->set->arena));
     return version.dot;
@@ -226,6 +237,53 @@ struct dot orset_remove(struct orset_write *write, enum value_type kind, struct 
     orset_put_cell(write->set, key, before, cell_replace(before, version, write->writer, write->set->arena));
     write->has_removed = true;
     return version.dot;
+}
+
+/* ---- the TTLs of fields ---- */
+
+struct dot orset_expire_field(struct orset_write *write, struct view name, struct wall_time at) {
+    struct view key = touch_element(write, VALUE_FIELD, name);
+    struct cell before = orset_get_cell(write->set, key);
+    struct version version = new_version(write, VERSION_TTL);
+    version.expires_at = at;
+    orset_put_cell(write->set, key, before, cell_expire(before, version, write->set->arena));
+    return version.dot;
+}
+
+void orset_remove_if_expired(struct orset_write *write, struct view field) {
+    struct orset *set = write->set;
+    if (set->expired_count > 0 && expiry_is_due(cell_expires_at(orset_find(set, VALUE_FIELD, field)), set->now) &&
+        !MUTANT(EXPIRED_FIELD_COUNTS_ON)) {
+        const bool has_removed = write->has_removed;
+        (void)orset_remove(write, VALUE_FIELD, field);
+        write->has_removed = has_removed; /* if the hash had ended, the addition must still drop the key's TTL */
+    }
+}
+
+void orset_begin_reclaim(struct orset *set, struct wall_time expired_by) {
+    const uint64_t ms = htole64(MUTANT(LIVE_FIELDS_RECLAIMED) ? FIELD_EXPIRY_MS_MAX : expired_by.ms);
+    set->header.jobs[ORSET_JOB_RECLAIM] = arena_copy(set->arena, view_of(&ms, sizeof(ms)));
+}
+
+/* It goes on after a missing node, so that it asks for the nodes of all its fields at once. */
+static void reclaim_fields(struct orset_write *write) {
+    enum { FIELDS_AT_ONCE = 128 };
+    struct orset *set = write->set;
+    struct reader job = reader_of(set->header.jobs[ORSET_JOB_RECLAIM]);
+    const struct wall_time expired_by = {read_u64(&job)};
+    const uint64_t due = expiries_count_until(set, expired_by);
+    struct expiring_field *fields = ARENA_ARRAY(set->arena, struct expiring_field, FIELDS_AT_ONCE);
+    uint64_t count = expiries_read(set, 0, due < FIELDS_AT_ONCE ? due : FIELDS_AT_ONCE, fields);
+    for (uint64_t i = 0; i < count && (i == 0 || !orset_step_is_full(set) || orset_status(set) == FOREST_WAITING);
+         i++) {
+        if (cell_expires_at(orset_find(set, VALUE_FIELD, fields[i].name)).ms != fields[i].expires_at.ms) {
+            expiries_report_damage(set, fields[i]);
+        }
+        (void)orset_remove(write, VALUE_FIELD, fields[i].name);
+    }
+    if (count == 0 || !expiry_is_due(set->header.field_expiries.first, expired_by)) {
+        set->header.jobs[ORSET_JOB_RECLAIM] = (struct view){0};
+    }
 }
 
 /* ---- deleting everything, and its resets ---- */
@@ -297,6 +355,7 @@ struct dot orset_clear(struct orset_write *write, struct dot_set also_seen) {
     set->trees[ORSET_DELETED] = set->trees[ORSET_ELEMENTS];
     set->trees[ORSET_ELEMENTS] = empty;
     scores_drop(set);
+    expiries_clear(set);
     memset(header->counts, 0, sizeof(header->counts));
     header->state.digest = 0;
     header->jobs[ORSET_JOB_INDEX] = (struct view){0};
@@ -314,9 +373,10 @@ static bool has_hidden(const void *context, const struct tree_summary *summary) 
     return summary->hidden > 0;
 }
 
-static bool has_only_stable_resets(struct cell cell, struct dot_set stable) {
+static bool has_only_stable_leftovers(struct cell cell, struct dot_set stable) {
     for (uint32_t i = 0; i < cell.count; i++) {
-        if (cell.versions[i].role != VERSION_HIDDEN || !dot_set_has(stable, cell.versions[i].dot)) {
+        enum version_role role = cell.versions[i].role;
+        if ((role != VERSION_HIDDEN && role != VERSION_TTL) || !dot_set_has(stable, cell.versions[i].dot)) {
             return false;
         }
     }
@@ -346,7 +406,7 @@ static void purge_resets(struct orset_write *write) {
     while (tree_search(&cursor, &set->trees[ORSET_ELEMENTS], range, has_hidden, NULL, SIZE_MAX) == TREE_SEARCH_FOUND) {
         struct key_range found = range_of_key(cursor.key, set->arena);
         struct cell cell = orset_decode_cell(set, ORSET_ELEMENTS, found.first, cursor.value);
-        if (has_only_stable_resets(cell, stable)) {
+        if (has_only_stable_leftovers(cell, stable)) {
             (void)take_dot(write);
             orset_put_cell(set, found.first, cell, (struct cell){0});
             orset_write_touch(write, found);
@@ -366,5 +426,7 @@ void orset_write_upkeep(struct orset_write *write) {
         write_resets(write);
     } else if (jobs[ORSET_JOB_PURGE].size > 0) {
         purge_resets(write);
+    } else if (jobs[ORSET_JOB_RECLAIM].size > 0) {
+        reclaim_fields(write);
     }
 }

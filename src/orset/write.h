@@ -42,6 +42,13 @@ struct update orset_delta(struct orset *set, struct key_range *touched, uint32_t
 
 /* Each returns the dot that it took. Setting or incrementing an element removes the elements of other kinds. */
 struct dot orset_set(struct orset_write *write, enum value_type kind, struct view name, struct view bytes);
+/* Only a field can have an expiry time other than 0. */
+struct dot orset_set_expiring(struct orset_write *write, enum value_type kind, struct view name, struct view bytes,
+                              struct wall_time expires_at);
+/* Changes the TTL of a field that has not expired; 0 removes the TTL. */
+struct dot orset_expire_field(struct orset_write *write, struct view name, struct wall_time at);
+/* Call it before orset_set_after() or orset_increment() on a field, which would otherwise build on an expired value. */
+void orset_remove_if_expired(struct orset_write *write, struct view field);
 /* Replaces only the versions that a client saw; the others stay as siblings. */
 struct dot orset_set_after(struct orset_write *write, enum value_type kind, struct view name, struct view bytes,
                            const struct cell_past *past);
@@ -60,10 +67,12 @@ struct dot orset_clear(struct orset_write *write, struct dot_set also_seen);
 /* 0 removes the TTL. It takes no dot, so it cannot bring back an element. */
 void orset_set_ttl(struct orset_write *write, struct wall_time at);
 
-/* One step of ORSET_JOB_RESETS, or else of ORSET_JOB_PURGE. */
+/* One step of ORSET_JOB_RESETS, ORSET_JOB_PURGE or ORSET_JOB_RECLAIM. */
 void orset_write_upkeep(struct orset_write *write);
-/* Starts ORSET_JOB_PURGE at a stable point. The job removes the cells that hold only resets, and that all replicas had
- * at the first proof. */
+/* Starts ORSET_JOB_PURGE at a stable point. The job removes the cells that hold only resets and stray TTLs, and that
+ * all replicas had at the first proof. */
 void orset_begin_purge(struct orset *set, struct dot_set stable);
+/* Starts ORSET_JOB_RECLAIM. It removes fields as HDEL does, so a change of their TTLs that arrives later is lost. */
+void orset_begin_reclaim(struct orset *set, struct wall_time expired_by);
 
 #endif

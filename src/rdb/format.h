@@ -67,6 +67,9 @@ enum {
     RDB_STRING_LZF = 0xC3,
 };
 
+/* Redis refuses a field that expires later. Valkey does not. */
+#define RDB_FIELD_EXPIRY_MS_MAX ((1ULL << 46) - 1)
+
 enum { RDB_ENTRY_DELETED = 1, RDB_ENTRY_SAME_FIELDS = 2 };
 enum { RDB_HEADER_BYTES = 9, RDB_ID_BYTES = 16, RDB_CHECKSUM_BYTES = 8 };
 /* A snapshot of unknown size that is sent to a replica ends with a random mark. */

@@ -34,8 +34,6 @@ const char *rdb_unsupported_text(enum rdb_unsupported reason) {
     switch (reason) {
     case RDB_LONG_STRING:
         return "it has a string that is longer than 16 MiB";
-    case RDB_FIELD_TTLS:
-        return "it is a hash with field TTLs; remove them with HPERSIST";
     case RDB_MODULE_TYPE:
         return "it has a module's type";
     case RDB_ARRAY_TYPE:

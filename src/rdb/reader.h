@@ -21,7 +21,6 @@ enum rdb_status {
 enum rdb_unsupported {
     RDB_SUPPORTED,
     RDB_LONG_STRING,
-    RDB_FIELD_TTLS,
     RDB_MODULE_TYPE,
     RDB_ARRAY_TYPE,
 };
@@ -65,7 +64,7 @@ void rdb_fail(struct rdb_reader *reader, enum rdb_status status);
 /* Fails with RDB_DAMAGED unless the condition holds. Both return rdb_ok(). */
 bool rdb_expect(struct rdb_reader *reader, bool condition);
 bool rdb_spend(struct rdb_reader *reader, uint64_t bytes);
-/* A clause such as "it is a hash with field TTLs". */
+/* A clause such as "it has a module's type". */
 const char *rdb_unsupported_text(enum rdb_unsupported reason);
 
 /* The result is valid until the next read. */

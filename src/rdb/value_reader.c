@@ -92,11 +92,17 @@ static double read_text_score(struct rdb_reader *reader) {
     return bytes == PLUS_INFINITY ? __builtin_inf() : -__builtin_inf();
 }
 
-static void read_element(struct rdb_reader *reader, const struct encoding *encoding) {
+static uint64_t field_expiry(uint64_t ms) {
+    return ms == 0 ? 1 : ms < RDB_FIELD_EXPIRY_MS_MAX ? ms : RDB_FIELD_EXPIRY_MS_MAX;
+}
+
+/* With EXTRA_TTL_BEFORE, 0 means no TTL and 1 means `base_ms`. */
+static void read_element(struct rdb_reader *reader, const struct encoding *encoding, uint64_t base_ms) {
     struct view strings[2];
     struct rdb_element element = {.kind = encoding->kind, .strings = strings};
-    if (encoding->extra == EXTRA_TTL_BEFORE && rdb_read_length(reader) != 0) {
-        reader->unsupported = RDB_FIELD_TTLS;
+    if (encoding->extra == EXTRA_TTL_BEFORE) {
+        uint64_t offset_ms = rdb_read_length(reader);
+        element.expires_at_ms = offset_ms == 0 ? 0 : field_expiry(base_ms + offset_ms - 1);
     }
     strings[element.count++] = rdb_read_string(reader);
     if (encoding->kind == RDB_HASH) {
@@ -107,8 +113,9 @@ static void read_element(struct rdb_reader *reader, const struct encoding *encod
         memcpy(&element.score, &bits, sizeof(bits));
     } else if (encoding->extra == EXTRA_TEXT_SCORE) {
         element.score = read_text_score(reader);
-    } else if (encoding->extra == EXTRA_TTL_AFTER && rdb_read_fixed(reader, 8) != UINT64_MAX) {
-        reader->unsupported = RDB_FIELD_TTLS;
+    } else if (encoding->extra == EXTRA_TTL_AFTER) {
+        uint64_t ms = rdb_read_fixed(reader, 8);
+        element.expires_at_ms = ms == UINT64_MAX ? 0 : field_expiry(ms);
     }
     rdb_emit(reader, &element);
 }
@@ -123,8 +130,9 @@ static void read_node(struct rdb_reader *reader, const struct encoding *encoding
         }
         if (encoding->extra == EXTRA_TEXT_SCORE) {
             element.score = parse_score(reader, packed_text(&packed, reader->scratch));
-        } else if (encoding->extra == EXTRA_TTL_AFTER && packed_integer(&packed) != 0) {
-            reader->unsupported = RDB_FIELD_TTLS;
+        } else if (encoding->extra == EXTRA_TTL_AFTER) {
+            uint64_t ms = (uint64_t)packed_integer(&packed);
+            element.expires_at_ms = ms == 0 ? 0 : field_expiry(ms);
         }
         rdb_expect(reader, !packed.reader.failed);
         rdb_emit(reader, &element);
@@ -132,7 +140,7 @@ static void read_node(struct rdb_reader *reader, const struct encoding *encoding
     rdb_expect(reader, !packed.reader.failed || reader->unsupported == RDB_LONG_STRING);
 }
 
-static void read_elements(struct rdb_reader *reader, const struct encoding *encoding) {
+static void read_elements(struct rdb_reader *reader, const struct encoding *encoding, uint64_t base_ms) {
     enum { TAG_ELEMENT = 1, TAG_NODE = 2 };
     enum layout layout = encoding->layout;
     uint64_t count = layout == LAYOUT_SINGLE || layout == LAYOUT_NODE ? 1 : rdb_read_length(reader);
@@ -141,7 +149,7 @@ static void read_elements(struct rdb_reader *reader, const struct encoding *enco
         uint64_t tag = layout == LAYOUT_TAGGED_NODES ? rdb_read_length(reader) : implied_tag;
         arena_reset(reader->scratch);
         if (tag == TAG_ELEMENT) {
-            read_element(reader, encoding);
+            read_element(reader, encoding, base_ms);
         } else if (rdb_expect(reader, tag == TAG_NODE)) {
             read_node(reader, encoding);
         }
@@ -197,9 +205,8 @@ void rdb_read_value(struct rdb_reader *reader, uint8_t type, struct rdb_visitor 
     if (!rdb_expect_type(reader, type)) {
         return;
     }
-    if (type == RDB_TYPE_HASH_TTLS || type == RDB_TYPE_HASH_LISTPACK_TTLS) {
-        (void)rdb_read_bytes(reader, 8); /* the earliest expiry time of a field */
-    }
+    uint64_t base_ms =
+        type == RDB_TYPE_HASH_TTLS || type == RDB_TYPE_HASH_LISTPACK_TTLS ? rdb_read_fixed(reader, 8) : 1;
     if (encoding.layout == LAYOUT_STREAM) {
         rdb_read_stream(reader, type);
     } else if (encoding.layout == LAYOUT_MODULE) {
@@ -207,6 +214,6 @@ void rdb_read_value(struct rdb_reader *reader, uint8_t type, struct rdb_visitor 
     } else if (encoding.layout == LAYOUT_ARRAY) {
         skip_array(reader);
     } else {
-        read_elements(reader, &encoding);
+        read_elements(reader, &encoding, base_ms);
     }
 }

@@ -27,8 +27,9 @@ struct rdb_element {
     enum rdb_kind kind;
     const struct view *strings; /* a hash's field and value, an entry's fields and values in turns, or else one */
     size_t count;
-    double score;     /* in a sorted set */
-    struct rdb_id id; /* in a stream */
+    double score;           /* in a sorted set */
+    struct rdb_id id;       /* in a stream */
+    uint64_t expires_at_ms; /* in a hash; 0: never */
 };
 
 struct rdb_pending {

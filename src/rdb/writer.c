@@ -42,8 +42,10 @@ void rdb_write_string(struct buffer *output, struct view string) {
 }
 
 void rdb_write_header(struct buffer *output, uint32_t version) {
-    ENSURE(version == RDB_VERSION_REDIS_5 || version == RDB_VERSION_REDIS_7);
-    write_bytes(output, version == RDB_VERSION_REDIS_5 ? VIEW("REDIS0009") : VIEW("REDIS0010"));
+    ENSURE(version <= RDB_VERSION_VALKEY_9);
+    write_bytes(output, version == RDB_VERSION_VALKEY_9 ? VIEW("VALKEY0") : VIEW("REDIS00"));
+    write_u8(output, (uint8_t)('0' + version / 10));
+    write_u8(output, (uint8_t)('0' + version % 10));
 }
 
 void rdb_write_database(struct buffer *output, uint32_t database) {
@@ -60,12 +62,22 @@ void rdb_write_key(struct buffer *output, struct view key, uint8_t type, uint64_
     rdb_write_string(output, key);
 }
 
-uint8_t rdb_written_type(enum rdb_kind kind, uint32_t version) {
+uint8_t rdb_written_type(const struct rdb_writer *writer, enum rdb_kind kind) {
     static const uint8_t types[] = {
         [RDB_STRING] = RDB_TYPE_STRING,         [RDB_LIST] = RDB_TYPE_LIST, [RDB_SET] = RDB_TYPE_SET,
         [RDB_SORTED_SET] = RDB_TYPE_SORTED_SET, [RDB_HASH] = RDB_TYPE_HASH, [RDB_STREAM] = RDB_TYPE_STREAM,
     };
-    return kind == RDB_STREAM && version >= RDB_VERSION_REDIS_7 ? RDB_TYPE_STREAM_COUNTERS : types[kind];
+    if (kind == RDB_HASH && writer->has_field_ttls) {
+        return writer->version == RDB_VERSION_VALKEY_9 ? RDB_TYPE_VALKEY_HASH_TTLS : RDB_TYPE_HASH_TTLS;
+    }
+    return kind == RDB_STREAM && writer->version >= RDB_VERSION_REDIS_7 ? RDB_TYPE_STREAM_COUNTERS : types[kind];
+}
+
+/* Expiry times are counted from a base, which has the number 1. With a base of 1 they are written as they are. */
+void rdb_write_preamble(struct buffer *output, uint8_t type) {
+    if (type == RDB_TYPE_HASH_TTLS) {
+        write_u64(output, 1);
+    }
 }
 
 static void write_raw_id(struct buffer *output, struct rdb_id id) {
@@ -126,8 +138,15 @@ void rdb_write_element(struct rdb_writer *writer, const struct rdb_element *elem
         write_entry(writer, element);
         return;
     }
+    const uint8_t type = rdb_written_type(writer, element->kind);
+    if (type == RDB_TYPE_HASH_TTLS) {
+        rdb_write_length(writer->output, element->expires_at_ms);
+    }
     for (size_t i = 0; i < element->count; i++) {
         rdb_write_string(writer->output, element->strings[i]);
+    }
+    if (type == RDB_TYPE_VALKEY_HASH_TTLS) {
+        write_u64(writer->output, element->expires_at_ms != 0 ? element->expires_at_ms : UINT64_MAX);
     }
     if (element->kind == RDB_SORTED_SET) {
         uint64_t bits;

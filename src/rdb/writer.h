@@ -1,5 +1,5 @@
-/* Writes values in RDB 9 or 10, uncompressed and in the simplest encoding of each type. The two versions differ only in
- * that 10 keeps the counters of streams and groups.
+/* Writes values in RDB 9, 10, 12 or 80, uncompressed and in the simplest encoding of each type. Version 10 adds the
+ * counters of streams and groups. Redis' 12 and Valkey's 80 add the TTLs of fields, each in its own way.
  *
  * A collection starts with a count, which is known only at its end. The writer therefore produces what follows the
  * count, and the caller puts `count` before it. The caller may drain `output` between any two elements. */
@@ -12,7 +12,8 @@
 struct rdb_writer {
     struct buffer *output;
     uint32_t version;
-    uint64_t count; /* of the elements, or of a stream's nodes */
+    uint64_t count;      /* of the elements, or of a stream's nodes */
+    bool has_field_ttls; /* the caller sets this first; it needs version 12 or 80 */
 
     /* The rest is only used for streams. It starts as zero, except that the caller may set `node.omits_padding`. */
     uint64_t entry_count;
@@ -26,7 +27,9 @@ void rdb_writer_release(struct rdb_writer *writer);
 void rdb_write_element(struct rdb_writer *writer, const struct rdb_element *element);
 /* Ends a stream. */
 void rdb_write_stream(struct rdb_writer *writer, const struct rdb_stream *stream);
-uint8_t rdb_written_type(enum rdb_kind kind, uint32_t version);
+uint8_t rdb_written_type(const struct rdb_writer *writer, enum rdb_kind kind);
+/* What a value of that type has before its count. */
+void rdb_write_preamble(struct buffer *output, uint8_t type);
 
 void rdb_write_length(struct buffer *output, uint64_t length);
 /* Always takes nine bytes, so that it can be overwritten in place. */

@@ -135,12 +135,13 @@ bool tree_seek_floor(struct tree_cursor *cursor, struct tree *tree, struct view 
 }
 
 /* Descends to the child that holds the rank, and makes the rank relative to that child. */
-static bool descend_to_rank(struct tree_path *path, uint32_t level, uint64_t *rank) {
+static bool descend_to_rank(struct tree_path *path, uint32_t level, bool skips_flagged, uint64_t *rank) {
     struct view node = path_bytes(path, level);
     struct node_entry entry;
     for (size_t at = NODE_HEADER_BYTES; at < node.size; at = entry.end) {
         uint64_t count;
-        if (!node_read(node, at, &entry) || !pointer_count(entry.value, &count)) {
+        if (!node_read(node, at, &entry) ||
+            !(skips_flagged ? pointer_count_unflagged(entry.value, &count) : pointer_count(entry.value, &count))) {
             return path_damaged(path, level);
         }
         if (*rank < count) {
@@ -152,13 +153,13 @@ static bool descend_to_rank(struct tree_path *path, uint32_t level, uint64_t *ra
     return level < path->top && path_damaged(path, level);
 }
 
-bool tree_seek_rank(struct tree_cursor *cursor, struct tree *tree, uint64_t rank) {
+static bool seek_rank(struct tree_cursor *cursor, struct tree *tree, bool skips_flagged, uint64_t rank) {
     struct tree_path *path = &cursor->path;
     if (!start(cursor, tree)) {
         return false;
     }
     for (uint32_t level = path->top; level > 0; level--) {
-        if (!descend_to_rank(path, level, &rank)) {
+        if (!descend_to_rank(path, level, skips_flagged, &rank)) {
             return false;
         }
     }
@@ -171,12 +172,25 @@ bool tree_seek_rank(struct tree_cursor *cursor, struct tree *tree, uint64_t rank
         if (!tree_measure_entry(tree, key_buffer_view(&cursor->buffer), entry.value, &summary)) {
             return path_damaged(path, 0);
         }
+        summary.count -= skips_flagged ? summary.flagged : 0;
         if (rank < summary.count) {
             return publish(cursor, at, &entry);
         }
         rank -= summary.count;
     }
     return path->top > 0 && path_damaged(path, 0);
+}
+
+bool tree_seek_rank(struct tree_cursor *cursor, struct tree *tree, uint64_t rank) {
+    return seek_rank(cursor, tree, false, rank);
+}
+
+bool tree_seek_unflagged(struct tree_cursor *cursor, struct tree *tree, uint64_t rank) {
+    return seek_rank(cursor, tree, true, rank);
+}
+
+bool tree_next_in_leaf(struct tree_cursor *cursor) {
+    return cursor->end < path_bytes(&cursor->path, 0).size && tree_next(cursor);
 }
 
 bool tree_next(struct tree_cursor *cursor) {

@@ -25,7 +25,11 @@ bool tree_seek(struct tree_cursor *cursor, struct tree *tree, struct view key);
 bool tree_seek_floor(struct tree_cursor *cursor, struct tree *tree, struct view key);
 /* The entry that is not hidden and has that rank, from 0. */
 bool tree_seek_rank(struct tree_cursor *cursor, struct tree *tree, uint64_t rank);
+/* Likewise among the entries that are not flagged. The tree must have a measure. */
+bool tree_seek_unflagged(struct tree_cursor *cursor, struct tree *tree, uint64_t rank);
 bool tree_next(struct tree_cursor *cursor);
+/* Like tree_next(), but it reads no other leaf. */
+bool tree_next_in_leaf(struct tree_cursor *cursor);
 bool tree_previous(struct tree_cursor *cursor);
 
 /* Whether something that the caller looks for may be among the entries of that summary. */
@@ -43,8 +47,9 @@ enum tree_search_result tree_search(struct tree_cursor *cursor, struct tree *tre
 /* Loads the nodes that hold `count` entries from that rank on. It goes on past nodes that are not in memory, so that
  * the forest wants a whole level at once and a long read waits for the disk only once for each level. */
 void tree_prefetch_ranks(struct tree *tree, uint64_t rank, uint64_t count);
+void tree_prefetch_unflagged(struct tree *tree, uint64_t rank, uint64_t count);
 /* Likewise for the path to one key. It returns the key's value if its leaf is in memory, and otherwise nothing. Unlike
- * other functions, both work while the forest is FOREST_WAITING. */
+ * other functions, these three work while the forest is FOREST_WAITING. */
 struct view tree_prefetch_key(struct tree *tree, struct view key);
 
 #endif

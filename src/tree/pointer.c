@@ -15,13 +15,18 @@ bool pointer_accumulate(struct view bytes, bool is_measured, struct tree_summary
     while (reader_left(&reader) > 0) {
         uint8_t tag = read_u8(&reader);
         size_t size = tag % 8u + 1;
-        if (read_take(&reader, size) == NULL || tag / 8 >= TREE_MARKS) {
+        if (read_take(&reader, size) == NULL || tag / 8 > TREE_MARKS) {
             return false;
         }
         /* The digest precedes the marks, so the eight bytes that end with this mark are all inside the pointer. */
         uint64_t word;
         memcpy(&word, bytes.data + reader.position - sizeof(word), sizeof(word));
-        raise_mark(&summary->marks[tag / 8], le64toh(word) >> (64 - 8 * size));
+        word = le64toh(word) >> (64 - 8 * size);
+        if (tag / 8 < TREE_MARKS) {
+            raise_mark(&summary->marks[tag / 8], word);
+        } else {
+            summary->flagged += word;
+        }
     }
     return !reader.failed;
 }
@@ -33,11 +38,27 @@ bool pointer_decode(struct view bytes, bool is_measured, struct pointer *ret_poi
     return pointer_accumulate(bytes, is_measured, &ret_pointer->summary);
 }
 
+bool pointer_count_unflagged(struct view bytes, uint64_t *ret_count) {
+    struct pointer pointer;
+    bool is_valid = pointer_decode(bytes, true, &pointer) && pointer.summary.flagged <= pointer.summary.count;
+    *ret_count = pointer.summary.count - pointer.summary.flagged;
+    return is_valid;
+}
+
 /* Writes eight bytes, but keeps only the first `size`. */
 static uint8_t *store_word(uint8_t *to, uint64_t value, size_t size) {
     value = htole64(value);
     memcpy(to, &value, sizeof(value));
     return to + size;
+}
+
+static inline uint8_t *store_mark(uint8_t *to, size_t index, uint64_t mark) {
+    if (mark == 0) {
+        return to;
+    }
+    size_t size = 8 - (size_t)__builtin_clzll(mark) / 8;
+    *to = (uint8_t)(index * 8 + size - 1);
+    return store_word(to + 1, mark, size);
 }
 
 struct view pointer_encode(const struct pointer *pointer, bool is_measured, uint8_t buffer[POINTER_BYTES_MAX]) {
@@ -47,12 +68,9 @@ struct view pointer_encode(const struct pointer *pointer, bool is_measured, uint
     if (is_measured) {
         to = store_word(varint_store(to, summary->hidden), summary->digest, 8);
         for (size_t i = 0; i < TREE_MARKS; i++) {
-            if (summary->marks[i] != 0) {
-                size_t size = 8 - (size_t)__builtin_clzll(summary->marks[i]) / 8;
-                *to++ = (uint8_t)(i * 8 + size - 1);
-                to = store_word(to, summary->marks[i], size);
-            }
+            to = store_mark(to, i, summary->marks[i]);
         }
+        to = store_mark(to, TREE_MARKS, summary->flagged);
     }
     return view_of(buffer, (size_t)(to - buffer));
 }
@@ -60,6 +78,7 @@ struct view pointer_encode(const struct pointer *pointer, bool is_measured, uint
 void summary_accumulate(struct tree_summary *summary, const struct tree_summary *added) {
     summary->count += added->count;
     summary->hidden += added->hidden;
+    summary->flagged += added->flagged;
     summary->digest += added->digest;
     for (size_t i = 0; i < TREE_MARKS; i++) {
         raise_mark(&summary->marks[i], added->marks[i]);
@@ -69,5 +88,6 @@ void summary_accumulate(struct tree_summary *summary, const struct tree_summary 
 void summary_deduct(struct tree_summary *summary, const struct tree_summary *removed) {
     summary->count -= removed->count;
     summary->hidden -= removed->hidden;
+    summary->flagged -= removed->flagged;
     summary->digest -= removed->digest;
 }

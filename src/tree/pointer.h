@@ -1,7 +1,8 @@
 /* The encoding of a child pointer, private to this layer. A pointer is the value of an inner node's entry:
  *
  *   without a measure   u16 version (node.h), varint id, varint count
- *   with a measure      all of that, varint hidden, u64 digest, then each mark that is not 0
+ *   with a measure      all of that, varint hidden, u64 digest, then each mark that is not 0, then `flagged`
+ *                       unless it is 0, written like a mark with the index TREE_MARKS
  *   mark                u8 (index * 8 + size - 1), then the mark in `size` little-endian bytes; indexes ascend */
 #ifndef GRAMME_TREE_POINTER_H
 #define GRAMME_TREE_POINTER_H
@@ -10,12 +11,12 @@
 #include "tree/node.h"
 #include "tree/summary.h"
 
-enum { POINTER_BYTES_MAX = NODE_VERSION_BYTES + 3 * VARINT_BYTES_MOST + 8 + TREE_MARKS * 9 };
+enum { POINTER_BYTES_MAX = NODE_VERSION_BYTES + 3 * VARINT_BYTES_MOST + 8 + (TREE_MARKS + 1) * 9 };
 
 /* For hot paths: gcc clears a whole summary with `rep stos`, which is slow to start, but its parts with plain stores.
  */
 static inline void summary_clear(struct tree_summary *summary) {
-    summary->count = summary->hidden = summary->digest = 0;
+    summary->count = summary->hidden = summary->flagged = summary->digest = 0;
     memset(summary->marks, 0, sizeof(summary->marks));
 }
 
@@ -60,6 +61,8 @@ static inline bool pointer_count(struct view bytes, uint64_t *ret_count) {
 /* Adds the pointer's summary to `summary`. */
 bool pointer_accumulate(struct view bytes, bool is_measured, struct tree_summary *summary);
 bool pointer_decode(struct view bytes, bool is_measured, struct pointer *ret_pointer);
+/* Like pointer_count(), for a tree with a measure. */
+bool pointer_count_unflagged(struct view bytes, uint64_t *ret_count);
 struct view pointer_encode(const struct pointer *pointer, bool is_measured, uint8_t buffer[POINTER_BYTES_MAX]);
 
 void summary_accumulate(struct tree_summary *summary, const struct tree_summary *added);

@@ -22,6 +22,7 @@ static struct view prefetch_child(struct forest *forest, struct view pointer, ui
 
 struct rank_prefetch {
     struct forest *forest;
+    bool skips_flagged;
     uint64_t first;
     uint64_t end;
     size_t visited; /* bounds the work if damaged pointers share a child */
@@ -33,10 +34,12 @@ static void prefetch_ranks(struct rank_prefetch *prefetch, struct view node, uin
     struct node_entry entry;
     for (size_t at = NODE_HEADER_BYTES; rank < prefetch->end && node_read(node, at, &entry); at = entry.end) {
         uint64_t count;
-        if (!pointer_count(entry.value, &count) || prefetch->visited > prefetch->forest->record_count) {
+        bool is_valid =
+            prefetch->skips_flagged ? pointer_count_unflagged(entry.value, &count) : pointer_count(entry.value, &count);
+        if (!is_valid || prefetch->visited > prefetch->forest->record_count) {
             return;
         }
-        if (rank + count > prefetch->first) {
+        if (rank + count > prefetch->first && (count > 0 || !prefetch->skips_flagged)) {
             struct view child = prefetch_child(prefetch->forest, entry.value, level - 1);
             prefetch->visited++;
             if (level > 1) {
@@ -47,12 +50,21 @@ static void prefetch_ranks(struct rank_prefetch *prefetch, struct view node, uin
     }
 }
 
-void tree_prefetch_ranks(struct tree *tree, uint64_t rank, uint64_t count) {
+static void prefetch_span(struct tree *tree, bool skips_flagged, uint64_t rank, uint64_t count) {
     uint32_t level = top_level(tree);
     if (level > 0 && count > 0) {
-        struct rank_prefetch prefetch = {tree->forest, rank, count > UINT64_MAX - rank ? UINT64_MAX : rank + count, 0};
+        struct rank_prefetch prefetch = {tree->forest, skips_flagged, rank,
+                                         count > UINT64_MAX - rank ? UINT64_MAX : rank + count, 0};
         prefetch_ranks(&prefetch, tree->root->bytes, level, 0);
     }
+}
+
+void tree_prefetch_ranks(struct tree *tree, uint64_t rank, uint64_t count) {
+    prefetch_span(tree, false, rank, count);
+}
+
+void tree_prefetch_unflagged(struct tree *tree, uint64_t rank, uint64_t count) {
+    prefetch_span(tree, true, rank, count);
 }
 
 struct view tree_prefetch_key(struct tree *tree, struct view key) {

@@ -11,6 +11,7 @@ enum change_state {
     CHANGE_HIDDEN,
     CHANGE_SET,
     CHANGE_INCREMENTED,
+    CHANGE_TTL,
     CHANGE_REMOVED,
 };
 
@@ -42,7 +43,7 @@ static bool is_ordered_by_name(const struct collection *collection) {
 /* ---- lookups by name ---- */
 
 static bool change_is_present(const struct pending_change *change) {
-    return change->state == CHANGE_SET || change->state == CHANGE_INCREMENTED ||
+    return change->state == CHANGE_SET || change->state == CHANGE_INCREMENTED || change->state == CHANGE_TTL ||
            (change->state == CHANGE_NONE && change->stored_size > 0);
 }
 
@@ -332,12 +333,27 @@ struct item_list collection_list(const struct collection *collection) {
     return is_ordered_by_name(collection) ? item_list_sorted(list, item_compare_names, collection->arena) : list;
 }
 
+static struct item_list list_unexpired(const struct collection *hash, struct scan_step step) {
+    struct item *items = ARENA_ARRAY(hash->arena, struct item, span_count(step.span));
+    uint32_t count = hash->source->functions->read(hash->source, ORDER_WITH_EXPIRED, step.span, FORWARDS, items);
+    struct item_list list = {ARENA_ARRAY(hash->arena, const struct item *, count), 0};
+    for (uint32_t i = 0; i < count; i++) {
+        if (!expiry_is_due(items[i].expires_at, step.expired_by)) {
+            list.items[list.count++] = &items[i];
+        }
+    }
+    return item_list_sorted(list, item_compare_dots, hash->arena);
+}
+
 struct item_list collection_scan(const struct collection *collection, uint64_t cursor, uint64_t wanted,
                                  uint64_t *ret_next) {
     ensure_readable(collection, ORDER_OF_STORAGE);
     struct scan_step step = collection->source->functions->scan(collection->source, cursor, wanted);
-    step.span.to = step.span.to < collection->count ? step.span.to : collection->count;
     *ret_next = step.next;
+    if (step.expired_by.ms != 0 && span_count(step.span) > 0) {
+        return list_unexpired(collection, step);
+    }
+    step.span.to = step.span.to < collection->count ? step.span.to : collection->count;
     return list_stored(collection, step.span);
 }
 
@@ -410,7 +426,25 @@ static bool write_change(struct collection *collection, struct pending_change *c
 }
 
 bool collection_set(struct collection *collection, struct view name, struct view bytes) {
-    return write_change(collection, change_of(collection, name, NULL), CHANGE_SET, bytes);
+    return collection_set_expiring(collection, name, bytes, (struct wall_time){0});
+}
+
+bool collection_set_expiring(struct collection *hash, struct view name, struct view bytes,
+                             struct wall_time expires_at) {
+    struct pending_change *change = change_of(hash, name, NULL);
+    change->item.expires_at = expires_at;
+    return write_change(hash, change, CHANGE_SET, bytes);
+}
+
+void collection_set_keeping_ttl(struct collection *hash, struct view name, struct view bytes) {
+    (void)write_change(hash, change_of(hash, name, NULL), CHANGE_SET, bytes);
+}
+
+void collection_expire(struct collection *hash, const struct item *field, struct wall_time at) {
+    struct pending_change *change = change_of(hash, field->name, field);
+    change->item.expires_at = at;
+    change->state = change->state == CHANGE_NONE ? CHANGE_TTL : change->state;
+    hash->is_changed = true;
 }
 
 void collection_set_following(struct collection *collection, struct view name, struct view bytes,
@@ -418,6 +452,7 @@ void collection_set_following(struct collection *collection, struct view name, s
     struct pending_change *change = change_of(collection, name, NULL);
     (void)write_change(collection, change, CHANGE_SET, bytes);
     change->follows = follows;
+    change->item.expires_at = (struct wall_time){0};
 }
 
 void collection_add(struct collection *collection, struct view name, struct fixed addend, struct view bytes) {
@@ -499,7 +534,9 @@ static struct element_change element_change_of(const struct pending_change *chan
         .bytes = change->item.bytes,
         .addend = change->addend,
         .follows = change->follows,
+        .expires_at_ms = change->item.expires_at.ms,
         .verb = change->state == CHANGE_REMOVED ? ELEMENT_REMOVE
+                : change->state == CHANGE_TTL   ? ELEMENT_EXPIRE
                 : change->state == CHANGE_SET   ? ELEMENT_SET
                                                 : ELEMENT_ADD,
     };

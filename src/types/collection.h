@@ -105,6 +105,11 @@ struct item_list item_list_sorted(struct item_list list, item_comparison *compar
 
 /* Returns true if the element is new. The name and the bytes are borrowed until the changes have been written. */
 bool collection_set(struct collection *collection, struct view name, struct view bytes);
+/* collection_set() removes a field's TTL. These two give it a new one, or keep it. */
+bool collection_set_expiring(struct collection *hash, struct view name, struct view bytes, struct wall_time expires_at);
+void collection_set_keeping_ttl(struct collection *hash, struct view name, struct view bytes);
+/* Changes only the TTL of a field that a lookup has returned; 0 removes it. The command must not increment it too. */
+void collection_expire(struct collection *hash, const struct item *field, struct wall_time at);
 /* Replaces the element's values that the context covers, and keeps its other values as siblings. */
 void collection_set_following(struct collection *collection, struct view name, struct view bytes,
                               const struct context *follows);

@@ -5,6 +5,7 @@ static const struct {
     char initials[4]; /* the first letters of its commands, so that a search can skip the other tables */
 } tables[] = {
     {&hash_commands, "gh"},
+    {&hash_expiry_commands, "h"},
     {&set_commands, "s"},
     {&set_operation_commands, "s"},
     {&sorted_set_commands, "z"},

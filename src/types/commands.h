@@ -41,6 +41,7 @@ struct type_table {
 
 /* A new table must be listed in commands.c, and also in front/table.c if clients can send its commands. */
 extern const struct type_table hash_commands;
+extern const struct type_table hash_expiry_commands;
 extern const struct type_table set_commands;
 extern const struct type_table set_operation_commands;
 extern const struct type_table sorted_set_commands;

@@ -15,19 +15,21 @@
  * If an element has siblings, `bytes` comes from the latest one. The exception is the element of a stream that has an
  * empty name and holds the stream's last id: there `bytes` is the greatest sibling, because ids must never go back. */
 struct item {
-    struct view name;         /* a field, a member, a list position or a stream id */
-    struct view bytes;        /* the value, with all increments added; a score is the eight bytes of a double */
-    struct hybrid_time time;  /* of the latest live value */
-    struct dot dot;           /* the least dot of the live values; a whole hash or set is listed in this order */
-    double set_score;         /* sorted sets: the score that was last set */
-    struct fixed added_score; /* sorted sets: the sum of the increments on top of `set_score` */
-    bool has_siblings;        /* concurrent writes have left several values; see collection_siblings() */
+    struct view name;            /* a field, a member, a list position or a stream id */
+    struct view bytes;           /* the value, with all increments added; a score is the eight bytes of a double */
+    struct hybrid_time time;     /* of the latest live value */
+    struct dot dot;              /* the least dot of the live values; a whole hash or set is listed in this order */
+    double set_score;            /* sorted sets: the score that was last set */
+    struct fixed added_score;    /* sorted sets: the sum of the increments on top of `set_score` */
+    bool has_siblings;           /* concurrent writes have left several values; see collection_siblings() */
+    struct wall_time expires_at; /* hashes; 0: never */
 };
 
 enum element_order {
-    ORDER_BY_NAME,    /* lists and streams */
-    ORDER_BY_SCORE,   /* sorted sets: by score, then by name. Scores compare as doubles, so -0 equals 0 */
-    ORDER_OF_STORAGE, /* hashes, sets and sorted sets: any order that is the same in every call */
+    ORDER_BY_NAME,      /* lists and streams */
+    ORDER_BY_SCORE,     /* sorted sets: by score, then by name. Scores compare as doubles, so -0 equals 0 */
+    ORDER_OF_STORAGE,   /* hashes, sets and sorted sets: any order that is the same in every call */
+    ORDER_WITH_EXPIRED, /* for scans of a hash: its ranks include the expired fields, and go beyond `count` */
 };
 
 enum direction { FORWARDS, BACKWARDS };
@@ -61,8 +63,9 @@ struct element_bound {
 
 /* One batch of HSCAN, SSCAN or ZSCAN. */
 struct scan_step {
-    struct span span; /* in ORDER_OF_STORAGE */
-    uint64_t next;    /* the cursor of the next batch, or 0 after the last batch */
+    struct span span;            /* in ORDER_OF_STORAGE */
+    uint64_t next;               /* the cursor of the next batch, or 0 after the last batch */
+    struct wall_time expired_by; /* not 0: the span is in ORDER_WITH_EXPIRED, and the caller drops those fields */
 };
 
 /* The effect of setting a field with a client's context (GRAMME.HSET). */

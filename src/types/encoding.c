@@ -1,5 +1,6 @@
 /* OBJECT ENCODING reports the encoding that Redis would use for a value. The client's node can work that out from the
  * key's object, unless the elements are in a collection part. It then asks the coordinator with gramme.encoding. */
+#include "orset/orset.h"
 #include "types/commands.h"
 #include "version/shown.h"
 
@@ -31,11 +32,19 @@ static bool is_compact(const struct collection *collection) {
     return true;
 }
 
+static bool has_field_ttls(const struct collection *collection) {
+    return collection->kind == VALUE_FIELD && collection->source->set != NULL &&
+           collection->source->set->header.expiring_count > 0;
+}
+
 static struct view collection_encoding(const struct collection *collection) {
     if (collection->kind == VALUE_ITEM || collection->kind == VALUE_ENTRY) {
         return collection->kind == VALUE_ITEM ? VIEW("quicklist") : VIEW("stream");
     }
     if (is_compact(collection)) {
+        if (has_field_ttls(collection)) {
+            return VIEW("listpackex");
+        }
         return collection->kind == VALUE_MEMBER ? VIEW("intset") : VIEW("listpack");
     }
     return collection->kind == VALUE_SCORE ? VIEW("skiplist") : VIEW("hashtable");

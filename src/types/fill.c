@@ -2,10 +2,13 @@
 
 #include "base/codec.h"
 #include "types/commands.h"
+#include "types/hash_expiry.h"
 #include "types/stream_call.h"
 #include "types/element_cost.h"
 
 enum { FILL_KIND = 2, FILL_EXPIRY = 3, FILL_ABSENCE = 4, FILL_FIRST = 5 /* arguments */ };
+/* In place of the kind: a hash whose values are each followed by an expiry time. Release 0.2.0 refuses it. */
+enum { FIELDS_WITH_TTLS = 100 };
 
 static void write_number(struct buffer *buffer, uint64_t number) {
     uint8_t text[DECIMAL_BYTES_MOST];
@@ -26,19 +29,24 @@ struct element_write type_fill_write(const struct collection *collection) {
 void type_fill_encode(struct buffer *buffer, const struct element_write *write, uint64_t expires_at_ms,
                       bool needs_absence) {
     uint32_t count = 0;
+    bool has_ttls = false;
     for (uint32_t i = 0; i < write->count; i++) {
         count += write->changes[i].verb == ELEMENT_SET ? 1 : 0;
+        has_ttls = has_ttls || write->changes[i].expires_at_ms != 0;
     }
     write_u8(buffer, 2);
-    write_varint(buffer, FILL_FIRST - 1 + 2 * (uint64_t)count);
+    write_varint(buffer, FILL_FIRST - 1 + (has_ttls ? 3 : 2) * (uint64_t)count);
     write_sized(buffer, VIEW("gramme.fill"));
-    write_number(buffer, write->kind);
+    write_number(buffer, has_ttls ? FIELDS_WITH_TTLS : (uint64_t)write->kind);
     write_number(buffer, expires_at_ms);
     write_number(buffer, needs_absence ? 1 : 0);
     for (uint32_t i = 0; i < write->count; i++) {
         if (write->changes[i].verb == ELEMENT_SET) {
             write_sized(buffer, write->changes[i].name);
             write_sized(buffer, write->changes[i].bytes);
+            if (has_ttls) {
+                write_number(buffer, write->changes[i].expires_at_ms);
+            }
         }
     }
 }
@@ -56,11 +64,36 @@ static bool has_scores(const struct type_call *call) {
     return has_scores;
 }
 
+static void fill_fields_with_ttls(struct type_call *call) {
+    struct collection *hash = type_replace(call, VALUE_FIELD);
+    for (size_t i = FILL_FIRST; i < call->count && hash_require_field_ttls(call); i += 3) {
+        struct wall_time expires_at;
+        if (!view_to_uint64(call->arguments[i + 2], &expires_at.ms) || expires_at.ms > FIELD_EXPIRY_MS_MAX) {
+            type_syntax_error(call);
+            return;
+        }
+        (void)collection_set_expiring(hash, call->arguments[i], call->arguments[i + 1], expires_at);
+    }
+}
+
+static void fill_elements(struct type_call *call, enum value_type kind) {
+    struct collection *collection = type_replace(call, kind);
+    for (size_t i = FILL_FIRST; i < call->count; i += 2) {
+        const struct view name = call->arguments[i];
+        if (kind != VALUE_ENTRY || !stream_name_is_record(name) || !call->writes_old_format) {
+            (void)collection_set(collection, name, call->arguments[i + 1]);
+        } else if (!stream_name_has_tag(name, STREAM_RECORD_STATISTICS) && !stream_require_records(call)) {
+            return;
+        }
+    }
+}
+
 static void type_fill(struct type_call *call) {
     uint64_t kind;
     uint64_t expires_at_ms;
-    bool is_whole = call->count > FILL_FIRST && (call->count - FILL_FIRST) % 2 == 0 &&
-                    view_to_uint64(call->arguments[FILL_KIND], &kind) && kind >= VALUE_FIELD && kind <= VALUE_ENTRY &&
+    bool is_whole = call->count > FILL_FIRST && view_to_uint64(call->arguments[FILL_KIND], &kind) &&
+                    (kind == FIELDS_WITH_TTLS || (kind >= VALUE_FIELD && kind <= VALUE_ENTRY)) &&
+                    (call->count - FILL_FIRST) % (kind == FIELDS_WITH_TTLS ? 3 : 2) == 0 &&
                     view_to_uint64(call->arguments[FILL_EXPIRY], &expires_at_ms) &&
                     (kind != VALUE_SCORE || has_scores(call));
     if (!is_whole) {
@@ -71,17 +104,15 @@ static void type_fill(struct type_call *call) {
         resp_write_integer(call->reply, 0);
         return;
     }
-    struct collection *collection = type_replace(call, (enum value_type)kind);
-    for (size_t i = FILL_FIRST; i < call->count; i += 2) {
-        const struct view name = call->arguments[i];
-        if (kind != VALUE_ENTRY || !stream_name_is_record(name) || !call->writes_old_format) {
-            (void)collection_set(collection, name, call->arguments[i + 1]);
-        } else if (!stream_name_has_tag(name, STREAM_RECORD_STATISTICS) && !stream_require_records(call)) {
-            return;
-        }
+    if (kind == FIELDS_WITH_TTLS) {
+        fill_fields_with_ttls(call);
+    } else {
+        fill_elements(call, (enum value_type)kind);
     }
-    collection->expires_at_ms = expires_at_ms;
-    resp_write_integer(call->reply, 1);
+    if (!call->has_failed) {
+        call->collection->expires_at_ms = expires_at_ms;
+        resp_write_integer(call->reply, 1);
+    }
 }
 
 /* ---- the table ---- */

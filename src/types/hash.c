@@ -132,7 +132,7 @@ static struct view add_fraction(struct type_call *call, struct collection *hash,
         return shown;
     }
     struct view shown = view_of(text, float_store((char *)text, sum));
-    (void)collection_set(hash, call->arguments[2], shown);
+    collection_set_keeping_ttl(hash, call->arguments[2], shown);
     return shown;
 }
 

@@ -1,5 +1,6 @@
 #include "types/orset_source.h"
 
+#include "base/mutant.h"
 #include "base/sort.h"
 #include "orset/client_context.h"
 #include "orset/read.h"
@@ -10,14 +11,15 @@ enum { SCANNED_WHOLE_MAX = 128, SCANNED_WHOLE_SET_MAX = 512, SCANNED_WHOLE_BYTES
 enum { SORTED_CHANGES_MIN = 256 };
 
 static struct item item_of(struct view name, const struct shown_element *shown) {
-    return (struct item){name,         shown->bytes,       shown->time, shown->dot, shown->set_score,
-                         shown->added, shown->has_siblings};
+    return (struct item){name,         shown->bytes,        shown->time,      shown->dot, shown->set_score,
+                         shown->added, shown->has_siblings, shown->expires_at};
 }
 
 static bool find(struct element_source *source, struct view name, struct item *ret_item) {
     struct orset *set = source->set;
     struct shown_element shown;
-    if (source->count == 0 || !cell_show(orset_find(set, source->kind, name), source->kind, name, set->arena, &shown)) {
+    if (source->count == 0 || !cell_show(orset_find(set, source->kind, name), source->kind, name, set->arena, &shown) ||
+        expiry_is_due(shown.expires_at, set->now)) {
         return false;
     }
     *ret_item = item_of(name, &shown);
@@ -45,21 +47,30 @@ static uint32_t read(struct element_source *source, enum element_order order, st
                      enum direction direction, struct item *items) {
     struct orset *set = source->set;
     struct named_element *elements = ARENA_ARRAY(set->arena, struct named_element, span_count(span));
-    uint32_t count = (uint32_t)orset_read(set, source->kind, order == ORDER_BY_SCORE ? ORDER_OF_SCORES : ORDER_OF_KEYS,
-                                          span.from, span_count(span), elements);
+    static const enum orset_order orders[] = {[ORDER_BY_NAME] = ORDER_OF_KEYS,
+                                              [ORDER_BY_SCORE] = ORDER_OF_SCORES,
+                                              [ORDER_OF_STORAGE] = ORDER_OF_LIVE,
+                                              [ORDER_WITH_EXPIRED] = ORDER_OF_KEYS};
+    uint32_t count = (uint32_t)orset_read(set, source->kind, orders[order], span.from, span_count(span), elements);
     for (uint32_t i = 0; i < count; i++) {
         items[direction == FORWARDS ? i : count - 1 - i] = item_of(elements[i].name, &elements[i].shown);
     }
     return count;
 }
 
+/* It includes the expired fields. */
+static uint32_t stored_count(const struct element_source *source) {
+    uint64_t count = orset_count(source->set, source->kind);
+    return count < UINT32_MAX ? (uint32_t)count : UINT32_MAX;
+}
+
 static uint32_t rank_of_hash(struct element_source *source, uint64_t hash) {
     struct orset *set = source->set;
     if (hash > UINT32_MAX) {
-        return source->count;
+        return stored_count(source);
     }
     uint64_t below = orset_rank(set, source->kind, first_key_of_hash(source->kind, (uint32_t)hash, set->arena));
-    return below < source->count ? (uint32_t)below : source->count;
+    return below < stored_count(source) ? (uint32_t)below : stored_count(source);
 }
 
 /* A few elements can still be too long for one reply. The reads double, so few of those are loaded to find out. */
@@ -72,7 +83,7 @@ static bool is_scanned_whole(struct element_source *source) {
     size_t bytes = 0;
     for (uint32_t rank = 0; rank < source->count && bytes <= SCANNED_WHOLE_BYTES_MAX; rank = 2 * rank + 1) {
         uint32_t wanted = rank + 1 < source->count - rank ? rank + 1 : source->count - rank;
-        if (orset_read(set, source->kind, ORDER_OF_KEYS, rank, wanted, elements) < wanted) {
+        if (orset_read(set, source->kind, ORDER_OF_LIVE, rank, wanted, elements) < wanted) {
             return false;
         }
         for (uint32_t i = 0; i < wanted; i++) {
@@ -85,15 +96,20 @@ static bool is_scanned_whole(struct element_source *source) {
 /* The cursor is the hash at which the batch starts. Names with the same hash are in the same batch. */
 static struct scan_step scan(struct element_source *source, uint64_t cursor, uint64_t wanted) {
     struct orset *set = source->set;
+    const uint32_t count = stored_count(source);
+    const struct wall_time expired_by = {count > source->count ? set->now.ms : 0};
+    if (expired_by.ms != 0 && cursor == 0 && (wanted >= source->count || is_scanned_whole(source))) {
+        return (struct scan_step){.span = {0, source->count}};
+    }
     uint32_t from = cursor == 0 ? 0 : rank_of_hash(source, cursor);
     struct named_element last;
-    if (wanted >= source->count - from || is_scanned_whole(source) ||
+    if (wanted >= count - from || (expired_by.ms == 0 && is_scanned_whole(source)) ||
         orset_read(set, source->kind, ORDER_OF_KEYS, from + (wanted > 0 ? wanted - 1 : 0), 1, &last) == 0) {
-        return (struct scan_step){{from, source->count}, 0};
+        return (struct scan_step){{from, count}, 0, expired_by};
     }
     uint64_t next = (uint64_t)element_key_hash(element_key(source->kind, last.name, set->arena)) + 1;
     uint32_t to = rank_of_hash(source, next);
-    return (struct scan_step){{from, to}, to < source->count ? next : 0};
+    return (struct scan_step){{from, to}, to < count ? next : 0, expired_by};
 }
 
 /* A fold keeps one total's dot. A client that saw that total before the fold would replace more than it saw. A context
@@ -102,6 +118,7 @@ static struct context_check check_context(struct element_source *source, struct 
                                           const struct context *context) {
     struct orset *set = source->set;
     struct cell cell = orset_find(set, VALUE_FIELD, name);
+    cell = expiry_is_due(cell_expires_at(cell), set->now) ? (struct cell){0} : cell;
     struct cell_past past = client_context_past(context, set->arena);
     struct context_check check = {.is_outdated = context->reset_count != 2 * past.resets.count};
     for (uint32_t i = 0; i < cell.count; i++) {
@@ -120,7 +137,7 @@ static const struct element_source_functions functions = {find, rank, read, scan
 struct element_source *orset_source_of(struct orset *set) {
     struct element_source *source = ARENA_ARRAY(set->arena, struct element_source, 1);
     enum value_type kind = orset_header_kind(&set->header);
-    uint64_t count = kind == VALUE_TOMBSTONE ? 0 : orset_count(set, kind);
+    uint64_t count = orset_live_count(set);
     *source = (struct element_source){&functions, kind, count < UINT32_MAX ? (uint32_t)count : UINT32_MAX, true, set};
     return source;
 }
@@ -132,8 +149,12 @@ static struct dot write_change(struct orset_write *write, enum value_type kind, 
     if (change->verb == ELEMENT_ADD) {
         return orset_increment(write, kind, change->name, change->addend);
     }
+    const struct wall_time expires_at = {change->expires_at_ms};
+    if (change->verb == ELEMENT_EXPIRE && !MUTANT(FIELD_TTL_REWRITES_VALUE)) {
+        return orset_expire_field(write, change->name, expires_at);
+    }
     if (change->follows == NULL) {
-        return orset_set(write, kind, change->name, change->bytes);
+        return orset_set_expiring(write, kind, change->name, change->bytes, expires_at);
     }
     struct cell_past past = client_context_past(change->follows, write->set->arena);
     return orset_set_after(write, kind, change->name, change->bytes, &past);
@@ -175,6 +196,11 @@ void orset_source_write(struct orset_write *write, struct hybrid_time time, stru
     }
     for (uint32_t i = 0; i < changes->range_count; i++) {
         (void)orset_remove_names(write, changes->kind, changes->ranges[i].first, changes->ranges[i].last);
+    }
+    for (uint32_t i = 0; changes->kind == VALUE_FIELD && i < changes->count; i++) {
+        if (changes->changes[i].verb == ELEMENT_ADD || changes->changes[i].follows != NULL) {
+            orset_remove_if_expired(write, changes->changes[i].name);
+        }
     }
     if (changes->count >= SORTED_CHANGES_MIN && changes->kind != VALUE_ITEM && changes->kind != VALUE_ENTRY) {
         write_in_key_order(write, changes);

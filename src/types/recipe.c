@@ -124,7 +124,9 @@ struct recipe_size recipe_least_size(const struct recipe *recipe, const uint64_t
 void recipe_list_elements(const struct collection *collection, struct buffer *elements) {
     struct item_list list = collection_list(collection);
     for (uint32_t i = 0; i < list.count; i++) {
-        element_list_add(elements, list.items[i]->name, element_bytes_for_copy(collection->source, list.items[i]));
+        const struct item *item = list.items[i];
+        element_list_add_expiring(elements, item->name, element_bytes_for_copy(collection->source, item),
+                                  item->expires_at);
     }
 }
 
@@ -151,8 +153,8 @@ struct operation recipe_write(struct view key, enum value_type kind, struct view
     struct reader reader = reader_of(elements);
     for (struct listed_element element; element_list_next(&reader, &element);) {
         write.changes = arena_grow(arena, write.changes, write.count, sizeof(*write.changes));
-        write.changes[write.count++] =
-            (struct element_change){.name = element.name, .bytes = element.bytes, .verb = ELEMENT_SET};
+        write.changes[write.count++] = (struct element_change){
+            .name = element.name, .bytes = element.bytes, .verb = ELEMENT_SET, .expires_at_ms = element.expires_at.ms};
     }
     if (write.count == 0) {
         const uint32_t deletes = OPERATION_PLAIN | OPERATION_TOMBSTONE | OPERATION_IF_PRESENT;

@@ -6,6 +6,7 @@
 #include "rdb/payload.h"
 #include "rdb/value_reader.h"
 #include "rdb/writer.h"
+#include "types/hash_expiry.h"
 #include "types/list_position.h"
 #include "types/stream_groups.h"
 
@@ -66,6 +67,18 @@ static bool add_item(struct builder *builder, enum rdb_kind kind, struct view na
            rdb_expect(&builder->reader, collection_set(collection, name, bytes));
 }
 
+_Static_assert(RDB_FIELD_EXPIRY_MS_MAX <= FIELD_EXPIRY_MS_MAX, "every expiry time in a payload can be stored");
+
+static bool add_field(struct builder *builder, struct view name, struct view bytes, struct wall_time expires_at) {
+    struct collection *hash = collection_for(builder, RDB_HASH);
+    if (expires_at.ms != 0 && builder->context->writes_old_format) {
+        builder->error = FIELD_TTLS_NEED_UPGRADE;
+        return false;
+    }
+    return reserve(builder, name.size + bytes.size) &&
+           rdb_expect(&builder->reader, collection_set_expiring(hash, name, bytes, expires_at));
+}
+
 static bool add_element(void *self, const struct rdb_element *element) {
     struct builder *builder = self;
     struct arena *arena = builder->context->arena;
@@ -84,7 +97,8 @@ static bool add_element(void *self, const struct rdb_element *element) {
     case RDB_SORTED_SET:
         return add_item(builder, kind, first, score_bytes(element->score, arena));
     case RDB_HASH:
-        return add_item(builder, kind, first, arena_copy(arena, element->strings[1]));
+        return add_field(builder, first, arena_copy(arena, element->strings[1]),
+                         (struct wall_time){element->expires_at_ms});
     default:
         builder->value.string = first;
         return true;
@@ -167,9 +181,6 @@ static const char *error_of(const struct rdb_reader *reader) {
     switch (reader->unsupported) {
     case RDB_LONG_STRING:
         return "ERR the value is longer than 16777216 bytes";
-    case RDB_FIELD_TTLS:
-        return "ERR cannot restore the payload: hashes with field TTLs are not supported; remove the TTLs with "
-               "HPERSIST";
     case RDB_MODULE_TYPE:
         return "ERR cannot restore the payload: it holds a module type";
     case RDB_ARRAY_TYPE:
@@ -286,22 +297,28 @@ static void write_stream(struct rdb_writer *writer, struct collection *elements,
 
 static void write_items(struct rdb_writer *writer, enum rdb_kind kind, const struct collection *collection) {
     struct item_list list = collection_list(collection);
+    for (uint32_t i = 0; i < list.count && kind == RDB_HASH && !writer->has_field_ttls; i++) {
+        writer->has_field_ttls = list.items[i]->expires_at.ms != 0;
+    }
+    writer->version = writer->has_field_ttls ? RDB_VERSION_REDIS_7_4 : writer->version;
     for (uint32_t i = 0; i < list.count; i++) {
         const struct item *item = list.items[i];
         const struct view strings[] = {kind == RDB_LIST ? item->bytes : item->name, item->bytes};
         rdb_write_element(writer, &(struct rdb_element){.kind = kind,
                                                         .strings = strings,
                                                         .count = kind == RDB_HASH ? 2 : 1,
+                                                        .expires_at_ms = item->expires_at.ms,
                                                         .score = kind == RDB_SORTED_SET ? score_read(item->bytes) : 0});
     }
 }
 
 /* Inserts the type and the count in place, because a second buffer would double the memory for a large payload. */
 static void prepend_head(struct rdb_writer *writer, enum rdb_kind kind) {
-    uint8_t bytes[16];
+    uint8_t bytes[24];
     struct buffer head = {.data = bytes, .capacity = sizeof(bytes)};
     size_t body_bytes = buffer_size(writer->output);
-    write_u8(&head, rdb_written_type(kind, writer->version));
+    write_u8(&head, rdb_written_type(writer, kind));
+    rdb_write_preamble(&head, rdb_written_type(writer, kind));
     rdb_write_length(&head, writer->count);
     uint8_t *start = buffer_reserve(writer->output, head.end) - body_bytes;
     memmove(start + head.end, start, body_bytes);

@@ -7,24 +7,31 @@ enum { SCAN_COUNT_DEFAULT = 10 };
 struct scan_options {
     struct view pattern;
     bool has_pattern;
+    bool omits_values;
     int64_t count;
 };
 
-/* Reads MATCH and COUNT, which follow the cursor. */
+/* Reads MATCH, COUNT and NOVALUES, which follow the cursor. */
 static bool read_options(struct type_call *call, struct scan_options *options) {
-    for (size_t i = 3; i < call->count; i += 2) {
+    for (size_t i = 3; i < call->count; i++) {
         bool has_value = i + 1 < call->count;
         if (has_value && type_is(call, i, VIEW("match"))) {
-            options->pattern = call->arguments[i + 1];
+            options->pattern = call->arguments[++i];
             options->has_pattern = true;
         } else if (has_value && type_is(call, i, VIEW("count"))) {
-            if (!type_integer(call, i + 1, &options->count)) {
+            if (!type_integer(call, ++i, &options->count)) {
                 return false;
             }
             if (options->count < 1) {
                 type_syntax_error(call);
                 return false;
             }
+        } else if (type_is(call, i, VIEW("novalues"))) {
+            if (call->collection->kind != VALUE_FIELD) {
+                type_error(call, VIEW(SCAN_NOVALUES_NEEDS_HASH));
+                return false;
+            }
+            options->omits_values = true;
         } else {
             type_syntax_error(call);
             return false;
@@ -81,8 +88,12 @@ void scan_reply(struct type_call *call, enum value_type kind, size_t replies,
     uint8_t cursor_text[DECIMAL_BYTES_MOST];
     const uint8_t *cursor_end = decimal_store(cursor_text, next);
     resp_write_bulk(call->reply, view_of(cursor_text, (size_t)(cursor_end - cursor_text)));
-    resp_write_array(call->reply, replies * count);
+    resp_write_array(call->reply, options.omits_values ? count : replies * count);
     for (uint32_t i = 0; i < count; i++) {
-        write(call, items[i]);
+        if (options.omits_values) {
+            resp_write_bulk(call->reply, items[i]->name);
+        } else {
+            write(call, items[i]);
+        }
     }
 }

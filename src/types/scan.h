@@ -4,6 +4,8 @@
 
 #include "types/type_call.h"
 
+#define SCAN_NOVALUES_NEEDS_HASH "ERR NOVALUES option can only be used in HSCAN"
+
 /* Runs a whole scan command. `write` writes `replies` replies for each element. */
 void scan_reply(struct type_call *call, enum value_type kind, size_t replies,
                 void (*write)(struct type_call *call, const struct item *item));

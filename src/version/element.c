@@ -265,7 +265,7 @@ struct object elements_remove_counters(const struct object *object, const struct
     struct object left = *object;
     uint32_t gone_count = 0;
     for (uint32_t i = 0; i < write->count; i++) {
-        if (write->changes[i].verb != ELEMENT_ADD) {
+        if (write->changes[i].verb == ELEMENT_SET || write->changes[i].verb == ELEMENT_REMOVE) {
             (void)name_index_add(&replaced, write->changes[i].name);
         }
     }

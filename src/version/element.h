@@ -58,7 +58,8 @@ bool element_is_whole(const struct value *value);
  * with that context replaces them, and what was added to the element until now, whatever else came to it since. */
 struct context element_context(const struct value *values, uint32_t count, struct arena *arena);
 
-enum element_verb { ELEMENT_SET, ELEMENT_REMOVE, ELEMENT_ADD };
+/* EXPIRE changes only the TTL of a field. Only a collection part can store such TTLs. */
+enum element_verb { ELEMENT_SET, ELEMENT_REMOVE, ELEMENT_ADD, ELEMENT_EXPIRE };
 
 struct element_change {
     struct view name; /* of no other change */
@@ -67,6 +68,7 @@ struct element_change {
     enum element_verb verb;
     const struct context *follows; /* SET: of that element alone (element_context()); NULL: all that there is */
     struct dot dot;                /* of its last event, once it is written */
+    uint64_t expires_at_ms;        /* SET and EXPIRE of a field; 0: never */
 };
 
 /* All names from `first` to `last`, both included. */

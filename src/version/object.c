@@ -67,9 +67,10 @@ bool object_is_placeholder(const struct object *object) {
     return lifetime_is_set(object->lifetime) && context_is_empty(&object->context) && object->collection == NULL;
 }
 
-bool object_collection_value(const struct object *object, struct value *ret_value) {
+bool object_live_collection(const struct object *object, struct wall_time now, struct value *ret_value) {
     const struct collection_part *part = object->collection;
-    if (part == NULL || part->kind == VALUE_TOMBSTONE) {
+    if (part == NULL || part->kind == VALUE_TOMBSTONE ||
+        expiry_is_due(expiry_sooner(part->expires_at, part_fields_end(part)), now)) {
         return false;
     }
     *ret_value = (struct value){
@@ -380,10 +381,8 @@ struct value value_in_time(const struct value *value, struct expiry hour) {
 
 struct key_life object_life(const struct object *object) {
     struct key_life life = {.is_key = false};
-    struct value collection;
-    if (object_collection_value(object, &collection)) {
-        bool outlives = (object->collection->flags & PART_OUTLIVES_TTL) != 0;
-        life = (struct key_life){.is_key = true, .expires_at_ms = outlives ? 0 : collection.expiry.at.ms};
+    if (object->collection != NULL && object->collection->kind != VALUE_TOMBSTONE) {
+        life = (struct key_life){.is_key = true, .expires_at_ms = part_end(object->collection).ms};
     } else if (object->value_count == 1) { /* the usual one */
         bool is_key = object->values[0].type != VALUE_TOMBSTONE;
         return (struct key_life){.is_key = is_key, .expires_at_ms = is_key ? object->values[0].expiry.at.ms : 0};
@@ -412,7 +411,7 @@ bool object_has_live(const struct object *object, struct wall_time now) {
         }
     }
     struct value collection;
-    return object_collection_value(object, &collection) && value_is_live(&collection, now);
+    return object_live_collection(object, now, &collection);
 }
 
 struct hybrid_time object_greatest_time(const struct object *object) {

@@ -35,6 +35,15 @@ struct expiry {
     struct hybrid_time stamp; /* when it was set; 0 for "as written, never" */
 };
 
+/* In these two, an expiry time of 0 means never. */
+static inline bool expiry_is_due(struct wall_time at, struct wall_time now) {
+    return at.ms != 0 && at.ms <= now.ms;
+}
+
+static inline struct wall_time expiry_sooner(struct wall_time a, struct wall_time b) {
+    return a.ms == 0 || expiry_is_due(b, a) ? b : a;
+}
+
 struct value {
     struct dot dot;
     struct hybrid_time time; /* exceeds every time in the object and context that it replaced */
@@ -49,10 +58,21 @@ struct value {
 enum part_form { PART_HEADER = 1, PART_UPDATE = 2 };
 
 enum part_flag {
-    PART_OUTLIVES_TTL = 1 << 0, /* some elements may have been written after `expires_at` */
-    PART_IS_UNTIDY = 1 << 1,    /* it has background work (orset/upkeep.h) */
-    PART_MAY_FORGET = 1 << 2,   /* it has several writers, or dots that are not settled */
-    PART_HAS_PAGES = 1 << 3,    /* it has taken over all elements of the object's pages (orset/page_walk.h) */
+    PART_OUTLIVES_TTL = 1 << 0,     /* some elements may have been written after `expires_at` */
+    PART_IS_UNTIDY = 1 << 1,        /* it has background work (orset/upkeep.h) */
+    PART_MAY_FORGET = 1 << 2,       /* it has several writers, or dots that are not settled */
+    PART_HAS_PAGES = 1 << 3,        /* it has taken over all elements of the object's pages (orset/page_walk.h) */
+    PART_HAS_FIELD_TTLS = 1 << 4,   /* `field_expiries` is set */
+    PART_ENDS_WITH_FIELDS = 1 << 5, /* it is a hash, and each of its fields has a TTL */
+};
+
+/* The same limit as in Redis: a time in the year 4199. */
+#define FIELD_EXPIRY_MS_MAX ((UINT64_C(1) << 46) - 1)
+
+/* The earliest and the latest expiry time of a hash's stored fields, which may have passed; 0: no field has a TTL. */
+struct field_expiries {
+    struct wall_time first;
+    struct wall_time last;
 };
 
 struct part_changes;
@@ -70,7 +90,19 @@ struct collection_part {
     uint64_t generation;         /* names the records of its tree nodes; 0: it has never had any */
     struct view bytes;
     const struct part_changes *changes; /* in memory only: what is not stored yet, or NULL */
+    struct field_expiries field_expiries;
 };
+
+/* When a hash ends because its last field expires; 0: never. */
+static inline struct wall_time part_fields_end(const struct collection_part *part) {
+    return (part->flags & PART_ENDS_WITH_FIELDS) != 0 ? part->field_expiries.last : (struct wall_time){0};
+}
+
+/* When all elements have expired, by the key's TTL or by their own; 0: never. */
+static inline struct wall_time part_end(const struct collection_part *part) {
+    bool outlives_ttl = (part->flags & PART_OUTLIVES_TTL) != 0;
+    return expiry_sooner(outlives_ttl ? (struct wall_time){0} : part->expires_at, part_fields_end(part));
+}
 
 /* Lets a key of a cache be evicted without a tombstone (docs/internals/eviction.md). Other keys have zeros. A merge
  * takes the earlier `born` and the later `after`. */
@@ -160,8 +192,8 @@ struct key_life {
     uint64_t expires_at_ms;
 };
 struct key_life object_life(const struct object *object);
-/* The collection part as one value without bytes. False if there is none, or it has no elements. */
-bool object_collection_value(const struct object *object, struct value *ret_value);
+/* The collection part as one value without bytes. False if there is none, or all its elements have expired. */
+bool object_live_collection(const struct object *object, struct wall_time now, struct value *ret_value);
 /* Of all its values together. */
 size_t object_value_bytes(const struct object *object);
 bool object_equal(const struct object *a, const struct object *b);

@@ -13,7 +13,7 @@
  *           digest hash, varint bytes, byte*
  * part    = u64 fingerprint, private, u32 size of private          follows the values in format 2
  * private = u8 form, u8 flags, u8 kind, varint (greatest - added), varint (greatest - oldest), varint expires at,
- *           varint generation, byte*
+ *           varint generation, [varint first field expiry, varint (last - first)], byte*
  * record  = u8 format, u8 coordinated, [u64 run, u64 actor, varint n], object
  *
  * A value's dot is written as its place in the context, which must contain it: an entry of the vector and how far
@@ -221,6 +221,10 @@ static void write_part(struct buffer *buffer, const struct collection_part *part
     write_varint(buffer, greatest.value - part->oldest.value);
     write_varint(buffer, part->expires_at.ms);
     write_varint(buffer, part->generation);
+    if ((part->flags & PART_HAS_FIELD_TTLS) != 0) {
+        write_varint(buffer, part->field_expiries.first.ms);
+        write_varint(buffer, part->field_expiries.last.ms - part->field_expiries.first.ms);
+    }
     write_bytes(buffer, part->bytes);
     write_u32(buffer, (uint32_t)(buffer_size(buffer) - before));
 }
@@ -237,6 +241,10 @@ static const struct collection_part *read_part(struct reader *reader, struct hyb
     part->oldest.value = greatest.value - read_varint(reader);
     part->expires_at.ms = read_varint(reader);
     part->generation = read_varint(reader);
+    if ((part->flags & PART_HAS_FIELD_TTLS) != 0) {
+        part->field_expiries.first.ms = read_varint(reader);
+        part->field_expiries.last.ms = part->field_expiries.first.ms + read_varint(reader);
+    }
     part->bytes = read_bytes(reader, reader_left(reader) - sizeof(uint32_t));
     size_t private_bytes = reader->position - begin;
     bool is_valid = read_u32(reader) == private_bytes && (form == PART_HEADER || form == PART_UPDATE) &&

@@ -133,7 +133,7 @@ static const struct value *shown_elements(const struct object *object, struct wa
         }
     }
     struct value collection;
-    if (object_collection_value(object, &collection) && value_is_live(&collection, now) &&
+    if (object_live_collection(object, now, &collection) &&
         (shown == NULL || collection.time.value > shown->time.value)) {
         shown = ARENA_ARRAY(arena, struct value, 1);
         *shown = collection;

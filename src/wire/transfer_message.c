@@ -14,11 +14,23 @@ void element_list_add(struct buffer *list, struct view name, struct view bytes) 
     write_bytes(list, bytes);
 }
 
+void element_list_add_expiring(struct buffer *list, struct view name, struct view bytes, struct wall_time expires_at) {
+    if (expires_at.ms != 0) {
+        write_u8(list, 0);
+        write_varint(list, expires_at.ms);
+    }
+    element_list_add(list, name, bytes);
+}
+
 bool element_list_next(struct reader *list, struct listed_element *ret_element) {
     if (list->failed || reader_left(list) == 0) {
         return false;
     }
     ret_element->value = read_sized(list);
+    ret_element->expires_at.ms = ret_element->value.size == 0 ? read_varint(list) : 0;
+    if (ret_element->expires_at.ms != 0) {
+        ret_element->value = read_sized(list);
+    }
     struct reader value = reader_of(ret_element->value);
     ret_element->name = read_sized(&value);
     ret_element->bytes = read_bytes(&value, reader_left(&value));
@@ -38,7 +50,8 @@ bool element_list_check(struct view list, enum value_type kind, uint64_t *ret_co
     struct reader reader = reader_of(list);
     struct listed_element element;
     for (*ret_count = 0; element_list_next(&reader, &element); ++*ret_count) {
-        if (kind == VALUE_SCORE && !is_score(element.bytes)) {
+        if ((kind == VALUE_SCORE && !is_score(element.bytes)) ||
+            element.expires_at.ms > (kind == VALUE_FIELD ? FIELD_EXPIRY_MS_MAX : 0)) {
             return false;
         }
     }

@@ -1,7 +1,7 @@
 /* The values of the operations that build a large collection in steps (transactions/transfer.h). All of them are from
  * PROTOCOL_WITH_TREES on.
  *
- *      elements = sized (sized name, bytes)*
+ *      elements = ([u8 0, varint expiry time of a field], sized (sized name, bytes))*
  *      step     = u8 1, varint lock, varint lease in ms, varint rank, varint cost,
  *                 sized selection                                                      SLICE; answered with elements
  *               | u8 2, u64 tree, u64 actor, varint n, u64 time, varint born, varint lease in ms, u8 kind,
@@ -20,7 +20,8 @@ enum { ELEMENT_COST_BYTES = 64 };
 struct listed_element {
     struct view name;
     struct view bytes;
-    struct view value; /* both, in the format of an object's value (version/element.h) */
+    struct view value;           /* both, in the format of an object's value (version/element.h) */
+    struct wall_time expires_at; /* 0: never */
 };
 
 static inline size_t listed_element_cost(struct view name, struct view bytes) {
@@ -28,6 +29,7 @@ static inline size_t listed_element_cost(struct view name, struct view bytes) {
 }
 
 void element_list_add(struct buffer *list, struct view name, struct view bytes);
+void element_list_add_expiring(struct buffer *list, struct view name, struct view bytes, struct wall_time expires_at);
 /* Returns false at the end of the list, or if it is malformed, which reader_finished() then shows. */
 bool element_list_next(struct reader *list, struct listed_element *ret_element);
 /* Returns false unless the list is well-formed and its elements can have that kind. */

@@ -20,7 +20,7 @@ static void read_elements(struct store *store) {
         uint64_t count = orset_read(set, kind, ORDER_OF_KEYS, 0, READ_MAX, elements);
         for (uint64_t i = 0; i < count; i++) {
             uint32_t sibling_count;
-            (void)cell_siblings(orset_find(set, kind, elements[i].name), set->arena, &sibling_count);
+            (void)cell_siblings(orset_find(set, kind, elements[i].name), set->now, set->arena, &sibling_count);
             (void)orset_rank(set, kind, element_key(kind, elements[i].name, set->arena));
         }
     }

@@ -13,7 +13,7 @@ static void stage(const struct append_request *append) {
     struct orset_write write = staged_write_begin(set, append->first, append->time, append->born);
     struct reader elements = reader_of(append->elements);
     for (struct listed_element element; element_list_next(&elements, &element);) {
-        staged_write_add(&write, append->kind, element.name, element.bytes);
+        staged_write_add(&write, append->kind, element.name, element.bytes, element.expires_at);
     }
     staged_write_end(&write);
     ENSURE(store_commit(&staged, set));

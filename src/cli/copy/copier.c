@@ -95,6 +95,41 @@ static const char *difference(const struct copier *copier, const struct key_copy
     return is_close ? NULL : "has another TTL in Gramme";
 }
 
+static struct key_copy without_fields_until(struct batch *batch, struct key_copy copy, uint64_t horizon_ms) {
+    if (!copy.summary.has_field_ttls) {
+        return copy;
+    }
+    const struct rdb_visitor visitor = value_summary_visitor(&copy.summary);
+    copy.summary.horizon_ms = horizon_ms;
+    if (copy.state == COPY_ENCODED) {
+        (void)key_copy_visit(&copy, visitor);
+    } else {
+        (void)pages_visit(batch->copier->target, batch->pipeline.database, copy.key, visitor);
+    }
+    copy.state = copy.summary.count == 0 ? COPY_ABSENT : copy.state;
+    return copy;
+}
+
+/* Fields keep expiring while the two sides are read. Hashes that differ are therefore compared once more, without the
+ * fields that may expire before that ends. */
+static const char *compare(struct batch *batch, const struct key_copy *source, struct key_copy *target) {
+    struct copier *copier = batch->copier;
+    const int64_t began_ms = clock_now_ms();
+    if (target->state == COPY_PAGED && source->state == COPY_ENCODED &&
+        pages_visit(copier->target, batch->pipeline.database, target->key, value_summary_visitor(&target->summary)) !=
+            PAGES_READ) {
+        target->state = COPY_ABSENT;
+    }
+    if (!job_ok(copier->job) || difference(copier, source, target) == NULL) {
+        return NULL;
+    }
+    const uint64_t horizon_ms = unix_time_ms() + 3 * (uint64_t)(clock_now_ms() - began_ms) + EXPIRY_MARGIN_MS;
+    const struct key_copy lasting_target = without_fields_until(batch, *target, horizon_ms);
+    const struct key_copy lasting_source =
+        source->state == COPY_ENCODED ? without_fields_until(batch, *source, horizon_ms) : *source;
+    return job_ok(copier->job) ? difference(copier, &lasting_source, &lasting_target) : NULL;
+}
+
 static void keep_different(struct batch *batch) {
     struct copier *copier = batch->copier;
     struct key_copy *targets = heap_take(batch->count * sizeof(*targets));
@@ -107,12 +142,7 @@ static void keep_different(struct batch *batch) {
     fetch_values(copier->target, &batch->pipeline, targets, batch->count, FETCH_NO_POSITIONS);
     for (size_t i = 0; i < batch->count && job_ok(copier->job); i++) {
         struct key_copy *target = &targets[i];
-        if (target->state == COPY_PAGED && batch->copies[i]->state == COPY_ENCODED &&
-            pages_visit(copier->target, batch->pipeline.database, target->key,
-                        value_summary_visitor(&target->summary)) != PAGES_READ) {
-            target->state = COPY_ABSENT;
-        }
-        const char *found = job_ok(copier->job) ? difference(copier, batch->copies[i], target) : NULL;
+        const char *found = compare(batch, batch->copies[i], target);
         if (found != NULL && batch->pass->mode == MODE_COMPARE) {
             job_print(copier->job, "%s in database %" PRIu64 " %s", quote(target->key).text, batch->database, found);
         }

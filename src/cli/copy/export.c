@@ -71,8 +71,9 @@ static void begin_value(struct paged_value *value, enum rdb_kind kind) {
     if (value->count_offset != 0) {
         return;
     }
-    rdb_write_key(&exporter->output, value->copy->key, rdb_written_type(kind, exporter->options->version),
-                  value->copy->expires_at_ms);
+    const uint8_t type = rdb_written_type(&value->writer, kind);
+    rdb_write_key(&exporter->output, value->copy->key, type, value->copy->expires_at_ms);
+    rdb_write_preamble(&exporter->output, type);
     if (kind != RDB_STRING) {
         value->count_offset = position(exporter);
         rdb_write_wide_length(&exporter->output, 0);
@@ -86,6 +87,16 @@ static bool is_repeated(struct name_index *seen, struct digest digest) {
 
 static bool write_element(void *self, const struct rdb_element *element) {
     struct paged_value *value = self;
+    if (element->expires_at_ms != 0 && value->writer.version < RDB_VERSION_REDIS_7_4) {
+        return job_fail(value->exporter->file.job,
+                        "%s has fields with a TTL, which RDB %u cannot hold; use --rdb-version 12 for Redis 7.4 and "
+                        "later, or --rdb-version 80 for Valkey 9 and later",
+                        quote(value->copy->key).text, value->writer.version);
+    }
+    if (element->expires_at_ms != 0 && !value->writer.has_field_ttls) {
+        value->writer.has_field_ttls = true; /* the hash needs another type, so write_paged() starts again */
+        return false;
+    }
     begin_value(value, element->kind);
     if (element->kind == RDB_LIST || element->kind == RDB_STREAM ||
         !is_repeated(&value->seen, hash128(element->strings[0]))) {
@@ -107,19 +118,29 @@ static bool write_stream(void *self, const struct rdb_stream *stream) {
     return true;
 }
 
-static enum pages_status write_paged(struct exporter *exporter, uint32_t database, const struct key_copy *copy) {
+static enum pages_status visit_value(struct paged_value *value, uint32_t database) {
+    const struct rdb_visitor visitor = {value, write_element, write_stream};
+    if (value->copy->state == COPY_ENCODED && value->copy->summary.kind == RDB_HASH) {
+        return key_copy_visit(value->copy, visitor) == RDB_OK ? PAGES_READ : PAGES_INTERRUPTED;
+    }
+    return pages_visit(value->exporter->gramme, database, value->copy->key, visitor);
+}
+
+static enum pages_status try_to_write(struct exporter *exporter, uint32_t database, const struct key_copy *copy,
+                                      bool *has_field_ttls) {
     struct arena arena = {0};
     struct paged_value value = {
         .exporter = exporter,
         .copy = copy,
         .writer = {.output = &exporter->output,
                    .version = exporter->options->version,
+                   .has_field_ttls = *has_field_ttls,
                    .node = {.omits_padding = exporter->options->omits_padding}},
         .seen = name_index_new(0, unix_time_ms(), &arena),
     };
     uint64_t start = position(exporter);
-    enum pages_status status =
-        pages_visit(exporter->gramme, database, copy->key, (struct rdb_visitor){&value, write_element, write_stream});
+    enum pages_status status = visit_value(&value, database);
+    *has_field_ttls = value.writer.has_field_ttls;
     uint64_t end = position(exporter);
     if (value.count_offset != 0) {
         seek(exporter, value.count_offset);
@@ -130,6 +151,13 @@ static enum pages_status write_paged(struct exporter *exporter, uint32_t databas
     rdb_writer_release(&value.writer);
     arena_release(&arena);
     return status;
+}
+
+static enum pages_status write_paged(struct exporter *exporter, uint32_t database, const struct key_copy *copy) {
+    bool has_field_ttls = copy->summary.has_field_ttls;
+    enum pages_status status = try_to_write(exporter, database, copy, &has_field_ttls);
+    return has_field_ttls == copy->summary.has_field_ttls ? status
+                                                          : try_to_write(exporter, database, copy, &has_field_ttls);
 }
 
 /* A node that lists only its share can return a key twice, and also lists the keys of members that it cannot reach. */
@@ -144,8 +172,8 @@ static void write_key(struct exporter *exporter, uint32_t database, const struct
     if (copy->state == COPY_ABSENT || is_repeated_key(exporter, database, copy->key)) {
         return;
     }
-    /* The payload of a stream depends on the version of RDB, and may lack the stream's counters. */
-    if (copy->state == COPY_ENCODED && copy->summary.kind != RDB_STREAM) {
+    /* The payloads of streams and of field TTLs depend on the version of RDB, and a stream's may lack its counters. */
+    if (copy->state == COPY_ENCODED && copy->summary.kind != RDB_STREAM && !copy->summary.has_field_ttls) {
         rdb_write_key(&exporter->output, copy->key, copy->type, copy->expires_at_ms);
         buffer_append_view(&exporter->output, copy->input.window);
         exporter->keys++;

@@ -23,7 +23,13 @@ static void add(struct value_summary *summary, struct digest digest) {
 static bool add_element(void *self, const struct rdb_element *element) {
     struct value_summary *summary = self;
     struct digest digest = {element->id.ms, element->id.sequence};
-    if (element->kind == RDB_LIST) {
+    if (element->expires_at_ms != 0) {
+        if (element->expires_at_ms <= summary->horizon_ms) {
+            return true;
+        }
+        summary->has_field_ttls = true;
+        digest.low = element->expires_at_ms;
+    } else if (element->kind == RDB_LIST) {
         digest.low = summary->count;
     } else if (element->score != 0) { /* Redis itself keeps the sign of a zero only in some encodings */
         memcpy(&digest.low, &element->score, sizeof(element->score));

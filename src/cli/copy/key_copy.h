@@ -25,6 +25,8 @@ struct value_summary {
     enum rdb_kind kind;
     uint64_t count; /* of the elements and pending entries */
     uint64_t bytes;
+    bool has_field_ttls;
+    uint64_t horizon_ms; /* the fields that expire by then are left out */
 };
 
 struct key_copy {

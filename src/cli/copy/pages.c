@@ -92,8 +92,38 @@ static const struct resp_reply *ask_page(struct pager *pager, uint64_t count) {
     }
 }
 
+/* Release 0.2.0 has no field TTLs, and does not know the command. */
+static const struct resp_reply *ask_expiry_times(struct pager *pager, const struct resp_reply *pairs, size_t count) {
+    const struct view head[] = {VIEW("HPEXPIRETIME"), pager->key, VIEW("FIELDS"),
+                                pipeline_number(&pager->scratch, count)};
+    const size_t head_count = sizeof(head) / sizeof(head[0]);
+    struct view *words =
+        memcpy(ARENA_ARRAY(&pager->scratch.arena, struct view, head_count + count), head, sizeof(head));
+    for (size_t i = 0; i < count; i++) {
+        words[head_count + i] = pairs[2 * i].text;
+    }
+    const struct resp_reply *reply = ask(pager, words, head_count + count);
+    bool is_unknown = reply_is_error(reply) &&
+                      (text_contains(reply->text, "unknown command") || text_contains(reply->text, "not supported") ||
+                       text_contains(reply->text, "does not know"));
+    return is_unknown ? &reply_null : checked(pager, reply);
+}
+
+static void visit_fields(struct pager *pager, const struct resp_reply *reply) {
+    enum { NO_SUCH_FIELD = -2 };
+    const struct resp_reply page = reply_copy(reply, &pager->scratch.arena);
+    const struct resp_reply *times = page.count < 2 ? &reply_null : ask_expiry_times(pager, page.items, page.count / 2);
+    for (size_t i = 0; i < page.count / 2; i++) {
+        int64_t time_ms = reply_item(times, i)->integer;
+        if (time_ms != NO_SUCH_FIELD) {
+            visit(pager, (struct rdb_element){.expires_at_ms = time_ms > 0 ? (uint64_t)time_ms : 0}, &page.items[2 * i],
+                  2);
+        }
+    }
+}
+
 static void visit_items(struct pager *pager, const struct resp_reply *page) {
-    size_t step = pager->kind == RDB_HASH || pager->kind == RDB_SORTED_SET ? 2 : 1;
+    size_t step = pager->kind == RDB_SORTED_SET ? 2 : 1;
     for (size_t i = 0; i + step <= page->count; i += step) {
         const struct resp_reply *item = &page->items[i];
         struct rdb_element element = {0};
@@ -122,8 +152,12 @@ static bool visit_page(struct pager *pager, const struct resp_reply *reply, uint
         visit_items(pager, reply);
         return reply->count == count && (pager->last_entry.ms & pager->last_entry.sequence) != UINT64_MAX;
     }
-    visit_items(pager, reply_item(reply, 1));
     set_cursor(pager, VIEW(""), reply_item(reply, 0)->text);
+    if (pager->kind == RDB_HASH) {
+        visit_fields(pager, reply_item(reply, 1));
+    } else {
+        visit_items(pager, reply_item(reply, 1));
+    }
     return !view_equal(buffer_view(&pager->cursor), VIEW("0"));
 }
 

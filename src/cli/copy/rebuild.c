@@ -12,6 +12,7 @@ struct rebuild {
     struct pipeline *pipeline; /* holds one chunk */
     struct view key;
     enum rebuild_state state;
+    enum request_kind block_kind;
     const struct resp_reply *refusal;
     struct buffer words; /* the views of the command that is being assembled */
     size_t element_count;
@@ -63,7 +64,7 @@ static void send_in_block(struct rebuild *rebuild, const struct view *words, siz
         return;
     }
     if (pipeline->count == 0) {
-        pipeline_request(pipeline, REQUEST_WRITE_ONCE, rebuild->key);
+        pipeline_request(pipeline, rebuild->block_kind, rebuild->key);
         pipeline_command(pipeline, WORDS(VIEW("MULTI")));
     }
     pipeline_command(pipeline, words, count);
@@ -193,6 +194,9 @@ static bool add_element(void *self, const struct rdb_element *element) {
         [RDB_LIST] = "RPUSH", [RDB_SET] = "SADD", [RDB_SORTED_SET] = "ZADD", [RDB_HASH] = "HSET"};
     struct rebuild *rebuild = self;
     ENSURE(commands[element->kind] != NULL);
+    if (element->expires_at_ms != 0) {
+        return true;
+    }
     size_t bytes = element->strings[0].size + (element->count > 1 ? element->strings[1].size : 0);
     if (rebuild->element_count == CHUNK_ELEMENTS || rebuild->element_bytes + bytes > CHUNK_BYTES) {
         send_words(rebuild, element->kind);
@@ -209,6 +213,16 @@ static bool add_element(void *self, const struct rdb_element *element) {
     return rebuild->state == REBUILDING;
 }
 
+static bool add_expiring_field(void *self, const struct rdb_element *field) {
+    struct rebuild *rebuild = self;
+    if (field->expires_at_ms != 0) {
+        send_in_block(rebuild, WORDS(VIEW("HSETEX"), rebuild->key, VIEW("PXAT"),
+                                     pipeline_number(rebuild->pipeline, field->expires_at_ms), VIEW("FIELDS"),
+                                     VIEW("1"), field->strings[0], field->strings[1]));
+    }
+    return rebuild->state == REBUILDING;
+}
+
 static void visit(struct rebuild *rebuild, const struct key_copy *copy, struct rdb_visitor visitor) {
     enum rdb_status status = key_copy_visit(copy, visitor);
     if (status != RDB_OK && status != RDB_STOPPED) {
@@ -217,6 +231,7 @@ static void visit(struct rebuild *rebuild, const struct key_copy *copy, struct r
 }
 
 static void attempt(struct rebuild *rebuild, const struct key_copy *copy) {
+    rebuild->block_kind = copy->summary.kind == RDB_STREAM ? REQUEST_WRITE_ONCE : REQUEST_WRITE;
     pipeline_clear(rebuild->pipeline);
     send_alone(rebuild, REQUEST_WRITE, WORDS(VIEW("DEL"), copy->key));
     if (copy->summary.kind == RDB_STREAM) {
@@ -225,6 +240,10 @@ static void attempt(struct rebuild *rebuild, const struct key_copy *copy) {
     } else {
         visit(rebuild, copy, (struct rdb_visitor){rebuild, add_element, NULL});
         send_words(rebuild, copy->summary.kind);
+    }
+    if (copy->summary.has_field_ttls) {
+        visit(rebuild, copy, (struct rdb_visitor){rebuild, add_expiring_field, NULL});
+        send_chunk(rebuild);
     }
     if (copy->expires_at_ms != 0) {
         send_alone(rebuild, REQUEST_WRITE,

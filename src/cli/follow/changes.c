@@ -11,6 +11,7 @@ struct tracked_key {
     struct map_node node;
     struct tracked_key *next; /* in its queue */
     bool is_queued;
+    bool has_field_ttls;
     enum key_state state;
     uint32_t database;
     uint32_t size;
@@ -24,6 +25,7 @@ struct log_header {
     struct stream_position position;
     uint64_t expires_at_ms;
     size_t bytes;
+    bool builds_on_field;
 };
 
 static struct tracked_key *find(const struct changes *changes, uint64_t database, struct view name) {
@@ -127,7 +129,7 @@ void changes_log(struct changes *changes, uint64_t database, struct view name, c
         changes_mark(changes, database, name);
         return;
     }
-    struct log_header header = {command->position, command->expires_at_ms, 0};
+    struct log_header header = {command->position, command->expires_at_ms, 0, command->builds_on_field};
     size_t start = buffer_size(&key->log);
     buffer_append(&key->log, &header, sizeof(header));
     resp_write_command(&key->log, command->words, command->count);
@@ -135,6 +137,13 @@ void changes_log(struct changes *changes, uint64_t database, struct view name, c
     memcpy(key->log.data + start, &header, sizeof(header));
     changes->bytes += sizeof(header) + header.bytes;
     enqueue(changes, key);
+}
+
+void changes_note_field_ttls(struct changes *changes, uint64_t database, struct view name) {
+    struct tracked_key *key = find(changes, database, name);
+    if (key != NULL) {
+        key->has_field_ttls = true;
+    }
 }
 
 void changes_begin_copy(struct changes *changes, uint64_t database, struct view name, bool starts_log) {
@@ -165,6 +174,7 @@ static void read_log(struct tracked_key *key, struct change *change, struct aren
         if (header.position.offset <= key->copied_at.offset) {
             continue;
         }
+        change->is_dirty |= header.builds_on_field && key->has_field_ttls;
         key->expires_at_ms = header.expires_at_ms != 0 ? header.expires_at_ms : key->expires_at_ms;
         if (key->expires_at_ms < change->earliest_expiry_ms) {
             change->earliest_expiry_ms = key->expires_at_ms;

@@ -25,9 +25,10 @@ struct changes {
     struct change_queue queues[DATABASE_COUNT];
     size_t bytes;
     size_t bytes_max;
-    const char *gap;      /* why some changes are unknown, so that all keys must be compared; NULL if none are */
-    uint64_t writes;      /* counts the source's changes other than deletions, which expiry also causes */
-    bool has_unsupported; /* the source may have written something that Gramme cannot have; only a pass names it */
+    const char *gap;           /* why some changes are unknown, so that all keys must be compared; NULL if none are */
+    uint64_t writes;           /* counts the source's changes other than deletions, which expiry also causes */
+    bool has_unsupported;      /* the source may have written something that Gramme cannot have; only a pass names it */
+    bool follows_field_expiry; /* the last notification was hexpired, so a del is the end of that hash */
 };
 
 void changes_init(struct changes *changes, size_t bytes_max);
@@ -44,10 +45,14 @@ struct logged_command {
     const struct view *words;
     size_t count;
     uint64_t expires_at_ms; /* the key's new expiry time; 0: unchanged; UINT64_MAX: never */
+    bool builds_on_field;   /* like HINCRBY, it goes wrong unnoticed if the target has let its field expire */
 };
 
 /* Notes a command that depends only on this key. If the key is not logged, it becomes dirty. */
 void changes_log(struct changes *changes, uint64_t database, struct view key, const struct logged_command *command);
+
+/* From now on, a command that builds on a field makes the key dirty. */
+void changes_note_field_ttls(struct changes *changes, uint64_t database, struct view key);
 
 /* Call it before the key is read from the source, so that a change after the read is not forgotten. */
 void changes_begin_copy(struct changes *changes, uint64_t database, struct view key, bool starts_log);

@@ -5,10 +5,10 @@
 #define CHANGE_NO_KEY "ping multi exec publish spublish replconf script"
 #define CHANGE_FIRST_KEY                                                                                               \
     "set incr incrby decr decrby setex psetex setnx getset append setrange setbit bitfield pfadd expire pexpire "      \
-    "expireat restore restore-asking"
+    "expireat restore restore-asking hexpire hpexpire hexpireat hgetex"
 /* These have the same effect in Gramme whenever they run. Redis replicates SPOP, XADD * and the like as one of them. */
 #define REPLAYABLE                                                                                                     \
-    "lpush rpush lpop rpop hset hmset hsetnx hdel hincrby sadd srem zadd zincrby zrem xadd xack xclaim xdel xtrim "    \
+    "lpush rpush lpop rpop hset hmset hsetnx hdel hgetdel sadd srem zadd zincrby zrem xadd xack xclaim xdel xtrim "    \
     "xsetid lpushx rpushx lset ltrim lrem linsert zpopmin zpopmax zremrangebyscore zremrangebyrank zremrangebylex"
 /* Redis replicates a script's effects, unless it is older than 7 and has lua-replicate-commands turned off. */
 #define CHANGE_UNNAMED_KEYS "flushall flushdb swapdb sflush trimslots cluster eval evalsha"
@@ -24,7 +24,7 @@ static void mark_arguments(struct changes *changes, uint64_t database, const str
 static void note_list_move(struct changes *changes, uint64_t database, const struct logged_command *move) {
     bool is_left = move->count > 3 && text_is_among(move->words[3], "left");
     const struct view pop[] = {is_left ? VIEW("LPOP") : VIEW("RPOP"), move->words[1]};
-    changes_log(changes, database, move->words[1], &(struct logged_command){move->position, pop, 2, 0});
+    changes_log(changes, database, move->words[1], &(struct logged_command){move->position, pop, 2, 0, false});
     changes_mark(changes, database, move->words[2]);
 }
 
@@ -35,6 +35,21 @@ static void note_copy(struct changes *changes, uint64_t database, const struct l
     changes_mark(changes, database, copy->words[2]);
 }
 
+/* Redis replicates expiry times as absolute ones. A field or a value that looks like an option can only cause a copy.
+ */
+static void note_field_write(struct changes *changes, uint64_t database, struct logged_command command) {
+    bool sets_ttl = text_is_among(command.words[0], "hpexpireat");
+    command.builds_on_field = text_is_among(command.words[0], "hincrby");
+    for (size_t i = 2; i < command.count; i++) {
+        sets_ttl |= text_is_among(command.words[i], "pxat exat px ex");
+        command.builds_on_field |= text_is_among(command.words[i], "keepttl fxx px ex");
+    }
+    changes_log(changes, database, command.words[1], &command);
+    if (sets_ttl) {
+        changes_note_field_ttls(changes, database, command.words[1]);
+    }
+}
+
 static void note_write(struct changes *changes, uint64_t database, struct logged_command command) {
     const struct view *words = command.words;
     bool has_two = command.count > 2;
@@ -42,6 +57,8 @@ static void note_write(struct changes *changes, uint64_t database, struct logged
         changes_mark(changes, database, words[1]);
     } else if (text_is_among(words[0], REPLAYABLE)) {
         changes_log(changes, database, words[1], &command);
+    } else if (text_is_among(words[0], "hincrby hsetex hpexpireat hpersist")) {
+        note_field_write(changes, database, command);
     } else if (text_is_among(words[0], "pexpireat persist")) {
         uint64_t time_ms = has_two ? text_number(words[2]) : UINT64_MAX;
         command.expires_at_ms = time_ms == 0 ? 1 : time_ms;
@@ -72,15 +89,17 @@ void effects_of_command(struct changes *changes, uint64_t *database, struct stre
     } else if (text_is_among(words[0], "select")) {
         *database = text_number(words[1]);
     } else {
-        changes->writes += text_is_among(words[0], "del unlink") ? 0 : 1;
-        note_write(changes, *database, (struct logged_command){position, words, count, 0});
+        changes->writes += text_is_among(words[0], "del unlink hdel") ? 0 : 1;
+        note_write(changes, *database, (struct logged_command){position, words, count, 0, false});
     }
 }
 
 void effects_of_notification(struct changes *changes, struct view channel, struct view key) {
     struct view event = text_after(channel, "__:", ' ');
     if (!view_equal(event, VIEW("keymiss"))) {
-        changes->writes += text_is_among(event, "expired evicted") ? 0 : 1;
+        bool ends_hash = changes->follows_field_expiry && view_equal(event, VIEW("del"));
+        changes->follows_field_expiry = view_equal(event, VIEW("hexpired"));
+        changes->writes += ends_hash || text_is_among(event, "expired hexpired evicted") ? 0 : 1;
         changes_mark(changes, text_number(text_after(channel, "@", '_')), key);
     }
 }

@@ -15,9 +15,23 @@ static void request_block(struct pipeline *pipeline, struct change *change) {
     pipeline_command(pipeline, WORDS(VIEW("EXEC")));
 }
 
-/* Gramme lets a key expire by its own clock, even if the command that extends the TTL is already on its way. */
+/* HPEXPIREAT and HPERSIST report a field that is missing. */
+static bool has_missed_field(const struct resp_reply *block) {
+    enum { NO_SUCH_FIELD = -2 };
+    bool has_missed = false;
+    for (size_t command = 0; command < block->count; command++) {
+        for (size_t i = 0; i < block->items[command].count; i++) {
+            has_missed |= block->items[command].items[i].integer == NO_SUCH_FIELD;
+        }
+    }
+    return has_missed;
+}
+
+/* Gramme lets a key or field expire by its own clock, even if the command that extends the TTL is already on its way.
+ */
 static bool has_succeeded(const struct request *request, const struct change *change) {
-    return request->reply->kind == RESP_REPLY_ARRAY && unix_time_ms() + CLOCK_MARGIN_MS < change->earliest_expiry_ms;
+    return request->reply->kind == RESP_REPLY_ARRAY && !has_missed_field(request->reply) &&
+           unix_time_ms() + CLOCK_MARGIN_MS < change->earliest_expiry_ms;
 }
 
 bool replay_changes(struct remote *target, struct changes *changes, uint32_t database, struct change *batch,

@@ -44,6 +44,9 @@ static void copy_batch(struct server_import *server, struct pass *pass, uint32_t
         if (copies[i].state == COPY_ENCODED) {
             changes_end_copy(changes, database, copies[i].key, copies[i].position, copies[i].expires_at_ms);
         }
+        if (copies[i].summary.has_field_ttls) {
+            changes_note_field_ttls(changes, database, copies[i].key);
+        }
     }
     pipeline_release(&pipeline);
 }

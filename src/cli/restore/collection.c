@@ -152,7 +152,8 @@ static enum step_status read_step(struct restore_collection *collection, struct 
 
 /* ---- elements ---- */
 
-/* Without resets. If the element has running totals, one value stands for all its versions. */
+/* Without resets, and with each TTL inside its value. If the element has running totals, one value stands for all its
+ * versions. */
 static uint32_t plain_versions(const struct piece_entry *entry, struct arena *arena, struct version *ret_versions) {
     struct shown_element shown;
     if (!cell_show(entry->cell, element_key_kind(entry->key), element_key_name(entry->key), arena, &shown)) {
@@ -166,13 +167,15 @@ static uint32_t plain_versions(const struct piece_entry *entry, struct arena *ar
         const struct version plain = {
             .dot = version->dot, .time = version->time, .born = version->born, .bytes = version->bytes};
         has_total = has_total || version->role == VERSION_TOTAL;
-        latest = version->time.value == shown.time.value ? plain : latest;
+        latest = version->time.value == shown.time.value && version->role != VERSION_TTL ? plain : latest;
         if (version->role == VERSION_VALUE) {
-            ret_versions[count++] = plain;
+            ret_versions[count] = plain;
+            ret_versions[count++].expires_at = cell_value_expires_at(entry->cell, version);
         }
     }
     if (has_total) {
         latest.bytes = shown.bytes;
+        latest.expires_at = shown.expires_at;
         ret_versions[0] = latest;
     }
     return has_total ? 1 : count;
@@ -185,9 +188,25 @@ static uint32_t renewed_version(const struct restore_collection *collection, con
     if (kind != collection->facts.kind || !cell_show(entry->cell, kind, element_key_name(entry->key), arena, &shown)) {
         return 0;
     }
-    *ret_version = (struct version){
-        .time = collection->renewed_at, .born = hybrid_time_wall(collection->renewed_at), .bytes = shown.bytes};
+    *ret_version = (struct version){.time = collection->renewed_at,
+                                    .born = hybrid_time_wall(collection->renewed_at),
+                                    .bytes = shown.bytes,
+                                    .expires_at = shown.expires_at};
     return 1;
+}
+
+/* The cluster may have a value already that keeps its dot, and would not take a TTL that has moved into that value. */
+static struct cell with_separate_ttls(struct cell plain, struct cell original, struct arena *arena) {
+    struct cell separate = {0};
+    for (uint32_t i = 0; i < original.count; i++) {
+        struct version version = original.versions[i];
+        if (version.role == VERSION_TOTAL) {
+            return plain;
+        }
+        version.resets = (struct resets){0};
+        separate = version.role != VERSION_HIDDEN ? cell_with(separate, &version, arena) : separate;
+    }
+    return separate;
 }
 
 /* A consumer group's cursor names dots, so it must change when they do. */
@@ -211,12 +230,16 @@ static struct piece take_elements(struct restore_collection *collection, const s
     for (uint32_t i = 0; i < step->piece_count; i++) {
         for (uint64_t at = 0; at < step->pieces[i].count; at++) {
             const struct piece_entry *entry = &step->pieces[i].entries[at];
+            if (expiry_is_due(cell_expires_at(entry->cell), collection->now)) {
+                continue;
+            }
             struct version *versions = ARENA_ARRAY(arena, struct version, entry->cell.count);
             const struct cell cell = {versions, collection->renewed_at.value != 0
                                                     ? renewed_version(collection, entry, arena, versions)
                                                     : plain_versions(entry, arena, versions)};
             for (uint32_t v = 0; v < cell.count; v++) {
-                uint64_t seed = hash64(entry->key, collection->digest) + versions[v].time.value;
+                uint64_t seed =
+                    hash64(entry->key, collection->digest) + versions[v].time.value + versions[v].expires_at.ms;
                 collection->digest = hash64(versions[v].bytes, seed);
                 collection->dots++;
                 if (collection->actor != 0) {
@@ -226,7 +249,9 @@ static struct piece take_elements(struct restore_collection *collection, const s
             }
             if (cell.count > 0) {
                 entries = arena_grow(arena, entries, count, sizeof(*entries));
-                entries[count++] = (struct piece_entry){entry->key, cell};
+                bool may_keep_ttls = collection->actor == 0 && cell.count < entry->cell.count;
+                entries[count++] = (struct piece_entry){
+                    entry->key, may_keep_ttls ? with_separate_ttls(cell, entry->cell, arena) : cell};
             }
         }
     }
@@ -255,6 +280,8 @@ static bool context_names_all(const struct restore_collection *collection, const
 struct element_counts {
     struct orset_header header;
     uint64_t stream_entries;
+    uint64_t expiring_fields;
+    struct field_expiries field_expiries;
 };
 
 static void count_elements(struct element_counts *counts, struct piece elements) {
@@ -262,6 +289,11 @@ static void count_elements(struct element_counts *counts, struct piece elements)
         struct view key = elements.entries[i].key;
         counts->header.counts[element_key_kind(key) - KIND_FIRST]++;
         counts->stream_entries += element_key_kind(key) == VALUE_ENTRY && stream_name_is_entry(element_key_name(key));
+        const struct wall_time expires_at = cell_expires_at(elements.entries[i].cell);
+        struct field_expiries *bounds = &counts->field_expiries;
+        counts->expiring_fields += expires_at.ms != 0 ? 1 : 0;
+        bounds->first = expiry_sooner(bounds->first, expires_at);
+        bounds->last = expires_at.ms > bounds->last.ms ? expires_at : bounds->last;
     }
 }
 
@@ -273,6 +305,10 @@ static struct collection_facts facts_of(const struct restore_collection *collect
     if (facts.kind != VALUE_TOMBSTONE) {
         facts.length =
             facts.kind == VALUE_ENTRY ? counts->stream_entries : counts->header.counts[facts.kind - KIND_FIRST];
+    }
+    if (facts.kind == VALUE_FIELD) {
+        facts.expiring_fields = counts->expiring_fields;
+        facts.field_expiries = counts->field_expiries;
     }
     if (!registers_ttl_is_due(registers, collection->now) &&
         registers->ttl.stamp.value > collection->key->flushed_until.value) {
@@ -429,7 +465,8 @@ static struct orset *open_latest(struct restore_collection *collection) {
 }
 
 bool restore_collection_expand(struct restore_collection *collection, struct object *ret_object) {
-    return collection->steps == 1 && part_expand(open_latest(collection), collection->now, SIZE_MAX, ret_object);
+    return collection->steps == 1 && collection->facts.expiring_fields == 0 &&
+           part_expand(open_latest(collection), collection->now, SIZE_MAX, ret_object);
 }
 
 struct collection *restore_collection_elements(struct restore_collection *collection) {

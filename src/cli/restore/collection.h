@@ -33,6 +33,8 @@ struct collection_facts {
     uint64_t length;      /* as HLEN, XLEN and their like give it */
     struct hybrid_time added;
     struct wall_time expires_at;
+    uint64_t expiring_fields; /* the part of `length` that has a TTL of its own */
+    struct field_expiries field_expiries;
 };
 
 struct collection_facts restore_collection_facts(const struct restore_collection *collection);
@@ -41,7 +43,7 @@ void restore_collection_renew(struct restore_collection *collection, uint64_t ac
 /* The next step, which is valid until the next call. False if a record that the first pass read has become unreadable.
  */
 bool restore_collection_next(struct restore_collection *collection, struct update *ret_update);
-/* After the only step of a small collection: its elements as the values of an object. */
+/* After the only step of a small collection: its elements as the values of an object, unless some have TTLs. */
 bool restore_collection_expand(struct restore_collection *collection, struct object *ret_object);
 /* After the only step of a small collection: its elements as commands read them. */
 struct collection *restore_collection_elements(struct restore_collection *collection);

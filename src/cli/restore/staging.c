@@ -10,6 +10,8 @@
 
 #define TEMPORARY_MARK ":gramme-restore:"
 
+enum { CLOCK_MARGIN_MS = 2000 };
+
 struct staged_key {
     struct staging *staging;
     struct collection_facts facts;
@@ -80,8 +82,10 @@ static bool has_full_length(const struct staged_key *key, struct view name) {
                                            [VALUE_ITEM] = "LLEN",
                                            [VALUE_ENTRY] = "XLEN"};
     const struct resp_reply *length = ask(key, WORDS(view_of_string(commands[key->facts.kind]), name));
+    const struct wall_time soon = {unix_time_ms() + CLOCK_MARGIN_MS};
+    const uint64_t expired_max = expiry_is_due(key->facts.field_expiries.first, soon) ? key->facts.expiring_fields : 0;
     return succeeded(key->staging, length) &&
-           ((uint64_t)length->integer == key->facts.length ||
+           (key->facts.length - (uint64_t)length->integer <= expired_max ||
             fail(key->staging, VIEW("its temporary copy was evicted or deleted, for example by another restore")));
 }
 
@@ -114,12 +118,14 @@ static enum staging_outcome install(const struct staged_key *key) {
             break;
         }
     }
-    if (key->facts.expires_at.ms != 0 && key->facts.expires_at.ms <= unix_time_ms()) {
+    const struct wall_time now = {unix_time_ms()};
+    if (expiry_is_due(key->facts.expires_at, now) ||
+        (key->facts.expiring_fields == key->facts.length && expiry_is_due(key->facts.field_expiries.last, now))) {
         return STAGING_EXPIRED;
     }
     /* A rename whose outcome was unknown may have taken the temporary key. */
     bool is_renamed = retry.began_ms != 0 && ask(key, WORDS(VIEW("EXISTS"), key->temporary))->integer == 0 &&
-                      has_full_length(key, key->name);
+                      ask(key, WORDS(VIEW("EXISTS"), key->name))->integer == 1 && has_full_length(key, key->name);
     return is_renamed ? STAGING_RESTORED : STAGING_FAILED;
 }
 

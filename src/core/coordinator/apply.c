@@ -301,13 +301,15 @@ static struct result evaluate_conversion(const struct object *object, const stru
     return (struct result){.outcome = OUTCOME_DONE};
 }
 
-static struct result evaluate_upkeep(const struct object *object, const struct apply_env *env, struct effect *effect) {
+static struct result evaluate_upkeep(const struct object *object, struct wall_time reclaims_until,
+                                     const struct apply_env *env, struct effect *effect) {
     struct orset_header header;
     if (object->collection == NULL || !orset_header_decode(object->collection->bytes, env->arena, &header) ||
-        !orset_header_owes_writes(&header)) {
+        (!orset_header_owes_writes(&header) && !expiry_is_due(header.field_expiries.first, reclaims_until))) {
         return (struct result){.outcome = OUTCOME_UNCHANGED};
     }
     effect->kind = EFFECT_UPKEEP;
+    effect->expires_at = reclaims_until;
     return (struct result){.outcome = OUTCOME_DONE};
 }
 
@@ -406,7 +408,7 @@ static struct result evaluate(const struct object *object, const struct operatio
         return evaluate_restore(object, operation, env, ret_effect);
     }
     if (has(operation, OPERATION_UPKEEP)) {
-        return evaluate_upkeep(object, env, ret_effect);
+        return evaluate_upkeep(object, (struct wall_time){operation->expires_at_ms}, env, ret_effect);
     }
     if (has(operation, OPERATION_CONVERTS)) {
         return evaluate_conversion(object, env, ret_effect);

@@ -52,7 +52,7 @@ enum effect_kind {
     EFFECT_ELEMENTS,   /* changes elements that are values of the object */
     EFFECT_COLLECTION, /* changes elements of its collection part */
     EFFECT_COUNTERS,   /* moves the counters of elements into its collection part */
-    EFFECT_UPKEEP,     /* writes or purges resets in its collection part */
+    EFFECT_UPKEEP,     /* writes or purges resets in its collection part, or reclaims expired fields */
     EFFECT_RESTORE,    /* merges an object from a backup */
 };
 

@@ -3,6 +3,7 @@
 #include "base/name_index.h"
 #include "orset/merge.h"
 #include "orset/part_values.h"
+#include "orset/read.h"
 #include "orset/upkeep.h"
 #include "types/orset_source.h"
 #include "version/counter.h"
@@ -49,8 +50,7 @@ static struct orset *open_with_counters(const struct object *object, const struc
 
 static bool is_shown(const struct object *values, const struct orset *set, const struct apply_env *env) {
     const struct value *shown = object_shown(values, env->now, env->arena);
-    return orset_header_count(&set->header) > 0 &&
-           (shown == NULL || set->header.state.registers.added.value > shown->time.value);
+    return orset_live_count(set) > 0 && (shown == NULL || set->header.state.registers.added.value > shown->time.value);
 }
 
 static struct object *values_of(const struct object *object, struct arena *arena) {
@@ -73,6 +73,7 @@ bool collection_open_call(const struct object *object, const struct apply_env *e
     call->object = values_of(object, env->arena);
     call->stored = is_shown(call->object, *ret_view, env) ? orset_source_of(*ret_view) : NULL;
     call->read_bytes_max = env->read_bytes_max;
+    call->has_old_counters = object_has_element_counters(object);
     return part_is_complete(*ret_view, env->trees);
 }
 
@@ -175,10 +176,13 @@ static void write_effect(struct orset_write *write, struct effect *effect, struc
     }
     orset_command_begin(write, time);
     if (effect->kind == EFFECT_UPKEEP) {
+        if (effect->expires_at.ms != 0) {
+            orset_begin_reclaim(write->set, effect->expires_at);
+        }
         orset_write_upkeep(write);
     } else if (effect->kind != EFFECT_EXPIRY) {
         (void)orset_clear(write, effect->reported);
-    } else if (orset_header_count(&write->set->header) > 0) {
+    } else if (orset_live_count(write->set) > 0) {
         orset_set_ttl(write, effect->expires_at);
     }
     orset_command_end(write);

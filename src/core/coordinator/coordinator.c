@@ -85,7 +85,8 @@ void coordinator_begin(struct shard *shard, const struct operation *operation, c
 }
 
 /* Storing its result queues the next step, so one that waits behind the key's lock is enough. */
-void coordinator_write_upkeep(struct shard *shard, struct partition partition, struct view key) {
+void coordinator_write_upkeep(struct shard *shard, struct partition partition, struct view key,
+                              struct wall_time reclaims_until) {
     const struct key_lock *lock = key_lock_find(shard, key);
     const struct request *queued = NULL;
     while (lock != NULL && (queued = key_lock_next_queued(lock, queued)) != NULL) {
@@ -93,8 +94,14 @@ void coordinator_write_upkeep(struct shard *shard, struct partition partition, s
             return;
         }
     }
-    const struct operation operation = {
-        .kind = OPERATION_PUT, .flags = OPERATION_UPKEEP, .key = key, .deadline_ms = shard->options.deadline_ms};
+    const uint8_t read_quorum = reclaims_until.ms != 0 ? (uint8_t)ring_replica_count(shard->ring) : 0;
+    const struct operation operation = {.kind = OPERATION_PUT,
+                                        .flags = OPERATION_UPKEEP,
+                                        .read_quorum = read_quorum,
+                                        .primary_read_quorum = read_quorum,
+                                        .expires_at_ms = reclaims_until.ms,
+                                        .key = key,
+                                        .deadline_ms = shard->options.deadline_ms};
     if (ring_is_owner(shard->ring, partition, shard->self) && router_may_stamp(shard)) {
         coordinator_begin(shard, &operation, &(struct origin){.kind = ORIGIN_NOBODY}, partition);
     }

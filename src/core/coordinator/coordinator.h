@@ -27,8 +27,10 @@ void coordinator_release(struct shard *shard);
  * node is one of the key's replicas, or a fallback if none of them is reachable. */
 void coordinator_begin(struct shard *shard, const struct operation *operation, const struct origin *origin,
                        struct partition partition);
-/* Begins an OPERATION_UPKEEP on the key. */
-void coordinator_write_upkeep(struct shard *shard, struct partition partition, struct view key);
+/* Begins an OPERATION_UPKEEP on the key. Unless `reclaims_until` is 0, it starts removing the fields that had expired
+ * by then. It reads all replicas for that, because any of them may know of a longer TTL. */
+void coordinator_write_upkeep(struct shard *shard, struct partition partition, struct view key,
+                              struct wall_time reclaims_until);
 /* OPERATION_INSPECT: answers with this node's own record of the key, or with its clock. */
 void coordinator_inspect(struct shard *shard, const struct operation *operation, const struct origin *origin,
                          struct partition partition);

@@ -17,7 +17,7 @@ static struct result read_siblings(struct orset *set, struct view name, const st
     struct view key = element_key(VALUE_FIELD, name, env->arena);
     struct context context = client_context_of(set, key, env->arena);
     uint32_t count;
-    const struct view *siblings = cell_siblings(orset_get_cell(set, key), env->arena, &count);
+    const struct view *siblings = cell_siblings(orset_get_cell(set, key), env->now, env->arena, &count);
     for (uint32_t i = 0; i < count; i++) {
         if (buffer_size(env->reply) + siblings[i].size > LIMIT_OUTPUT_BYTES) {
             return (struct result){.outcome = OUTCOME_REFUSED, .detail = VIEW(LIMIT_ERROR_VALUES)};

@@ -29,6 +29,7 @@ static bool is_as_locked(struct shard *shard, const struct request *lock, const 
            transfer_steps_version_of(&copy->object, copy->record.object_bytes);
 }
 
+/* The view is not prepared, so expired fields are copied too. Leaving them out would shift the ranks between slices. */
 static struct view list_slice(struct shard *shard, struct orset *set, const struct slice_request *slice) {
     struct read_budget budget = {.cost_max = slice->cost_max < SLICE_COST_MAX ? slice->cost_max : SLICE_COST_MAX};
     struct element_source *whole = orset_source_of(set);
@@ -47,7 +48,7 @@ static struct view list_slice(struct shard *shard, struct orset *set, const stru
     }
     buffer_clear(&shard->encoded);
     for (uint32_t i = 0; i < count && buffer_size(&shard->encoded) < budget.cost_max; i++) {
-        element_list_add(&shard->encoded, items[i].name, items[i].bytes);
+        element_list_add_expiring(&shard->encoded, items[i].name, items[i].bytes, items[i].expires_at);
     }
     return arena_copy(&shard->scratch, buffer_view(&shard->encoded));
 }

@@ -4,6 +4,7 @@
 #include "links/lane.h"
 #include "members/advance.h"
 #include "repair/fence.h"
+#include "replica/collection_work.h"
 #include "replica/collections.h"
 #include "replica/due.h"
 #include "replica/label.h"
@@ -18,7 +19,8 @@
 #include "wire/fence_message.h"
 
 enum {
-    ENTRIES_AT_ONCE = 64, /* of one vector, to be pruned: the next pass takes the rest */
+    ENTRIES_AT_ONCE = 64,   /* of one vector, to be pruned: the next pass takes the rest */
+    QUEUED_WORK_MAX = 8192, /* a pass waits while this many collections do; the scrub pauses sooner */
 };
 
 /* Every member can be asked, and nobody holds what he is not to hold: what he has might come back. */
@@ -433,7 +435,8 @@ static bool choose_partition(struct shard *shard) {
 static void scan_on(struct shard *shard) {
     struct reaper *reaper = shard->reaper;
     struct storage *storage = &shard->options.storage;
-    if (reaper->keys >= REAPER_KEYS_MOST || (!reaper->is_midway && !choose_partition(shard))) {
+    if (reaper->keys >= REAPER_KEYS_MOST || shard->collection_work->items.size >= QUEUED_WORK_MAX ||
+        (!reaper->is_midway && !choose_partition(shard))) {
         return;
     }
     enum storage_status status =
@@ -536,6 +539,10 @@ static void take_record(struct shard *shard, struct partition partition, const s
     if (page_is(scanned->key) || due_is_reapable(shard, &object)) {
         propose(shard, partition, scanned->key, PROOF_REAPS, trees_entry(shard, scanned->key, record.object_bytes),
                 object_greatest_time(&object));
+        return;
+    }
+    if (due_has_fields_to_reclaim(shard, &object)) {
+        collection_work_add(shard, partition, scanned->key, WORK_RECLAIM);
         return;
     }
     if (!forgets && !due_should_prune(shard, scanned->hash, &object)) {

@@ -32,7 +32,7 @@ bool collections_need_preparing(struct shard *shard, struct view key, const stru
     bool has_expired = (part->flags & PART_OUTLIVES_TTL) != 0 && part->expires_at.ms <= shard_wall(shard).ms;
     return collections_have_flushed(shard, key, object) || has_expired ||
            ((part->flags & PART_IS_UNTIDY) != 0 && orset_header_decode(part->bytes, &shard->scratch, &header) &&
-            (header.jobs[ORSET_JOB_SWEEP].size > 0 || header.jobs[ORSET_JOB_INDEX].size > 0));
+            orset_header_blocks_commands(&header));
 }
 
 /* ---- storing ---- */

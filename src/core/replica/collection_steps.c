@@ -2,11 +2,12 @@
 
 #include "orset/upkeep.h"
 #include "replica/collections.h"
+#include "replica/due.h"
 #include "replica/tree_nodes.h"
 #include "shared/shard_state.h"
 #include "tree/cursor.h"
 
-enum { ITEMS_PER_STEP = 16 };
+enum { ITEMS_PER_STEP = 16, RECLAIMS_PER_STEP = 4 };
 
 /* Each returns FOUND if there is more to do, and ABSENT if the work is done. */
 
@@ -61,9 +62,14 @@ static size_t run(struct shard *shard, struct work_item *item) {
     struct collection_access *access = collections_access(shard, item->partition, key);
     struct orset *set = NULL;
     struct copy copy;
+    if (item->kind == WORK_RECLAIM) {
+        shard->up.write_upkeep(shard, item->partition, key, (struct wall_time){shard_wall(shard).ms - DUE_MARGIN_MS});
+        collection_work_end(shard, item);
+        return shard->options.tree_step_bytes / RECLAIMS_PER_STEP;
+    }
     if (item->kind == WORK_WRITE) {
         shard->collection_work->is_unfinished[item->partition.value] = true;
-        shard->up.write_upkeep(shard, item->partition, key);
+        shard->up.write_upkeep(shard, item->partition, key, (struct wall_time){0});
         collection_work_end(shard, item);
         return shard->options.tree_step_bytes;
     }

@@ -14,10 +14,11 @@
 struct shard;
 
 enum work_kind {
-    WORK_WAKE,   /* runs whatever is parked on the key, in the next turn */
-    WORK_TIDY,   /* sweeps, rebuilds the tree of scores and deletes unlinked nodes (orset/upkeep.h) */
-    WORK_WRITE,  /* has the coordinator write or purge some resets (orset/write.h) */
-    WORK_VERIFY, /* reads every node, to find damage before a client does */
+    WORK_WAKE,    /* runs whatever is parked on the key, in the next turn */
+    WORK_TIDY,    /* sweeps, rebuilds the tree of scores and deletes unlinked nodes (orset/upkeep.h) */
+    WORK_WRITE,   /* has the coordinator write or purge some resets (orset/write.h) */
+    WORK_VERIFY,  /* reads every node, to find damage before a client does */
+    WORK_RECLAIM, /* has the coordinator start removing a hash's expired fields */
 };
 
 struct work_item {

@@ -43,10 +43,9 @@ uint32_t due_next_prunable(const struct shard *shard, const struct object *objec
  * were removed one beside the other nothing may be left, not even a tombstone. */
 static uint64_t reapable_ms(const struct object *object) {
     uint64_t at_ms = object_is_absent(object) ? 0 : 1;
-    struct value collection;
-    if (object_collection_value(object, &collection)) {
-        bool expires = collection.expiry.at.ms != 0 && (object->collection->flags & PART_OUTLIVES_TTL) == 0;
-        at_ms = expires ? collection.expiry.at.ms + DUE_MARGIN_MS : 0;
+    if (object->collection != NULL && object->collection->kind != VALUE_TOMBSTONE) {
+        uint64_t end_ms = part_end(object->collection).ms;
+        at_ms = end_ms != 0 ? end_ms + DUE_MARGIN_MS : 0;
     }
     for (uint32_t index = 0; at_ms != 0 && index < object->value_count; index++) {
         const struct value *value = &object->values[index];
@@ -100,6 +99,25 @@ bool due_is_reapable(const struct shard *shard, const struct object *object) {
     return at_ms != 0 && at_ms <= shard_wall(shard).ms && clock_is_beyond(shard, object);
 }
 
+/* When the first of a hash's fields may be reclaimed; 0: never, or the whole key will soon be purged anyway. */
+static uint64_t reclaimable_ms(const struct object *object) {
+    if (object->collection == NULL || object->collection->field_expiries.first.ms == 0 || MUTANT(EXPIRED_FIELDS_STAY)) {
+        return 0;
+    }
+    uint64_t at_ms = object->collection->field_expiries.first.ms + DUE_MARGIN_MS;
+    return is_reached(reapable_ms(object), at_ms + DUE_EXPIRED_MS) ? 0 : at_ms;
+}
+
+bool due_has_fields_to_reclaim(const struct shard *shard, const struct object *object) {
+    return is_reached(reclaimable_ms(object), shard_wall(shard).ms);
+}
+
+/* The monotonic time of the pass for something that may go at that wall time. */
+static uint64_t pass_ms(const struct shard *shard, uint64_t at_ms) {
+    uint64_t wall_ms = shard_wall(shard).ms;
+    return now_ms(shard) + (at_ms > wall_ms + DUE_EXPIRED_MS ? at_ms - wall_ms : DUE_EXPIRED_MS);
+}
+
 /* Expiries up to this time are included in the partition's count, for a key at that place. */
 static uint64_t counted_ms_at(const struct due *due, struct partition partition, uint64_t place) {
     const struct due_pass *pass = &due->passes[DUE_REAPER];
@@ -114,7 +132,6 @@ static struct due_time time_for(struct shard *shard, struct view key, const stru
     struct due_time time = {.oldest_ms = tombstone_ms(object)};
     uint64_t expires_at_ms = object_life(object).expires_at_ms;
     uint64_t at_ms = reapable_ms(object);
-    uint64_t wall_ms = shard_wall(shard).ms;
     bool is_old_format = due_needs_conversion(object) || page_is(key);
     bool awaits_upgrade = is_old_format && !collections_use_trees(shard);
     shard->due->awaits_upgrade = shard->due->awaits_upgrade || awaits_upgrade;
@@ -126,9 +143,12 @@ static struct due_time time_for(struct shard *shard, struct view key, const stru
         time.at_ms = now_ms(shard) + shard->options.prune_pause_ms;
         time.prunes = true;
     } else if (time.expiry_ms == 0 && (at_ms != 0 || expires_at_ms != 0)) {
-        time.at_ms = now_ms(shard) + (at_ms > wall_ms + DUE_EXPIRED_MS ? at_ms - wall_ms : DUE_EXPIRED_MS);
+        time.at_ms = pass_ms(shard, at_ms);
     } else if (awaits_upgrade) {
         time.at_ms = DUE_AFTER_UPGRADE;
+    }
+    if (reclaimable_ms(object) != 0) {
+        time.at_ms = sooner_ms(time.at_ms, pass_ms(shard, reclaimable_ms(object)));
     }
     return time;
 }

@@ -154,7 +154,7 @@ static enum forest_status add_elements(struct shard *shard, struct staged_tree *
                                                   append->time, append->born);
     struct reader elements = reader_of(append->elements);
     for (struct listed_element element; element_list_next(&elements, &element);) {
-        staged_write_add(&write, append->kind, element.name, element.bytes);
+        staged_write_add(&write, append->kind, element.name, element.bytes, element.expires_at);
     }
     staged_write_end(&write);
     if (orset_status(set) == FOREST_COMPLETE) {

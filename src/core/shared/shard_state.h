@@ -76,7 +76,8 @@ struct shard_calls {
     bool (*intercept_lagging)(struct shard *shard, struct request *request, struct member_index ahead);
     bool (*intercept_paged)(struct shard *shard, struct request *request, const struct copy *copy);
     /* Begins an OPERATION_UPKEEP on the key, unless one is under way. */
-    void (*write_upkeep)(struct shard *shard, struct partition partition, struct view key);
+    void (*write_upkeep)(struct shard *shard, struct partition partition, struct view key,
+                         struct wall_time reclaims_until);
     /* Asks for a collection in a format of release 0.2.0 to be converted (upgrade/conversion.h). */
     void (*convert)(struct shard *shard, struct partition partition, struct view key);
     /* `options.keyspaces` has been replaced. */

@@ -181,6 +181,11 @@ static void gather_copy(struct answer *answer) {
         take_source(answer, &chain);
     } else if (chain.state == COPY_DELETING) {
         chain.state = COPY_ENDED;
+    } else if (chain.collection_flag != 0 && view_starts_with(answer->result->object, VIEW("-"))) {
+        const struct view error = answer->result->object;
+        answer_count_failure(answer, OUTCOME_REFUSED, view_slice(error, 1, view_find(error, '\r') - 1));
+        chain.state = COPY_ENDED;
+        chain.end = COPY_FAILED;
     } else if (outcome == OUTCOME_UNCHANGED || is_left_alone(answer, &chain)) {
         chain.state = COPY_ENDED;
         chain.end = COPY_OCCUPIED;

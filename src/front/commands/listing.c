@@ -216,6 +216,9 @@ void run_scan(struct call *call) {
         } else if (has_value && call_is(call, i, VIEW("type"))) {
             chain.has_type = true;
             chain.type = type_named(call->arguments[i + 1]);
+        } else if (call_is(call, i, VIEW("novalues"))) {
+            call_error(call, VIEW(SCAN_NOVALUES_NEEDS_HASH));
+            return;
         } else if (!has_value || !call_is(call, i, VIEW("count"))) {
             call_syntax_error(call);
             return;

@@ -153,10 +153,10 @@ static uint32_t computed_read(struct element_source *source, enum element_order 
 
 static struct scan_step computed_scan(struct element_source *source, uint64_t cursor, uint64_t wanted) {
     if (misses(source)) {
-        return (struct scan_step){{missed_number(source, 2 * SMALL), missed_number(source, 2 * SMALL)}, 0};
+        return (struct scan_step){{missed_number(source, 2 * SMALL), missed_number(source, 2 * SMALL)}, 0, {0}};
     }
     uint64_t end = cursor + wanted < source->count ? cursor + wanted : source->count;
-    return (struct scan_step){{(uint32_t)cursor, (uint32_t)end}, end < source->count ? end : 0};
+    return (struct scan_step){{(uint32_t)cursor, (uint32_t)end}, end < source->count ? end : 0, {0}};
 }
 
 static struct context_check computed_check_context(struct element_source *source, struct view name,

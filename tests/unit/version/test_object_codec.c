@@ -392,8 +392,8 @@ static void test_a_collection_part_follows_the_values_in_format_2(void **state) 
     (void)state;
     struct arena arena = {0};
     struct object object;
-    const struct collection_part part = {9,   PART_HEADER, PART_IS_UNTIDY, VALUE_ENTRY, {99}, {98},
-                                         {5}, 6,           VIEW("xy"),     NULL};
+    const struct collection_part part = {9,   PART_HEADER, PART_IS_UNTIDY, VALUE_ENTRY, {99},      {98},
+                                         {5}, 6,           VIEW("xy"),     NULL,        {{0}, {0}}};
     struct view bytes = encoded_with(&part, &arena);
     assert_true(view_equal(bytes, VIEW("\2\3\144\0\0\0\0\0\0\0\0\0\0"
                                        "\11\0\0\0\0\0\0\0"
