@@ -2,12 +2,10 @@
 
 #include "replica/cache_index.h"
 #include "replica/tree_nodes.h"
-#include "replica/trees.h"
 #include "shared/shard_state.h"
 #include "sim/cache_clients.h"
 #include "sim/final.h"
-#include "sim/plan.h"
-#include "sim/trace_line.h"
+#include "sim/separate_run.h"
 #include "sim/tracking_run.h"
 #include "store/object_buffer.h"
 #include "store/seal.h"
@@ -16,37 +14,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { HALF = 500000, SETTLE_S_MAX = 180 };
+enum { HALF = 500000 };
 
 struct cache_run {
-    struct world world;
-    struct cluster cluster;
-    struct nemesis nemesis;
+    struct separate_run base;
     struct cache_clients clients;
-    struct run_result *result;
 };
-
-static void fail(struct cache_run *run, const char *problem) {
-    if (problem != NULL && !run->world.failed) {
-        (void)snprintf(run->result->violation, sizeof(run->result->violation), "%s", problem);
-        run->world.failed = true;
-    }
-}
-
-static void pass_s(struct cache_run *run, uint64_t seconds) {
-    world_run(&run->world, instant_after_ms(run->world.now, seconds * 1000));
-}
 
 /* ---- setting up ---- */
 
 static void watch(void *watcher, struct sim_shard *shard, const struct trace_record *record) {
     struct cache_run *run = watcher;
-    if (world_traces(&run->world)) {
-        trace_line(&run->world, shard->node->index, record);
-    }
-    if ((record->kind == TRACE_DAMAGED || record->kind == TRACE_TREE_DIVERGED) && shard->node != run->nemesis.victim) {
-        fail(run, "G15: a node with a sound disk has found damage");
-    }
+    separate_run_watch(&run->base, shard, record);
     cache_clients_watch(&run->clients, record);
 }
 
@@ -54,19 +33,9 @@ static void watch_record(void *watcher, struct sim_shard *shard, const struct wa
     struct cache_run *run = watcher;
     const struct view key = buffer_view(&record->key);
     if (buffer_size(&record->bytes) == 0) {
-        world_trace(&run->world, "node %u removes %.*s", shard->node->index, (int)key.size, (const char *)key.data);
+        world_trace(&run->base.world, "node %u removes %.*s", shard->node->index, (int)key.size,
+                    (const char *)key.data);
     }
-}
-
-/* With strict quorums, no fault of a node changes what the clients expect. */
-static void ignore_node(void *self, struct node *node) {
-    (void)self;
-    (void)node;
-}
-
-static void trace_loss(void *self, struct node *node, struct view key, enum record_loss loss) {
-    world_trace(&((struct cache_run *)self)->world, "node %u loses %s of %.*s", node->index,
-                loss == LOST_TREE_NODE ? "a tree node" : "the record", (int)key.size, (const char *)key.data);
 }
 
 static struct keyspace *add_cache(struct keyspace_table *table, struct view prefix, struct rng *rng) {
@@ -91,40 +60,11 @@ static void init_cluster(struct cache_run *run, const struct run_options *option
     shared->max_bytes = 3000;
     shared->primary_read_quorum = 0;
     shared->primary_write_quorum = 0;
-    struct cluster_options cluster = {.spare_count = 3,
-                                      .replica_count = plan.replica_count,
-                                      .partition_count = 16,
-                                      .deadline_ms = 350,
-                                      .scan_records = 4,
-                                      .max_requests = 4096};
-    cluster.node_count = options->node_count != 0 ? options->node_count : (uint32_t)rng_between(rng, 3, 5);
-    cluster.shard_count = options->shard_count != 0 ? options->shard_count : (uint32_t)rng_between(rng, 1, 2);
-    cluster.buffer_bytes = rng_chance(rng, HALF) ? 0 : 4096;
-    cluster.exchange_period_ms = (uint32_t)rng_between(rng, 1000, 12000);
-    cluster.outline_bytes = rng_chance(rng, HALF) ? 1 : 4096;
-    cluster.slow_reads = rng_chance(rng, HALF);
-    plan_trees(&plan, &cluster);
-    cluster_init(&run->cluster, &run->world, cluster, &table, rng_split(rng));
-    run->cluster.mixes_protocols = false;
-    run->cluster.watch = watch;
-    run->cluster.watch_record = watch_record;
-    run->cluster.watcher = run;
-    (void)snprintf(run->result->plan, sizeof(run->result->plan), "N=%u R=%u cache %s %s", plan.replica_count,
+    separate_run_init(&run->base, &plan, &table, rng);
+    run->base.cluster.watch = watch;
+    run->base.cluster.watch_record = watch_record;
+    (void)snprintf(run->base.result->plan, sizeof(run->base.result->plan), "N=%u R=%u cache %s %s", plan.replica_count,
                    cache->read_quorum, policy_names[cache->policy], conflict_names[cache->conflict]);
-}
-
-/* A replica that has silently lost data answers with older values, whether or not keys are evicted. */
-static void init_faults(struct cache_run *run, const struct run_options *options, struct rng rng) {
-    struct nemesis *nemesis = &run->nemesis;
-    nemesis_init(nemesis, &run->world, &run->cluster, options->faults, rng);
-    nemesis->enabled[FAULT_FORGET] = false;
-    nemesis->enabled[FAULT_RESTORE] = false;
-    nemesis->interval_ns /= options->has_frequent_faults ? 8 : 1;
-    nemesis->node_gone = ignore_node;
-    nemesis->node_back = ignore_node;
-    nemesis->node_wiped = ignore_node;
-    nemesis->record_lost = trace_loss;
-    nemesis->self = run;
 }
 
 /* ---- what the disks hold ---- */
@@ -198,61 +138,24 @@ static const char *budget_problem(struct cluster *cluster, bool is_settled) {
     return problem;
 }
 
-static const struct hash_tree *tree_at(struct cluster *cluster, struct partition partition, uint32_t place) {
-    struct node *node = cluster_node_of_member(cluster, ring_preference(cluster->ring, partition)[place]);
-    return trees_known(node->shards[partition_shard(partition, node->shard_count)].shard, partition);
-}
-
-static const char *final_problem(struct cluster *cluster) {
-    for (struct partition partition = {0}; partition.value < ring_partition_count(cluster->ring); partition.value++) {
-        for (uint32_t place = 0; place < ring_replica_count(cluster->ring); place++) {
-            const struct hash_tree *tree = tree_at(cluster, partition, place);
-            if (tree == NULL || !digest_equal(tree->sum, tree_at(cluster, partition, 0)->sum)) {
-                return "G5: the replicas of a partition stay different";
-            }
-        }
-    }
-    for (struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
-        if (node_takes_part(node) && memory_leaf_record_count(node->leaf, LEAF_HINTS) > 0) {
-            return "G9: a fallback still keeps a hint";
-        }
-    }
-    return budget_problem(cluster, true);
-}
-
 /* ---- phases ---- */
 
-static void run_faults(struct cache_run *run, const struct run_options *options) {
-    if (options->is_quiet_network) {
-        nemesis_heal(&run->nemesis);
-    } else {
-        nemesis_start(&run->nemesis);
-        run->clients.evicts_silently = true;
-    }
-    world_run(&run->world, instant_after_ns(run->world.now, options->time_ns));
-    run->clients.evicts_silently = false;
-    nemesis_heal(&run->nemesis);
-    pass_s(run, 5);
-    for (uint32_t waited = 0; waited < SETTLE_S_MAX && !steward_is_done(&run->nemesis.steward); waited++) {
-        pass_s(run, 1);
-    }
-    fail(run, steward_is_done(&run->nemesis.steward) ? NULL : "liveness: a change of the members does not end");
-}
-
 static void run_outage(struct cache_run *run) {
-    struct node *node = cluster_node_of_member(&run->cluster, ring_nth_by_id(run->cluster.ring, 0));
+    struct node *node = cluster_node_of_member(&run->base.cluster, ring_nth_by_id(run->base.cluster.ring, 0));
     node_crash(node, 0);
-    pass_s(run, 5);
+    separate_run_pass_s(&run->base, 5);
     cache_clients_stop(&run->clients);
-    pass_s(run, 5);
-    fail(run, budget_problem(&run->cluster, false));
+    separate_run_pass_s(&run->base, 5);
+    separate_run_fail(&run->base, budget_problem(&run->base.cluster, false));
     node_start(node);
     const char *problem = "";
-    for (uint32_t waited = 0; waited < SETTLE_S_MAX && problem != NULL && !run->world.failed; waited += 3) {
-        pass_s(run, 3);
-        problem = final_problem(&run->cluster);
+    for (uint32_t waited = 0; waited < SEPARATE_RUN_SETTLE_S_MAX && problem != NULL && !run->base.world.failed;
+         waited += 3) {
+        separate_run_pass_s(&run->base, 3);
+        problem = separate_run_divergence(&run->base);
+        problem = problem != NULL ? problem : budget_problem(&run->base.cluster, true);
     }
-    fail(run, problem);
+    separate_run_fail(&run->base, problem);
 }
 
 static void collect(const struct cache_run *run, struct run_result *result) {
@@ -266,43 +169,36 @@ static void collect(const struct cache_run *run, struct run_result *result) {
     result->ok = clients->ok;
     result->failed = clients->failed;
     result->in_doubt = clients->in_doubt;
-    run_collect_totals(&run->nemesis, result);
 }
 
 static void run_clients(struct cache_run *run, const struct run_options *options, struct rng rng) {
-    cache_clients_start(&run->clients, &run->cluster, rng);
-    run_faults(run, options);
-    if (run->world.failed) {
+    cache_clients_start(&run->clients, &run->base.cluster, rng);
+    run->clients.evicts_silently = !options->is_quiet_network;
+    separate_run_inject_faults(&run->base);
+    run->clients.evicts_silently = false;
+    separate_run_heal(&run->base);
+    if (run->base.world.failed) {
         cache_clients_stop(&run->clients);
     } else {
         run_outage(run);
     }
-    collect(run, run->result);
+    collect(run, run->base.result);
 }
 
 void cache_run_seed(const struct run_options *options, struct run_result *ret_result) {
     struct cache_run *run = calloc(1, sizeof(*run));
     struct rng rng;
     ENSURE(run != NULL);
-    run->result = ret_result;
-    world_init(&run->world);
-    world_open_trace(&run->world, options->trace_path);
+    run->base.options = options;
+    run->base.result = ret_result;
     rng_init(&rng, options->seed);
     init_cluster(run, options, &rng);
-    init_faults(run, options, rng_split(&rng));
-    pass_s(run, 1); /* the core reads instant 0 as never */
-    for (uint32_t index = 0; index < run->cluster.options.node_count; index++) {
-        node_start(&run->cluster.nodes[index]);
-    }
-    pass_s(run, 3);
+    separate_run_start_nodes(&run->base);
     if (options->has_client_caches) {
-        tracking_run(&run->nemesis, options, rng_split(&rng), ret_result);
+        tracking_run(&run->base.nemesis, options, rng_split(&rng), ret_result);
     } else {
         run_clients(run, options, rng_split(&rng));
     }
-    world_close_trace(&run->world);
-    nemesis_release(&run->nemesis);
-    cluster_release(&run->cluster);
-    world_release(&run->world);
+    separate_run_release(&run->base);
     free(run);
 }

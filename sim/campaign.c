@@ -56,6 +56,7 @@ static void print_workload(const struct run_options *options) {
            options->has_strict_quorums ? " --strict-quorums" : "", options->has_frequent_faults ? " --many-faults" : "",
            options->has_frequent_flushes ? " --many-flushes" : "");
     printf("%s", options->has_client_caches ? " --client-caches" : options->is_cache ? " --cache" : "");
+    printf("%s", options->has_field_ttls ? " --field-ttls" : "");
     const char *before = " --scenarios ";
     for (int scenario = 0; scenario < SCENARIO_KINDS; scenario++) {
         if ((options->scenarios >> scenario & 1) != 0) {

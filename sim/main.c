@@ -37,6 +37,7 @@ static const char *const usage_text =
     "  --region-faults A,B  regions, with only these faults between them: down, link, narrow, relay, late, add,\n"
     "                   remove, lose. With --no-faults, there are no other faults\n"
     "  --client-caches  like --cache, with clients that use CLIENT TRACKING\n"
+    "  --field-ttls     run hashes with field TTLs instead of the other workloads\n"
     "  --cache          run caches with tiny budgets instead of the other workloads\n"
     "  --upgrade        start as release 0.2.0, and upgrade the nodes one by one during the faults (1/5)\n"
     "  --long-tasks     run writes and merges of a few elements as long tasks (1/4)\n"
@@ -114,6 +115,7 @@ enum option_code {
     OPTION_TIME,
     OPTION_NO_FAULTS,
     OPTION_FAULTS,
+    OPTION_FIELD_TTLS,
     OPTION_HASHES,
     OPTION_NO_HASHES,
     OPTION_TRANSACTIONS,
@@ -162,6 +164,7 @@ static const struct option long_options[] = {
     {"rate", required_argument, NULL, OPTION_RATE},
     {"time", required_argument, NULL, OPTION_TIME},
     {"no-faults", no_argument, NULL, OPTION_NO_FAULTS},
+    {"field-ttls", no_argument, NULL, OPTION_FIELD_TTLS},
     {"hashes", no_argument, NULL, OPTION_HASHES},
     {"no-hashes", no_argument, NULL, OPTION_NO_HASHES},
     {"trace", required_argument, NULL, OPTION_TRACE},
@@ -331,6 +334,9 @@ static const char *take_option(struct command *command, int option, const char *
         command->campaign.for_s = number / 1000000000;
         command->has_seeds = true;
         return NULL;
+    case OPTION_FIELD_TTLS:
+        run->has_field_ttls = true;
+        return NULL;
     case OPTION_NO_FAULTS:
         run->is_quiet_network = true;
         return NULL;
@@ -407,8 +413,8 @@ int main(int count, char **arguments) {
         return usage_error("unexpected argument", arguments[optind]);
     }
     const struct run_options *run = &command.campaign.run;
-    if (run->has_regions && (run->is_cache || run->has_upgrade || run->node_count != 0)) {
-        return usage_error("--regions cannot be used with --cache, --upgrade or --nodes", NULL);
+    if (run->has_regions && (run->is_cache || run->has_field_ttls || run->has_upgrade || run->node_count != 0)) {
+        return usage_error("--regions cannot be used with --cache, --field-ttls, --upgrade or --nodes", NULL);
     }
     if (command.helps) {
         fputs(usage_text, stdout);

@@ -10,6 +10,7 @@ enum workload_kind {
     STRINGS,
     ELEMENTS,
     OLD_ELEMENTS,
+    FIELD_TTLS,
     TRANSACTIONS,
     QUEUES,
     PAGES,
@@ -52,6 +53,13 @@ static const struct mutant_run {
     [MUTANT_READ_ONE] = {1, STRINGS, MISSED_WRITES, 3, 0},
     [MUTANT_BATCH_IGNORES_VERDICT] = {5, STRINGS, FAULT_BIT(MEMORY), 3, STRICT | MANY_FAULTS | ALL_COMMANDS},
     [MUTANT_OUTLINE_IS_OBJECT] = {3, STRINGS, 0, 0, 0},
+    [MUTANT_FIELD_TTL_REWRITES_VALUE] = {1, FIELD_TTLS, MISSED_WRITES, 4, 0},
+    [MUTANT_FIELD_TTL_HITS_ANY_VALUE] = {1, FIELD_TTLS, MISSED_WRITES, 4, 0},
+    [MUTANT_FIELD_TTLS_OUTLIVE_RANGE] = {1, FIELD_TTLS, MISSED_WRITES, 3, 0},
+    [MUTANT_EXPIRED_FIELD_COUNTS_ON] = {1, FIELD_TTLS, NO_FAULTS, 3, 0},
+    [MUTANT_EXPIRED_FIELDS_STAY] = {1, FIELD_TTLS, NO_FAULTS, 3, 0},
+    [MUTANT_LIVE_FIELDS_RECLAIMED] = {1, FIELD_TTLS, NO_FAULTS, 3, 0},
+    [MUTANT_HASH_OUTLIVES_FIELDS] = {1, FIELD_TTLS, NO_FAULTS, 3, 0},
     [MUTANT_FALLBACK_IS_OWNER] = {3, STRINGS, FAULT_BIT(CRASH), 5, STRICT | MANY_FAULTS},
     [MUTANT_HANDOFF_UNSYNCED] = {1, STRINGS, MISSED_WRITES, 5, 0},
     [MUTANT_HINT_FORGOTTEN_AT_BOOT] = {1, STRINGS, MISSED_WRITES, 5, 0},
@@ -200,6 +208,7 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.has_client_caches = workload == CLIENT_CACHES;
     run.is_cache = workload == CACHE || run.has_client_caches;
     run.has_outage = workload == OUTAGE;
+    run.has_field_ttls = workload == FIELD_TTLS;
     run.has_long_tasks = (row->traits & LONG_TASKS) != 0;
     run.has_upgrade = workload == OLD_ELEMENTS || (row->traits & UPGRADE) != 0;
     run.hashes = workload == ELEMENTS || workload == OLD_ELEMENTS ? HASHES_ALONE : HASHES_NONE;

@@ -5,6 +5,7 @@
 #include "core/shard.h"
 #include "sim/cache_run.h"
 #include "sim/element_check.h"
+#include "sim/field_run.h"
 #include "sim/final.h"
 #include "sim/old_pages.h"
 #include "sim/outage.h"
@@ -433,6 +434,10 @@ void run_seed(const struct run_options *options, struct run_result *ret_result) 
 #ifdef GRAMME_MUTANTS
     mutant_active = options->mutant;
 #endif
+    if (options->has_field_ttls) {
+        field_run_seed(options, ret_result);
+        return;
+    }
     if (options->is_cache) {
         cache_run_seed(options, ret_result);
         return;

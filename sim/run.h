@@ -38,6 +38,7 @@ struct run_options {
     bool reads_one;         /* R is 1 and W is N: much ends within the step in which it began */
     bool has_one_replica;   /* N is 1 */
     bool has_long_tasks;    /* ordinary writes of elements run as long tasks (replica/long_tasks.h) */
+    bool has_field_ttls;    /* sim/field_run.h */
     bool is_cache;          /* sim/cache_run.h */
     bool has_client_caches; /* with is_cache: sim/tracking_run.h */
     bool has_outage;        /* sim/outage.h */

@@ -1,6 +1,5 @@
 /* OBJECT ENCODING reports the encoding that Redis would use for a value. The client's node can work that out from the
  * key's object, unless the elements are in a collection part. It then asks the coordinator with gramme.encoding. */
-#include "orset/orset.h"
 #include "types/commands.h"
 #include "version/shown.h"
 
@@ -33,8 +32,13 @@ static bool is_compact(const struct collection *collection) {
 }
 
 static bool has_field_ttls(const struct collection *collection) {
-    return collection->kind == VALUE_FIELD && collection->source->set != NULL &&
-           collection->source->set->header.expiring_count > 0;
+    struct collection_cursor cursor = collection_walk(collection);
+    for (const struct item *item; collection->kind == VALUE_FIELD && (item = collection_next(&cursor)) != NULL;) {
+        if (item->expires_at.ms != 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static struct view collection_encoding(const struct collection *collection) {

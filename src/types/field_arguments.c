@@ -105,7 +105,6 @@ static bool take_option(struct parser *parser, const struct option_word *word) {
 }
 
 static bool read_option(struct parser *parser) {
-    enum { QUOTED_BYTES_MAX = 128 };
     const struct view word = parser->call->arguments[parser->next++];
     if (view_equal_ignoring_case(word, VIEW("fields"))) {
         return read_fields(parser);
@@ -116,8 +115,7 @@ static bool read_option(struct parser *parser) {
             return take_option(parser, &option_words[i]);
         }
     }
-    TYPE_ERROR_OF(parser->call, VIEW("ERR unknown argument: "),
-                  view_of(word.data, word.size < QUOTED_BYTES_MAX ? word.size : QUOTED_BYTES_MAX));
+    TYPE_ERROR_OF(parser->call, VIEW("ERR unknown argument: "), word);
     return false;
 }
 

@@ -2,6 +2,7 @@
 the reference server has, or none, together with enough older commands to fill their keys."""
 
 from generated_collections import FORMS, Draws
+from generated_fields import field_ttls
 
 # A few values, and what DIGEST returns for them.
 DIGESTS = {"": "2d06800538d394c2", "a": "e6c632b61e964e1f", "abc": "78af5f94892f3950"}
@@ -67,6 +68,7 @@ def last_entries(draw):
 
 RECENT = [
     conditions,
+    field_ttls,
     ranks,
     last_entries,
 ]

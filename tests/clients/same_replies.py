@@ -79,7 +79,7 @@ def all_scanned(command, ours, theirs):
     cursor = command[1 if name == "SCAN" else 2]
     if cursor != "0" or ours[:1] != [b"0"] or theirs[:1] != [b"0"]:
         return shape(ours)[:1] == shape(theirs)[:1]
-    order = in_order if name in ("SCAN", "SSCAN") else pairs_in_order
+    order = in_order if name in ("SCAN", "SSCAN") or "NOVALUES" in map(str.upper, command) else pairs_in_order
     return order(with_scores_read(ours[1])) == order(with_scores_read(theirs[1]))
 
 
@@ -96,6 +96,14 @@ def close_seconds(_, ours, theirs):
 
 def close_milliseconds(_, ours, theirs):
     return ours > 0 and theirs > 0 and abs(ours - theirs) <= CLOSE_MS
+
+
+def close_field_times(command, ours, theirs):
+    """Only a relative TTL depends on a clock, so a time in 2096 or later must be equal."""
+    unit_ms = 1 if command[0].upper().startswith("HP") else 1000
+    return len(ours) == len(theirs) and all(
+        a == b or (b * unit_ms < 4e12 and close_milliseconds(command, a * unit_ms, b * unit_ms))
+        for a, b in zip(ours, theirs))
 
 
 def at_least(_, ours, theirs):
@@ -119,6 +127,7 @@ def about_object(_, ours, theirs):
         return isinstance(theirs, int)
     texts = (b"int", b"embstr", b"raw")
     return (ours in texts and theirs in texts) or (ours, theirs) in (
+        (b"listpack", b"listpackex"), (b"listpackex", b"hashtable"),
         (b"listpack", b"hashtable"), (b"listpack", b"skiplist"), (b"intset", b"hashtable"))
 
 
@@ -181,6 +190,7 @@ ALLOWANCES = {
     **dict.fromkeys(("GEOSEARCH", "GEORADIUS", "GEORADIUSBYMEMBER", "GEORADIUS_RO", "GEORADIUSBYMEMBER_RO"), PLACES),
     **dict.fromkeys(("SMEMBERS", "SUNION", "SINTER", "SDIFF", "HKEYS", "HVALS", "KEYS"), NO_ORDER),
     "HGETALL": NO_ORDER_OF_PAIRS,
+    **dict.fromkeys(("HTTL", "HPTTL", "HEXPIRETIME", "HPEXPIRETIME"), (close_field_times, CLOCK)),
     "SCAN": SCANNED, "SSCAN": SCANNED, "HSCAN": SCANNED, "ZSCAN": SCANNED,
     "SPOP": CHANCE, "SRANDMEMBER": CHANCE, "HRANDFIELD": CHANCE, "ZRANDMEMBER": CHANCE, "RANDOMKEY": CHANCE,
     "TTL": (close_seconds, CLOCK), "EXPIRETIME": (close_seconds, CLOCK),

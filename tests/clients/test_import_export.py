@@ -47,9 +47,8 @@ def test_everything_goes_there_and_back():
 
 def test_files_of_other_versions():
     """tests/cluster/moving_from_redis.py has written these with real servers."""
-    refused = {"redis-5.0": [], "redis-6.2": [], "redis-7.2": [], "redis-7.4": ["ttls:packed", "ttls:table"],
-               "redis-8.8": ["array", "ttls:packed", "ttls:table", "vectors"],
-               "valkey-9.1": ["ttls:packed", "ttls:table"]}
+    refused = {"redis-5.0": [], "redis-6.2": [], "redis-7.2": [], "redis-7.4": [], "redis-8.8": ["array", "vectors"],
+               "valkey-9.1": []}
     assert len(glob.glob(f"{FILES}/*.rdb")) == len(refused)
     with Redis() as redis:
         fill_samples(redis)
@@ -58,11 +57,38 @@ def test_files_of_other_versions():
         with start_gramme() as cluster:
             output = gramme("import", f"{FILES}/{name}.rdb", address(cluster.nodes[0]), code=1 if keys else 0)
             assert sorted(line.split('"')[1] for line in output.splitlines() if line.startswith("cannot")) == keys
-            assert output.count("hash with field TTLs") == min(len(keys), 2)
+            with cluster.nodes[0].connect(PATIENCE_S) as client:
+                client.command("SELECT", 1)
+                for key in ("ttls:packed", "ttls:table") if name >= "redis-7.4" else ():
+                    assert client.command("HPEXPIRETIME", key, "FIELDS", 2, "a", "b") == [-1, FAR_FUTURE_MS]
             assert_same(contents(cluster.nodes[0]), wanted)
             if name == "redis-8.8":
                 groups = contents(cluster.nodes[0], [1])[1, b"released"][1][0]
                 assert [row[1] for row in groups[b"group"][2]] == [b"gramme-unclaimed", b"ada"]
+
+
+def test_field_ttls_go_there_and_back():
+    names = [f"f{index}" for index in range(5000)]
+    with start_gramme() as cluster:
+        node, path = cluster.nodes[0], os.path.join(cluster.folder, "out.rdb")
+
+        def times():
+            return [ask(node, "HPEXPIRETIME", key, "FIELDS", len(names), *names) for key in ("small", "large")]
+
+        for key, count in ("small", 3), ("large", len(names)):
+            ask(node, "HSET", key, *[word for name in names[:count] for word in (name, "x" * 60)])
+            ask(node, "HPEXPIREAT", key, FAR_FUTURE_MS, "FIELDS", 300, *names[1:301])
+        wanted = times()
+        assert "--rdb-version 12" in gramme("export", path, address(node), code=1)
+        for version, magic in (12, b"REDIS0012"), (80, b"VALKEY080"):
+            gramme("export", path, address(node), "--rdb-version", version, "--replace")
+            assert read_file(path).startswith(magic)
+            assert "no differences" in gramme("import", path, address(node), "--verify")
+            for key in "small", "large":
+                ask(node, "HPERSIST", key, "FIELDS", 1, "f1")
+            assert "2 differences" in gramme("import", path, address(node), "--verify", code=1)
+            gramme("import", path, address(node), "--replace")
+            assert times() == wanted
 
 
 def test_wrong_files_are_explained_and_write_nothing():

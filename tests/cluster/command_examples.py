@@ -31,6 +31,9 @@ gramme.restore KEY v
 eval SCRIPT 1 KEY; eval_ro SCRIPT 1 KEY; evalsha SHA 1 KEY; evalsha_ro SHA 1 KEY
 hset KEY m v; hmset KEY m v; hsetnx KEY m v; hdel KEY m; hget KEY m; hmget KEY m; hgetall KEY; hexists KEY m; hlen KEY
 hstrlen KEY m; hkeys KEY; hvals KEY; hincrby KEY m 0; hincrbyfloat KEY m 0; hrandfield KEY 9 WITHVALUES; hscan KEY 0
+hexpire KEY 100 FIELDS 1 m; hpexpire KEY 100000 FIELDS 1 m; hexpireat KEY 9999999999 FIELDS 1 m; httl KEY FIELDS 1 m
+hpexpireat KEY 9999999999000 FIELDS 1 m; hpttl KEY FIELDS 1 m; hexpiretime KEY FIELDS 1 m; hpexpiretime KEY FIELDS 1 m
+hpersist KEY FIELDS 1 m; hgetex KEY EX 100 FIELDS 1 m; hsetex KEY EX 100 FIELDS 1 m v; hgetdel KEY FIELDS 1 m
 sadd KEY m; srem KEY m; sismember KEY m; smismember KEY m; scard KEY; smembers KEY; spop KEY 9; srandmember KEY 9
 sscan KEY 0; smove KEY NEW m; smove OWN KEY m; sinter OWN KEY; sintercard 2 OWN KEY; sunion OWN KEY; sdiff OWN KEY
 sinterstore NEW OWN KEY; sunionstore NEW OWN KEY; sdiffstore NEW OWN KEY; sunionstore KEY KEY; sunionstore KEY OWN

@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import random
 import re
 import shutil
 import statistics
@@ -27,6 +28,15 @@ FILL = """for i = ARGV[1] + 0, ARGV[2] - 1 do
     else redis.call('set', key, text) end
     if i % 7 == 0 then redis.call('pexpireat', key, ARGV[3]) end
 end"""
+EXPIRING_FIELDS = """for i = 0, 5999 do
+    redis.call('hset', 'large', i, i)
+    if i % 2 == 0 then redis.call('hpexpireat', 'large', ARGV[1] + i, 'FIELDS', 1, i)
+    else redis.call('hpexpire', 'large', 50 * i, 'FIELDS', 1, i) end
+    if i % 10 == 1 then
+        redis.call('hset', 'brief' .. i, 'f', i)
+        redis.call('hpexpire', 'brief' .. i, 50 * i, 'FIELDS', 1, 'f')
+    end
+end"""
 
 
 def fill(redis, keys, large_mb):
@@ -51,9 +61,19 @@ def measure(*words):
     return peak_mb
 
 
+def has_field_ttls(redis):
+    return redis("COMMAND", "INFO", "hexpire") != [None]
+
+
+def rdb_version(redis):
+    if has_field_ttls(redis):
+        return "80" if b"valkey_version" in redis("INFO", "server") else "12"
+    return "10" if redis.major >= 7 else "9"
+
+
 def assert_export_equals(cluster, redis, **server):
     path = os.path.join(cluster.folder, "out.rdb")
-    measure("export", path, address(cluster.nodes[-1]), "--replace", "--rdb-version", "10" if redis.major >= 7 else "9")
+    measure("export", path, address(cluster.nodes[-1]), "--replace", "--rdb-version", rdb_version(redis))
     with Redis(file=path, **server) as back:
         assert back("DEBUG", "DIGEST") == redis("DEBUG", "DIGEST")
 
@@ -95,8 +115,8 @@ def live_import():
 
 
 NEWER_FEATURES = [
-    ("ttls:packed", "HSET ttls:packed a 1 b 2", f"HPEXPIREAT ttls:packed {FAR_FUTURE_MS} FIELDS 1 b"),
-    ("ttls:table", f"HSET ttls:table a {'x' * 99} b 2", f"HPEXPIREAT ttls:table {FAR_FUTURE_MS} FIELDS 1 b"),
+    (None, "HSET ttls:packed a 1 b 2", f"HPEXPIREAT ttls:packed {FAR_FUTURE_MS} FIELDS 1 b"),
+    (None, f"HSET ttls:table a {'x' * 99} b 2", f"HPEXPIREAT ttls:table {FAR_FUTURE_MS} FIELDS 1 b"),
     ("array", "ARINSERT array 1 2.5 abc a-longer-string"),
     ("vectors", "VADD vectors VALUES 2 1 2 a"),
     (None, "HSET persisted a 1", "HEXPIRE persisted 999 FIELDS 1 a", "HPERSIST persisted FIELDS 1 a"),
@@ -142,7 +162,33 @@ def check_version(binary):
         print(f"{name}: equal; refused {refused}", flush=True)
 
 
+def check_field_ttls(binary, *options):
+    """Follows hashes whose fields keep expiring and being renewed, and cuts over while more of them expire."""
+    with Redis("--notify-keyspace-events", "EA", binary=binary) as redis, start_gramme() as cluster:
+        if not has_field_ttls(redis):
+            return
+        node, draw = cluster.nodes[0], random.Random(1)
+        redis("EVAL", EXPIRING_FIELDS, 0, FAR_FUTURE_MS)
+        with Importer(redis.url, address(node), "--follow", *options) as importer:
+            importer.wait_for("now following")
+            for step in range(600):
+                key, name = draw.choice(["large", "small"]), 2 * draw.randrange(3000)
+                redis("HINCRBY" if step < 100 else "HSET", key, name, step)
+                redis("HPEXPIRE", key, draw.choice([20, 9000]), "FIELDS", 1, name)
+                redis(*draw.choice([("HPERSIST", key), ("HEXPIRE", key, HOUR_S)]), "FIELDS", 1, name)
+                time.sleep(0.005)
+            assert "repaired" not in importer.cut_over()
+        path = os.path.join(cluster.folder, "out.rdb")
+        gramme("export", path, address(node), "--rdb-version", rdb_version(redis))
+        with Redis(file=path, binary=binary) as back:
+            for key in "large", "small":
+                for words in ("HMGET", key), ("HPEXPIRETIME", key, "FIELDS", 3000):
+                    assert back(*words, *range(0, 6000, 2)) == redis(*words, *range(0, 6000, 2))
+
+
 def redis_versions():
     """Imports from, follows and exports to each program in SERVERS. With RDB_FILES, saves their files there."""
     for binary in os.environ.get("SERVERS", "redis-server").split():
         check_version(binary)
+        check_field_ttls(binary)
+        check_field_ttls(binary, "--scan")

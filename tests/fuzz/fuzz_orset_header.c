@@ -15,6 +15,7 @@ static void read_elements(struct store *store) {
         return;
     }
     (void)orset_header_kind(&set->header);
+    (void)orset_read(set, VALUE_FIELD, ORDER_OF_LIVE, 0, READ_MAX, elements);
     (void)orset_read(set, VALUE_SCORE, ORDER_OF_SCORES, 0, READ_MAX, elements);
     for (enum value_type kind = VALUE_FIELD; kind <= VALUE_ENTRY; kind++) {
         uint64_t count = orset_read(set, kind, ORDER_OF_KEYS, 0, READ_MAX, elements);

@@ -46,16 +46,19 @@ static void check_structure(struct store *store) {
     struct orset *set = store_prepare(store);
     uint64_t counts[KIND_COUNT] = {0};
     uint64_t digest = 0;
+    uint64_t expiring = 0;
     struct tree_cursor cursor;
     for (bool has_entry = tree_seek(&cursor, &set->trees[ORSET_ELEMENTS], VIEW("")); has_entry;) {
         struct cell cell = orset_decode_cell(set, ORSET_ELEMENTS, cursor.key, cursor.value);
         counts[element_key_kind(cursor.key) - KIND_FIRST] += cell_is_visible(cell) ? 1 : 0;
         digest += cell_digest(cell);
+        expiring += cell_expires_at(cell).ms != 0 ? 1 : 0;
         has_entry = tree_next(&cursor);
     }
     uint64_t scores = tree_summarise(&set->trees[ORSET_SCORES], (struct key_range){0}).count;
     if (orset_status(set) != FOREST_UNREADABLE) {
         ENSURE(orset_status(set) == FOREST_COMPLETE && digest == set->header.state.digest);
+        ENSURE(expiring == set->header.expiring_count);
         ENSURE(memcmp(counts, set->header.counts, sizeof(counts)) == 0 && scores == orset_count(set, VALUE_SCORE));
     }
 }

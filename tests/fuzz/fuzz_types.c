@@ -139,12 +139,17 @@ static size_t count_sources(const struct command *typed, const struct statement 
     return keys < targets ? 0 : keys - targets;
 }
 
-/* The corpus numbers the commands in alphabetical order. */
+/* The corpus numbers the commands in alphabetical order. Field TTLs need a collection part (fuzz_hash_fields.c). */
 static const struct type_command *command_numbered(uint8_t number) {
     static const struct type_command *sorted[UINT8_MAX + 1];
     static size_t count;
-    for (const struct type_command *command; (command = type_command_at(count)) != NULL; count++) {
-        size_t place = count;
+    static size_t next;
+    for (const struct type_command *command; (command = type_command_at(next)) != NULL; next++) {
+        if (command == hash_expiry_commands.rows) {
+            next += hash_expiry_commands.count - 1;
+            continue;
+        }
+        size_t place = count++;
         for (; place > 0 && strcmp(sorted[place - 1]->info.name, command->info.name) > 0; place--) {
             sorted[place] = sorted[place - 1];
         }

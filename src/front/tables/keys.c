@@ -10,7 +10,7 @@
     NOTE_ATOMIC " After a failure both keys may exist, but never neither. A value written concurrently to the old "    \
                 "key stays there. Siblings move with the key, and a counter becomes a plain number."
 #define RESTORES                                                                                                       \
-    "Accepts payloads from Redis 5 to 8 and Valkey, except module types, arrays, hashes with field TTLs, and "         \
+    "Accepts payloads from Redis 5 to 8 and Valkey, except module types, arrays and "                                  \
     "very large collections, for which there is `gramme import`. `IDLETIME` and `FREQ` are ignored. Without "          \
     "`REPLACE`, the command checks for the key as `SETNX` does. To restore a backup, use `gramme restore` instead."
 #define EXPIRES                                                                                                        \

@@ -96,7 +96,27 @@ static void test_the_target_converges(void **state) {
     arena_release(&arena);
 }
 
+static void test_an_increment_is_not_replayed_on_a_hash_with_field_ttls(void **state) {
+    (void)state;
+    const struct stream_position later = {HISTORY, 2};
+    struct changes changes;
+    struct arena arena = {0};
+    uint64_t database = 0;
+    changes_init(&changes, SIZE_MAX);
+    changes_begin_copy(&changes, 0, VIEW("k"), true);
+    changes_end_copy(&changes, 0, VIEW("k"), (struct stream_position){HISTORY, 1}, 0);
+    for (int round = 0; round < 2; round++) {
+        effects_of_command(&changes, &database, later, WORDS(VIEW("HINCRBY"), VIEW("k"), VIEW("f"), VIEW("1")));
+        assert_int_equal(changes_take(&changes, 0, &arena).is_dirty, round);
+        effects_of_command(&changes, &database, later, WORDS(VIEW("HPEXPIREAT"), VIEW("k"), VIEW("9")));
+        assert_int_equal(changes_take(&changes, 0, &arena).is_dirty, round);
+    }
+    changes_release(&changes);
+    arena_release(&arena);
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_the_target_converges)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_an_increment_is_not_replayed_on_a_hash_with_field_ttls),
+                                       cmocka_unit_test(test_the_target_converges)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

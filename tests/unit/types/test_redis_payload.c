@@ -150,6 +150,10 @@ static const char *show(struct world *world, const struct collection *collection
         size_t room = sizeof(world->text) - size;
         size += collection->kind == VALUE_ENTRY ? show_entry(items[i], to, room)
                                                 : show_item(items[i], collection->kind, to, room);
+        if (items[i]->expires_at.ms != 0) {
+            size += (size_t)snprintf(world->text + size, sizeof(world->text) - size, "@%llu",
+                                     (unsigned long long)items[i]->expires_at.ms);
+        }
     }
     return world->text;
 }
@@ -232,10 +236,11 @@ static void test_the_oldest_and_newest_encodings(void **state) {
     world->version = 12;
     assert_restored(world, VIEW("\x16\x01\x00\x01k\x01v"), "hash k=v");
     assert_restored(world, VIEW("\x19........\x0f\x0f\x00\x00\x00\x03\x00\x81k\x02\x81v\x02\x00\x01\xff"), "hash k=v");
-    assert_reply(SEALED("\x18........\x01\x01\x01k\x01v"), "field TTLs");
+    assert_restored(world, VIEW("\x16\x01\x07\x01k\x01v"), "hash k=v@7");
+    assert_restored(world, VIEW("\x18\x05\0\0\0\0\0\0\0\x01\x03\x01k\x01v"), "hash k=v@7");
     world->version = 80;
     assert_restored(world, VIEW("\x16\x01\x01k\x01v\xff\xff\xff\xff\xff\xff\xff\xff"), "hash k=v");
-    assert_reply(SEALED("\x16\x01\x01k\x01v........"), "field TTLs");
+    assert_restored(world, VIEW("\x16\x01\x01k\x01v........"), "hash k=v@70368744177663");
     world->version = 81;
     assert_reply(SEALED("\x17"), "newer");
 }

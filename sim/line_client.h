@@ -1,0 +1,27 @@
+/* A client that sends inline commands, one request at a time, each to a random node. */
+#ifndef GRAMME_SIM_LINE_CLIENT_H
+#define GRAMME_SIM_LINE_CLIENT_H
+
+#include "sim/cluster.h"
+#include "wire/resp_reader.h"
+
+/* The owner sets the first four members, and leaves the others zero. */
+struct line_client {
+    struct cluster *cluster;
+    struct rng *rng;
+    /* Appends the next request. Each of its commands ends with a newline. */
+    void (*ask)(struct line_client *client, struct buffer *request);
+    /* Gets the reply to the last of those commands, or NULL if none came or it is INDOUBT. */
+    void (*take)(struct line_client *client, const struct resp_reply *reply);
+
+    struct sim_session session;
+    struct world_event next;
+    struct buffer input;
+    uint32_t replies_left;
+};
+
+void line_client_start(struct line_client *client);
+/* It can be started again. */
+void line_client_stop(struct line_client *client);
+
+#endif
