@@ -266,7 +266,8 @@ bool cluster_view_command(void *self, const struct view *arguments, size_t count
         reply_nodes(shard, port_offset, protocol, reply);
     } else if (count == 2 && view_equal_ignoring_case(subcommand, VIEW("info"))) {
         reply_info(shard, protocol, reply);
-    } else if (count == 2 && view_equal_ignoring_case(subcommand, VIEW("myid"))) {
+    } else if (count == 2 && (view_equal_ignoring_case(subcommand, VIEW("myid")) ||
+                              view_equal_ignoring_case(subcommand, VIEW("myshardid")))) {
         resp_write_bulk(reply, cluster_name(ring_member(shard->ring, shard->self)->id, name));
     } else if (count == 3 && view_equal_ignoring_case(subcommand, VIEW("keyslot"))) {
         resp_write_integer(reply, slot_of_key(arguments[2]).value);

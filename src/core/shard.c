@@ -194,6 +194,15 @@ static uint8_t port_least_write_quorum(void *self) {
     return least;
 }
 
+static bool port_all_keyspaces_sync(void *self) {
+    const struct keyspace_table *table = ((const struct shard *)self)->options.keyspaces;
+    bool all_sync = true;
+    for (size_t index = 0; index < table->count; index++) {
+        all_sync = all_sync && table->keyspaces[index].durability == DURABILITY_SYNC;
+    }
+    return all_sync;
+}
+
 static bool port_has_other_regions(void *self) {
     const struct ring *ring = shard_ring(self);
     uint32_t count = 0;
@@ -247,6 +256,7 @@ static void shard_open_front(struct shard *shard) {
         .renew = port_renew,
         .sleep = shard->options.debug_commands && shard->options.driver.sleep != NULL ? port_sleep : NULL,
         .all_speak = port_all_speak,
+        .all_keyspaces_sync = port_all_keyspaces_sync,
         .least_write_quorum = port_least_write_quorum,
         .has_other_regions = port_has_other_regions,
         .keyspaces = port_keyspaces,

@@ -162,6 +162,9 @@ static void add_command(struct call *call, struct survey *survey) {
          key = command_next_key(command, call->arguments, call->count, key)) {
         add_key(call, survey, call->arguments[key], is_read);
     }
+    if (command_sorts(command) && command_next_pattern(call->arguments, call->count, 0) != 0) {
+        survey->reads_several_keys = true;
+    }
     if (command_runs_script(command)) {
         add_script(call, survey);
     } else {

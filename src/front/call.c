@@ -13,6 +13,7 @@
 #include "ring/database.h"
 #include "ring/page.h"
 #include "wire/limit_errors.h"
+#include "wire/message.h"
 
 /* ---- replies at once ---- */
 
@@ -55,6 +56,15 @@ void call_expire_error(struct call *call) {
     char name[COMMAND_NAME_BYTES];
     size_t size = command_full_name(call->command, name);
     CALL_ERROR_OF(call, VIEW("ERR invalid expire time in '"), view_of(name, size), VIEW("' command"));
+}
+
+bool call_awaits_upgrade(struct call *call) {
+    if (call->front->port.all_speak(call->front->port.self, PROTOCOL_WITH_REDIS_7_4)) {
+        return false;
+    }
+    call_error(call, VIEW("ERR a member of the cluster runs a version that does not support this command or option: "
+                          "upgrade all nodes first"));
+    return true;
 }
 
 /* Redis shows at most so much of what a client said, and nothing behind a zero byte. */
@@ -303,6 +313,11 @@ static bool call_resolve(struct call *call) {
     }
     if (call->command->subcommand_count > 0 && call->count > 1) {
         const struct command *subcommand = command_find_subcommand(call->command, call->arguments[1]);
+        refusal = subcommand == NULL ? refusal_of_subcommand(call->command, call->arguments[1]) : NULL;
+        if (refusal != NULL) {
+            call_refuse(call, refusal);
+            return false;
+        }
         if (subcommand == NULL && call->command->run == NULL) {
             call_unknown_subcommand(call);
             batch_abort(call);

@@ -46,6 +46,9 @@ void call_unknown_subcommand(struct call *call);
 /* "ERR invalid expire time in 'set' command" */
 void call_expire_error(struct call *call);
 
+/* Returns true, with an error written, while a member lacks the commands that release 0.3.0 adds. */
+bool call_awaits_upgrade(struct call *call);
+
 static inline int call_protocol(const struct call *call) {
     return call->session->protocol;
 }

@@ -2,6 +2,8 @@
 
 #include "base/ensure.h"
 #include "base/limits.h"
+#include "front/commands/comparisons.h"
+#include "types/sort.h"
 
 static uint32_t name_hash(struct view name) {
     uint32_t hash = 2166136261U;
@@ -96,6 +98,41 @@ static size_t first_stream(const struct view *arguments, size_t count) {
     return 0;
 }
 
+static bool is_store(struct view option) {
+    return view_equal_ignoring_case(option, VIEW("store")) || view_equal_ignoring_case(option, VIEW("storedist"));
+}
+
+static bool takes_pattern(struct view option) {
+    return view_equal_ignoring_case(option, VIEW("by")) || view_equal_ignoring_case(option, VIEW("get"));
+}
+
+/* Finds the next option of SORT or GEORADIUS whose value is a name, and returns the place of that value, or 0. The
+ * values of all other options are numbers, which cannot be mistaken for an option. */
+static size_t next_named_value(const struct view *arguments, size_t count, size_t from) {
+    for (size_t i = from; i + 1 < count; i++) {
+        if (is_store(arguments[i]) || takes_pattern(arguments[i])) {
+            return i + 1;
+        }
+    }
+    return 0;
+}
+
+size_t command_next_pattern(const struct view *arguments, size_t count, size_t after) {
+    size_t i = next_named_value(arguments, count, after == 0 ? 2 : after + 1);
+    while (i != 0 && !(takes_pattern(arguments[i - 1]) && sort_is_pattern(arguments[i]))) {
+        i = next_named_value(arguments, count, i + 1);
+    }
+    return i;
+}
+
+static size_t last_destination(const struct view *arguments, size_t count, size_t from) {
+    size_t last = 0;
+    for (size_t i = next_named_value(arguments, count, from); i != 0; i = next_named_value(arguments, count, i + 1)) {
+        last = is_store(arguments[i - 1]) ? i : last;
+    }
+    return last;
+}
+
 /* The places of the first and the last key; false: there is none. */
 static bool find_range(const struct command_keys *keys, const struct view *arguments, size_t count, size_t *ret_first,
                        size_t *ret_last) {
@@ -108,6 +145,10 @@ static bool find_range(const struct command_keys *keys, const struct view *argum
         *ret_first = first_stream(arguments, count);
         *ret_last = *ret_first + (count - *ret_first) / 2 - 1;
         return *ret_first != 0 && *ret_last >= *ret_first;
+    }
+    if (keys->counted_by == KEY_AFTER_STORE) {
+        *ret_first = *ret_last = last_destination(arguments, count, *ret_first);
+        return *ret_first != 0;
     }
     if (keys->counted_by != 0) {
         bool is_there = (size_t)keys->counted_by < count && view_to_uint64(arguments[keys->counted_by], &number);
@@ -139,12 +180,13 @@ size_t command_next_key(const struct command *command, const struct view *argume
     return next <= last ? next : 0;
 }
 
-static bool has_word(const struct view *arguments, size_t from, size_t count, struct view word) {
-    bool is_there = false;
-    for (size_t i = from; i < count; i++) {
-        is_there = is_there || view_equal_ignoring_case(arguments[i], word);
+static bool set_reads(const struct view *arguments, size_t count) {
+    for (size_t i = 3; i < count; i++) {
+        if (view_equal_ignoring_case(arguments[i], VIEW("get")) || comparison_named(arguments[i]) != COMPARE_NOTHING) {
+            return true;
+        }
     }
-    return is_there;
+    return false;
 }
 
 /* As in Redis, a malformed call counts as a write. */
@@ -160,10 +202,10 @@ static bool bitfield_only_reads(const struct view *arguments, size_t count) {
     return place == count;
 }
 
-/* SET reads for GET alone, and BITFIELD writes unless GET is all that it does. */
+/* SET reads only with GET or a comparison, and BITFIELD writes unless GET is all that it does. */
 static uint32_t flags_by_options(const struct command *command, const struct view *arguments, size_t count) {
     if (view_equal(view_of_string(command->name), VIEW("set"))) {
-        return has_word(arguments, 3, count, VIEW("get")) ? command->keys.flags : KEY_OW | KEY_UPDATE;
+        return set_reads(arguments, count) ? command->keys.flags : KEY_OW | KEY_UPDATE;
     }
     return bitfield_only_reads(arguments, count) ? KEY_RO | KEY_ACCESS : command->keys.flags;
 }

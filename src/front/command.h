@@ -7,7 +7,7 @@
 #include "base/view.h"
 #include "wire/command_info.h"
 
-/* A command known by name alone: why it does not run. */
+/* A command or subcommand that is known only by its full name, and why it does not run. */
 struct refusal {
     const char *name;
     const char *reason;
@@ -20,6 +20,9 @@ size_t command_count(void);
 command_handler *command_handler_of(const struct command *command);
 /* What Redis has and Gramme refuses, each with a reason that goes behind "'name' is not supported". */
 const struct refusal *refusal_table(size_t *ret_count);
+
+/* NULL if there is none; case does not matter. */
+const struct refusal *refusal_of_subcommand(const struct command *parent, struct view name);
 
 enum { COMMAND_INDEX_SLOTS = 1024 };
 
@@ -45,6 +48,12 @@ static inline bool command_runs_script(const struct command *command) {
 }
 /* The place of the next key among the arguments, behind `after`, 0 to begin with; 0: there is none. */
 size_t command_next_key(const struct command *command, const struct view *arguments, size_t count, size_t after);
+
+static inline bool command_sorts(const struct command *command) {
+    return (command->flags & COMMAND_ACL_SORTABLE) != 0;
+}
+/* Like command_next_key(), for the BY and GET arguments of SORT that have a star. */
+size_t command_next_pattern(const struct view *arguments, size_t count, size_t after);
 
 /* What the command does to the key at that place: of enum key_flag, as its options have it. */
 uint32_t command_key_flags(const struct command *command, const struct view *arguments, size_t count, size_t key);

@@ -39,6 +39,7 @@ void denials_release(struct front *front) {
 enum { IN_BATCH = 1 << 0, IN_SCRIPT = 1 << 1 };
 
 static void entry_write(struct buffer *text, const struct denial_entry *entry) {
+    write_u64(text, entry->id);
     write_u64(text, entry->count);
     write_u8(text, (uint8_t)entry->denial);
     write_u8(text, (uint8_t)((entry->is_in_batch ? IN_BATCH : 0) | (entry->is_in_script ? IN_SCRIPT : 0)));
@@ -51,6 +52,7 @@ static void entry_write(struct buffer *text, const struct denial_entry *entry) {
 
 bool denial_entry_read(struct view text, struct denial_entry *ret_entry) {
     struct reader reader = reader_of(text);
+    ret_entry->id = read_u64(&reader);
     ret_entry->count = read_u64(&reader);
     uint8_t denial = read_u8(&reader);
     uint8_t where = read_u8(&reader);
@@ -81,6 +83,8 @@ static void add(struct front *front, struct denial_entry *entry, const struct se
         bool is_again = denial_entry_read(blob_view(&other->text), &before) && is_same(&before, entry);
         record = is_again ? other : NULL;
     }
+    entry->id =
+        record == NULL ? front->denials.created++ * front->options.shard_count + front->options.shard_index : before.id;
     entry->count = record == NULL ? 1 : before.count + 1;
     entry->since_ms = record == NULL ? entry->last_ms : before.since_ms;
     buffer_init(&text);

@@ -9,6 +9,7 @@ enum { DENIALS_MOST = 128 /* entries; the oldest go */ };
 
 /* An entry as it is told: the same thing again within a minute is counted in the one before. */
 struct denial_entry {
+    uint64_t id; /* unique in the node */
     uint64_t count;
     enum denial denial; /* DENIED_NOTHING: a password was wrong */
     bool is_in_batch;

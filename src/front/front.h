@@ -41,7 +41,7 @@ struct front_port {
     /* The operation's views are borrowed for the call. Exactly one front_complete() with the token follows, at the
      * latest at the operation's deadline; it may come before submit() returns. */
     void (*submit)(void *self, const struct operation *operation, uint64_t token);
-    /* An operation on that key of the first database will come soon, perhaps. NULL: nobody wants to know. */
+    /* An operation on that stored key will come soon, perhaps. NULL: nobody wants to know. */
     void (*expect)(void *self, struct view key);
     /* Much is under way: a session that has commands in flight waits for those before it begins others. NULL: never. */
     bool (*is_crowded)(void *self);
@@ -75,6 +75,8 @@ struct front_port {
     /* WAIT: the least write quorum of all keyspaces. */
     uint8_t (*least_write_quorum)(void *self);
     bool (*has_other_regions)(void *self); /* NULL: never */
+    /* WAITAOF: whether every keyspace has `durability sync`. NULL: no. */
+    bool (*all_keyspaces_sync)(void *self);
     /* GRAMME.KEYSPACES: appends the whole reply. */
     void (*keyspaces)(void *self, int protocol, struct buffer *reply);
     /* CONFIG GET and SET of maxmemory and its policy. NULL in a front without a shard. */

@@ -63,16 +63,45 @@ bool joint_runs_here(const struct front *front, const struct view *keys, size_t 
     return false;
 }
 
+/* `message` has the keys. The result is in the front's encoding buffer. */
+static struct view encode_command(struct call *call, const struct view *arguments, struct script_message message) {
+    struct buffer entry = {0};
+    batch_add_command(&entry, arguments, call->count);
+    message.kind = SCRIPT_COMMAND;
+    message.protocol = (uint8_t)call->session->protocol;
+    message.database = call->session->database;
+    message.text = buffer_view(&entry);
+    buffer_clear(&call->front->encoding);
+    script_message_encode(&call->front->encoding, &message);
+    buffer_release(&entry);
+    return buffer_view(&call->front->encoding);
+}
+
+void joint_run_on_key(struct call *call) {
+    static const struct pending_kind kind = {.finish = finish_joint};
+    struct view *typed = ARENA_ARRAY(call->turn->arena, struct view, call->count);
+    memcpy(typed, call->arguments, call->count * sizeof(*typed));
+    typed[1] = database_strip(typed[1]);
+    const struct view encoded = encode_command(call, typed, (struct script_message){.keys = &typed[1], .key_count = 1});
+    call_submit(call, &kind, 0,
+                &(struct operation){
+                    .kind = OPERATION_PUT, .flags = OPERATION_SCRIPT, .key = call->arguments[1], .value = encoded});
+}
+
+/* A node of release 0.2.0 lacks most forms of the STORE option, so the client's node runs them step by step. */
+static uint16_t protocol_for(const struct command *command) {
+    return command->later_keys.counted_by == KEY_AFTER_STORE ? PROTOCOL_WITH_REDIS_7_4 : PROTOCOL_WITH_GROUPS;
+}
+
 bool joint_run(struct call *call) {
     struct front_port *port = &call->front->port;
     struct session *session = call->session;
     if ((call->command->flags & COMMAND_JOINT) == 0 || session->is_on_copies ||
-        !port->all_speak(port->self, PROTOCOL_WITH_GROUPS)) {
+        !port->all_speak(port->self, protocol_for(call->command))) {
         return false;
     }
     struct view *keys = ARENA_ARRAY(call->turn->arena, struct view, call->count);
-    struct script_message message = {
-        .keys = keys, .protocol = (uint8_t)session->protocol, .database = session->database, .kind = SCRIPT_COMMAND};
+    struct script_message message = {.keys = keys};
     if (!find_keys(call, keys, &message.key_count)) {
         return false;
     }
@@ -81,20 +110,13 @@ bool joint_run(struct call *call) {
     }
     const uint32_t on_keys = message.key_count > 1 || goes_elsewhere(call) ? OPERATION_ON_KEYS : 0;
     const uint32_t in_steps = joint_runs_here(call->front, keys, message.key_count) ? OPERATION_IN_STEPS : 0;
-    struct buffer entry;
-    struct buffer *encoded = &call->front->encoding;
-    buffer_init(&entry);
-    batch_add_command(&entry, call->arguments, call->count);
-    message.text = buffer_view(&entry);
-    buffer_clear(encoded);
-    script_message_encode(encoded, &message);
-    buffer_release(&entry);
-    call_submit_with(call, &joint_kind, call->command->group != GROUP_STRING ? buffer_view(encoded) : (struct view){0},
+    const struct view encoded = encode_command(call, call->arguments, message);
+    call_submit_with(call, &joint_kind, call->command->group != GROUP_STRING ? encoded : (struct view){0},
                      &(struct operation){
                          .kind = OPERATION_PUT,
                          .flags = OPERATION_SCRIPT | on_keys | in_steps,
                          .key = database_stored(session->database, keys[0], call->turn->arena),
-                         .value = buffer_view(encoded),
+                         .value = encoded,
                      });
     return true;
 }

@@ -10,6 +10,8 @@
 
 /* True: it is one of them, and was begun, or has to wait. The arguments are as they were typed. */
 bool joint_run(struct call *call);
+/* For the handler of a command on one key: runs the command again in a transaction at that key's coordinator. */
+void joint_run_on_key(struct call *call);
 
 /* Whether a transaction on these keys runs in its client's shard. In one slot it is cheaper at the coordinator. Across
  * slots it is not, and if it were forwarded, the death of that node would leave it in doubt. */

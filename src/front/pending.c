@@ -509,7 +509,7 @@ bool answer_keep(struct answer *answer, struct view bytes) {
 static struct operation scatter_operation(const struct pending_kind *kind, struct view key, struct view value) {
     return (struct operation){
         .kind = kind->operation,
-        .flags = kind->operation_flags,
+        .flags = kind->operation_flags | (kind->operation == OPERATION_READ && value.size > 0 ? OPERATION_ON_TYPE : 0),
         .offset = kind->operation_offset,
         .key = key,
         .value = value,
@@ -521,7 +521,7 @@ static struct operation scatter_operation(const struct pending_kind *kind, struc
  * grows only while they turn out to be small. */
 static uint32_t scatter_window(const struct pending *pending) {
     enum { FIRST_WINDOW = 16, WINDOW_BYTES = 32 * 1024 * 1024 };
-    if (pending->kind->has_values) {
+    if (pending->kind->has_values && pending->kind->operation != OPERATION_READ) {
         return SCATTER_WINDOW;
     }
     size_t by_answers = FIRST_WINDOW * ((size_t)pending->answered + 1);
@@ -585,6 +585,23 @@ void scatter_begin(struct front *front, struct pending *pending, const struct vi
         scatter_cut_short(front, pending);
         parts = pending->parts;
         pending_submit_in_turn(front, pending, part, &operation, turn);
+    }
+}
+
+void scatter_extend(struct answer *answer, struct view pairs, uint32_t count) {
+    const struct front_port *port = &answer->front->port;
+    struct pending *pending = answer->pending;
+    ENSURE(pending->kind->is_alone && pending->answered == pending->parts && count > 0);
+    pending->rest = blob_copy(&answer->front->blobs, pairs);
+    pending->rest_position = 0;
+    pending->parts += count;
+    pending->arena_start = arena_bytes(answer->arena);
+    pending->session->scatter = pending;
+    pending->session->has_more = !pending->session->is_on_copies;
+    if (pending->session->is_on_copies && port->expect != NULL) {
+        for (struct reader reader = reader_of(pairs); reader_left(&reader) > 0; (void)read_sized(&reader)) {
+            port->expect(port->self, read_sized(&reader));
+        }
     }
 }
 

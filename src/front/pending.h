@@ -30,8 +30,8 @@ struct pending_kind {
     enum operation_kind operation;
     uint32_t operation_flags;
     uint32_t operation_offset;
-    bool has_values;       /* arguments are pairs of key and value */
-    bool is_alone;         /* begins when all before it of the session are over, and those behind wait for it */
+    bool has_values; /* arguments are pairs of key and value; a read's value is empty, or a command on a collection */
+    bool is_alone;   /* begins when all before it of the session are over, and those behind wait for it */
     bool outlives_session; /* a chain that leaves nothing half done because its client went away */
 };
 
@@ -40,6 +40,7 @@ struct part {
     struct blob bytes;
     enum outcome outcome;
     bool is_there;
+    uint8_t tag; /* for the handler */
 };
 
 /* Results of a command with several parts, by outcome. */
@@ -95,7 +96,7 @@ struct pending {
     size_t gathered_bytes;
     size_t largest_result_bytes;
     size_t arena_start;  /* on copies: the arena's size at the first answer */
-    bool is_cut_short;   /* on copies: its reads took too much of the arena */
+    bool is_cut_short;   /* it has failed, so its scatter begins no more reads */
     struct blob extra;   /* the handler's */
     struct blob pieces;  /* of a chain: sized ones so far, */
     size_t pieces_bytes; /* in so many of its bytes */
@@ -151,6 +152,9 @@ bool answer_keep(struct answer *answer, struct view bytes);
 
 /* `arguments` without the command's name. What does not fit the window is copied, and the session's scatter set. */
 void scatter_begin(struct front *front, struct pending *pending, const struct view *arguments);
+/* For next(), once all parts of a command that is alone are answered: adds reads, as sized pairs of key and value. The
+ * session submits them. On copies, the handler must call scatter_continue() instead. */
+void scatter_extend(struct answer *answer, struct view pairs, uint32_t count);
 bool scatter_has_room(const struct pending *pending);
 void scatter_continue(struct front *front, struct session *session);
 

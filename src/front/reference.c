@@ -7,7 +7,7 @@
 enum { LINE_COLUMNS_MAX = 120, SECTION_COMMANDS_MAX = 128 };
 
 static const char *const introduction[] = {
-    "This page lists every command that Gramme supports, what it costs, and how it differs from Redis 7.0. "
+    "This page lists every command that Gramme supports, what it costs, and how it differs from Redis 7.4. "
     "`gramme commands` prints it from the tables in `src/front`. To change the page, edit those tables and run `make "
     "docs`.",
     "Any node accepts any command. A read waits for R replicas of the key and a write waits for W, as set by the key's "
@@ -127,14 +127,16 @@ static void append_paragraph(struct buffer *text, const char *paragraph) {
     append_wrapped(text, view_of_string(paragraph), VIEW(""));
 }
 
-/* Appends `CLIENT ID` for "client" and "id". `parent` can be NULL. */
+/* Appends `CLIENT ID` for "client" and "id". If `parent` is NULL, the name can be "client|id". */
 static void append_name(struct buffer *text, const char *parent, const char *name) {
     append(text, "`");
     if (parent != NULL) {
         text_append_upper(text, view_of_string(parent));
         append(text, " ");
     }
-    text_append_upper(text, view_of_string(name));
+    for (const char *letter = name; *letter != '\0'; letter++) {
+        text_append_upper(text, *letter == '|' ? VIEW(" ") : view_of(letter, 1));
+    }
     append(text, "`");
 }
 

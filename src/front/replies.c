@@ -28,3 +28,12 @@ struct view replies_take(struct view *replies, uint64_t count) {
 struct view replies_of_array(struct view array) {
     return after(array, view_find(array, '\n') + 1);
 }
+
+bool replies_read_bulk(struct view reply, struct view *ret_text) {
+    const struct view line = after(reply, view_find(reply, '\n') + 1);
+    if (line.size < 2 || reply.data[0] != '$') {
+        return false;
+    }
+    *ret_text = view_slice(line, 0, line.size - 2);
+    return true;
+}

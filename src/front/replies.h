@@ -8,5 +8,7 @@
 struct view replies_take(struct view *replies, uint64_t count);
 /* The items of an array, without its header. */
 struct view replies_of_array(struct view array);
+/* Returns false unless the reply is a bulk string. */
+bool replies_read_bulk(struct view reply, struct view *ret_text);
 
 #endif

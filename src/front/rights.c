@@ -1,7 +1,6 @@
 #include "front/rights.h"
 
 #include "base/pattern.h"
-#include "front/absent_commands.h"
 #include "front/categories.h"
 #include "front/commands/commands.h"
 #include "users/words.h"
@@ -52,7 +51,7 @@ static const char *read_rule(const struct command_index *commands, struct view r
     size_t bar = view_find(name, '|');
     const struct command *command = command_find(commands, view_slice(name, 0, bar), &refusal);
     if (command == NULL) {
-        return refusal != NULL || command_is_absent(view_slice(name, 0, bar)) ? NULL : unknown_name;
+        return refusal != NULL ? NULL : unknown_name;
     }
     ret_rule->command = command;
     if (bar == name.size) {
@@ -68,8 +67,8 @@ static const char *read_rule(const struct command_index *commands, struct view r
     /* DEBUG has no subcommands in Redis, where "+debug|word" allows any word as the first argument. */
     bool allows_debug_word =
         ret_rule->allows && behind.size > 0 && view_equal(view_of_string(command->name), VIEW("debug"));
-    bool is_known =
-        ret_rule->command != NULL || allows_debug_word || command_is_absent(view_slice(name, 0, bar + 1 + next_bar));
+    bool is_known = ret_rule->command != NULL || allows_debug_word ||
+                    refusal_of_subcommand(command, view_slice(behind, 0, next_bar)) != NULL;
     if (!is_known || (next_bar < behind.size && !ret_rule->allows)) {
         return unknown_name;
     }
@@ -219,6 +218,22 @@ static bool is_zadd_incr(const struct command *command, const struct view *argum
     return false;
 }
 
+/* Whether one rule lets the user read every key with the prefix: it matches the prefix, and ends with a wildcard star.
+ * After a bracket or a backslash, the star might be a literal. */
+static bool reads_prefix(const struct rights *rights, struct view prefix) {
+    struct view bytes = buffer_view(&rights->keys);
+    const struct key_rule *rules = (const void *)bytes.data;
+    for (size_t i = 0; i < bytes.size / sizeof(*rules); i++) {
+        const struct view glob = rules[i].pattern;
+        const bool is_open_ended = glob.size > 0 && glob.data[glob.size - 1] == '*' &&
+                                   view_find(glob, '[') == glob.size && view_find(glob, '\\') == glob.size;
+        if ((rules[i].uses & USER_READS) != 0 && is_open_ended && pattern_matches(glob, prefix, CASE_COUNTS)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum denial check_keys(const struct rights *rights, const struct command *command, const struct view *arguments,
                               size_t count, struct view *ret_key) {
     if (rights->user.has_all_keys) {
@@ -238,10 +253,11 @@ static enum denial check_keys(const struct rights *rights, const struct command 
             return DENIED_KEY;
         }
     }
-    size_t target = command_handler_of(command) == run_sort ? sort_target(arguments, count) : 0;
-    if (target != 0 && !rights_have_key(rights, USER_WRITES, arguments[target])) {
-        *ret_key = arguments[target];
-        return DENIED_KEY;
+    for (size_t i = 0; command_sorts(command) && (i = command_next_pattern(arguments, count, i)) != 0;) {
+        if (!reads_prefix(rights, view_slice(arguments[i], 0, view_find(arguments[i], '*')))) {
+            *ret_key = arguments[i];
+            return DENIED_KEY;
+        }
     }
     return DENIED_NOTHING;
 }

@@ -243,6 +243,7 @@ struct denials {
     struct list list; /* newest first */
     struct pool pool;
     uint32_t count;
+    uint64_t created; /* entries since the start */
 };
 
 /* What the running script has to report so far (reports.h). The byte counts include entries that were dropped. */

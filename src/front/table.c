@@ -70,7 +70,7 @@ size_t command_count(void) {
 command_handler *command_handler_of(const struct command *command) {
     static command_handler *const routes[] = {
         [ROUTE_KEY] = run_on_type,   [ROUTE_REMOVAL] = run_range_removal,
-        [ROUTE_KEYS] = run_on_types, [ROUTE_SORT] = run_sort,
+        [ROUTE_KEYS] = run_on_types, [ROUTE_STORE_OPTION] = run_store_option,
         [ROUTE_INTERNAL] = NULL,
     };
     const struct type_command *on_collection = type_command_of(command);

@@ -1,5 +1,6 @@
 #include "base/float_text.h"
 #include "base/limits.h"
+#include "base/redis_version.h"
 #include "base/sha1.h"
 #include "script/libraries.h"
 #include "script/library_text.h"
@@ -244,8 +245,11 @@ static const struct {
     const char *name;
     int value;
 } numbers[] = {
-    {"LOG_DEBUG", 0}, {"LOG_VERBOSE", 1}, {"LOG_NOTICE", 2},   {"LOG_WARNING", 3}, {"REPL_NONE", 0},
-    {"REPL_AOF", 1},  {"REPL_SLAVE", 2},  {"REPL_REPLICA", 2}, {"REPL_ALL", 3},    {"REDIS_VERSION_NUM", 0x07000f},
+    {"LOG_DEBUG", 0},  {"LOG_VERBOSE", 1},
+    {"LOG_NOTICE", 2}, {"LOG_WARNING", 3},
+    {"REPL_NONE", 0},  {"REPL_AOF", 1},
+    {"REPL_SLAVE", 2}, {"REPL_REPLICA", 2},
+    {"REPL_ALL", 3},   {"REDIS_VERSION_NUM", REDIS_VERSION_NUMBER},
 };
 
 int script_open_redis(lua_State *lua) {
@@ -255,7 +259,7 @@ int script_open_redis(lua_State *lua) {
         lua_pushinteger(lua, numbers[i].value);
         lua_setfield(lua, -2, numbers[i].name);
     }
-    lua_pushliteral(lua, "7.0.15");
+    lua_pushliteral(lua, REDIS_VERSION);
     lua_setfield(lua, -2, "REDIS_VERSION");
     return 1;
 }

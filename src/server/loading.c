@@ -1,6 +1,7 @@
 #include "server/loading.h"
 
 #include "base/ensure.h"
+#include "base/redis_version.h"
 #include "server/certificates.h"
 #include "server/clock.h"
 #include "server/encryption.h"
@@ -63,7 +64,7 @@ static bool inform(const struct loading *loading, const struct visitor *visitor)
     char reply[INFORMATION_SIZE + 16];
     long long seconds = (long long)(clock_now_ms() - loading->since_ms) / 1000;
     int size = snprintf(text, sizeof(text),
-                        "# Server\r\nredis_version:7.0.15\r\ngramme_version:" GRAMME_VERSION "\r\n"
+                        "# Server\r\nredis_version:" REDIS_VERSION "\r\ngramme_version:" GRAMME_VERSION "\r\n"
                         "redis_mode:cluster\r\nprocess_id:%d\r\nuptime_in_seconds:%lld\r\n\r\n"
                         "# Persistence\r\nloading:1\r\nasync_loading:0\r\nloading_start_time:%lld\r\n"
                         "loading_eta_seconds:1\r\n\r\n# Cluster\r\ncluster_enabled:1\r\ngramme_ready:0\r\n\r\n"

@@ -180,8 +180,7 @@ enum search_shape { SHAPE_NONE, SHAPE_CIRCLE, SHAPE_BOX };
 
 struct search {
     const struct collection *set;
-    bool is_stored;  /* GEOSEARCHSTORE */
-    bool is_reading; /* GEORADIUS_RO, which has no STORE option */
+    bool is_stored;
     enum search_middle from;
     struct place middle;
     enum search_shape shape;
@@ -293,7 +292,7 @@ static size_t read_search_option(struct type_call *call, size_t argument, enum s
                                  struct search *search) {
     bool *flag = find_flag(call, argument, search);
     bool has_value = argument + 1 < call->count;
-    if (flag != NULL) {
+    if (flag != NULL && (flag != &search->stores_distance || form == SEARCH_BY_OPTIONS)) {
         *flag = true;
         return 1;
     }
@@ -308,10 +307,10 @@ static size_t read_search_option(struct type_call *call, size_t argument, enum s
     if (form == SEARCH_BY_OPTIONS) {
         return read_where(call, argument, search);
     }
-    /* The destination could be at any position among the arguments, where the front does not look for keys. */
-    if (has_value && !search->is_reading &&
-        (type_is(call, argument, VIEW("store")) || type_is(call, argument, VIEW("storedist")))) {
-        type_error(call, VIEW("ERR STORE and STOREDIST are not supported; use GEOSEARCHSTORE instead"));
+    bool is_storedist = type_is(call, argument, VIEW("storedist"));
+    if (has_value && search->is_stored && (is_storedist || type_is(call, argument, VIEW("store")))) {
+        search->stores_distance = is_storedist;
+        return 2;
     }
     return 0;
 }
@@ -332,7 +331,9 @@ static bool read_search(struct type_call *call, size_t argument, enum search_for
         argument += taken;
     }
     if (search->is_stored && (search->with_distance || search->with_hash || search->with_place)) {
-        type_error(call, VIEW("ERR GEOSEARCHSTORE is not compatible with WITHDIST, WITHHASH and WITHCOORD options"));
+        TYPE_ERROR_OF(call,
+                      form == SEARCH_BY_OPTIONS ? VIEW("ERR GEOSEARCHSTORE") : VIEW("ERR STORE option in GEORADIUS"),
+                      VIEW(" is not compatible with WITHDIST, WITHHASH and WITHCOORD options"));
     } else if (search->from == MIDDLE_NONE) {
         name_error(call, "FROMMEMBER or FROMLONLAT");
     } else if (search->shape == SHAPE_NONE) {
@@ -431,40 +432,46 @@ static void type_geosearch(struct type_call *call) {
     }
 }
 
-static void type_geosearchstore(struct type_call *call) {
-    struct search search = {.set = type_open_source(call, 0, VALUE_SCORE), .is_stored = true};
-    if (search.set == NULL || !read_search(call, 3, SEARCH_BY_OPTIONS, &search)) {
-        return;
-    }
-    struct item_list found = find_places(call, &search);
+static void store_search(struct type_call *call, const struct search *search) {
+    struct item_list found = find_places(call, search);
     struct collection *stored = type_replace(call, VALUE_SCORE);
     for (uint32_t i = 0; i < found.count; i++) {
-        const struct item *member = search.stores_distance ? found.items[i] : stored_member(&search, found.items[i]);
+        const struct item *member = search->stores_distance ? found.items[i] : stored_member(search, found.items[i]);
         (void)collection_set(stored, member->name, member->bytes);
     }
     resp_write_integer(call->reply, found.count);
 }
 
-/* GEORADIUS and GEORADIUSBYMEMBER, whose centre and radius are at fixed positions. */
-static void search_around(struct type_call *call, enum search_form form, bool is_reading) {
-    size_t radius = form == SEARCH_AROUND_PLACE ? 4 : 3;
-    struct search search = {.set = type_open(call, VALUE_SCORE), .is_reading = is_reading};
+static void type_geosearchstore(struct type_call *call) {
+    struct search search = {.set = type_open_source(call, 0, VALUE_SCORE), .is_stored = true};
+    if (search.set != NULL && read_search(call, 3, SEARCH_BY_OPTIONS, &search)) {
+        store_search(call, &search);
+    }
+}
+
+/* GEORADIUS and GEORADIUSBYMEMBER, whose centre and radius are at fixed positions. If the result is stored, the front
+ * has inserted the destination before the key. */
+static void search_around(struct type_call *call, enum search_form form, bool is_stored) {
+    size_t centre = is_stored ? 3 : 2;
+    size_t radius = centre + (form == SEARCH_AROUND_PLACE ? 2 : 1);
+    struct search search = {.set = is_stored ? type_open_source(call, 0, VALUE_SCORE) : type_open(call, VALUE_SCORE),
+                            .is_stored = is_stored};
     if (search.set == NULL) {
         return;
     }
     if (form == SEARCH_AROUND_PLACE) {
         search.from = MIDDLE_OF_PLACE;
-        if (!read_place(call, 2, &search.middle)) {
+        if (!read_place(call, centre, &search.middle)) {
             return;
         }
-    } else if (!read_member(call, 2, &search)) {
+    } else if (!read_member(call, centre, &search)) {
         return;
     }
     /* GEORADIUSBYMEMBER in Redis does not check the radius if the key does not exist. */
     bool is_idle = form == SEARCH_AROUND_MEMBER && search.set->count == 0;
     search.shape = SHAPE_CIRCLE;
     if ((is_idle || read_circle(call, radius, &search)) && read_search(call, radius + 2, form, &search)) {
-        reply_search(call, &search);
+        (is_stored ? store_search : reply_search)(call, &search);
     }
 }
 
@@ -472,7 +479,7 @@ static void type_georadius(struct type_call *call) {
     search_around(call, SEARCH_AROUND_PLACE, false);
 }
 
-static void type_georadius_ro(struct type_call *call) {
+static void type_georadius_store(struct type_call *call) {
     search_around(call, SEARCH_AROUND_PLACE, true);
 }
 
@@ -480,14 +487,15 @@ static void type_georadiusbymember(struct type_call *call) {
     search_around(call, SEARCH_AROUND_MEMBER, false);
 }
 
-static void type_georadiusbymember_ro(struct type_call *call) {
+static void type_georadiusbymember_store(struct type_call *call) {
     search_around(call, SEARCH_AROUND_MEMBER, true);
 }
 
 /* ---- the table ---- */
 
-#define COST_SEARCH "O(log N + C log C) for C members in or near the area"
-#define NO_STORE    "`STORE` and `STOREDIST` are not supported. Use `GEOSEARCHSTORE` instead."
+#define COST_SEARCH  "O(log N + C log C) for C members in or near the area"
+#define STORES       "With `STORE` or `STOREDIST`, runs as a transaction of one command."
+#define RADIUS_FLAGS (COMMAND_JOINT | COMMAND_WRITE | COMMAND_DENYOOM | COMMAND_MOVABLE_KEYS)
 
 static const struct type_command rows[] = {
     ON_KEY("geoadd", type_geoadd, TYPE_ADDS, -5, COMMAND_WRITE | COMMAND_DENYOOM, GROUP_GEO,
@@ -505,17 +513,19 @@ static const struct type_command rows[] = {
             COMMAND_JOINT | COMMAND_WRITE | COMMAND_DENYOOM, GROUP_GEO, TWO_KEYS(KEY_OW | KEY_UPDATE),
             SECOND_KEY(KEY_RO | KEY_ACCESS), NULL, "6.2.0", "Stores the members found inside a circle or rectangle",
             COST_SEARCH, NOTE_ATOMIC),
-    ON_KEY("georadius", type_georadius, TYPE_READS, -6, COMMAND_WRITE | COMMAND_DENYOOM | COMMAND_MOVABLE_KEYS,
-           GROUP_GEO, ONE_KEY(KEY_RO | KEY_ACCESS), NULL, "3.2.0", "Finds the members within a radius of a position",
-           COST_SEARCH, NO_STORE),
-    ON_KEY("georadiusbymember", type_georadiusbymember, TYPE_READS, -5,
-           COMMAND_WRITE | COMMAND_DENYOOM | COMMAND_MOVABLE_KEYS, GROUP_GEO, ONE_KEY(KEY_RO | KEY_ACCESS), NULL,
-           "3.2.0", "Finds the members within a radius of another member", COST_SEARCH, NO_STORE),
-    ON_KEY("georadius_ro", type_georadius_ro, TYPE_READS, -6, COMMAND_READONLY, GROUP_GEO, ONE_KEY(KEY_RO | KEY_ACCESS),
+    ON_KEYS("georadius", type_georadius, TYPE_READS, ROUTE_STORE_OPTION, -6, RADIUS_FLAGS, GROUP_GEO,
+            ONE_KEY(KEY_RO | KEY_ACCESS), STORE_OPTION(6), NULL, "3.2.0",
+            "Finds the members within a radius of a position", COST_SEARCH, STORES),
+    ON_KEYS("georadiusbymember", type_georadiusbymember, TYPE_READS, ROUTE_STORE_OPTION, -5, RADIUS_FLAGS, GROUP_GEO,
+            ONE_KEY(KEY_RO | KEY_ACCESS), STORE_OPTION(5), NULL, "3.2.0",
+            "Finds the members within a radius of another member", COST_SEARCH, STORES),
+    ON_KEY("georadius_ro", type_georadius, TYPE_READS, -6, COMMAND_READONLY, GROUP_GEO, ONE_KEY(KEY_RO | KEY_ACCESS),
            NULL, "3.2.10", "The read-only form of GEORADIUS", COST_SEARCH, NOTE_NONE),
-    ON_KEY("georadiusbymember_ro", type_georadiusbymember_ro, TYPE_READS, -5, COMMAND_READONLY, GROUP_GEO,
+    ON_KEY("georadiusbymember_ro", type_georadiusbymember, TYPE_READS, -5, COMMAND_READONLY, GROUP_GEO,
            ONE_KEY(KEY_RO | KEY_ACCESS), NULL, "3.2.10", "The read-only form of GEORADIUSBYMEMBER", COST_SEARCH,
            NOTE_NONE),
+    INTERNAL("gramme.radius", type_georadius_store, TYPE_WRITES),
+    INTERNAL("gramme.radiusbymember", type_georadiusbymember_store, TYPE_WRITES),
 };
 
 const struct type_table geo_commands = TYPE_TABLE(rows);

@@ -1,29 +1,13 @@
-/* SORT and SORT_RO, on a list, a set or a sorted set. BY and GET take no patterns, because the keys that a pattern
- * names may be on other nodes. */
+#include "types/sort.h"
+
 #include "base/limits.h"
 #include "types/commands.h"
 #include "types/list_position.h"
 
-struct sorting {
-    bool is_alphabetic;
-    bool is_descending;
-    bool keeps_order; /* BY a key without a star, which gives all elements the same weight */
-    int64_t start;
-    int64_t count; /* negative: all */
-    bool *gets;    /* for each GET: true for the element itself, false for a key without a star, which gives null */
-    size_t get_count;
-};
-
-#define OTHER_KEYS " with a pattern is not supported: the keys that it refers to may be stored on other nodes"
-
 /* ---- options ---- */
 
-static bool names_other_keys(const struct type_call *call, size_t argument) {
-    return view_find(call->arguments[argument], '*') < call->arguments[argument].size;
-}
-
 /* Returns how many arguments the option at `place` takes, or 0 if there is no option. */
-static size_t read_option(struct type_call *call, size_t place, struct sorting *sorting) {
+static size_t read_option(struct type_call *call, size_t place, bool may_store, struct sorting *sorting) {
     size_t behind = call->count - place - 1;
     if (type_is(call, place, VIEW("asc")) || type_is(call, place, VIEW("desc"))) {
         sorting->is_descending = type_is(call, place, VIEW("desc"));
@@ -38,26 +22,22 @@ static size_t read_option(struct type_call *call, size_t place, struct sorting *
         return 3;
     }
     if (behind >= 1 && type_is(call, place, VIEW("by"))) {
-        if (names_other_keys(call, place + 1)) {
-            type_error(call, VIEW("ERR BY" OTHER_KEYS));
-        }
-        sorting->keeps_order = true;
+        sorting->by = call->arguments[place + 1];
+        sorting->keeps_order = sorting->keeps_order || !sort_is_pattern(sorting->by);
         return 2;
     }
     if (behind >= 1 && type_is(call, place, VIEW("get"))) {
-        if (names_other_keys(call, place + 1)) {
-            type_error(call, VIEW("ERR GET" OTHER_KEYS));
-        }
-        sorting->gets[sorting->get_count++] = type_is(call, place + 1, VIEW("#"));
+        sorting->gets[sorting->get_count++] = call->arguments[place + 1];
+        sorting->get_pattern_count += sort_is_pattern(call->arguments[place + 1]) ? 1 : 0;
         return 2;
     }
-    return 0;
+    return behind >= 1 && may_store && type_is(call, place, VIEW("store")) ? 2 : 0;
 }
 
-static bool read_sorting(struct type_call *call, size_t first, struct sorting *ret) {
-    *ret = (struct sorting){.count = -1, .gets = ARENA_ARRAY(call->arena, bool, call->count + 1)};
+bool sorting_read(struct type_call *call, size_t first, bool may_store, struct sorting *ret) {
+    *ret = (struct sorting){.count = -1, .gets = ARENA_ARRAY(call->arena, struct view, call->count + 1)};
     for (size_t place = first; place < call->count;) {
-        size_t used = read_option(call, place, ret);
+        size_t used = read_option(call, place, may_store, ret);
         if (used == 0) {
             type_syntax_error(call);
         }
@@ -67,9 +47,18 @@ static bool read_sorting(struct type_call *call, size_t first, struct sorting *r
         place += used;
     }
     if (ret->get_count == 0) {
-        ret->gets[ret->get_count++] = true;
+        ret->gets[ret->get_count++] = VIEW("#");
     }
+    ret->by = ret->keeps_order ? (struct view){0} : ret->by;
     return true;
+}
+
+/* Only a node of release 0.2.0 sends patterns to the coordinator. */
+static bool read_sorting(struct type_call *call, bool stores, struct sorting *ret) {
+    if (sorting_read(call, stores ? 3 : 2, stores, ret) && (ret->by.size > 0 || ret->get_pattern_count > 0)) {
+        type_error(call, VIEW("ERR BY and GET patterns need release 0.3.0: upgrade all nodes first"));
+    }
+    return !call->has_failed;
 }
 
 /* ---- sorting ---- */
@@ -84,8 +73,7 @@ static struct view text_of(const struct collection *source, const struct item *i
     return source->kind == VALUE_ITEM ? item->bytes : item->name;
 }
 
-/* The ranks that LIMIT selects, among `total` elements in ascending order. */
-static struct span limit_span(const struct sorting *sorting, uint32_t total) {
+struct span sorting_span(const struct sorting *sorting, uint32_t total) {
     int64_t start = sorting->start < 0 ? 0 : sorting->start;
     uint32_t left = start < total ? total - (uint32_t)start : 0;
     uint32_t count = sorting->count < 0 || sorting->count > left ? left : (uint32_t)sorting->count;
@@ -96,7 +84,7 @@ static struct span limit_span(const struct sorting *sorting, uint32_t total) {
 /* A list or a sorted set that keeps its own order is read only where LIMIT says. */
 static struct texts read_unsorted(struct type_call *call, const struct collection *source,
                                   const struct sorting *sorting) {
-    struct span span = limit_span(sorting, source->count);
+    struct span span = sorting_span(sorting, source->count);
     struct collection_cursor cursor =
         collection_cursor(source, source->kind == VALUE_ITEM ? ORDER_BY_NAME : ORDER_BY_SCORE, span,
                           sorting->is_descending ? BACKWARDS : FORWARDS);
@@ -118,7 +106,7 @@ static bool read_sort_keys(struct type_call *call, const struct collection *sour
         double number = 0;
         *keys = (struct item){.name = text_of(source, item)};
         if (is_numeric && !score_parse_freely(keys->name, &number)) {
-            type_error(call, VIEW("ERR One or more scores can't be converted into double"));
+            type_error(call, VIEW(SORT_ERROR_NOT_A_NUMBER));
             return false;
         }
         keys->bytes = is_numeric ? score_bytes(number, call->arena) : keys->bytes;
@@ -144,7 +132,7 @@ static bool sort(struct type_call *call, const struct collection *source, const 
         return false;
     }
     keys = item_list_sorted(keys, is_numeric ? item_compare_scores : item_compare_names, call->arena);
-    struct span span = limit_span(sorting, keys.count);
+    struct span span = sorting_span(sorting, keys.count);
     *ret = (struct texts){ARENA_ARRAY(call->arena, struct view, span_count(span)), span_count(span)};
     for (uint32_t i = 0; i < ret->count; i++) {
         ret->views[i] = keys.items[sorting->is_descending ? span.to - 1 - i : span.from + i]->name;
@@ -163,14 +151,14 @@ static void type_sort_ro(struct type_call *call) {
     struct sorting sorting;
     struct texts texts;
     call->reserved_count = 0; /* SORT takes no item, so it also sees the leased ones */
-    if (!read_sorting(call, 2, &sorting) ||
+    if (!read_sorting(call, false, &sorting) ||
         !sort(call, type_open(call, sortable_kind(type_key_kind(call))), &sorting, &texts)) {
         return;
     }
     resp_write_array(call->reply, texts.count * sorting.get_count);
     for (uint32_t i = 0; i < texts.count && resp_fits(call->reply, 0); i++) {
         for (size_t get = 0; get < sorting.get_count; get++) {
-            if (sorting.gets[get]) {
+            if (view_equal(sorting.gets[get], VIEW("#"))) {
                 resp_write_bulk(call->reply, texts.views[i]);
             } else {
                 resp_write_null(call->reply, call->protocol);
@@ -189,11 +177,11 @@ static bool repeats_fit(const struct sorting *sorting, const struct texts *texts
     return repeats * texts->count <= LIMIT_ARGUMENTS && repeats * bytes <= LIMIT_COMMAND_BYTES;
 }
 
-/* SORT with STORE. The front has rewritten the arguments as: destination, source, the other options. */
+/* SORT with STORE. The front has rewritten the arguments as: destination, source, the options. */
 static void type_sort(struct type_call *call) {
     struct sorting sorting;
     struct texts texts;
-    if (!read_sorting(call, 3, &sorting)) {
+    if (!read_sorting(call, true, &sorting)) {
         return;
     }
     if (!sort(call, type_open_source(call, 0, sortable_kind(type_source_kind(call, 0))), &sorting, &texts)) {
@@ -208,7 +196,7 @@ static void type_sort(struct type_call *call) {
     int64_t number = position_number_at(call->now);
     for (uint32_t i = 0; i < texts.count; i++) {
         for (size_t get = 0; get < sorting.get_count; get++) {
-            struct view text = sorting.gets[get] ? texts.views[i] : (struct view){0};
+            struct view text = view_equal(sorting.gets[get], VIEW("#")) ? texts.views[i] : (struct view){0};
             (void)collection_set(list, position_pushed(number++, call->rng, call->arena), text);
         }
     }
@@ -217,19 +205,20 @@ static void type_sort(struct type_call *call) {
 
 /* ---- the table ---- */
 
-#define NO_PATTERNS                                                                                                    \
-    "`BY` and `GET` patterns are not supported, because the keys that they refer to may be on other nodes. `BY "       \
-    "nosort` and `GET #` work. With `STORE`, `SORT` runs as a transaction of one command."
+#define PATTERNS                                                                                                       \
+    "The keys that `BY` and `GET` patterns name can be on any node. They are read separately, as in `MGET`, except "   \
+    "with `STORE`, which makes `SORT` a transaction of one command. `ALPHA` compares bytes."
 
 static const struct type_command rows[] = {
-    ON_KEYS("sort", type_sort, TYPE_WRITES, ROUTE_SORT, -2,
+    ON_KEYS("sort", type_sort, TYPE_WRITES, ROUTE_STORE_OPTION, -2,
             COMMAND_JOINT | COMMAND_WRITE | COMMAND_DENYOOM | COMMAND_MOVABLE_KEYS | COMMAND_DANGEROUS |
                 COMMAND_ACL_SORTABLE,
-            GROUP_GENERIC, ONE_KEY(KEY_RO | KEY_ACCESS), NO_KEYS, NULL, "1.0.0",
-            "Sorts a list, set or sorted set, and returns or stores the result", COST_WHOLE_SORTED, NO_PATTERNS),
-    ON_KEY("sort_ro", type_sort_ro, TYPE_READS, -2,
-           COMMAND_READONLY | COMMAND_MOVABLE_KEYS | COMMAND_DANGEROUS | COMMAND_ACL_SORTABLE, GROUP_GENERIC,
-           ONE_KEY(KEY_RO | KEY_ACCESS), NULL, "7.0.0", "The read-only form of SORT", COST_WHOLE_SORTED, NO_PATTERNS),
+            GROUP_GENERIC, ONE_KEY(KEY_RO | KEY_ACCESS), STORE_OPTION(2), NULL, "1.0.0",
+            "Sorts a list, set or sorted set, and returns or stores the result", COST_WHOLE_SORTED, PATTERNS),
+    ON_KEYS("sort_ro", type_sort_ro, TYPE_READS, ROUTE_STORE_OPTION, -2,
+            COMMAND_READONLY | COMMAND_MOVABLE_KEYS | COMMAND_DANGEROUS | COMMAND_ACL_SORTABLE, GROUP_GENERIC,
+            ONE_KEY(KEY_RO | KEY_ACCESS), NO_KEYS, NULL, "7.0.0", "The read-only form of SORT", COST_WHOLE_SORTED,
+            PATTERNS),
 };
 
 const struct type_table sort_commands = TYPE_TABLE(rows);

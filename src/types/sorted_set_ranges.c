@@ -348,18 +348,33 @@ static void type_zremrangebylex(struct type_call *call) {
 /* ---- ranks ---- */
 
 static void reply_rank(struct type_call *call, bool from_end) {
+    const bool with_score = call->count > 3;
+    if (call->count > 4) {
+        type_arity_error(call);
+        return;
+    }
+    if (with_score && !type_is(call, 3, VIEW("withscore"))) {
+        type_syntax_error(call);
+        return;
+    }
     const struct collection *set = type_open(call, VALUE_SCORE);
     if (set == NULL) {
         return;
     }
     const struct item *member = collection_find(set, call->arguments[2]);
     if (member == NULL) {
-        resp_write_null(call->reply, call->protocol);
+        (with_score ? resp_write_null_array : resp_write_null)(call->reply, call->protocol);
         return;
+    }
+    if (with_score) {
+        resp_write_array(call->reply, 2);
     }
     int64_t rank = collection_rank(set, ORDER_BY_SCORE,
                                    (struct element_bound){BOUND_BEFORE_NAME, score_read(member->bytes), member->name});
     resp_write_integer(call->reply, from_end ? set->count - 1 - rank : rank);
+    if (with_score) {
+        type_write_score(call, score_read(member->bytes));
+    }
 }
 
 static void type_zrank(struct type_call *call) {
@@ -393,9 +408,9 @@ static const struct type_command rows[] = {
            "2.0.0", "Counts the members in a range of scores", COST_LOOKUP, NOTE_NONE),
     ON_KEY("zlexcount", type_zlexcount, TYPE_READS, 4, READ_FLAGS, GROUP_SORTED_SET, ONE_KEY(KEY_RO | KEY_ACCESS), NULL,
            "2.8.9", "Counts the members in a range of names, when all scores are equal", COST_LOOKUP, NOTE_NONE),
-    ON_KEY("zrank", type_zrank, TYPE_READS, 3, READ_FLAGS, GROUP_SORTED_SET, ONE_KEY(KEY_RO | KEY_ACCESS), NULL,
+    ON_KEY("zrank", type_zrank, TYPE_READS, -3, READ_FLAGS, GROUP_SORTED_SET, ONE_KEY(KEY_RO | KEY_ACCESS), NULL,
            "2.0.0", "Returns a member's rank, counted from the lowest score", COST_LOOKUP, NOTE_NONE),
-    ON_KEY("zrevrank", type_zrevrank, TYPE_READS, 3, READ_FLAGS, GROUP_SORTED_SET, ONE_KEY(KEY_RO | KEY_ACCESS), NULL,
+    ON_KEY("zrevrank", type_zrevrank, TYPE_READS, -3, READ_FLAGS, GROUP_SORTED_SET, ONE_KEY(KEY_RO | KEY_ACCESS), NULL,
            "2.0.0", "Returns a member's rank, counted from the highest score", COST_LOOKUP, NOTE_NONE),
     REMOVAL("zremrangebyrank", type_zremrangebyrank, 4, COMMAND_WRITE, GROUP_SORTED_SET, ONE_KEY(KEY_RW | KEY_DELETE),
             NULL, "2.0.0", "Removes a range of members by rank", COST_PER_ELEMENT, NOTE_REMOVES_SEEN),

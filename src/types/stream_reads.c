@@ -90,7 +90,10 @@ static void type_news(struct type_call *call) {
     if (type_is(call, 3, VIEW(">"))) {
         type_error(call, VIEW("ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
                               "<consumer> option."));
-    } else if (type_is(call, 3, VIEW("$"))) {
+    } else if (type_is(call, 3, VIEW("+")) && span_count(stream.entries) > 0) {
+        write_key(call, call->arguments[2]);
+        stream_write_entries(call, &stream, stream.entries, 1, BACKWARDS);
+    } else if (type_is(call, 3, VIEW("$")) || type_is(call, 3, VIEW("+"))) {
         uint8_t text[STREAM_ID_TEXT_BYTES_MOST];
         resp_write_simple(call->reply, stream_id_text(stream.last, text));
     } else if (!stream_read_id(call, 3, &after)) {

@@ -1,4 +1,4 @@
-/* The subcommands of XGROUP. Their rows for clients are in front/commands/streams.c. */
+/* The subcommands of XGROUP. Their rows for clients are in front/tables/streams.c. */
 #include "types/commands.h"
 #include "types/stream_call.h"
 

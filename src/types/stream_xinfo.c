@@ -1,4 +1,4 @@
-/* The subcommands of XINFO. Their rows for clients are in front/commands/streams.c. */
+/* The subcommands of XINFO. Their rows for clients are in front/tables/streams.c. */
 #include "types/commands.h"
 #include "types/stream_call.h"
 
@@ -69,9 +69,10 @@ static void type_consumers(struct type_call *call) {
     resp_write_array(call->reply, span_count(consumers));
     for (uint32_t rank = consumers.from; rank < consumers.to; rank++) {
         const struct group_consumer consumer = group_consumer_at(&group, rank);
-        begin_named_map(call, consumer.name, 2);
+        begin_named_map(call, consumer.name, 3);
         write_number(call, "pending", span_count(group_pending(&group, &consumer.name, ALL_STREAM_IDS)));
         write_number(call, "idle", idle_since(consumer.seen_ms, call->now));
+        write_number(call, "inactive", idle_since(consumer.seen_ms, call->now));
     }
 }
 
@@ -106,8 +107,9 @@ static void write_full_group(struct type_call *call, const struct stream *stream
     resp_write_array(call->reply, span_count(consumers));
     for (uint32_t rank = consumers.from; rank < consumers.to; rank++) {
         const struct group_consumer consumer = group_consumer_at(group, rank);
-        begin_named_map(call, consumer.name, 3);
+        begin_named_map(call, consumer.name, 4);
         write_number(call, "seen-time", (int64_t)consumer.seen_ms);
+        write_number(call, "active-time", (int64_t)consumer.seen_ms);
         write_pending(call, group, &consumer.name, limit);
     }
 }

@@ -73,11 +73,11 @@ enum type_use {
 
 /* How the front runs a command that a client has sent. */
 enum type_route {
-    ROUTE_KEY,      /* it sends the command to the key's coordinator */
-    ROUTE_REMOVAL,  /* likewise, and then the command for the rest of its range (range_removal.h) */
-    ROUTE_KEYS,     /* it reads each source, runs the command itself, and stores any result in the first key */
-    ROUTE_SORT,     /* as SORT_RO, or with STORE as ROUTE_KEYS */
-    ROUTE_INTERNAL, /* clients cannot send the command */
+    ROUTE_KEY,          /* it sends the command to the key's coordinator */
+    ROUTE_REMOVAL,      /* likewise, and then the command for the rest of its range (range_removal.h) */
+    ROUTE_KEYS,         /* it reads each source, runs the command itself, and stores any result in the first key */
+    ROUTE_STORE_OPTION, /* as ROUTE_KEY, or with a STORE option as ROUTE_KEYS */
+    ROUTE_INTERNAL,     /* clients cannot send the command */
 };
 
 /* One row of a table in commands.h. */

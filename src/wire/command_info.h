@@ -84,6 +84,8 @@ struct command_keys {
 
 /* The `counted_by` of XREAD: the first half of the arguments after STREAMS are keys. */
 enum { KEYS_BEHIND_STREAMS = -1 };
+/* The `counted_by` of a destination that follows the option STORE or STOREDIST. The options begin at `first`. */
+enum { KEY_AFTER_STORE = -2 };
 
 struct command {
     const char *name;     /* in lower case; a subcommand's name does not include its parent */

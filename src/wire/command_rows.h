@@ -37,6 +37,8 @@
 /* COMMAND tells clients to look for the word STREAMS from the argument `first` on. */
 #define STREAM_KEYS(first, flags)                                                                                      \
     { (first), -1, 1, (flags), KEYS_BEHIND_STREAMS }
+#define STORE_OPTION(first)                                                                                            \
+    { (first), (first), 1, KEY_OW | KEY_UPDATE, KEY_AFTER_STORE }
 #define ALL_PAIRS(flags)                                                                                               \
     { 1, -1, 2, (flags), 0 }
 

@@ -1,5 +1,7 @@
 #include "wire/listing_message.h"
 
+#include "ring/slot.h"
+
 void listing_ask_encode(struct buffer *buffer, const struct listing_ask *ask) {
     write_u8(buffer, (uint8_t)ask->question);
     write_u64(buffer, ask->cursor);
@@ -7,6 +9,9 @@ void listing_ask_encode(struct buffer *buffer, const struct listing_ask *ask) {
     write_u8(buffer, ask->is_of_cluster ? 1 : 0);
     write_u8(buffer, ask->database);
     write_sized(buffer, ask->text);
+    if (ask->question == LISTING_SLOT) {
+        write_u16(buffer, ask->slot.value);
+    }
 }
 
 bool listing_ask_decode(struct view bytes, struct listing_ask *ret_ask) {
@@ -18,7 +23,9 @@ bool listing_ask_decode(struct view bytes, struct listing_ask *ret_ask) {
     ask.is_of_cluster = read_u8(&reader) != 0;
     ask.database = read_u8(&reader);
     ask.text = read_sized(&reader);
-    if (!reader_finished(&reader) || question < LISTING_KEYS || question > LISTING_THREADS) {
+    ask.slot.value = question == LISTING_SLOT ? read_u16(&reader) : 0;
+    if (!reader_finished(&reader) || question < LISTING_KEYS || question > LISTING_SLOT ||
+        ask.slot.value >= SLOT_COUNT) {
         return false;
     }
     *ret_ask = ask;

@@ -12,6 +12,7 @@ enum listing_question {
     LISTING_COUNT = 2,   /* the same, but only how many */
     LISTING_RANDOM = 3,  /* the first one from a place that the cursor, a random number, means */
     LISTING_THREADS = 4, /* `text` is a question to each thread of the cluster (front/threads.h) */
+    LISTING_SLOT = 5,    /* as KEYS of the cluster, but only in the partition of `slot` */
 };
 
 struct listing_ask {
@@ -20,6 +21,7 @@ struct listing_ask {
     uint32_t most;   /* keys looked at; COUNT looks at all */
     bool is_of_cluster;
     uint8_t database;
+    struct slot slot;
     struct view text;
 };
 

@@ -10,7 +10,7 @@ Usage: differential.py [--commands N] [--seed S] [--nodes N] [--scripts] [--tiny
   --scripts     commands on keys are sent by scripts, several together
   --tiny        tree nodes are tiny, so that a few elements make a deep tree
   --reference PROGRAM
-                a redis-server 7.2 or later, or a valkey-server: compare the commands of generated_recent.py instead
+                any redis-server or valkey-server: compare those commands of generated_recent.py that it has
 
 Each batch is one connection's, begins with no keys, and is sent in one go, in RESP2 or RESP3. It ends with a look
 at everything there is. Commands on collections are made in generated_collections.py; what may differ, and why, stands
@@ -63,6 +63,7 @@ return replies
 
 class Generator:
     held = {}  # names of elements that there are from the start, by type
+    takes_more_since_7_0 = ("ZRANK", "ZREVRANK")
     look_at = staticmethod(look_at)
 
     def __init__(self, seed):
@@ -279,7 +280,8 @@ class Generator:
         if draw_arity < 0.015:
             words = words[:-1]
         elif draw_arity < 0.03 and name not in WAITING:
-            words = words + [self.value()]
+            extra = self.value()
+            words = words if name in self.takes_more_since_7_0 else [*words, extra]
         command = [self.case(name), *words]
         if name in WAITING and len(words) > 2:
             key = words[2 if name.endswith("MPOP") else 0]
@@ -301,6 +303,8 @@ class Generator:
 
 
 class RecentGenerator(Generator):
+    takes_more_since_7_0 = ()
+
     def __init__(self, seed, reference):
         super().__init__(seed)
         self.reference = reference

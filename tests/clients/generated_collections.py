@@ -305,7 +305,7 @@ def places(draw):
 
 
 def sorting(draw, kind):
-    """SORT of any type; patterns that name other keys are left out, since those lie on other nodes."""
+    """SORT of any type; patterns are in generated_recent.py."""
     of = Draws(draw, kind)
 
     def options():
@@ -382,7 +382,8 @@ def streams(draw):
 
     def reading():
         keys = of.keys()
-        return [*of.options(of.count()), of.word("STREAMS", "STREAMS"), *keys, *[an_id() for _ in keys]]
+        return [*of.options(of.count()), of.word("STREAMS", "STREAMS"), *keys,
+                *[an_id().replace("+", "-") for _ in keys]]  # Redis 7.0 lacks +
 
     def any_key():
         """XSETID has a key without groups: if it lowers the last id, only Redis' groups skip the next entries."""

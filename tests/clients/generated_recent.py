@@ -1,5 +1,5 @@
-"""Generated commands that Redis 7.0 lacks, for differential.py with --reference. Each function returns the forms that
-the reference server has, or none, together with enough older commands to fill their keys."""
+"""Generated commands for differential.py with --reference, mostly from after Redis 7.0. Each function returns the
+forms that the reference server has, or none, with enough older commands to fill their keys."""
 
 from generated_collections import FORMS, Draws
 from generated_fields import field_ttls
@@ -22,14 +22,17 @@ def conditions(draw):
     def value():
         return of.any([*DIGESTS, "1", "2", draw.value()])
 
-    def condition():
+    def condition(valid_share=1):
+        """SET always gets a valid digest: with GET and an invalid one, Redis sends two replies."""
         word = of.word("IFEQ", "IFNE", "IFDEQ", "IFDNE") if is_redis else of.word("IFEQ")
-        is_digest = word.upper().startswith("IFD") and of.chance(0.9)
+        is_digest = word.upper().startswith("IFD") and of.chance(valid_share)
         return [word, draw.case(of.any(list(DIGESTS.values())).upper()) if is_digest else value()]
 
     def set_options():
-        options = [["GET"], ["GET"], ["KEEPTTL"], ["EX", "100000"], ["PX", "0"], ["NX"], ["XX"]]
-        return [*of.options(*options), *condition(), *of.options(*options, *([condition()] if is_redis else []))]
+        """NX and XX exclude a condition, but Redis notices that only if they come first."""
+        options = [["GET"], ["GET"], ["KEEPTTL"], ["EX", "100000"], ["PX", "0"]]
+        return [*of.options(*options, ["NX"], ["XX"]), *condition(),
+                *of.options(*options, *([condition()] if is_redis else []))]
 
     forms = {
         "SET": lambda: [of.key(), value(), *of.any([[], set_options(), set_options()])],
@@ -39,10 +42,13 @@ def conditions(draw):
     }
     if not is_redis:
         return {**forms, "DELIFEQ": lambda: [of.key(), value()]}
-    return {**forms, "DIGEST": lambda: [of.key()], "DELEX": lambda: [of.key(), *of.any([[], condition(), condition()])]}
+    return {**forms, "DIGEST": lambda: [of.key()],
+            "DELEX": lambda: [of.key(), *of.any([[], condition(), condition(0.8)])]}
 
 
 def ranks(draw):
+    if not draw.reference.has(redis=(7, 2), valkey=(7, 2)):
+        return {}
     of = Draws(draw, "zset")
 
     def ranked():
@@ -66,7 +72,52 @@ def last_entries(draw):
             "XDEL": lambda: [of.key(), f"{draw.random.randint(7, 9)}-{draw.random.randint(0, 2)}"]}
 
 
+def sort_patterns(draw):
+    """Redis leaves the order open for equal weights with ALPHA, and for a set that it does not sort."""
+    of = Draws(draw, "list")
+
+    def element():
+        return of.any(["1", "2", "3", "10", "-7", "2.5"])
+
+    def pattern():
+        return of.any(["w*", "w*", "h*->f", "h*->f", "h*->g", "w*->f", "h*", "w*->", "*", "w**"])
+
+    def weight():
+        return of.any(["x", ""]) if of.chance(0.05) else element()
+
+    def sorting():
+        key = of.any(["list", "set", "zset"])
+        order = of.any([["BY", pattern()], ["BY", pattern()], ["ALPHA"], [] if key == "set" else ["BY", "nosort"]])
+        gets = [word for _ in range(of.any([0, 1, 2, 3])) for word in ("GET", of.any([pattern(), pattern(), "#", "x"]))]
+        return [key, *gets, *order, *of.options(["DESC"], ["LIMIT", *(of.any(["-1", "0", "1", "3"]) for _ in "ab")],
+                                                ["STORE", "stored"])]
+
+    return {"SORT": sorting, "SORT_RO": sorting, "LRANGE": lambda: ["stored", "0", "-1"],
+            "RPUSH": lambda: ["list", element()], "SADD": lambda: ["set", element()],
+            "ZADD": lambda: ["zset", element(), element()], "SET": lambda: ["w" + element(), weight()],
+            "HSET": lambda: ["h" + element(), of.any("fg"), weight()]}
+
+
+def stored_places(draw):
+    """Only the order of the stored members is compared, because versions of Redis print distances differently."""
+    of = Draws(draw, "geo")
+
+    def place():
+        return [f"{draw.random.uniform(-40, 40):.4f}" for _ in range(2)]
+
+    def search():
+        store = [of.any(["STORE", "storedist"]), "found"]
+        return [str(draw.random.randint(1, 7000)), of.word("km", "mi"), *store,
+                *of.options(["COUNT", of.index()], ["DESC"], ["WITHDIST"], ["STOREDIST", "found"], ["STORE", "other"])]
+
+    return {"GEOADD": lambda: ["places", *place(), of.name()], "ZRANGE": lambda: ["found", "0", "-1"],
+            "GEORADIUS": lambda: ["places", *place(), *search()],
+            "GEORADIUSBYMEMBER": lambda: ["places", of.name(), *search()]}
+
+
 RECENT = [
+    sort_patterns,
+    stored_places,
     conditions,
     field_ttls,
     ranks,

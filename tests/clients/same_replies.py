@@ -165,6 +165,22 @@ def same_but_for_times(command, ours, theirs):
     return all(is_same_at(place) for place in range(len(ours)))
 
 
+def without_activity(reply):
+    """Removes the fields that Redis 7.2 added to a consumer in XINFO."""
+    if not isinstance(reply, (list, tuple)):
+        return reply
+    items = list(reply)
+    for label in (b"inactive", b"active-time"):
+        if label in items:
+            del items[items.index(label):items.index(label) + 2]
+        items = [item for item in items if not (isinstance(item, list) and item[:1] == [label])]
+    return type(reply)(without_activity(item) for item in items)
+
+
+def same_stream_info(command, ours, theirs):
+    return same_but_for_times(command, without_activity(ours), without_activity(theirs))
+
+
 NO_ORDER = (in_any_order, "sets and hashes have no order")
 NO_ORDER_OF_PAIRS = (pairs_in_any_order, "sets and hashes have no order")
 SCANNED = (all_scanned, "a scan has no order, and its cursors mean something to their own server only")
@@ -197,7 +213,7 @@ ALLOWANCES = {
     "PTTL": (close_milliseconds, CLOCK), "PEXPIRETIME": (close_milliseconds, CLOCK),
     "XADD": (new_id, "of XADD * the id is made of the time, and here of chance too"),
     "XPENDING": (same_but_for_times, CLOCK),
-    "XINFO": (same_but_for_times, CLOCK + "; Gramme has no radix tree"),
+    "XINFO": (same_stream_info, CLOCK + "; Gramme has no radix tree"),
     "HINCRBYFLOAT": (nearly_equal, "sums of decimals are exact here, and there rounded to 64 bits"),
     "DBSIZE": (at_least, "what has expired is counted until its space is given back"),
     "GET": (same_text, "a HyperLogLog is written in its long form here, and keeps no count"),
@@ -206,12 +222,21 @@ ALLOWANCES = {
                              "when what was long is gone; it shares small numbers, and remembers reads"),
 }
 
+# Gramme keeps the errors of Redis 7.0. Each of these maps to a pattern for the wording of later servers.
+REWORDED = {
+    "ERR Unbalanced XREAD": "ERR Unbalanced 'xread'",
+    "ERR could not decode requested zset member": "ERR member .* does not exist",
+}
+
 
 def is_same(command, ours, theirs):
     name = command[0].upper()
     if name in ("SORT", "SORT_RO") and isinstance(ours, list) and "into double" in str(theirs):
         # Redis takes a range error that an earlier command left behind (errno) for one of this number.
         return all(re.fullmatch(rb"[-+\d.]*", text.split(b"\0")[0]) for text in ours if text)
+    if isinstance(theirs, harness.ReplyError) and any(
+            re.match(later, str(theirs)) and str(ours).startswith(older) for older, later in REWORDED.items()):
+        return True
     if isinstance(theirs, harness.ReplyError) or isinstance(ours, harness.ReplyError):
         # Redis cuts an argument that it quotes at its first zero byte.
         return isinstance(ours, type(theirs)) and str(ours).split("\0")[0] == str(theirs).split("\0")[0]

@@ -35,6 +35,11 @@ def test_a_cache_says_what_redis_says():
         assert sent >= 4000 and not told, "\n".join(told)
 
 
+def test_recent_commands_that_the_installed_server_has():
+    sent, told = differential.run(3000, 1, 1, program="redis-server")
+    assert sent >= 3000 and not told, "\n".join(told)
+
+
 def test_a_planted_difference_is_found():
     error = harness.ReplyError
     commands = [["SET", "a", "1"], ["GET", "a"], ["TTL", "a"], ["KEYS", "*"], ["MULTI"], ["GET", "a"], ["EXEC"]]

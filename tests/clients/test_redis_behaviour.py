@@ -250,7 +250,7 @@ def check_scripts_can_ask_about_the_server(cluster):
         listener.command("SUBSCRIBE", "news")
         assert client.command("EVAL", CALL, 0, "PUBSUB", "NUMSUB", "news", "none") == [b"news", 1, b"none", 0]
         info = client.command("EVAL", CALL, 0, "INFO").decode()
-        assert "redis_version:7.0" in info and "uptime_in_seconds:" in info and "connected_clients:" in info, info
+        assert "redis_version:7." in info and "uptime_in_seconds:" in info and "connected_clients:" in info, info
 
 
 def test_scripts():

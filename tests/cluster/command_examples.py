@@ -25,7 +25,9 @@ restore KEY 0 PAYLOAD REPLACE; restore-asking KEY 0 PAYLOAD REPLACE
 ttl KEY; pttl KEY; expiretime KEY; pexpiretime KEY; persist KEY; expire KEY 100; pexpire KEY 100000
 expireat KEY 99999999999; pexpireat KEY 99999999999000
 sort KEY ALPHA; sort KEY ALPHA STORE NEW; sort KEY BY nosort GET # STORE NEW; sort OWN ALPHA STORE KEY
-sort_ro KEY ALPHA
+sort_ro KEY ALPHA; sort OWN ALPHA GET *; sort OWN ALPHA GET *->m STORE NEW
+digest KEY; delex KEY; delex KEY IFNE v; delifeq KEY v; set KEY v IFNE v; zrank KEY m WITHSCORE; xread STREAMS KEY +
+georadius KEY 0 0 9000 km STORE NEW; georadiusbymember OWN m 9 km STOREDIST KEY
 gramme.get KEY; gramme.put KEY v; gramme.del KEY; gramme.hget KEY m; gramme.hset KEY m v; gramme.explain KEY
 gramme.restore KEY v
 eval SCRIPT 1 KEY; eval_ro SCRIPT 1 KEY; evalsha SHA 1 KEY; evalsha_ro SHA 1 KEY
@@ -75,6 +77,7 @@ slowlog get -1; slowlog len; slowlog reset; debug sleep 0; module list
 latency histogram; latency history command; latency latest; latency reset
 command; command count; command docs get; command info get; command list; command getkeys get KEY
 command getkeysandflags get KEY
+waitaof 0 0 1; memory stats; cluster myshardid; cluster countkeysinslot 0; cluster getkeysinslot 0 1
 cluster info; cluster slots; cluster shards; cluster nodes; cluster myid; cluster keyslot KEY
 function flush; function list; function stats; function kill; function delete f; function load f; function dump
 function restore f; script flush; script exists SHA; script kill; script load SCRIPT; script debug no

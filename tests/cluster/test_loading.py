@@ -52,7 +52,7 @@ def test_clients_are_told_and_then_served_on_the_same_connection():
             connection.send(b"PING\r\nGET k\r\n" + b"*2\r\n$4\r\ninfo\r\n$6\r\nserver\r\n")
             assert [str(connection.read_reply(errors_raise=False)) for _ in range(2)] == [LOADING] * 2
             information = connection.read_reply().decode().splitlines()
-            assert "loading:1" in information and "redis_version:7.0.15" in information, information
+            assert "loading:1" in information and "redis_version:7.4.0" in information, information
             half.send(b"*2\r\n$3\r\nGET\r\n$1")
             with node.connect(10) as browser:
                 browser.send(b"POST / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\nSET k v\r\n")

@@ -113,9 +113,13 @@ static const struct {
     const char *name;
     int arity;
 } untyped[] = {
-    {"gramme.has", 3},   {"gramme.hset", 4},     {"gramme.leave", 3}, {"gramme.news", 5},
-    {"gramme.offer", 3}, {"gramme.pop", -4},     {"gramme.ready", 3}, {"gramme.take", -3},
-    {"sort", -3},        {"gramme.encoding", 2}, {"gramme.dump", 2},  {"gramme.usage", 2},
+    {"gramme.has", 3},     {"gramme.hset", 4},
+    {"gramme.leave", 3},   {"gramme.news", 5},
+    {"gramme.offer", 3},   {"gramme.pop", -4},
+    {"gramme.ready", 3},   {"gramme.take", -3},
+    {"sort", -3},          {"gramme.encoding", 2},
+    {"gramme.dump", 2},    {"gramme.usage", 2},
+    {"gramme.radius", -7}, {"gramme.radiusbymember", -6},
 };
 
 /* As clients see it; NULL for one that they can't type. */
@@ -176,9 +180,9 @@ static bool read_statement(struct program *program, struct statement *ret) {
     size_t more = arity > 0 ? 0 : shape / 2 % MORE_ARGUMENTS;
     read_arguments(program, ret, (size_t)(arity < 0 ? -arity : arity), more);
     bool is_across = typed != NULL && command_handler_of(typed) != run_on_type && typed->run != run_gramme_hset;
-    if (view_equal(name, VIEW("sort"))) {
+    if (view_equal(name, VIEW("sort")) || view_starts_with(name, VIEW("gramme.radius"))) {
         ret->sources = 1;
-    } else if (is_across) {
+    } else if (is_across && ret->command->route != ROUTE_STORE_OPTION) {
         if (typed->keys.first > 1 || typed->keys.counted_by != 0) { /* no key comes first */
             ret->arguments[1] = read_argument(program, read_u8(&program->input));
         }

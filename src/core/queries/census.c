@@ -8,6 +8,7 @@
 #include "queries/publish.h"
 #include "regions/shipping_report.h"
 #include "replica/trees.h"
+#include "ring/slot.h"
 #include "shared/shard_state.h"
 
 struct census {
@@ -22,6 +23,7 @@ struct census {
     bool is_for_other; /* node or module, which gets the answers as they are */
     struct instant deadline;
     struct position from;
+    uint32_t end;          /* the first partition that is not wanted */
     uint32_t window;       /* partitions, from that one on */
     struct blob asked;     /* for each of them, bit i: its i-th owner was asked */
     uint32_t waiting;      /* answers; one more while questions go out */
@@ -434,7 +436,7 @@ static void put_together(struct shard *shard, struct census *census, const struc
                "BUSY listing the keys timed out because the disks of some nodes are slow; retry shortly");
         return;
     }
-    told.cursor = cursor_of_position(shard, reached);
+    told.cursor = reached.partition < census->end ? cursor_of_position(shard, reached) : 0;
     if (census->question == SHARE_COUNT) {
         told.count = keys_counted(shard, census, tallies);
     } else {
@@ -688,12 +690,17 @@ static void begin(struct shard *shard, const struct operation *operation, const 
         census->from.partition = (uint32_t)(ask->cursor % ring_partition_count(shard->ring));
         census->from.place = hash64(view_of(&ask->cursor, sizeof(ask->cursor)), 0);
     }
-    if (census->from.partition == ring_partition_count(shard->ring)) {
+    census->end = ring_partition_count(shard->ring);
+    if (ask->question == LISTING_SLOT) {
+        census->from.partition = partition_of_slot(ask->slot, ring_partition_count(shard->ring)).value;
+        census->end = census->from.partition + 1;
+    }
+    if (census->from.partition == census->end) {
         answer(shard, census, &(struct listing_answer){0}); /* a cursor of nobody: the end */
         return;
     }
-    uint32_t all = ring_partition_count(shard->ring) - census->from.partition;
-    census->window = question == SHARE_COUNT ? all : window_of(shard, census);
+    uint32_t all = census->end - census->from.partition;
+    census->window = question == SHARE_COUNT || all == 1 ? all : window_of(shard, census);
     census->asked = blob_take(&shard->blobs, census->window);
     memset(census->asked.data, 0, census->window);
     go_on(shard, census);

@@ -357,6 +357,14 @@ static void submit(void *self, const struct operation *operation, uint64_t token
                    workspace_arena(&scripting->workspace));
 }
 
+/* The host then locks all expected keys in one wait, instead of one after the other. */
+static void expect(void *self, struct view key) {
+    struct shard *shard = self;
+    struct scripting *scripting = shard->scripting;
+    (void)find_keys(scripting, &key, 1);
+    shard->scripting = scripting;
+}
+
 /* Or the script would not have come here. */
 static bool all_speak(void *self, uint16_t protocol) {
     (void)self;
@@ -404,6 +412,7 @@ static void open_front(struct shard *shard, struct scripting *scripting) {
     struct front_port port = {
         .self = shard,
         .submit = submit,
+        .expect = expect,
         .session_wake = session_wake,
         .all_speak = all_speak,
         .publish = publish,

@@ -409,7 +409,7 @@ static void write_entry(struct answer *answer, const struct denial_entry *entry)
     static const char *const reasons[] = {
         [DENIED_NOTHING] = "auth", [DENIED_COMMAND] = "command", [DENIED_KEY] = "key", [DENIED_CHANNEL] = "channel"};
     struct buffer *reply = answer->reply;
-    resp_write_map(reply, 7, answer->pending->protocol);
+    resp_write_map(reply, 10, answer->pending->protocol);
     resp_write_bulk(reply, VIEW("count"));
     resp_write_integer(reply, (int64_t)entry->count);
     resp_write_bulk(reply, VIEW("reason"));
@@ -424,6 +424,12 @@ static void write_entry(struct answer *answer, const struct denial_entry *entry)
     write_age(answer, entry->since_ms);
     resp_write_bulk(reply, VIEW("client-info"));
     resp_write_bulk(reply, entry->client);
+    resp_write_bulk(reply, VIEW("entry-id"));
+    resp_write_integer(reply, (int64_t)entry->id);
+    resp_write_bulk(reply, VIEW("timestamp-created"));
+    resp_write_integer(reply, (int64_t)entry->since_ms);
+    resp_write_bulk(reply, VIEW("timestamp-last-updated"));
+    resp_write_integer(reply, (int64_t)entry->last_ms);
 }
 
 static void finish_log(struct answer *answer) {

@@ -112,7 +112,7 @@ static bool run_on_sources(struct answer *answer, struct object *sources, struct
     };
     struct view keys = read_arguments(answer, &call);
     struct element_write write;
-    const struct type_command *command = type_command_find(view_of_string(pending->command->name));
+    const struct type_command *command = type_command_find(call.arguments[0]);
     buffer_clear(call.reply);
     bool has_elements = type_run(&call, command, &write);
     if (command->use == TYPE_READS && !call.has_failed && has_large_source(&call)) {

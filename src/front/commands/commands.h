@@ -16,6 +16,7 @@ void run_nothing(struct call *call); /* READONLY, READWRITE, ASKING: true alread
 
 /* wait.c */
 void run_wait(struct call *call);
+void run_waitaof(struct call *call);
 
 /* login.c */
 void run_hello(struct call *call);
@@ -129,10 +130,16 @@ void run_pexpireat(struct call *call);
 void run_persist(struct call *call);
 void run_flushall(struct call *call); /* FLUSHDB too: there is one database */
 
-/* sorting.c */
-void run_sort(struct call *call);
-/* The place of the key that SORT writes to; 0: it only tells. */
-size_t sort_target(const struct view *arguments, size_t count);
+/* store_option.c */
+void run_store_option(struct call *call);
+
+/* sort_patterns.c. `destination` is the place of the key after STORE, or 0. */
+void run_sort_with_patterns(struct call *call, size_t destination);
+
+/* comparisons.c */
+void run_digest(struct call *call);
+void run_delex(struct call *call);
+void run_delifeq(struct call *call);
 
 /* publish.c */
 void run_subscribe(struct call *call);
@@ -159,6 +166,8 @@ void run_scan(struct call *call);
 void run_keys(struct call *call);
 void run_dbsize(struct call *call);
 void run_randomkey(struct call *call);
+void run_cluster_countkeysinslot(struct call *call);
+void run_cluster_getkeysinslot(struct call *call);
 
 /* latency.c */
 void run_debug_sleep(struct call *call);
@@ -274,6 +283,7 @@ void run_discard(struct call *call);
 
 /* information.c */
 void run_info(struct call *call);
+void run_memory_stats(struct call *call);
 void run_config_get(struct call *call);
 void run_config_set(struct call *call);
 void run_config_resetstat(struct call *call);

@@ -79,8 +79,9 @@ static void write_range(struct buffer *reply, const struct command_keys *keys, i
     write_pair(reply, VIEW("limit"), is_of_streams ? 2 : 0);
 }
 
-static void write_key_specification(struct buffer *reply, const struct command_keys *keys, int protocol) {
-    bool is_of_streams = keys->counted_by == KEYS_BEHIND_STREAMS;
+static void write_key_specification(struct buffer *reply, const struct command_keys *keys, struct view keyword,
+                                    int protocol) {
+    bool has_keyword = keys->counted_by < 0;
     bool is_counted = keys->counted_by > 0;
     resp_write_map(reply, 3, protocol);
     resp_write_bulk(reply, VIEW("flags"));
@@ -88,12 +89,12 @@ static void write_key_specification(struct buffer *reply, const struct command_k
     resp_write_bulk(reply, VIEW("begin_search"));
     resp_write_map(reply, 2, protocol);
     resp_write_bulk(reply, VIEW("type"));
-    resp_write_bulk(reply, is_of_streams ? VIEW("keyword") : VIEW("index"));
+    resp_write_bulk(reply, has_keyword ? VIEW("keyword") : VIEW("index"));
     resp_write_bulk(reply, VIEW("spec"));
-    resp_write_map(reply, is_of_streams ? 2 : 1, protocol);
-    if (is_of_streams) {
+    resp_write_map(reply, has_keyword ? 2 : 1, protocol);
+    if (has_keyword) {
         resp_write_bulk(reply, VIEW("keyword"));
-        resp_write_bulk(reply, VIEW("STREAMS"));
+        resp_write_bulk(reply, keyword);
         write_pair(reply, VIEW("startfrom"), keys->first);
     } else {
         write_pair(reply, VIEW("index"), is_counted ? keys->counted_by : keys->first);
@@ -113,19 +114,23 @@ static void write_key_specification(struct buffer *reply, const struct command_k
     write_pair(reply, VIEW("keystep"), keys->step);
 }
 
-/* One, or two where the first key is used otherwise than those behind it. */
+/* One, or more where the first key is used otherwise than those behind it. */
 static void write_key_specifications(struct buffer *reply, const struct command *command, int protocol) {
     struct command_keys keys = command->keys;
     const struct command_keys *later = &command->later_keys;
-    resp_write_array(reply, (keys.first != 0 ? 1U : 0U) + (later->first != 0 ? 1U : 0U));
+    const bool has_storedist = later->counted_by == KEY_AFTER_STORE && command->group == GROUP_GEO;
+    resp_write_array(reply, (keys.first != 0 ? 1U : 0U) + (later->first != 0 ? 1U : 0U) + (has_storedist ? 1U : 0U));
     if (later->first != 0 && later->counted_by == 0) {
         keys.last = keys.first;
     }
     if (keys.first != 0) {
-        write_key_specification(reply, &keys, protocol);
+        write_key_specification(reply, &keys, VIEW("STREAMS"), protocol);
     }
     if (later->first != 0) {
-        write_key_specification(reply, later, protocol);
+        write_key_specification(reply, later, VIEW("STORE"), protocol);
+    }
+    if (has_storedist) {
+        write_key_specification(reply, later, VIEW("STOREDIST"), protocol);
     }
 }
 
@@ -360,13 +365,12 @@ static void write_keys(struct call *call, bool has_flags) {
     if (command == NULL) {
         return;
     }
-    size_t destination = command_handler_of(command) == run_sort ? sort_target(arguments, count) : 0;
-    size_t keys = destination != 0 ? 1 : 0;
+    size_t keys = 0;
     for (size_t key = command_next_key(command, arguments, count, 0); key != 0;
          key = command_next_key(command, arguments, count, key)) {
         keys++;
     }
-    size_t keys_min = command_runs_script(command) ? 0 : command->later_keys.counted_by != 0 ? 2 : 1;
+    size_t keys_min = command_runs_script(command) ? 0 : command->later_keys.counted_by > 0 ? 2 : 1;
     if (keys < keys_min) {
         call_error(call, VIEW("ERR Invalid arguments specified for command"));
         return;
@@ -375,9 +379,6 @@ static void write_keys(struct call *call, bool has_flags) {
     for (size_t key = command_next_key(command, arguments, count, 0); key != 0;
          key = command_next_key(command, arguments, count, key)) {
         write_key(call, arguments[key], has_flags, command_key_flags(command, arguments, count, key));
-    }
-    if (destination != 0) {
-        write_key(call, arguments[destination], has_flags, KEY_OW | KEY_UPDATE);
     }
 }
 

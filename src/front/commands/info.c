@@ -1,6 +1,7 @@
 /* INFO. The front tells what it counts, of all threads of the node together, and what Redis' clients look for; the
  * shard knows the ring and its data, and the driver the process. Monitoring programs go by the headings, so each line
  * stands where Redis has it. Source: Redis command reference, INFO. */
+#include "base/redis_version.h"
 #include "front/commands/commands.h"
 #include "front/figures.h"
 #include "front/text.h"
@@ -136,7 +137,7 @@ static void describe(const struct front *front, enum section section, const stru
     struct figure_list lines = text_figures(text);
     switch (section) {
     case SECTION_SERVER:
-        buffer_append_view(text, VIEW("redis_version:7.0.15\r\n"
+        buffer_append_view(text, VIEW("redis_version:" REDIS_VERSION "\r\n"
                                       "gramme_version:" GRAMME_VERSION "\r\n"
                                       "redis_mode:cluster\r\n"
                                       "arch_bits:64\r\n"));
@@ -220,14 +221,19 @@ static void gather(struct answer *answer) {
     }
 }
 
-static void finish(struct answer *answer) {
+static struct figures *sum_of_threads(struct answer *answer) {
     struct figures *figures = figures_new(answer->front->statistics.commands, answer->arena);
     struct reader answers = pending_pieces(answer->pending);
     struct view told;
     while (threads_read(&answers, &told)) {
         figures_add(figures, told);
     }
-    write_sections(answer->front, answer->pending->option, figures, answer->pending->protocol, answer->reply);
+    return figures;
+}
+
+static void finish(struct answer *answer) {
+    write_sections(answer->front, answer->pending->option, sum_of_threads(answer), answer->pending->protocol,
+                   answer->reply);
 }
 
 static const struct pending_kind info_kind = {
@@ -253,4 +259,56 @@ void run_info(struct call *call) {
         figures_add(figures, view_of(kept, buffer_size(own)));
     }
     write_sections(front, sections, figures, call_protocol(call), call->reply);
+}
+
+/* ---- MEMORY STATS ---- */
+
+/* `label` includes the line break before it and the colon. Returns 0 if there is no such line. */
+static int64_t number_in(struct view lines, struct view label) {
+    int64_t number = 0;
+    for (size_t i = 0; i + label.size < lines.size; i++) {
+        if (view_equal(view_slice(lines, i, label.size), label)) {
+            const struct view rest = view_slice(lines, i + label.size, lines.size - i - label.size);
+            (void)view_to_int64(view_slice(rest, 0, view_find(rest, '\r')), &number);
+        }
+    }
+    return number;
+}
+
+static void finish_memory_stats(struct answer *answer) {
+    const struct figures *figures = sum_of_threads(answer);
+    struct buffer *text = &answer->front->encoding;
+    buffer_clear(text);
+    describe(answer->front, SECTION_MEMORY, figures, text);
+    const int64_t allocated = number_in(buffer_view(text), VIEW("\nused_memory:"));
+    const int64_t resident = number_in(buffer_view(text), VIEW("\nused_memory_rss:"));
+    int64_t keys = 0;
+    for (size_t database = 0; database < DATABASE_COUNT; database++) {
+        keys += (int64_t)figures->keys.keys[database];
+    }
+    const struct {
+        const char *name;
+        int64_t value;
+    } fields[] = {
+        {"total.allocated", allocated},
+        {"keys.count", keys},
+        {"allocator.allocated", allocated},
+        {"allocator.resident", resident},
+        {"fragmentation.bytes", resident - allocated},
+    };
+    resp_write_map(answer->reply, sizeof(fields) / sizeof(fields[0]) + 1, answer->pending->protocol);
+    for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
+        resp_write_bulk(answer->reply, view_of_string(fields[i].name));
+        resp_write_integer(answer->reply, fields[i].value);
+    }
+    buffer_clear(text);
+    append_hundredths(text, allocated > 0 ? (uint64_t)(100 * resident / allocated) : 0);
+    resp_write_bulk(answer->reply, VIEW("fragmentation"));
+    resp_write_double(answer->reply, buffer_view(text), answer->pending->protocol);
+}
+
+void run_memory_stats(struct call *call) {
+    static const struct pending_kind kind = ASKS_THREADS(finish_memory_stats);
+    const uint8_t question = THREAD_FIGURES;
+    call_ask_threads(call, &kind, view_of(&question, 1));
 }

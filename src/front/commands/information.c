@@ -171,10 +171,13 @@ static bool set_budget(struct call *call) {
         port->default_keyspace != NULL ? *port->default_keyspace(port->self) : (struct keyspace){0};
     struct keyspace wanted = current;
     bool changes_others = false;
+    unsigned mentions[2] = {0}; /* of the policy and of the budget */
     for (size_t i = 2; i < call->count; i += 2) {
         const char *problem = NULL;
         if (!is_budget_setting(call->arguments[i])) {
             changes_others = changes_others || !is_so_already(call, i);
+        } else if (mentions[call_is(call, i, VIEW("maxmemory")) ? 1 : 0]++ > 0) {
+            problem = "duplicate parameter";
         } else if (keyspace_limits_memory(&current) || !is_so_already(call, i)) {
             problem = read_budget_setting(call->arguments[i], call->arguments[i + 1], &wanted);
         }

@@ -6,6 +6,7 @@
 #include "front/threads.h"
 #include "front/users.h"
 #include "ring/database.h"
+#include "ring/slot.h"
 #include "types/scan.h"
 #include "types/type_call.h"
 #include "wire/listing_message.h"
@@ -34,6 +35,8 @@ struct chain {
     bool has_type; /* SCAN TYPE */
     enum value_type type;
     uint32_t matched;
+    struct slot slot;
+    uint64_t wanted; /* keys of the slot to return; 0: only count them */
     bool has_pattern;
     struct pattern_budget budget;
     size_t pattern_bytes; /* behind this */
@@ -53,7 +56,8 @@ static struct operation ask(struct front *front, const struct chain *chain) {
     struct listing_ask ask = {.question = chain->question,
                               .cursor = chain->cursor,
                               .is_of_cluster = chain->is_of_cluster,
-                              .database = chain->database};
+                              .database = chain->database,
+                              .slot = chain->slot};
     uint64_t left = chain->most - chain->count;
     uint32_t at_once = chain->is_of_cluster ? KEYS_AT_ONCE_OF_CLUSTER : KEYS_AT_ONCE;
     ask.most = left < at_once ? (uint32_t)left : at_once;
@@ -67,7 +71,7 @@ static void begin(struct call *call, const struct pending_kind *kind, struct cha
     if (call_must_wait_alone(call)) {
         return;
     }
-    chain->is_of_cluster = call_is_for_cluster(call);
+    chain->is_of_cluster = call_is_for_cluster(call) || chain->question == LISTING_SLOT;
     chain->database = call->session->database;
     chain->budget = pattern_budget_for(pattern);
     struct operation operation = ask(front, chain);
@@ -88,20 +92,26 @@ static bool is_shown(const struct session *session, struct view key) {
            rights_have_key(session->user, USER_READS, key);
 }
 
+static bool has_all_wanted(const struct chain *chain) {
+    return chain->wanted > 0 && chain->matched == chain->wanted;
+}
+
 static void take_keys(struct answer *answer, struct chain *chain, struct view keys) {
     struct pending *pending = answer->pending;
     struct view pattern = pattern_of(pending, chain);
     struct reader reader = reader_of(keys);
     enum value_type type;
     struct view stored;
-    while (listing_next_key(&reader, &type, &stored)) {
+    const bool is_of_slot = chain->question == LISTING_SLOT;
+    while (!has_all_wanted(chain) && listing_next_key(&reader, &type, &stored)) {
         struct view key = database_strip(stored);
-        bool matches = (!chain->has_type || type == chain->type) &&
+        bool matches = (!is_of_slot || slot_of_key(key).value == chain->slot.value) &&
+                       (!chain->has_type || type == chain->type) &&
                        (!chain->has_pattern || pattern_matches_within(pattern, key, CASE_COUNTS, &chain->budget)) &&
                        is_shown(pending->session, key);
-        if (matches) {
+        chain->matched += matches ? 1 : 0;
+        if (matches && (!is_of_slot || chain->wanted > 0)) {
             pending_add_piece(answer->front, pending, key);
-            chain->matched++;
         }
     }
 }
@@ -138,7 +148,7 @@ static bool looks_on(struct chain *chain) {
 
 static bool next(struct answer *answer, struct operation *ret_operation) {
     struct chain chain = chain_of(answer->pending);
-    bool wants_more = chain.cursor != 0 && chain.count < chain.most && chain.asks_left > 0;
+    bool wants_more = chain.cursor != 0 && chain.count < chain.most && chain.asks_left > 0 && !has_all_wanted(&chain);
     bool has_given_up = chain.is_failed || chain.is_too_long || pattern_budget_is_spent(&chain.budget);
     if (has_given_up || (!looks_on(&chain) && !wants_more)) {
         return false;
@@ -253,6 +263,53 @@ void run_keys(struct call *call) {
                           .has_pattern = true,
                           .pattern_bytes = pattern.size};
     begin(call, &keys_kind, &chain, pattern);
+}
+
+/* ---- CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT ---- */
+
+static void list_slot(struct call *call, const struct pending_kind *kind, int64_t slot, int64_t wanted) {
+    struct chain chain = {.question = LISTING_SLOT,
+                          .most = UINT64_MAX,
+                          .asks_left = UINT32_MAX,
+                          .slot = {(uint16_t)slot},
+                          .wanted = (uint64_t)wanted};
+    begin(call, kind, &chain, (struct view){0});
+}
+
+static void finish_slot_count(struct answer *answer) {
+    struct chain chain = chain_of(answer->pending);
+    if (is_good(answer, &chain)) {
+        resp_write_integer(answer->reply, chain.matched);
+    }
+}
+
+void run_cluster_countkeysinslot(struct call *call) {
+    static const struct pending_kind kind = {
+        .gather = gather, .next = next, .finish = finish_slot_count, .is_alone = true};
+    int64_t slot;
+    if (!call_integer(call, 2, &slot)) {
+        return;
+    }
+    if (slot < 0 || slot >= SLOT_COUNT) {
+        call_error(call, VIEW("ERR Invalid slot"));
+    } else {
+        list_slot(call, &kind, slot, 0);
+    }
+}
+
+void run_cluster_getkeysinslot(struct call *call) {
+    int64_t slot;
+    int64_t wanted;
+    if (!call_integer(call, 2, &slot) || !call_integer(call, 3, &wanted)) {
+        return;
+    }
+    if (slot < 0 || slot >= SLOT_COUNT || wanted < 0) {
+        call_error(call, VIEW("ERR Invalid slot or number of keys"));
+    } else if (wanted == 0) {
+        resp_write_array(call->reply, 0);
+    } else {
+        list_slot(call, &keys_kind, slot, wanted);
+    }
 }
 
 /* ---- DBSIZE ---- */

@@ -2,6 +2,7 @@
 #include "base/float_text.h"
 #include "front/atomic_writes.h"
 #include "front/commands/commands.h"
+#include "front/commands/comparisons.h"
 #include "wire/edit.h"
 
 /* ---- reading ---- */
@@ -87,6 +88,7 @@ struct set_options {
     size_t expiry; /* argument with the time; 0: none */
     unsigned expiry_form;
     bool persists;
+    struct comparison comparison;
 };
 
 /* An option of another form may not follow; the same one may, and counts. */
@@ -104,6 +106,17 @@ static bool take_expiry_option(const struct call *call, size_t *argument, struct
     return is_allowed;
 }
 
+static bool take_comparison(const struct call *call, size_t *argument, struct comparison *comparison) {
+    const enum comparison_kind kind = comparison_named(call->arguments[*argument]);
+    if (kind == COMPARE_NOTHING || *argument + 1 == call->count ||
+        (comparison->kind != COMPARE_NOTHING && comparison->kind != kind)) {
+        return false;
+    }
+    *argument += 1;
+    *comparison = (struct comparison){kind, call->arguments[*argument]};
+    return true;
+}
+
 static bool read_set_options(const struct call *call, struct set_options *options) {
     for (size_t i = 3; i < call->count; i++) {
         if (call_is(call, i, VIEW("nx")) && (options->flags & OPERATION_IF_PRESENT) == 0) {
@@ -114,11 +127,12 @@ static bool read_set_options(const struct call *call, struct set_options *option
             options->flags |= OPERATION_RETURN_OLD;
         } else if (call_is(call, i, VIEW("keepttl")) && options->expiry == 0) {
             options->flags |= OPERATION_KEEP_EXPIRY;
-        } else if (!take_expiry_option(call, &i, options)) {
+        } else if (!take_expiry_option(call, &i, options) && !take_comparison(call, &i, &options->comparison)) {
             return false;
         }
     }
-    return true;
+    return options->comparison.kind == COMPARE_NOTHING ||
+           (options->flags & (OPERATION_IF_ABSENT | OPERATION_IF_PRESENT)) == 0;
 }
 
 void run_set(struct call *call) {
@@ -138,6 +152,10 @@ void run_set(struct call *call) {
             return;
         }
         operation.flags |= options.flags;
+        if (options.comparison.kind != COMPARE_NOTHING) {
+            compare_and_write(call, options.comparison, &operation);
+            return;
+        }
     }
     bool tells_old = (operation.flags & OPERATION_RETURN_OLD) != 0;
     call_submit(call, tells_old ? &get_kind : &set_kind, SET_REPLY_OK, &operation);

@@ -97,22 +97,22 @@ static uint32_t least_write_quorum(const struct call *call) {
     return replicas == 0 ? 1 : quorum < replicas ? quorum : replicas;
 }
 
+static bool read_timeout(struct call *call, int64_t *ret_ms) {
+    if (!view_to_int64(call->arguments[call->count - 1], ret_ms)) {
+        call_error(call, VIEW("ERR timeout is not an integer or out of range"));
+        return false;
+    }
+    if (*ret_ms < 0) {
+        call_error(call, VIEW("ERR timeout is negative"));
+    }
+    return *ret_ms >= 0;
+}
+
 void run_wait(struct call *call) {
     const struct front_port *port = &call->front->port;
     int64_t replicas;
     int64_t timeout_ms;
-    if (!call_integer(call, 1, &replicas)) {
-        return;
-    }
-    if (!view_to_int64(call->arguments[2], &timeout_ms)) {
-        call_error(call, VIEW("ERR timeout is not an integer or out of range"));
-        return;
-    }
-    if (timeout_ms < 0) {
-        call_error(call, VIEW("ERR timeout is negative"));
-        return;
-    }
-    if (call_must_wait_alone(call)) {
+    if (!call_integer(call, 1, &replicas) || !read_timeout(call, &timeout_ms) || call_must_wait_alone(call)) {
         return;
     }
     const uint32_t write_quorum = least_write_quorum(call);
@@ -124,4 +124,47 @@ void run_wait(struct call *call) {
     } else {
         resp_write_integer(call->reply, write_quorum - 1);
     }
+}
+
+/* ---- WAITAOF ---- */
+
+static void find_memory_storage(void *context, struct view name, struct view value) {
+    *(bool *)context |= view_equal(name, VIEW("storage")) && view_equal(value, VIEW("memory"));
+}
+
+/* A session does not record which keyspaces it has written to, so all of them must sync. */
+static bool writes_are_synced(const struct front_port *port) {
+    bool is_in_memory = false;
+    port->configuration(port->self, find_memory_storage, &is_in_memory);
+    return !is_in_memory && port->all_keyspaces_sync != NULL && port->all_keyspaces_sync(port->self);
+}
+
+/* The first of a write's W copies counts as the local one, whichever node has it. */
+void run_waitaof(struct call *call) {
+    int64_t local;
+    int64_t replicas;
+    int64_t timeout_ms;
+    if (!call_integer(call, 1, &local)) {
+        return;
+    }
+    if (local != 0 && local != 1) {
+        call_error(call, VIEW("ERR value is out of range, value must between 0 and 1"));
+        return;
+    }
+    if (!view_to_int64(call->arguments[2], &replicas) || replicas < 0) {
+        call_error(call, VIEW("ERR value is out of range, must be positive"));
+        return;
+    }
+    if (!read_timeout(call, &timeout_ms) || call_must_wait_alone(call)) {
+        return;
+    }
+    const bool is_synced = writes_are_synced(&call->front->port);
+    if (!is_synced && (local > 0 || replicas > 0)) {
+        call_error(call, VIEW("ERR WAITAOF cannot confirm that the writes are on disk: it needs disk storage, and "
+                              "'durability sync' in every keyspace"));
+        return;
+    }
+    resp_write_array(call->reply, 2);
+    resp_write_integer(call->reply, is_synced ? 1 : 0);
+    resp_write_integer(call->reply, is_synced ? least_write_quorum(call) - 1 : 0);
 }

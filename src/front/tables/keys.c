@@ -45,6 +45,11 @@ static const struct command memory_table[] = {
      "Counts the key's name, siblings and context. The size of a collection is estimated from 16 elements, whatever "
      "`SAMPLES` says.",
      PART_OF("memory")},
+    {"stats", run_memory_stats, 2, 0, GROUP_SERVER, NO_KEYS,
+     "nondeterministic_output request_policy:all_shards response_policy:special", "4.0.0",
+     "Reports this node's memory use", COST_CONSTANT,
+     "Leaves out the fields about Redis' own data structures. `keys.count` is the node's share, as in `INFO`.",
+     PART_OF("memory")},
     HELP_OF("memory", 0),
 };
 

@@ -3,12 +3,14 @@
 
 #define COST_COMMANDS "O(N) for N commands"
 #define COST_SETTINGS "O(N) for N settings"
+#define COST_SLOT     "O(N) for N keys in the slot's partition"
 #define COST_USERS    "O(N) for N users"
 
 #define CHANGES_USERS                                                                                                  \
     "Needs a majority of the members, and replies when all reachable members have applied the change. "                \
     "A connection is closed if its user is deleted or disabled, or if the password that it used is removed."
 #define COORDINATORS "Assigns each slot to its coordinator and lists no replicas."
+#define LISTS_SLOT   "Any node answers for any slot, with the keys of the selected database that the user may read."
 #define ONE_EVENT    "The only event is `command`."
 
 static const struct command config_table[] = {
@@ -159,6 +161,13 @@ static const struct command cluster_table[] = {
      COST_CONSTANT, NOTE_NONE, PART_OF("cluster")},
     {"keyslot", run_cluster, 3, COMMAND_STALE, GROUP_CLUSTER, NO_KEYS, NULL, "3.0.0", "Returns a key's hash slot",
      "O(N) for a key of N bytes", NOTE_NONE, PART_OF("cluster")},
+    {"myshardid", run_cluster, 2, COMMAND_STALE, GROUP_CLUSTER, NO_KEYS, NULL, "7.2.0",
+     "Returns this node's ID, because each node appears as a shard of its own", COST_CONSTANT, NOTE_NONE,
+     PART_OF("cluster")},
+    {"countkeysinslot", run_cluster_countkeysinslot, 3, COMMAND_STALE, GROUP_CLUSTER, NO_KEYS, NULL, "3.0.0",
+     "Counts the keys in a hash slot", COST_SLOT, LISTS_SLOT, PART_OF("cluster")},
+    {"getkeysinslot", run_cluster_getkeysinslot, 4, COMMAND_STALE, GROUP_CLUSTER, NO_KEYS, TIP_RANDOM_OUTPUT, "3.0.0",
+     "Lists keys in a hash slot", COST_SLOT, LISTS_SLOT, PART_OF("cluster")},
     HELP_OF("cluster", 0),
 };
 
@@ -177,6 +186,13 @@ static const struct command inspection_rows[] = {
      "the smallest write quorum of any keyspace, or a smaller one that this connection has asked for. To make a write "
      "reach more replicas, use `GRAMME.PUT` with `W`. With several [regions](../guide/regions.md), a client that "
      "asks for more than W - 1 waits for copies in other regions, which are added to the reply.",
+     LEAF},
+    {"waitaof", run_waitaof, 4, COMMAND_NOSCRIPT | COMMAND_ACL_CONNECTION, GROUP_GENERIC, NO_KEYS,
+     "request_policy:all_shards response_policy:agg_min", "7.2.0",
+     "Returns how many replicas have synced this connection's writes to disk", COST_CONSTANT,
+     "Returns 1 and W - 1 at once, because with `durability sync` an acknowledged write is already on the disks of W "
+     "nodes. This node need not be one of them. The command fails with `storage memory`, or if any keyspace has a "
+     "weaker durability.",
      LEAF},
     {"command", run_command, -1, ANY_FLAGS | COMMAND_ACL_CONNECTION, GROUP_SERVER, NO_KEYS, TIP_RANDOM_ORDER, "2.8.13",
      "Describes all supported commands", COST_COMMANDS, NOTE_NONE, PARENT_OF(command_command_table)},

@@ -36,7 +36,10 @@ static const struct command xinfo_rows[] = {
      "The group has delivered every entry up to `last-delivered-id`, so that ID goes back when an entry arrives late.",
      PART_OF("xinfo")},
     {"consumers", run_on_type, 4, COMMAND_READONLY, GROUP_STREAM, SECOND_KEY(KEY_RO | KEY_ACCESS), TIP_RANDOM_OUTPUT,
-     "5.0.0", "Lists a group's consumers", "O(M log N)", NOTE_NONE, PART_OF("xinfo")},
+     "5.0.0", "Lists a group's consumers", "O(M log N)",
+     "A read that finds nothing is not recorded, so `idle` equals `inactive`. Both count from the last delivery, or "
+     "else from the creation of the consumer.",
+     PART_OF("xinfo")},
     {"help", run_help, 2, ANY_FLAGS, GROUP_STREAM, NO_KEYS, NULL, "5.0.0", "Lists the subcommands", UNDOCUMENTED,
      PART_OF("xinfo")},
 };

@@ -154,7 +154,7 @@ static void test_info(void **state) {
     world_send(world, "INFO\r\n");
     struct view all = world_take(world);
     static const char *const wanted[] = {
-        "# Server\r\nredis_version:7.0.15\r\ngramme_version:",
+        "# Server\r\nredis_version:7.4.0\r\ngramme_version:",
         "redis_mode:cluster\r\n",
         "# Clients\r\nconnected_clients:1\r\n",
         "# Memory\r\nnumber_of_cached_scripts:0\r\ngramme_maxmemory_used:0\r\nused_memory:123\r\n",

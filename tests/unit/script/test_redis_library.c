@@ -59,7 +59,7 @@ static const struct script_case calls[] = {
     {"return redis.acl_check_cmd('what')",
      "-ERR Invalid command passed to redis.acl_check_cmd() script: SHA, on @user_script:1.", NULL},
     {"return {redis.LOG_DEBUG, redis.LOG_VERBOSE, redis.LOG_NOTICE, redis.LOG_WARNING, redis.REDIS_VERSION}",
-     "*5 :0 :1 :2 :3 $6 7.0.15", NULL},
+     "*5 :0 :1 :2 :3 $5 7.4.0", NULL},
 };
 
 static void test_calls(void **state) {

@@ -312,6 +312,7 @@ static const struct example examples[] = {
     {STREAM, 6, "xrange k (7 + count 5"},
     {STREAM, 6, "xrevrange k + 7 count 5"},
     {STREAM, 4, "xrange k 9 7"},
+    {STREAM, 6, "gramme.news k k + 5"},
     {STREAM, 6, "gramme.news k k 7 5"},
     /* These streams have no groups. test_stream_groups.c checks the costs with one. */
     {STREAM, 5, "xsetid k 2000000000"},
@@ -374,6 +375,8 @@ static const struct example examples[] = {
     {PLACES, 400, "geosearch k fromlonlat 179.999 -60 bybox 2 2 km"},
     {PLACES, 11, "geosearch k fromlonlat 0 0 byradius 30000 km count 3 any withhash"},
     {PLACES, 400, "geosearchstore d k fromlonlat 13 38 byradius 2 km"},
+    {PLACES, 400, "gramme.radius d k 13 38 2 km store d"},
+    {PLACES, 400, "gramme.radiusbymember d k m7 100 m storedist d"},
     {PLACES, 400, "georadius k 13 38 2 km"},
     {PLACES, WHOLE, "georadius_ro k 13 38 5000 km withdist"},
     {PLACES, 400, "georadiusbymember k m7 100 m withcoord"},

@@ -93,8 +93,6 @@ static void test_errors_are_those_of_redis(void **state) {
                "(error) ERR the ANY argument requires COUNT argument");
     RIG_EXPECT(rig, "GEORADIUS k 1 1 1 m COUNT 0", "(error) ERR COUNT must be > 0");
     RIG_EXPECT(rig, "GEORADIUS_RO k 1 1 1 m STORE to", "(error) ERR syntax error");
-    RIG_EXPECT(rig, "GEORADIUS k 1 1 1 m STORE to",
-               "(error) ERR STORE and STOREDIST are not supported; use GEOSEARCHSTORE instead");
 }
 
 int main(void) {
