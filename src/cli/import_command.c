@@ -90,7 +90,7 @@ static int run_from_server(struct import *import, const struct option *options, 
     if (server_import_open(&server, &source->url.address, &source->login)) {
         (import->goal == GOAL_FOLLOW ? follow_until_cut_over : server_import_once)(&server);
     }
-    remote_close(&server.source);
+    server_import_close(&server);
     if (source->login.trust != NULL) {
         client_trust_free(source->login.trust);
     }
@@ -155,7 +155,7 @@ const struct command command_import = {
     .arguments = "SOURCE [--check | --verify | --replace] [HOST:PORT]\n"
                  "       gramme import URL --follow [--scan | --quick] [--replace] [HOST:PORT]",
     .summary = "copy data from an RDB file, or from a running Redis or Valkey",
-    .help = "Copies all databases into Gramme, with TTLs and consumer groups, and names\n"
+    .help = "Copies all databases into Gramme, with TTLs, groups and functions, and names\n"
             "everything that Gramme cannot store. If an import is interrupted, run the same\n"
             "command again. Keep other clients from writing to Gramme until it has finished.\n"
             "\n"

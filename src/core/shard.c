@@ -216,8 +216,16 @@ static bool port_all_speak(void *self, uint16_t protocol) {
     return lanes_all_speak(self, protocol);
 }
 
-static bool port_kill_scripts(void *self) {
-    return runners_kill_scripts(self);
+static bool port_kill_scripts(void *self, bool of_functions) {
+    return runners_kill_scripts(self, of_functions);
+}
+
+static const struct script_message *port_long_function(void *self, uint64_t *ret_ran_ms) {
+    return runners_long_function(self, ret_ran_ms);
+}
+
+static uint64_t port_work_clock(void *self) {
+    return runners_clock(self);
 }
 
 static void shard_open_front(struct shard *shard) {
@@ -269,6 +277,8 @@ static void shard_open_front(struct shard *shard) {
         .publish = publish_spread,
         .show = publish_show,
         .kill_scripts = port_kill_scripts,
+        .long_function = port_long_function,
+        .work_clock = port_work_clock,
         .script_log = shard->options.driver.script_log,
         .flush_log = shard->options.driver.flush_log,
     };

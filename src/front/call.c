@@ -83,6 +83,14 @@ void call_unknown_subcommand(struct call *call) {
                   buffer_view(upper), VIEW(" HELP."));
 }
 
+void call_subcommand_syntax_error(struct call *call) {
+    struct buffer *upper = &call->front->encoding;
+    buffer_clear(upper);
+    text_append_upper(upper, view_of_string(call->command->parent));
+    CALL_ERROR_OF(call, VIEW("ERR unknown subcommand or wrong number of arguments for '"), call->arguments[1],
+                  VIEW("'. Try "), buffer_view(upper), VIEW(" HELP."));
+}
+
 static void call_unknown(struct call *call) {
     uint8_t *text = arena_take(call->turn->arena, 2 * SHOWN_BYTES);
     size_t used = 0;

@@ -43,6 +43,8 @@ void call_ok(struct call *call);
 void call_syntax_error(struct call *call);
 void call_wrong_arity(struct call *call, const struct command *command);
 void call_unknown_subcommand(struct call *call);
+/* A subcommand has more arguments than it takes. */
+void call_subcommand_syntax_error(struct call *call);
 /* "ERR invalid expire time in 'set' command" */
 void call_expire_error(struct call *call);
 

@@ -97,7 +97,11 @@ struct front_port {
     void (*script_log)(int level, struct view text);
     void (*flush_log)(const struct flush_report *report); /* NULL: there is no log */
     /* SCRIPT KILL: stops this thread's long scripts, and returns whether there were any. NULL: it runs none. */
-    bool (*kill_scripts)(void *self);
+    bool (*kill_scripts)(void *self, bool of_functions);
+    /* FUNCTION STATS: a call that has run for long in this thread, or NULL. NULL: it runs none. */
+    const struct script_message *(*long_function)(void *self, uint64_t *ret_ran_ms);
+    /* Nanoseconds that advance within a step, for the time limit of FUNCTION LOAD. NULL: there is no limit. */
+    uint64_t (*work_clock)(void *self);
     /* GRAMME.EXPLAIN: placement as known here; the front gathers the replicas' records through INSPECT operations to
      * each of the nodes that this lists. Returns their number. */
     size_t (*placement)(void *self, struct view key, struct placement *ret_placement);

@@ -1,19 +1,15 @@
 /* Commands of Redis that Gramme knows by name and refuses. Each error gives the reason or an alternative. */
 #include "front/command.h"
 
-#define NO_FUNCTIONS ": Gramme does not have functions; use EVAL"
-#define NO_PRIMARY   ": Gramme has no primary node; use 'gramme cluster' to see and change the members"
-#define DURABILITY   ": Gramme persists writes according to the durability setting; use 'gramme backup' for a snapshot"
-#define MEMBERSHIP   ": Gramme assigns slots and tracks members itself; use 'gramme cluster' to see and change them"
-#define DIAGNOSIS    ": use INFO, SLOWLOG GET or 'gramme cluster check' to examine a node"
-#define NO_MODULES   ": Gramme does not have modules"
+#define NO_PRIMARY ": Gramme has no primary node; use 'gramme cluster' to see and change the members"
+#define DURABILITY ": Gramme persists writes according to the durability setting; use 'gramme backup' for a snapshot"
+#define MEMBERSHIP ": Gramme assigns slots and tracks members itself; use 'gramme cluster' to see and change them"
+#define DIAGNOSIS  ": use INFO, SLOWLOG GET or 'gramme cluster check' to examine a node"
+#define NO_MODULES ": Gramme does not have modules"
 
 static const struct refusal table[] = {
     {"pfdebug", ": this command tests Redis internals"},
     {"pfselftest", ": this command tests Redis internals"},
-
-    {"fcall", NO_FUNCTIONS},
-    {"fcall_ro", NO_FUNCTIONS},
 
     {"swapdb", ": databases span all nodes and cannot be swapped atomically; have clients SELECT the other database"},
     {"migrate", ": Gramme moves keys between its nodes automatically; use DUMP and RESTORE to copy a key elsewhere"},

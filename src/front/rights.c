@@ -17,20 +17,48 @@ struct key_rule {
     struct view pattern;
 };
 
+enum { RIGHTS_KNOWN = 16 };
+
+/* Whether it may run a command, found out before. */
+struct known_right {
+    const struct command *command;
+    bool is_allowed;
+};
+
+/* A selector, prepared for checking commands. */
+struct grant {
+    const struct selector *selector;
+    struct buffer commands;  /* struct command_rule: the last that fits decides */
+    bool looks_at_arguments; /* some of them do */
+    struct known_right known[RIGHTS_KNOWN];
+    struct buffer keys; /* struct key_rule */
+};
+
+static size_t grant_count(const struct rights *rights) {
+    return buffer_size(&rights->grants) / sizeof(struct grant);
+}
+
+static struct grant *grant_at(const struct rights *rights, size_t index) {
+    return (struct grant *)(void *)rights->grants.data + index;
+}
+
+static void clear_grants(struct rights *rights) {
+    for (size_t i = 0; i < grant_count(rights); i++) {
+        buffer_release(&grant_at(rights, i)->commands);
+        buffer_release(&grant_at(rights, i)->keys);
+    }
+    buffer_clear(&rights->grants);
+}
+
 void rights_init(struct rights *rights) {
     *rights = (struct rights){0};
-    buffer_init(&rights->name);
-    buffer_init(&rights->rules);
-    buffer_init(&rights->commands);
-    buffer_init(&rights->keys);
-    user_init(&rights->user);
 }
 
 void rights_release(struct rights *rights) {
+    clear_grants(rights);
     buffer_release(&rights->name);
     buffer_release(&rights->rules);
-    buffer_release(&rights->commands);
-    buffer_release(&rights->keys);
+    buffer_release(&rights->grants);
     user_release(&rights->user);
 }
 
@@ -75,46 +103,46 @@ static const char *read_rule(const struct command_index *commands, struct view r
     return next_bar < behind.size ? "Allowing first-arg of a subcommand is not supported" : NULL;
 }
 
-const char *command_rule_problem(const struct command_index *commands, struct view rule) {
+static const char *word_problem(const struct command_index *commands, struct view word) {
     struct command_rule read;
-    bool is_of_all = view_equal_ignoring_case(view_slice(rule, 1, rule.size - 1), VIEW("@all"));
-    return is_of_all ? NULL : read_rule(commands, rule, &read);
-}
-
-static void read_keys(struct rights *rights) {
-    struct view rest = buffer_view(&rights->user.keys);
-    struct view word;
-    struct key_rule rule;
-    buffer_clear(&rights->keys);
-    while (words_next(&rest, &word)) {
-        if (key_rule_read(word, &rule.uses, &rule.pattern)) {
-            buffer_append(&rights->keys, &rule, sizeof(rule));
-        }
+    if (word.size == 0 || (word.data[0] != '+' && word.data[0] != '-') ||
+        view_equal_ignoring_case(view_slice(word, 1, word.size - 1), VIEW("@all"))) {
+        return NULL;
     }
+    const char *problem = read_rule(commands, word, &read);
+    return problem == NULL && view_find(read.first_argument, '|') < read.first_argument.size ? unknown_name : problem;
 }
 
-void rights_read(struct rights *rights, const struct command_index *commands, struct view rules) {
+const char *command_rule_problem(const struct command_index *commands, struct view rule) {
+    if (!rule_is_selector(rule)) {
+        return word_problem(commands, rule);
+    }
+    struct view rest = view_slice(rule, 1, rule.size - 2);
+    const char *problem = NULL;
+    for (struct view word; problem == NULL && words_next(&rest, &word);) {
+        problem = word_problem(commands, word);
+    }
+    return problem;
+}
+
+static struct grant grant_of(const struct selector *selector, const struct command_index *commands) {
+    struct grant grant = {.selector = selector};
     struct view word;
-    struct command_rule rule;
-    memset(rights->known, 0, sizeof(rights->known));
-    rights->looks_at_arguments = false;
-    buffer_clear(&rights->rules);
-    buffer_append_view(&rights->rules, rules);
-    buffer_clear(&rights->commands);
-    user_release(&rights->user);
-    user_init(&rights->user);
-    (void)user_read(&rights->user, rules);
-    struct view rest = buffer_view(&rights->user.commands);
-    while (words_next(&rest, &word)) {
+    for (struct view rest = buffer_view(&selector->commands); words_next(&rest, &word);) {
+        struct command_rule rule;
         /* A member of a later version may know more commands. */
         if (read_rule(commands, word, &rule) == NULL && (rule.categories != 0 || rule.command != NULL)) {
-            buffer_append(&rights->commands, &rule, sizeof(rule));
-            rights->looks_at_arguments = rights->looks_at_arguments || rule.first_argument.size > 0;
+            buffer_append(&grant.commands, &rule, sizeof(rule));
+            grant.looks_at_arguments = grant.looks_at_arguments || rule.first_argument.size > 0;
         }
     }
-    read_keys(rights);
-    rights->has_all = rights->user.has_all_keys && rights->user.has_all_channels && rights->user.begins_with_all &&
-                      buffer_size(&rights->commands) == 0;
+    for (struct view rest = buffer_view(&selector->keys); words_next(&rest, &word);) {
+        struct key_rule rule;
+        if (key_rule_read(word, &rule.uses, &rule.pattern)) {
+            buffer_append(&grant.keys, &rule, sizeof(rule));
+        }
+    }
+    return grant;
 }
 
 /* ---- a command that came ---- */
@@ -132,9 +160,9 @@ static bool is_about(const struct command_rule *rule, const struct command *comm
             view_equal(view_of_string(command->parent), view_of_string(rule->command->name)));
 }
 
-static bool find_command(const struct rights *rights, const struct command *command, const struct view *arguments,
+static bool find_command(const struct grant *grant, const struct command *command, const struct view *arguments,
                          size_t count) {
-    struct view bytes = buffer_view(&rights->commands);
+    struct view bytes = buffer_view(&grant->commands);
     const struct command_rule *rules = (const void *)bytes.data;
     uint32_t categories = command_categories(command);
     for (size_t i = bytes.size / sizeof(*rules); i > 0; i--) {
@@ -142,43 +170,43 @@ static bool find_command(const struct rights *rights, const struct command *comm
             return rules[i - 1].allows;
         }
     }
-    return rights->user.begins_with_all;
+    return grant->selector->begins_with_all;
 }
 
 /* Most users run few commands, again and again. */
-static bool have_command(struct rights *rights, const struct command *command, const struct view *arguments,
+static bool have_command(struct grant *grant, const struct command *command, const struct view *arguments,
                          size_t count) {
-    struct known_right *known = &rights->known[(uintptr_t)command / sizeof(*command) % RIGHTS_KNOWN];
-    if (known->command != command || rights->looks_at_arguments) {
-        *known = (struct known_right){command, find_command(rights, command, arguments, count)};
+    struct known_right *known = &grant->known[(uintptr_t)command / sizeof(*command) % RIGHTS_KNOWN];
+    if (known->command != command || grant->looks_at_arguments) {
+        *known = (struct known_right){command, find_command(grant, command, arguments, count)};
     }
     return known->is_allowed;
 }
 
-bool rights_have_key(const struct rights *rights, unsigned uses, struct view key) {
-    struct view bytes = buffer_view(&rights->keys);
+static bool grant_has_key(const struct grant *grant, unsigned uses, struct view key) {
+    struct view bytes = buffer_view(&grant->keys);
     const struct key_rule *rules = (const void *)bytes.data;
     for (size_t i = 0; i < bytes.size / sizeof(*rules); i++) {
         if ((rules[i].uses & uses) == uses && pattern_matches(rules[i].pattern, key, CASE_COUNTS)) {
             return true;
         }
     }
-    return rights->user.has_all_keys;
+    return grant->selector->has_all_keys;
 }
 
-bool rights_read_all_keys(const struct rights *rights) {
-    struct view bytes = buffer_view(&rights->keys);
+static bool grant_reads_all_keys(const struct grant *grant) {
+    struct view bytes = buffer_view(&grant->keys);
     const struct key_rule *rules = (const void *)bytes.data;
     for (size_t i = 0; i < bytes.size / sizeof(*rules); i++) {
         if ((rules[i].uses & USER_READS) != 0 && view_equal(rules[i].pattern, VIEW("*"))) {
             return true;
         }
     }
-    return rights->user.has_all_keys;
+    return grant->selector->has_all_keys;
 }
 
-bool rights_have_channel(const struct rights *rights, struct view channel, bool is_pattern) {
-    struct view rest = buffer_view(&rights->user.channels);
+static bool grant_has_channel(const struct grant *grant, struct view channel, bool is_pattern) {
+    struct view rest = buffer_view(&grant->selector->channels);
     struct view word;
     while (words_next(&rest, &word)) {
         struct view pattern = view_slice(word, 1, word.size - 1);
@@ -186,7 +214,7 @@ bool rights_have_channel(const struct rights *rights, struct view channel, bool 
             return true;
         }
     }
-    return rights->user.has_all_channels;
+    return grant->selector->has_all_channels;
 }
 
 /* As Redis: to look whether a key is there any right to it will do. */
@@ -220,8 +248,8 @@ static bool is_zadd_incr(const struct command *command, const struct view *argum
 
 /* Whether one rule lets the user read every key with the prefix: it matches the prefix, and ends with a wildcard star.
  * After a bracket or a backslash, the star might be a literal. */
-static bool reads_prefix(const struct rights *rights, struct view prefix) {
-    struct view bytes = buffer_view(&rights->keys);
+static bool reads_prefix(const struct grant *grant, struct view prefix) {
+    struct view bytes = buffer_view(&grant->keys);
     const struct key_rule *rules = (const void *)bytes.data;
     for (size_t i = 0; i < bytes.size / sizeof(*rules); i++) {
         const struct view glob = rules[i].pattern;
@@ -234,13 +262,13 @@ static bool reads_prefix(const struct rights *rights, struct view prefix) {
     return false;
 }
 
-static enum denial check_keys(const struct rights *rights, const struct command *command, const struct view *arguments,
+static enum denial check_keys(const struct grant *grant, const struct command *command, const struct view *arguments,
                               size_t count, struct view *ret_key) {
-    if (rights->user.has_all_keys) {
+    if (grant->selector->has_all_keys) {
         return DENIED_NOTHING;
     }
     /* Neither names a key, but a flush deletes every key and MONITOR shows what is written to every key. */
-    if (command->run == run_flushall || (command->run == run_monitor && !rights_read_all_keys(rights))) {
+    if (command->run == run_flushall || (command->run == run_monitor && !grant_reads_all_keys(grant))) {
         *ret_key = VIEW("*");
         return DENIED_KEY;
     }
@@ -248,13 +276,13 @@ static enum denial check_keys(const struct rights *rights, const struct command 
     for (size_t key = command_next_key(command, arguments, count, 0); key != 0;
          key = command_next_key(command, arguments, count, key)) {
         uint32_t flags = command_key_flags(command, arguments, count, key) | extra_flags;
-        if (!rights_have_key(rights, uses_of(flags), arguments[key])) {
+        if (!grant_has_key(grant, uses_of(flags), arguments[key])) {
             *ret_key = arguments[key];
             return DENIED_KEY;
         }
     }
     for (size_t i = 0; command_sorts(command) && (i = command_next_pattern(arguments, count, i)) != 0;) {
-        if (!reads_prefix(rights, view_slice(arguments[i], 0, view_find(arguments[i], '*')))) {
+        if (!reads_prefix(grant, view_slice(arguments[i], 0, view_find(arguments[i], '*')))) {
             *ret_key = arguments[i];
             return DENIED_KEY;
         }
@@ -262,14 +290,14 @@ static enum denial check_keys(const struct rights *rights, const struct command 
     return DENIED_NOTHING;
 }
 
-static enum denial check_channels(const struct rights *rights, const struct command *command,
+static enum denial check_channels(const struct grant *grant, const struct command *command,
                                   const struct view *arguments, size_t count, struct view *ret_channel) {
     bool is_listening =
         command->run == run_subscribe || command->run == run_psubscribe || command->run == run_ssubscribe;
     bool is_telling = command->run == run_publish || command->run == run_spublish;
     size_t end = is_listening ? count : is_telling ? 2 : 0;
     for (size_t i = 1; i < end; i++) {
-        if (!rights_have_channel(rights, arguments[i], command->run == run_psubscribe)) {
+        if (!grant_has_channel(grant, arguments[i], command->run == run_psubscribe)) {
             *ret_channel = arguments[i];
             return DENIED_CHANNEL;
         }
@@ -277,12 +305,87 @@ static enum denial check_channels(const struct rights *rights, const struct comm
     return DENIED_NOTHING;
 }
 
-enum denial rights_check(struct rights *rights, const struct command *command, const struct view *arguments,
-                         size_t count, struct view *ret_object) {
+static enum denial grant_check(struct grant *grant, const struct command *command, const struct view *arguments,
+                               size_t count, struct view *ret_object) {
     /* As Redis, these run whatever the rules say: without them nobody could become somebody else. */
-    if ((command->flags & COMMAND_NO_AUTH) == 0 && !have_command(rights, command, arguments, count)) {
+    if ((command->flags & COMMAND_NO_AUTH) == 0 && !have_command(grant, command, arguments, count)) {
         return DENIED_COMMAND;
     }
-    enum denial denial = check_keys(rights, command, arguments, count, ret_object);
-    return denial != DENIED_NOTHING ? denial : check_channels(rights, command, arguments, count, ret_object);
+    enum denial denial = check_keys(grant, command, arguments, count, ret_object);
+    return denial != DENIED_NOTHING ? denial : check_channels(grant, command, arguments, count, ret_object);
+}
+
+/* ---- all selectors of a user ---- */
+
+static bool allows_command_named(const struct grant *grant, const struct command_index *commands, struct view name) {
+    const struct refusal *refusal;
+    return find_command(grant, command_find(commands, name, &refusal), &name, 1);
+}
+
+void rights_read(struct rights *rights, const struct command_index *commands, struct view rules) {
+    clear_grants(rights);
+    buffer_clear(&rights->rules);
+    buffer_append_view(&rights->rules, rules);
+    user_release(&rights->user);
+    user_init(&rights->user);
+    (void)user_read(&rights->user, rules);
+    rights->has_all = false;
+    rights->reads_all_keys = false;
+    for (size_t i = 0; i < user_selector_count(&rights->user); i++) {
+        const struct selector *selector = user_selector(&rights->user, i);
+        const struct grant grant = grant_of(selector, commands);
+        bool shows_values = i == 0 || allows_command_named(&grant, commands, VIEW("get")) ||
+                            allows_command_named(&grant, commands, VIEW("monitor"));
+        buffer_append(&rights->grants, &grant, sizeof(grant));
+        rights->reads_all_keys |= shows_values && grant_reads_all_keys(&grant);
+        rights->has_all |= selector->has_all_keys && selector->has_all_channels && selector->begins_with_all &&
+                           buffer_size(&grant.commands) == 0;
+    }
+}
+
+static size_t place_of(struct view argument, const struct view *arguments, size_t count) {
+    size_t place = 0;
+    while (place < count && arguments[place].data != argument.data) {
+        place++;
+    }
+    return place;
+}
+
+/* As in Redis, the denial is that of the selector that came closest. */
+enum denial rights_check(struct rights *rights, const struct command *command, const struct view *arguments,
+                         size_t count, struct view *ret_object) {
+    enum denial closest = DENIED_COMMAND;
+    for (size_t i = 0; i < grant_count(rights); i++) {
+        struct view object = {0};
+        enum denial denial = grant_check(grant_at(rights, i), command, arguments, count, &object);
+        if (denial == DENIED_NOTHING) {
+            return denial;
+        }
+        if (denial > closest || (denial == closest && denial != DENIED_COMMAND &&
+                                 place_of(object, arguments, count) > place_of(*ret_object, arguments, count))) {
+            closest = denial;
+            *ret_object = object;
+        }
+    }
+    return closest;
+}
+
+bool rights_read_all_keys(const struct rights *rights) {
+    return rights->reads_all_keys;
+}
+
+bool rights_have_key(const struct rights *rights, unsigned uses, struct view key) {
+    bool has_key = false;
+    for (size_t i = 0; i < grant_count(rights) && !has_key; i++) {
+        has_key = grant_has_key(grant_at(rights, i), uses, key);
+    }
+    return has_key;
+}
+
+bool rights_have_channel(const struct rights *rights, struct view channel, bool is_pattern) {
+    bool has_channel = false;
+    for (size_t i = 0; i < grant_count(rights) && !has_channel; i++) {
+        has_channel = grant_has_channel(grant_at(rights, i), channel, is_pattern);
+    }
+    return has_channel;
 }

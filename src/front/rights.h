@@ -7,31 +7,21 @@
 #include "front/command.h"
 #include "users/user.h"
 
-enum { RIGHTS_KNOWN = 16 };
-
-/* Whether it may run a command, found out before. */
-struct known_right {
-    const struct command *command;
-    bool is_allowed;
-};
-
 struct rights {
     struct list_node link; /* in front.rights */
     struct buffer name;
     struct buffer rules; /* as the table has them */
     struct user user;
-    struct buffer commands;  /* struct command_rule: the last that fits decides */
-    bool looks_at_arguments; /* some of them do */
-    struct known_right known[RIGHTS_KNOWN];
-    struct buffer keys; /* struct key_rule */
+    struct buffer grants; /* one for each selector */
+    bool reads_all_keys;
     uint32_t holders;
     bool has_all; /* nothing has to be looked at */
 };
 
 /* ---- rules of commands ---- */
 
-/* What is wrong with a rule that begins with a plus or a minus, in the words of Redis, or NULL. Rules may name what is
- * known here only to be refused: those of others do. */
+/* What is wrong with the commands that a rule or a selector names, in the words of Redis, or NULL. Rules may name what
+ * is known here only to be refused: those of others do. */
 const char *command_rule_problem(const struct command_index *commands, struct view rule);
 
 void rights_init(struct rights *rights);
@@ -46,9 +36,11 @@ enum denial { DENIED_NOTHING, DENIED_COMMAND, DENIED_KEY, DENIED_CHANNEL };
 /* `ret_object`: the key or the channel that it failed at. */
 enum denial rights_check(struct rights *rights, const struct command *command, const struct view *arguments,
                          size_t count, struct view *ret_object);
-/* `uses`: of enum user_key_right, all of which are needed; 0: any will do. */
+/* Whether any selector has the key, whatever its commands are; enough to show the key's name, but not its value.
+ * `uses`: of enum user_key_right, all of which are needed; 0: any will do. */
 bool rights_have_key(const struct rights *rights, unsigned uses, struct view key);
-/* Whether the user has ~* or %R~*. MONITOR and the slow log show other clients' values only to such a user. */
+/* Whether the user has ~* or %R~*, outside parentheses or together with GET or MONITOR.
+ * MONITOR and the slow log show other clients' values only to such a user. */
 bool rights_read_all_keys(const struct rights *rights);
 /* A pattern that is listened to must be one that the user has, word for word. */
 bool rights_have_channel(const struct rights *rights, struct view channel, bool is_pattern);

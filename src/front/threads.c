@@ -2,6 +2,7 @@
 
 #include "front/clients.h"
 #include "front/commands/blocking.h"
+#include "front/commands/functions.h"
 #include "front/denials.h"
 #include "front/figures.h"
 #include "front/latency.h"
@@ -123,8 +124,16 @@ static bool asked_of_scripts(struct front *front, uint8_t kind, struct reader *q
     case THREAD_TEXTS_KNOWN:
         lookup_tell_known(front, question, answer);
         return true;
+    case THREAD_LONG_FUNCTION:
+        functions_describe_long_call(front, answer);
+        return true;
+    case THREAD_LIBRARY_WANTED:
+        functions_provide_library(front, question, answer);
+        return true;
     case THREAD_KILL_SCRIPTS:
-        write_u8(answer, front->port.kill_scripts != NULL && front->port.kill_scripts(front->port.self) ? 1 : 0);
+    case THREAD_KILL_FUNCTIONS:
+        write_u8(answer, front->port.kill_scripts != NULL &&
+                             front->port.kill_scripts(front->port.self, kind == THREAD_KILL_FUNCTIONS));
         return true;
     default:
         return false;

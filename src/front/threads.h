@@ -30,6 +30,9 @@ enum thread_question {
     THREAD_DENIALS_RESET,
     THREAD_KILL_SCRIPTS, /* u8 1 if there were any; from PROTOCOL_WITH_LONG_SCRIPTS on */
     THREAD_SHIPPING,     /* u8 1 for a recount; the shard answers, not its front (regions/shipping_report.h) */
+    THREAD_KILL_FUNCTIONS,
+    THREAD_LONG_FUNCTION,  /* commands/functions.h */
+    THREAD_LIBRARY_WANTED, /* likewise */
 };
 
 /* The session came by the port whose clients know one address: what it asks is answered for the whole cluster. The

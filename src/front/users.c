@@ -25,9 +25,8 @@ static struct rights *rights_hold(struct front *front, struct view name) {
         rights_init(rights);
         buffer_append_view(&rights->name, name);
         list_push_back(&front->rights, &rights->link);
-        if (users_find(buffer_view(&front->users), name, &line)) {
-            rights_read(rights, &front->commands, line.rules);
-        }
+        bool is_there = users_find(buffer_view(&front->users), name, &line);
+        rights_read(rights, &front->commands, is_there ? line.rules : VIEW(""));
     }
     rights->holders++;
     return rights;

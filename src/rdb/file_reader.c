@@ -79,7 +79,6 @@ bool rdb_read_record(struct rdb_reader *reader, struct rdb_record *record) {
     case RDB_OPCODE_FUNCTIONS:
         record->kind = RDB_RECORD_FUNCTIONS;
         record->name = rdb_read_string(reader);
-        record->name.size = view_find(record->name, '\n');
         break;
     case RDB_OPCODE_MODULE_DATA:
         record->kind = RDB_RECORD_MODULE_DATA;

@@ -16,7 +16,7 @@
 enum rdb_record_kind {
     RDB_RECORD_KEY,
     RDB_RECORD_PROPERTY,    /* such as "redis-ver" */
-    RDB_RECORD_FUNCTIONS,   /* the name is the first line of the library */
+    RDB_RECORD_FUNCTIONS,   /* the name is the code of the library */
     RDB_RECORD_MODULE_DATA, /* that belongs to no key, such as a search index */
     RDB_RECORD_SLOT_IMPORT, /* the file has an incomplete copy of some of another node's keys */
 };

@@ -1,20 +1,13 @@
 #include "script/script.h"
 
+#include "script/registration.h"
 #include "wire/resp_writer.h"
 
 /* The line `#!lua flags=a,b`. Its words may stand in quotes, as those of a command line; none of ours needs them to,
  * and a quoted word is read without them. */
 
-static const struct {
-    struct view name;
-    size_t place;
-} names[] = {
-    {{(const uint8_t *)"no-writes", 9}, offsetof(struct script_flags, no_writes)},
-    {{(const uint8_t *)"allow-oom", 9}, offsetof(struct script_flags, allow_oom)},
-    {{(const uint8_t *)"allow-stale", 11}, offsetof(struct script_flags, allow_stale)},
-    {{(const uint8_t *)"no-cluster", 10}, offsetof(struct script_flags, no_cluster)},
-    {{(const uint8_t *)"allow-cross-slot-keys", 21}, offsetof(struct script_flags, allow_cross_slot_keys)},
-};
+const char *const script_flag_names[SCRIPT_FLAG_COUNT] = {"no-writes", "allow-oom", "allow-stale", "no-cluster",
+                                                          "allow-cross-slot-keys"};
 
 static bool refuse(struct buffer *reply, const char *text, struct view word) {
     struct buffer line;
@@ -55,9 +48,9 @@ static bool read_word(struct view *line, struct view *ret) {
 }
 
 static bool read_flag(struct view name, struct script_flags *flags) {
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (view_equal(name, names[i].name)) {
-            *(bool *)((char *)flags + names[i].place) = true;
+    for (size_t i = 0; i < SCRIPT_FLAG_COUNT; i++) {
+        if (view_equal(name, view_of_string(script_flag_names[i]))) {
+            flags->bits |= (uint8_t)(1U << i);
             return true;
         }
     }
@@ -112,4 +105,59 @@ bool script_read_flags(struct view text, struct script_flags *ret, struct buffer
     }
     *ret = flags;
     return true;
+}
+
+/* ---- libraries ---- */
+
+static bool read_name_option(struct view option, struct view *name, struct buffer *reply) {
+    const struct view prefix = VIEW("name=");
+    if (option.size < prefix.size || !view_equal_ignoring_case(view_slice(option, 0, prefix.size), prefix)) {
+        return refuse(reply, "ERR Invalid metadata value given: ", option);
+    }
+    if (name->data != NULL) {
+        return refuse(reply, "ERR Invalid metadata value, name argument was given multiple times", VIEW(""));
+    }
+    struct view rest = view_slice(option, prefix.size, option.size - prefix.size);
+    *name = VIEW("");
+    (void)read_word(&rest, name);
+    return rest.size == 0 || refuse(reply, "ERR Invalid library metadata", VIEW(""));
+}
+
+static bool refuse_engine(struct buffer *reply, struct view engine) {
+    struct buffer text = {0};
+    buffer_append_view(&text, engine);
+    buffer_append_view(&text, VIEW("' not found"));
+    refuse(reply, "ERR Engine '", buffer_view(&text));
+    buffer_release(&text);
+    return false;
+}
+
+bool script_read_library_name(struct view code, struct view *ret_name, struct buffer *reply) {
+    struct view line = view_slice(code, 0, view_find(code, '\n'));
+    struct view engine;
+    struct view word;
+    *ret_name = (struct view){0};
+    if (!view_starts_with(code, VIEW("#!"))) {
+        return refuse(reply, "ERR Missing library metadata", VIEW(""));
+    }
+    if (line.size == code.size || !read_word(&line, &engine)) {
+        return refuse(reply, "ERR Invalid library metadata", VIEW(""));
+    }
+    while (read_word(&line, &word)) {
+        if (!read_name_option(word, ret_name, reply)) {
+            return false;
+        }
+    }
+    if (line.size > 0 || ret_name->data == NULL) {
+        return refuse(reply, line.size > 0 ? "ERR Invalid library metadata" : "ERR Library name was not given",
+                      VIEW(""));
+    }
+    if (!registration_accepts_name(*ret_name)) {
+        return refuse(reply, REGISTRATION_BAD_NAME, VIEW(""));
+    }
+    if (!view_equal_ignoring_case(engine, VIEW("#!lua"))) {
+        return refuse_engine(reply, view_slice(engine, 2, engine.size - 2));
+    }
+    return code.size <= SCRIPT_TEXT_BYTES_MOST ||
+           refuse(reply, "ERR the library is longer than 1 MiB; split it into several libraries", VIEW(""));
 }

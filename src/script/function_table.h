@@ -15,6 +15,7 @@
 
 enum { FUNCTION_TABLE_BYTES_MAX = 4 * 1024 * 1024 };
 
+#define FUNCTION_NOT_FOUND  "ERR Function not found"
 #define FUNCTION_TABLE_FULL "ERR the function libraries would exceed the limit of 4 MiB; delete unused libraries"
 
 struct function_library {
@@ -53,6 +54,7 @@ bool function_table_apply(struct view table, struct view change, struct buffer *
 struct function_entry {
     struct view name;
     uint8_t flags;
+    bool mentions_publish; /* anywhere in its library */
     const struct function_library *library;
 };
 

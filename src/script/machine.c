@@ -27,7 +27,7 @@ static int find_line(lua_State *lua) {
     lua_Debug place;
     for (int level = 0; level < END_LEVELS_MOST && lua_getstack(lua, level, &place); level++) {
         lua_getinfo(lua, "Sl", &place);
-        if (place.currentline > 0 && strcmp(place.source, "@user_script") == 0) {
+        if (place.currentline > 0 && strcmp(place.source, machine_source(machine_of(lua)->run)) == 0) {
             return place.currentline;
         }
     }
@@ -202,6 +202,8 @@ void machine_finish(struct machine *machine) {
     lua_sethook(machine->lua, NULL, 0, 0);
     machine->run = NULL;
     machine->world = NULL;
+    machine->is_at_top_level = false;
+    machine->registered = NULL;
     machine->most_bytes = SIZE_MAX;
     buffer_clear(&machine->answer);
     buffer_shrink(&machine->answer, KEPT_ANSWER_BYTES);

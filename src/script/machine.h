@@ -43,12 +43,19 @@ struct machine {
 
     const struct script_run *run; /* NULL between two */
     const struct script_world *world;
-    int protocol; /* of what commands answer: redis.setresp() */
+    int protocol;              /* of what commands answer: redis.setresp() */
+    bool is_at_top_level;      /* of a function library */
+    struct buffer *registered; /* gets the functions that the library registers; may be NULL */
     struct rng rng;
     uint64_t named;       /* tables and functions whose names the script has seen */
     struct buffer answer; /* of the last command */
     struct arena arena;   /* its arguments */
 };
+
+/* The name under which the run's own text was compiled. */
+static inline const char *machine_source(const struct script_run *run) {
+    return run->function.size > 0 ? "@user_function" : "@user_script";
+}
 
 void machine_init(struct machine *machine); /* with a state that has no libraries yet */
 void machine_release(struct machine *machine);

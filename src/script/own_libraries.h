@@ -14,6 +14,7 @@ int script_open_tables(lua_State *lua);
 int script_open_strings(lua_State *lua); /* also makes them the methods of strings */
 int script_open_random(lua_State *lua);  /* what `math` has beside Lua's pure functions */
 int script_open_redis(lua_State *lua);
+int script_open_redis_basics(lua_State *lua); /* only `log` and the constants */
 
 /* Pushes the function that a text compiles to, and returns 0; otherwise pushes the error. Never takes bytecode. */
 int script_load(lua_State *lua, struct view text, const char *name);

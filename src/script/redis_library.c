@@ -192,7 +192,8 @@ static int write_log(lua_State *lua) {
         }
     }
     script_spend(lua, CALL_STEPS);
-    if (world->log != NULL) {
+    /* A library's top level runs again in every Lua state, but logs only at FUNCTION LOAD. */
+    if (world->log != NULL && (!machine_of(lua)->is_at_top_level || machine_of(lua)->registered != NULL)) {
         world->log(world->self, (int)level, view_of(text.bytes, text.size));
     }
     return 0;
@@ -231,7 +232,6 @@ static const luaL_Reg functions[] = {
     {"call", call},
     {"debug", do_nothing},
     {"error_reply", error_reply},
-    {"log", write_log},
     {"pcall", call_protected},
     {"replicate_commands", replicate_commands},
     {"set_repl", set_replication},
@@ -253,8 +253,22 @@ static const struct {
 };
 
 int script_open_redis(lua_State *lua) {
-    lua_newtable(lua);
+    (void)script_open_redis_basics(lua);
     luaL_register(lua, NULL, functions);
+    return 1;
+}
+
+int script_open_redis_basics(lua_State *lua) {
+    lua_newtable(lua);
+    lua_pushcfunction(lua, write_log);
+    lua_setfield(lua, -2, "log");
+    /* Valkey's own constants name the release that introduced `server`. */
+    lua_pushliteral(lua, "gramme");
+    lua_setfield(lua, -2, "SERVER_NAME");
+    lua_pushliteral(lua, "7.2.5");
+    lua_setfield(lua, -2, "VALKEY_VERSION");
+    lua_pushinteger(lua, 0x070205);
+    lua_setfield(lua, -2, "VALKEY_VERSION_NUM");
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
         lua_pushinteger(lua, numbers[i].value);
         lua_setfield(lua, -2, numbers[i].name);

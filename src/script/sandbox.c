@@ -58,6 +58,14 @@ static int refuse_absent(lua_State *lua) {
                       name != NULL ? name : luaL_typename(lua, 2));
 }
 
+/* Of the table on top. */
+static void forbid_absent_fields(lua_State *lua) {
+    lua_newtable(lua);
+    lua_pushcfunction(lua, refuse_absent);
+    lua_setfield(lua, -2, "__index");
+    lua_setmetatable(lua, -2);
+}
+
 /* The metatable of what shows the table on top, instead of it. */
 static void make_metatable(lua_State *lua) {
     lua_createtable(lua, 0, 3);
@@ -85,7 +93,9 @@ bool sandbox_push_metatable(lua_State *lua, int index) {
         return false;
     }
     lua_createtable(lua, 0, 1);
-    if (is_globals) {
+    if (is_globals && machine_of(lua)->run->function.size > 0) {
+        lua_pushvalue(lua, LUA_GLOBALSINDEX);
+    } else if (is_globals) {
         lua_pushcfunction(lua, refuse_absent);
     } else {
         lua_getglobal(lua, "string");
@@ -105,7 +115,7 @@ static void set_global(lua_State *lua, int globals, const char *name) {
 /* What belongs to a run is never quite absent: its names keep their places in the table, so that pairs() tells them in
  * the same order in each run. */
 static void clear_run(lua_State *lua, int globals) {
-    static const char *const names[] = {"KEYS", "ARGV", "_G"};
+    static const char *const names[] = {"KEYS", "ARGV", "_G", "server"};
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         lua_pushboolean(lua, 0);
         set_global(lua, globals, names[i]);
@@ -142,6 +152,19 @@ static int open_math(lua_State *lua) {
     return 1;
 }
 
+static int read_clock(lua_State *lua) {
+    const struct script_world *world = machine_of(lua)->world;
+    lua_pushnumber(lua, world->clock != NULL ? (double)world->clock(world->self) / 1e9 : 0);
+    return 1;
+}
+
+static int open_os(lua_State *lua) {
+    lua_newtable(lua);
+    lua_pushcfunction(lua, read_clock);
+    lua_setfield(lua, -2, "clock");
+    return 1;
+}
+
 static const struct {
     const char *name;
     lua_CFunction open;
@@ -151,6 +174,7 @@ static const struct {
     {"cmsgpack", script_open_packed_messages},
     {"coroutine", script_open_coroutines},
     {"math", open_math},
+    {"os", open_os},
     {"redis", script_open_redis},
     {"string", script_open_strings},
     {"struct", script_open_struct},
@@ -191,10 +215,7 @@ void sandbox_open(lua_State *lua) {
         lua_pushboolean(lua, 0);
         set_global(lua, globals, libraries[i].name);
     }
-    lua_newtable(lua);
-    lua_pushcfunction(lua, refuse_absent);
-    lua_setfield(lua, -2, "__index");
-    lua_setmetatable(lua, globals);
+    forbid_absent_fields(lua);
     store(lua, &GLOBALS);
     open_libraries(lua);
     /* What Lua has opened and scripts don't get goes with its tables. */
@@ -215,22 +236,37 @@ static void push_texts(lua_State *lua, const struct view *texts, size_t count) {
     }
 }
 
-void sandbox_enter(lua_State *lua) {
+void sandbox_push_arguments(lua_State *lua) {
     const struct script_run *run = machine_of(lua)->run;
-    fetch(lua, &GLOBALS);
-    int globals = lua_gettop(lua);
+    push_texts(lua, run->keys, run->key_count);
+    push_texts(lua, run->arguments, run->argument_count);
+}
+
+static void add_server_alias(lua_State *lua, int globals) {
+    lua_getfield(lua, globals, "redis");
+    set_global(lua, globals, "server");
+}
+
+static void show_libraries(lua_State *lua, int globals) {
     fetch(lua, &LIBRARIES);
     lua_pushnil(lua);
-    while (lua_next(lua, globals + 1) != 0) {
+    while (lua_next(lua, -2) != 0) {
         show(lua);
         lua_pushvalue(lua, -2);
         lua_insert(lua, -2);
         lua_rawset(lua, globals);
     }
-    push_texts(lua, run->keys, run->key_count);
-    set_global(lua, globals, "KEYS");
-    push_texts(lua, run->arguments, run->argument_count);
+    lua_pop(lua, 1);
+    add_server_alias(lua, globals);
+}
+
+void sandbox_enter(lua_State *lua) {
+    fetch(lua, &GLOBALS);
+    int globals = lua_gettop(lua);
+    show_libraries(lua, globals);
+    sandbox_push_arguments(lua);
     set_global(lua, globals, "ARGV");
+    set_global(lua, globals, "KEYS");
     lua_getfield(lua, globals, "_G");
     lua_replace(lua, LUA_GLOBALSINDEX);
     lua_settop(lua, globals - 1);
@@ -244,4 +280,38 @@ void sandbox_leave(lua_State *lua) {
     /* Functions that the next run makes have these for their environment, and would keep what this one saw. */
     lua_newtable(lua);
     lua_replace(lua, LUA_GLOBALSINDEX);
+}
+
+/* ---- a function library ---- */
+
+static void show_strictly(lua_State *lua) {
+    forbid_absent_fields(lua);
+    make_metatable(lua);
+    show(lua);
+}
+
+void sandbox_begin_library(lua_State *lua) {
+    int globals = lua_gettop(lua);
+    show_strictly(lua);
+    lua_newtable(lua);
+    lua_insert(lua, globals);
+    set_global(lua, globals, "redis");
+    add_server_alias(lua, globals);
+    show_strictly(lua);
+}
+
+void sandbox_finish_library(lua_State *lua) {
+    int shown = lua_gettop(lua);
+    int globals = shown + 1;
+    (void)sandbox_push_real(lua, shown);
+    fetch(lua, &GLOBALS);
+    copy_all(lua, globals + 1, globals);
+    show_libraries(lua, globals);
+    lua_pushvalue(lua, shown);
+    set_global(lua, globals, "_G");
+    lua_pushnil(lua);
+    set_global(lua, globals, "KEYS");
+    lua_pushnil(lua);
+    set_global(lua, globals, "ARGV");
+    lua_settop(lua, shown);
 }

@@ -14,6 +14,14 @@ void sandbox_open(lua_State *lua); /* once in a state's life */
 void sandbox_enter(lua_State *lua);
 void sandbox_leave(lua_State *lua);
 
+/* Replaces the table on top with the globals for the top level of a function library. They show only that table, as
+ * `redis` and `server`. */
+void sandbox_begin_library(lua_State *lua);
+/* Makes those globals, which are on top and stay there, show what functions may use. */
+void sandbox_finish_library(lua_State *lua);
+/* Pushes two tables, with the run's keys and its arguments. */
+void sandbox_push_arguments(lua_State *lua);
+
 /* Whether the value there is a table that is shown; then the real one is pushed. */
 bool sandbox_push_real(lua_State *lua, int index);
 /* Pushes what a script gets for the metatable of a string, or of the globals; otherwise false. */

@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/sha1.h"
+#include "script/library_cache.h"
 #include "script/machine.h"
 #include "script/own_libraries.h"
 #include "script/reply.h"
@@ -14,6 +15,8 @@
 enum {
     IDLE_BYTES_MOST = 16 * 1024 * 1024, /* of compiled texts, and of what is left of runs */
     TIDY_BYTES = 4 * 1024 * 1024,
+    TOP_LEVEL_BYTES_MAX = 16 * 1024 * 1024,
+    KEPT_STRING_BYTES_MAX = 1024 * 1024,
 };
 
 struct scripts {
@@ -80,6 +83,7 @@ static void write_failure(lua_State *lua, struct buffer *reply, const char *pref
 struct job {
     struct scripts *scripts;
     struct view text;
+    struct digest library;
     struct buffer *reply;
     bool has_error; /* it is in the reply */
 };
@@ -119,21 +123,47 @@ static int compile(lua_State *lua) {
     return 0;
 }
 
+static int compile_library(lua_State *lua) {
+    struct job *job = lua_touserdata(lua, 1);
+    if (!library_is_compiled(lua, job->library)) {
+        job->scripts->texts++;
+        job->has_error = !library_compile(lua, job->library, job->text);
+    }
+    if (job->has_error) {
+        write_failure(lua, job->reply, "ERR Error compiling function: ");
+    }
+    return 0;
+}
+
+static bool compile_with(lua_CFunction compiler, struct job *job) {
+    struct scripts *scripts = job->scripts;
+    ENSURE(scripts->machine.run == NULL);
+    if (scripts->texts >= SCRIPT_TEXTS_MOST || scripts->machine.used_bytes > IDLE_BYTES_MOST) {
+        renew_state(scripts);
+    }
+    ENSURE(lua_cpcall(scripts->machine.lua, compiler, job) == 0);
+    return !job->has_error;
+}
+
 bool script_compile(struct scripts *scripts, struct view text, struct buffer *reply) {
     struct job job = {.scripts = scripts, .text = text, .reply = reply};
-    ENSURE(scripts->machine.run == NULL);
     if (text.size > SCRIPT_TEXT_BYTES_MOST) {
         resp_write_error(reply, VIEW("ERR The script is too long: the limit is 1 MiB"));
         return false;
     }
-    if (scripts->texts >= SCRIPT_TEXTS_MOST || scripts->machine.used_bytes > IDLE_BYTES_MOST) {
-        renew_state(scripts);
-    }
-    ENSURE(lua_cpcall(scripts->machine.lua, compile, &job) == 0);
-    return !job.has_error;
+    return compile_with(compile, &job);
 }
 
 /* ---- running ---- */
+
+/* How errors name the script or function. */
+static struct view name_of(const struct script_run *run, char room[SCRIPT_NAME_BYTES]) {
+    if (run->function.size > 0) {
+        return run->function;
+    }
+    script_name(run->text, room);
+    return view_of(room, SCRIPT_NAME_BYTES);
+}
 
 /* Makes the client's text of an error, while it is known where it was raised. */
 static int tell_error(lua_State *lua) {
@@ -161,10 +191,10 @@ static int tell_error(lua_State *lua) {
         if (*place.what == 'C' && lua_getstack(lua, 2, &place)) {
             lua_getinfo(lua, "Sl", &place);
         }
-        char name[SCRIPT_NAME_BYTES];
-        script_name(machine->run->text, name);
+        char room[SCRIPT_NAME_BYTES];
+        const struct view name = name_of(machine->run, room);
         lua_pushliteral(lua, " script: ");
-        lua_pushlstring(lua, name, sizeof(name));
+        lua_pushlstring(lua, (const char *)name.data, name.size);
         lua_pushfstring(lua, ", on %s:%d.", place.source, place.currentline);
         lua_concat(lua, 4);
     }
@@ -177,11 +207,17 @@ static int run_function(lua_State *lua) {
     const struct script_run *run = machine->run;
     lua_pushcfunction(lua, tell_error);
     int handler = lua_gettop(lua);
-    sandbox_enter(lua);
-    ENSURE(push_function(lua, job->scripts, job->text, job->reply)); /* it was there before */
-    lua_pushvalue(lua, LUA_GLOBALSINDEX);
-    lua_setfenv(lua, -2);
-    int status = lua_pcall(lua, 0, 1, handler);
+    int status = LUA_ERRRUN;
+    if (run->function.size == 0) {
+        sandbox_enter(lua);
+        ENSURE(push_function(lua, job->scripts, job->text, job->reply)); /* it was there before */
+        lua_pushvalue(lua, LUA_GLOBALSINDEX);
+        lua_setfenv(lua, -2);
+        status = lua_pcall(lua, 0, 1, handler);
+    } else if (library_push_callback(lua, run)) {
+        sandbox_push_arguments(lua);
+        status = lua_pcall(lua, 2, 1, handler);
+    }
     if (status != 0) {
         machine_pass_on(lua);
         write_failure(lua, job->reply, status == LUA_ERRERR ? "ERR " : "");
@@ -192,17 +228,18 @@ static int run_function(lua_State *lua) {
 }
 
 /* For an error without a place of its own: the script's last line that was seen. */
-static void write_end(struct machine *machine, const char *text, struct view script, struct buffer *reply) {
+static void write_end(struct machine *machine, const char *text, const struct script_run *run, struct buffer *reply) {
     struct buffer line;
     buffer_init(&line);
     buffer_append_view(&line, view_of_string(text));
     if (machine->end_line > 0) {
-        char name[SCRIPT_NAME_BYTES];
+        char room[SCRIPT_NAME_BYTES];
         uint8_t number[DECIMAL_BYTES_MOST];
-        script_name(script, name);
         buffer_append_view(&line, VIEW(" script: "));
-        buffer_append(&line, name, sizeof(name));
-        buffer_append_view(&line, VIEW(", on @user_script:"));
+        buffer_append_view(&line, name_of(run, room));
+        buffer_append_view(&line, VIEW(", on "));
+        buffer_append_view(&line, view_of_string(machine_source(run)));
+        buffer_append_byte(&line, ':');
         buffer_append(&line, number, (size_t)(decimal_store(number, (uint64_t)machine->end_line) - number));
         buffer_append_view(&line, VIEW("."));
     }
@@ -218,6 +255,9 @@ static void tidy(struct scripts *scripts, const struct script_world *world) {
         machine_collect(&scripts->machine, lua, world);
         scripts->tidy_at_bytes = scripts->machine.used_bytes + TIDY_BYTES;
     }
+    if (scripts->machine.was_refused_memory || scripts->machine.used_bytes > IDLE_BYTES_MOST) {
+        renew_state(scripts);
+    }
 }
 
 /* A command was refused for a limit, and the script did not recover from that. */
@@ -229,11 +269,12 @@ static bool reports_limit(const struct buffer *reply, size_t begin) {
 enum script_outcome script_run(struct scripts *scripts, const struct script_run *run, const struct script_world *world,
                                struct buffer *reply) {
     struct machine *machine = &scripts->machine;
-    if (!script_compile(scripts, run->text, reply)) {
+    struct job job = {.scripts = scripts, .text = run->text, .library = run->library, .reply = reply};
+    bool is_function = run->function.size > 0;
+    if (!(is_function ? compile_with(compile_library, &job) : script_compile(scripts, run->text, reply))) {
         return SCRIPT_FINISHED;
     }
     size_t begin = buffer_size(reply);
-    struct job job = {.scripts = scripts, .text = run->text, .reply = reply};
     machine_begin(machine, run, world);
     int status = lua_cpcall(machine->lua, run_function, &job);
     machine_finish(machine);
@@ -242,18 +283,74 @@ enum script_outcome script_run(struct scripts *scripts, const struct script_run 
         buffer_truncate(reply, begin);
     }
     if (end == MACHINE_ABORTED) {
-        write_end(machine, machine->error, run->text, reply);
+        write_end(machine, machine->error, run, reply);
     } else if (end == MACHINE_GOES_ON && status != 0) {
         write_failure(machine->lua, reply, "ERR "); /* what it returned could not be made a reply */
     }
-    tidy(scripts, world);
-    if (machine->was_refused_memory) {
-        renew_state(scripts);
+    /* A run that was cut short may have left the library's variables half updated. A long string in one of them would
+     * escape the more frequent polls of machine_note_string(). */
+    if (is_function && (end != MACHINE_GOES_ON || machine->longest_string_bytes > KEPT_STRING_BYTES_MAX)) {
+        library_drop_instance(machine->lua, run->library);
     }
+    tidy(scripts, world);
     if (end != MACHINE_GOES_ON) {
         return end == MACHINE_ABORTED ? SCRIPT_ABORTED : SCRIPT_INTERRUPTED;
     }
     return reports_limit(reply, begin) ? SCRIPT_ABORTED : SCRIPT_FINISHED;
+}
+
+/* ---- registering a library ---- */
+
+static int run_top_level(lua_State *lua) {
+    const struct job *job = lua_touserdata(lua, 1);
+    return library_instantiate(lua, job->library) ? 0 : lua_error(lua);
+}
+
+bool script_register_library(struct scripts *scripts, struct view code, const struct script_world *world,
+                             struct buffer *table, struct buffer *reply) {
+    struct machine *machine = &scripts->machine;
+    struct function_library library = {.code = code, .digest = hash128(code)};
+    struct job job = {.scripts = scripts, .text = code, .library = library.digest, .reply = reply};
+    const struct script_run run = {.memory_bytes_max = TOP_LEVEL_BYTES_MAX};
+    struct buffer functions = {0};
+    if (!script_read_library_name(code, &library.name, reply) || !compile_with(compile_library, &job)) {
+        return false;
+    }
+    machine_begin(machine, &run, world);
+    machine->registered = &functions;
+    bool has_failed = lua_cpcall(machine->lua, run_top_level, &job) != 0;
+    machine_finish(machine);
+    library.functions = buffer_view(&functions);
+    if (machine->end != MACHINE_GOES_ON) {
+        lua_pushstring(machine->lua, machine->end == MACHINE_INTERRUPTED
+                                         ? "ERR FUNCTION LOAD timeout"
+                                         : "ERR the top level of a library may use at most 16 MiB");
+    }
+    if (has_failed) {
+        write_failure(machine->lua, reply, "ERR Error registering functions: ");
+    } else if (library.functions.size == 0) {
+        resp_write_error(reply, VIEW("ERR No functions registered"));
+    } else {
+        function_library_write(table, &library);
+    }
+    buffer_release(&functions);
+    tidy(scripts, world);
+    return !has_failed && library.functions.size > 0;
+}
+
+/* Searches for the word's rarest letter, because this reads every script that is called. */
+bool script_mentions_publish(struct view text) {
+    const struct view word = VIEW("publish");
+    for (const char *letter = "bB"; *letter != '\0'; letter++) {
+        for (struct view rest = text; rest.size >= word.size; rest = view_slice(rest, 1, rest.size - 1)) {
+            size_t start = view_find(view_slice(rest, 2, rest.size - 2), (uint8_t)*letter);
+            rest = view_slice(rest, start, rest.size - start);
+            if (rest.size >= word.size && view_equal_ignoring_case(view_slice(rest, 0, word.size), word)) {
+                return true;
+            }
+        }
+    }
+    return false;
 }
 
 void script_name(struct view text, char ret_name[SCRIPT_NAME_BYTES]) {

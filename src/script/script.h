@@ -1,13 +1,14 @@
 /* Scripts of clients, in Lua 5.1, run on data that somebody else has: a pure function of the text, the keys, the
  * arguments, a seed, and of what the commands answer that it calls. What it returns, and how it fails, is as in Redis
- * 7.0. Never run twice at once in one `struct scripts`; nothing of one run is there in the next.
+ * 7.0. Never run twice at once in one `struct scripts`; nothing of one run is there in the next, except the local
+ * variables of a function library, which may be reset between any two runs.
  *
  * A script ends when it needs more memory than its run allows, or when the world says so; no pcall() of its own keeps
  * it alive. A world that runs the script on a fiber (base/fiber.h) may suspend it in `call` and in `poll`. */
 #ifndef GRAMME_SCRIPT_SCRIPT_H
 #define GRAMME_SCRIPT_SCRIPT_H
 
-#include "base/buffer.h"
+#include "script/function_table.h"
 
 enum {
     SCRIPT_TEXT_BYTES_MOST = 1024 * 1024,
@@ -33,10 +34,14 @@ struct script_world {
      * into `ret_error`, or else as interrupted. It is also called while a run's garbage is collected, and its result is
      * then ignored. */
     bool (*poll)(void *self, const char **ret_error);
+    /* os.clock(), in nanoseconds from any origin. */
+    uint64_t (*clock)(void *self);
 };
 
 struct script_run {
-    struct view text;
+    struct view text;      /* that of a library is needed only until the world is first called */
+    struct view function;  /* the name under which that library registers it; empty for a script */
+    struct digest library; /* the digest of the text */
     const struct view *keys;
     size_t key_count;
     const struct view *arguments;
@@ -49,12 +54,20 @@ struct script_run {
 /* What a first line such as `#!lua flags=no-writes,allow-oom` says. */
 struct script_flags {
     bool has_line; /* without one a script may do all that the flags speak of, as before there were any */
-    bool no_writes;
-    bool allow_oom;
-    bool allow_stale;
-    bool no_cluster;
-    bool allow_cross_slot_keys;
+    uint8_t bits;
 };
+
+/* The values are stored (function_table.h). Only the first has an effect. */
+enum script_flag {
+    SCRIPT_NO_WRITES = 1 << 0,
+    SCRIPT_ALLOW_OOM = 1 << 1,
+    SCRIPT_ALLOW_STALE = 1 << 2,
+    SCRIPT_NO_CLUSTER = 1 << 3,
+    SCRIPT_ALLOW_CROSS_SLOT_KEYS = 1 << 4,
+};
+
+enum { SCRIPT_FLAG_COUNT = 5 };
+extern const char *const script_flag_names[SCRIPT_FLAG_COUNT]; /* by the number of the bit */
 
 struct scripts; /* a state of Lua that is ready to run, and the texts that are compiled in it */
 
@@ -75,6 +88,13 @@ enum script_outcome script_run(struct scripts *scripts, const struct script_run 
 bool script_compile(struct scripts *scripts, struct view text, struct buffer *reply);
 /* The same for its first line alone. */
 bool script_read_flags(struct view text, struct script_flags *ret, struct buffer *reply);
+/* Reads the first line of a library, `#!lua name=NAME`. Returns false after appending an error. */
+bool script_read_library_name(struct view code, struct view *ret_name, struct buffer *reply);
+/* Runs a library's top level, and appends the library with its functions to a function table. Returns false after
+ * appending an error to the reply. The world needs no `call`, and must not suspend the run. */
+bool script_register_library(struct scripts *scripts, struct view code, const struct script_world *world,
+                             struct buffer *table, struct buffer *reply);
+bool script_mentions_publish(struct view text);
 /* The SHA1 of a text, in small hexadecimal digits: its name for EVALSHA. */
 void script_name(struct view text, char ret_name[SCRIPT_NAME_BYTES]);
 

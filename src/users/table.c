@@ -124,8 +124,13 @@ static bool refuse(struct buffer *ret_problem, struct view problem) {
 }
 
 static size_t user_bytes(const struct user *user) {
-    return buffer_size(&user->passwords) + buffer_size(&user->keys) + buffer_size(&user->channels) +
-           buffer_size(&user->commands);
+    enum { SELECTOR_FRAME_BYTES = sizeof("(resetchannels -@all)") };
+    size_t bytes = buffer_size(&user->passwords) + (user_selector_count(user) - 1) * SELECTOR_FRAME_BYTES;
+    for (size_t i = 0; i < user_selector_count(user); i++) {
+        const struct selector *selector = user_selector(user, i);
+        bytes += buffer_size(&selector->keys) + buffer_size(&selector->channels) + buffer_size(&selector->commands);
+    }
+    return bytes;
 }
 
 void users_put(struct view table, struct view name, const struct user *user, struct buffer *ret_table) {

@@ -7,17 +7,35 @@ static const char syntax_error[] = "Syntax error";
 
 void user_init(struct user *user) {
     *user = (struct user){0};
-    buffer_init(&user->passwords);
-    buffer_init(&user->keys);
-    buffer_init(&user->channels);
-    buffer_init(&user->commands);
+}
+
+size_t user_selector_count(const struct user *user) {
+    return 1 + buffer_size(&user->selectors) / sizeof(struct selector);
+}
+
+const struct selector *user_selector(const struct user *user, size_t index) {
+    return index == 0 ? &user->root : (const struct selector *)(const void *)user->selectors.data + (index - 1);
+}
+
+static void selector_release(struct selector *selector) {
+    buffer_release(&selector->keys);
+    buffer_release(&selector->channels);
+    buffer_release(&selector->commands);
+}
+
+static void clear_selectors(struct user *user) {
+    struct selector *selectors = (void *)user->selectors.data;
+    for (size_t i = 0; i + 1 < user_selector_count(user); i++) {
+        selector_release(&selectors[i]);
+    }
+    buffer_clear(&user->selectors);
 }
 
 void user_release(struct user *user) {
+    clear_selectors(user);
+    selector_release(&user->root);
+    buffer_release(&user->selectors);
     buffer_release(&user->passwords);
-    buffer_release(&user->keys);
-    buffer_release(&user->channels);
-    buffer_release(&user->commands);
 }
 
 static void set_password_need(struct user *user, bool needs_none) {
@@ -25,100 +43,57 @@ static void set_password_need(struct user *user, bool needs_none) {
     buffer_clear(&user->passwords);
 }
 
-static void set_all_keys(struct user *user, bool has_all) {
-    user->has_all_keys = has_all;
-    buffer_clear(&user->keys);
+static void set_all_keys(struct selector *selector, bool has_all) {
+    selector->has_all_keys = has_all;
+    buffer_clear(&selector->keys);
 }
 
-static void set_all_channels(struct user *user, bool has_all) {
-    user->has_all_channels = has_all;
-    buffer_clear(&user->channels);
+static void set_all_channels(struct selector *selector, bool has_all) {
+    selector->has_all_channels = has_all;
+    buffer_clear(&selector->channels);
 }
 
-static void set_all_commands(struct user *user, bool has_all) {
-    user->begins_with_all = has_all;
-    buffer_clear(&user->commands);
-}
-
-static void reset(struct user *user) {
-    user->is_on = false;
-    set_password_need(user, false);
-    set_all_keys(user, false);
-    set_all_channels(user, false);
-    set_all_commands(user, false);
+static void set_all_commands(struct selector *selector, bool has_all) {
+    selector->begins_with_all = has_all;
+    buffer_clear(&selector->commands);
 }
 
 /* ---- rules that are words ---- */
 
-enum word_rule {
-    ON,
-    OFF,
-    NOPASS,
-    RESETPASS,
-    ALLKEYS,
-    RESETKEYS,
-    ALLCHANNELS,
-    RESETCHANNELS,
-    ALL,
-    NONE,
-    RESET,
-    NOTHING
-};
+static bool is(struct view rule, const char *word) {
+    return view_equal_ignoring_case(rule, view_of_string(word));
+}
 
-/* Of Redis, "sanitize-payload" and its opposite ask for what is always done here, and there are no selectors. */
-static const struct {
-    const char *name;
-    enum word_rule rule;
-} word_rules[] = {
-    {"on", ON},
-    {"off", OFF},
-    {"nopass", NOPASS},
-    {"resetpass", RESETPASS},
-    {"allkeys", ALLKEYS},
-    {"~*", ALLKEYS},
-    {"resetkeys", RESETKEYS},
-    {"allchannels", ALLCHANNELS},
-    {"&*", ALLCHANNELS},
-    {"resetchannels", RESETCHANNELS},
-    {"allcommands", ALL},
-    {"+@all", ALL},
-    {"nocommands", NONE},
-    {"-@all", NONE},
-    {"reset", RESET},
-    {"sanitize-payload", NOTHING},
-    {"skip-sanitize-payload", NOTHING},
-    {"clearselectors", NOTHING},
-    {"", NOTHING},
-};
-
-static void apply_word(struct user *user, enum word_rule rule) {
-    switch (rule) {
-    case ON:
-    case OFF:
-        user->is_on = rule == ON;
-        break;
-    case NOPASS:
-    case RESETPASS:
-        set_password_need(user, rule == NOPASS);
-        break;
-    case ALLKEYS:
-    case RESETKEYS:
-        set_all_keys(user, rule == ALLKEYS);
-        break;
-    case ALLCHANNELS:
-    case RESETCHANNELS:
-        set_all_channels(user, rule == ALLCHANNELS);
-        break;
-    case ALL:
-    case NONE:
-        set_all_commands(user, rule == ALL);
-        break;
-    case RESET:
-        reset(user);
-        break;
-    case NOTHING:
-        break;
+/* These two return false for any other rule. */
+static bool apply_selector_word(struct selector *selector, struct view rule) {
+    if (is(rule, "allkeys") || is(rule, "~*") || is(rule, "resetkeys")) {
+        set_all_keys(selector, !is(rule, "resetkeys"));
+    } else if (is(rule, "allchannels") || is(rule, "&*") || is(rule, "resetchannels")) {
+        set_all_channels(selector, !is(rule, "resetchannels"));
+    } else if (is(rule, "allcommands") || is(rule, "+@all")) {
+        set_all_commands(selector, true);
+    } else if (is(rule, "nocommands") || is(rule, "-@all")) {
+        set_all_commands(selector, false);
+    } else {
+        return false;
     }
+    return true;
+}
+
+static bool apply_user_word(struct user *user, struct view rule) {
+    if (is(rule, "on") || is(rule, "off")) {
+        user->is_on = is(rule, "on");
+    } else if (is(rule, "nopass") || is(rule, "resetpass")) {
+        set_password_need(user, is(rule, "nopass"));
+    } else if (is(rule, "clearselectors")) {
+        clear_selectors(user);
+    } else if (is(rule, "reset")) {
+        user_release(user);
+        user_init(user);
+    } else {
+        return rule.size == 0 || is(rule, "sanitize-payload") || is(rule, "skip-sanitize-payload"); /* always done */
+    }
+    return true;
 }
 
 /* ---- rules that begin with a sign ---- */
@@ -181,10 +156,10 @@ static bool is_of_all_keys(struct view words) {
 }
 
 /* A pattern that is there already may be used for more from now on, and keeps its place. */
-static const char *apply_key(struct user *user, struct view rule) {
+static const char *apply_key(struct selector *selector, struct view rule) {
     unsigned uses;
     struct view pattern;
-    if (user->has_all_keys) {
+    if (selector->has_all_keys) {
         return "Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does not have any "
                "effect. "
                "Try 'resetkeys' to start with an empty list of patterns";
@@ -193,7 +168,7 @@ static const char *apply_key(struct user *user, struct view rule) {
         return syntax_error;
     }
     struct buffer keys;
-    struct view rest = buffer_view(&user->keys);
+    struct view rest = buffer_view(&selector->keys);
     struct view word;
     bool is_there = false;
     buffer_init(&keys);
@@ -207,29 +182,29 @@ static const char *apply_key(struct user *user, struct view rule) {
     if (!is_there) {
         add_key_rule(&keys, uses, pattern);
     }
-    buffer_swap(&keys, &user->keys);
+    buffer_swap(&keys, &selector->keys);
     buffer_release(&keys);
-    if (is_of_all_keys(buffer_view(&user->keys))) {
-        set_all_keys(user, true);
+    if (is_of_all_keys(buffer_view(&selector->keys))) {
+        set_all_keys(selector, true);
     }
     return NULL;
 }
 
-static const char *apply_channel(struct user *user, struct view rule) {
-    if (user->has_all_channels) {
+static const char *apply_channel(struct selector *selector, struct view rule) {
+    if (selector->has_all_channels) {
         return "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does not have any "
                "effect. Try 'resetchannels' to start with an empty list of channels";
     }
-    if (!words_have(buffer_view(&user->channels), rule)) {
-        words_add(&user->channels, rule);
+    if (!words_have(buffer_view(&selector->channels), rule)) {
+        words_add(&selector->channels, rule);
     }
     return NULL;
 }
 
 /* A rule about a command takes the place of those about it, and about its subcommands. */
-static const char *apply_command(struct user *user, struct view rule) {
+static const char *apply_command(struct selector *selector, struct view rule) {
     struct buffer kept;
-    struct view rest = buffer_view(&user->commands);
+    struct view rest = buffer_view(&selector->commands);
     struct view word;
     struct view name = view_slice(rule, 1, rule.size - 1);
     buffer_init(&kept);
@@ -246,17 +221,14 @@ static const char *apply_command(struct user *user, struct view rule) {
         buffer_append_byte(&kept, byte >= 'A' && byte <= 'Z' ? (uint8_t)(byte | 0x20) : byte);
     }
     buffer_append_byte(&kept, ' ');
-    buffer_swap(&kept, &user->commands);
+    buffer_swap(&kept, &selector->commands);
     buffer_release(&kept);
     return NULL;
 }
 
-const char *user_apply(struct user *user, struct view rule) {
-    for (size_t i = 0; i < sizeof(word_rules) / sizeof(word_rules[0]); i++) {
-        if (view_equal_ignoring_case(rule, view_of_string(word_rules[i].name))) {
-            apply_word(user, word_rules[i].rule);
-            return NULL;
-        }
+static const char *selector_apply(struct selector *selector, struct view rule) {
+    if (apply_selector_word(selector, rule)) {
+        return NULL;
     }
     if (!word_is_one(rule)) {
         return syntax_error;
@@ -265,20 +237,46 @@ const char *user_apply(struct user *user, struct view rule) {
         return "A rule can be at most 1024 bytes long";
     }
     switch (rule.data[0]) {
-    case '#':
-    case '!':
-        return apply_password(user, rule);
     case '~':
     case '%':
-        return apply_key(user, rule);
+        return apply_key(selector, rule);
     case '&':
-        return apply_channel(user, rule);
+        return apply_channel(selector, rule);
     case '+':
     case '-':
-        return rule.size > 1 ? apply_command(user, rule) : syntax_error;
+        return rule.size > 1 ? apply_command(selector, rule) : syntax_error;
     default:
         return syntax_error;
     }
+}
+
+static const char *add_selector(struct user *user, struct view rule) {
+    struct view rest = view_slice(rule, 1, rule.size - 2);
+    struct selector selector = {0};
+    const char *problem = NULL;
+    for (struct view word; problem == NULL && words_next(&rest, &word);) {
+        problem = selector_apply(&selector, word);
+        /* Such a word would close the selector when the user's line is read again. */
+        if (problem == NULL && word.data[word.size - 1] == ')') {
+            problem = "A rule in a selector cannot end with ')'; write '[)]' instead";
+        }
+    }
+    if (problem == NULL) {
+        buffer_append(&user->selectors, &selector, sizeof(selector));
+    } else {
+        selector_release(&selector);
+    }
+    return problem;
+}
+
+const char *user_apply(struct user *user, struct view rule) {
+    if (apply_user_word(user, rule)) {
+        return NULL;
+    }
+    if (rule.data[0] == '#' || rule.data[0] == '!') {
+        return apply_password(user, rule);
+    }
+    return rule_is_selector(rule) ? add_selector(user, rule) : selector_apply(&user->root, rule);
 }
 
 /* ---- text ---- */
@@ -286,6 +284,9 @@ const char *user_apply(struct user *user, struct view rule) {
 bool user_read(struct user *user, struct view rules) {
     struct view word;
     while (words_next(&rules, &word)) {
+        for (struct view next; rule_is_open_selector(word) && words_next(&rules, &next);) {
+            word.size = (size_t)(next.data - word.data) + next.size;
+        }
         if (user_apply(user, word) != NULL) {
             return false;
         }
@@ -293,13 +294,22 @@ bool user_read(struct user *user, struct view rules) {
     return true;
 }
 
-static void write_rights(const struct user *user, struct buffer *text) {
-    buffer_append_view(text, user->has_all_keys ? VIEW("~* ") : buffer_view(&user->keys));
-    buffer_append_view(text, user->has_all_channels ? VIEW("&* ") : VIEW("resetchannels "));
-    buffer_append_view(text, buffer_view(&user->channels));
-    buffer_append_view(text, user->begins_with_all ? VIEW("+@all ") : VIEW("-@all "));
-    buffer_append_view(text, buffer_view(&user->commands));
+static void write_selector(const struct selector *selector, struct buffer *text) {
+    buffer_append_view(text, selector->has_all_keys ? VIEW("~* ") : buffer_view(&selector->keys));
+    buffer_append_view(text, selector->has_all_channels ? VIEW("&* ") : VIEW("resetchannels "));
+    buffer_append_view(text, buffer_view(&selector->channels));
+    buffer_append_view(text, selector->begins_with_all ? VIEW("+@all ") : VIEW("-@all "));
+    buffer_append_view(text, buffer_view(&selector->commands));
     buffer_truncate(text, buffer_size(text) - 1);
+}
+
+static void write_rights(const struct user *user, struct buffer *text) {
+    write_selector(&user->root, text);
+    for (size_t i = 1; i < user_selector_count(user); i++) {
+        buffer_append_view(text, VIEW(" ("));
+        write_selector(user_selector(user, i), text);
+        buffer_append_byte(text, ')');
+    }
 }
 
 void user_write_rights(const struct user *user, struct buffer *text) {

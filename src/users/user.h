@@ -11,17 +11,37 @@ enum {
     USER_PATTERN_BYTES_MOST = 1024, /* so that comparing a long key with it takes bounded time */
 };
 
-struct user {
-    bool is_on;
-    bool needs_no_password; /* any will do */
+/* One set of permissions. A command needs one selector that allows it with all of its keys and channels. */
+struct selector {
     bool has_all_keys;
     bool has_all_channels;
-    bool begins_with_all;    /* `commands` are exceptions from all commands, or from none */
-    struct buffer passwords; /* words (users/words.h): "#scrypt:..." (users/password.h) */
-    struct buffer keys;      /* "~p", "%R~p", "%W~p" */
-    struct buffer channels;  /* "&p" */
-    struct buffer commands;  /* "+get", "-@dangerous", "+config|get", in lower case */
+    bool begins_with_all;   /* `commands` are exceptions from all commands, or from none */
+    struct buffer keys;     /* words (users/words.h): "~p", "%R~p", "%W~p" */
+    struct buffer channels; /* "&p" */
+    struct buffer commands; /* "+get", "-@dangerous", "+config|get", in lower case */
 };
+
+struct user {
+    bool is_on;
+    bool needs_no_password;  /* any will do */
+    struct buffer passwords; /* "#scrypt:..." (users/password.h) */
+    struct selector root;
+    struct buffer selectors; /* struct selector: those in parentheses */
+};
+
+/* The root selector comes first. */
+size_t user_selector_count(const struct user *user);
+const struct selector *user_selector(const struct user *user, size_t index);
+
+/* A selector is one rule, although it may be typed as several words. Returns whether the next word belongs to this one.
+ */
+static inline bool rule_is_open_selector(struct view rule) {
+    return rule.size > 0 && rule.data[0] == '(' && rule.data[rule.size - 1] != ')';
+}
+
+static inline bool rule_is_selector(struct view rule) {
+    return rule.size > 0 && rule.data[0] == '(' && rule.data[rule.size - 1] == ')';
+}
 
 /* What a user may do with keys that match a pattern. */
 enum user_key_right { USER_READS = 1 << 0, USER_WRITES = 1 << 1 };

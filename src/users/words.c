@@ -13,6 +13,14 @@ bool words_next(struct view *words, struct view *ret_word) {
     return false;
 }
 
+size_t words_count(struct view words) {
+    size_t count = 0;
+    for (struct view word; words_next(&words, &word);) {
+        count++;
+    }
+    return count;
+}
+
 bool words_have(struct view words, struct view word) {
     struct view other;
     while (words_next(&words, &other)) {

@@ -6,6 +6,7 @@
 
 /* Takes the first word off; false when there is none. */
 bool words_next(struct view *words, struct view *ret_word);
+size_t words_count(struct view words);
 bool words_have(struct view words, struct view word);
 void words_add(struct buffer *words, struct view word);
 /* False: there was no such word. */

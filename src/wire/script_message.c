@@ -29,6 +29,9 @@ void script_message_encode(struct buffer *buffer, const struct script_message *m
             write_u64(buffer, message->watched[i].print);
         }
     }
+    if (message->kind == SCRIPT_FUNCTION) {
+        write_varint(buffer, message->functions_version);
+    }
     if (message->rights.size > 0) {
         write_sized(buffer, message->rights);
     }
@@ -52,7 +55,7 @@ static void read_more(struct reader *reader, struct arena *arena, struct script_
     uint8_t kind = read_u8(reader);
     uint64_t count = read_varint(reader);
     message->kind = (enum script_kind)kind;
-    if (reader->failed || kind > SCRIPT_COMMAND || count > reader_left(reader)) {
+    if (reader->failed || kind > SCRIPT_FUNCTION || count > reader_left(reader)) {
         reader->failed = true;
         return;
     }
@@ -78,6 +81,9 @@ bool script_message_decode(struct view bytes, struct arena *arena, struct script
     message.arguments = read_views(&reader, arena, &message.argument_count);
     if ((protocol & HAS_MORE) != 0) {
         read_more(&reader, arena, &message);
+    }
+    if (message.kind == SCRIPT_FUNCTION) {
+        message.functions_version = read_varint(&reader);
     }
     if ((protocol & HAS_RIGHTS) != 0) {
         message.rights = read_sized(&reader);

@@ -14,8 +14,9 @@ struct watched_key {
 
 enum script_kind {
     SCRIPT_IN_LUA,
-    SCRIPT_BATCH,   /* EXEC: the reply is an array of theirs */
-    SCRIPT_COMMAND, /* one that changes a key by what others hold */
+    SCRIPT_BATCH,    /* EXEC: the reply is an array of theirs */
+    SCRIPT_COMMAND,  /* one that changes a key by what others hold */
+    SCRIPT_FUNCTION, /* FCALL: the text is the name of the function; from PROTOCOL_WITH_TABLES on */
 };
 
 /* What the client's node wants in the script's report (wire/script_report.h). */
@@ -43,6 +44,7 @@ struct script_message {
     struct view rights;
     /* From PROTOCOL_WITH_SCRIPT_REPORTS on. That of a batch applies to the scripts in it. */
     enum script_reporting reporting;
+    uint64_t functions_version; /* SCRIPT_FUNCTION: of the table at the client's node */
 };
 
 /* An entry of a batch: a command, a script, or a reply that is known already, of a command that can't run. */

@@ -1,6 +1,7 @@
 """Generated commands for differential.py with --reference, mostly from after Redis 7.0. Each function returns the
 forms that the reference server has, or none, with enough older commands to fill their keys."""
 
+import generated_functions
 from generated_collections import FORMS, Draws
 from generated_fields import field_ttls
 
@@ -118,6 +119,7 @@ def stored_places(draw):
 RECENT = [
     sort_patterns,
     stored_places,
+    generated_functions.forms,
     conditions,
     field_ttls,
     ranks,

@@ -120,7 +120,7 @@ def test_what_cannot_be_imported_is_named():
         redis("MSET", "good", 1, "far", 2, "k" * 70000, 3)
         redis("MOVE", "far", 17)
         redis("SETRANGE", b'long\x1b"\n', 16 << 20, "x")
-        redis("FUNCTION", "LOAD", "#!lua name=tools\nredis.register_function('f', function() return 1 end)")
+        redis("FUNCTION", "LOAD", "#!lua name=tools\nredis.register_function('f', function() end)" + " " * 2**20)
         for words in ((redis.save(), "--check"), (redis.url, "--check"), (redis.file,), (redis.url, "--replace")):
             output = gramme("import", *words, target, code=1)
             for part in ('"far" in database 17', r'"long\x1b\"\x0a" in database 0: it has a string that is longer',

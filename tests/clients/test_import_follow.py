@@ -93,7 +93,7 @@ def test_the_cut_over_repairs_a_write_that_arrived_late():
 
 
 def test_a_quick_cut_over_names_what_it_has_left_out():
-    library = "#!lua name=late\nredis.register_function('f', function() return 1 end)"
+    library = "#!lua name=late\nredis.register_function('f', function() return 1 end)" + " " * 2**20
     with start_gramme() as cluster:
         for command in (("SET", "late", 1), ("FUNCTION", "LOAD", library)):
             with Redis("--databases", 20) as redis, \

@@ -111,6 +111,14 @@ def test_generated_rules_give_the_same_rights():
 
 
 CONVERSATION = """
+> ACL SETUSER s on nopass +get ~a* (+set +mget ~b*) ( +mget +eval ~c* %R~a* ) (+publish &news) () | ACL SETUSER s (+get
+> ACL SETUSER s (on) | ACL SETUSER s (+nosuch) | ACL SETUSER s ((+get)) | ACL SETUSER s ) | ACL SETUSER s (&* &a)
+> ACL DRYRUN s MGET a c d | ACL DRYRUN s MGET b b2 a | ACL SETUSER t (+get %R~a &b) () | ACL GETUSER t
+AUTH s x | GET a1 | GET b1 | SET a1 1 | SET b1 1 | MGET b1 | PUBLISH news 1 | PUBLISH other 1 | DEL a1
+EVAL return(redis.call('mget','b1')) 0 | EVAL return(redis.acl_check_cmd('get','b1')) 0
+> ACL SETUSER s clearselectors
+SET b1 1 | GET a1 | RESET
+> ACL DELUSER s t | DEL b1
 > ACL SETUSER joe on >x ~a* %R~r* %W~w* &ch* +@all -config -keys
 AUTH joe x | GET b | GET a | GET w1 | SET r1 x | SET w1 x | SET w1 x GET | EXISTS w1 | CONFIG GET x | KEYS *
 SUBSCRIBE foo | SUBSCRIBE ch1 foo | PUBLISH foo x | PSUBSCRIBE ch1* | SORT a1 STORE r1 | COPY w1 a1 | BITFIELD r1 GET u8 0

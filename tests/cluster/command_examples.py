@@ -30,7 +30,7 @@ digest KEY; delex KEY; delex KEY IFNE v; delifeq KEY v; set KEY v IFNE v; zrank 
 georadius KEY 0 0 9000 km STORE NEW; georadiusbymember OWN m 9 km STOREDIST KEY
 gramme.get KEY; gramme.put KEY v; gramme.del KEY; gramme.hget KEY m; gramme.hset KEY m v; gramme.explain KEY
 gramme.restore KEY v
-eval SCRIPT 1 KEY; eval_ro SCRIPT 1 KEY; evalsha SHA 1 KEY; evalsha_ro SHA 1 KEY
+eval SCRIPT 1 KEY; eval_ro SCRIPT 1 KEY; evalsha SHA 1 KEY; evalsha_ro SHA 1 KEY; fcall read 1 KEY; fcall_ro read 1 KEY
 hset KEY m v; hmset KEY m v; hsetnx KEY m v; hdel KEY m; hget KEY m; hmget KEY m; hgetall KEY; hexists KEY m; hlen KEY
 hstrlen KEY m; hkeys KEY; hvals KEY; hincrby KEY m 0; hincrbyfloat KEY m 0; hrandfield KEY 9 WITHVALUES; hscan KEY 0
 hexpire KEY 100 FIELDS 1 m; hpexpire KEY 100000 FIELDS 1 m; hexpireat KEY 9999999999 FIELDS 1 m; httl KEY FIELDS 1 m

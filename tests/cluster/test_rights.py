@@ -49,6 +49,8 @@ def node_with_users():
         for name, keys in USERS.items():
             admin.command("ACL", "SETUSER", name, "on", "nopass", "+@all", "&*", *keys)
         admin.command("SET", "own:other", "v")
+        admin.command("FUNCTION", "LOAD", "#!lua name=rights\nredis.register_function{function_name='read', "
+                      f"flags={{'no-writes'}}, callback=function(KEYS, ARGV) {SCRIPT} end}}")
         yield cluster.nodes[0], admin, {"SCRIPT": SCRIPT, "SHA": admin.command("SCRIPT", "LOAD", SCRIPT),
                                         "PAYLOAD": admin.command("DUMP", "own:other")}
 

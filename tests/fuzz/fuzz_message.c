@@ -162,6 +162,8 @@ static void check_users(uint8_t kind, struct view body) {
     struct message_table users;
     struct table_progress known;
     struct table_record record;
+    enum table_id id;
+    ENSURE(!table_message_unwrap(&kind, &body, &id) || id < TABLE_COUNT);
     if (kind == MESSAGE_TABLE && message_decode_table(body, &users)) {
         ENSURE(users.version > 0 && table_record_decode(users.record, &record) && record.voters.size > 0);
     }
@@ -480,7 +482,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     uint8_t kind = data[0];
     if (kind >= MESSAGE_CONSENSUS_PREPARE && kind <= MESSAGE_CONSENSUS_BEHIND) {
         check_consensus(kind, body);
-    } else if (kind == MESSAGE_TABLE || kind == MESSAGE_TABLE_PROGRESS) {
+    } else if (kind == MESSAGE_OF_TABLE || kind == MESSAGE_TABLE || kind == MESSAGE_TABLE_PROGRESS) {
         check_users(kind, body);
     } else if (kind == MESSAGE_ADDRESSES) {
         check_addresses(body);

@@ -1,5 +1,5 @@
-/* The input is a client's script. Whatever it does, it ends, answers with one whole reply, and leaves nothing to the
- * next. */
+/* The input is a client's script or library. Whatever it does, it ends, answers with one whole reply, and leaves
+ * nothing to the next. */
 #include "base/ensure.h"
 #include "script/script.h"
 #include "wire/resp_writer.h"
@@ -81,17 +81,34 @@ static size_t find_end(struct view reply, size_t at, int depth) {
     }
 }
 
-static void run(struct scripts *scripts, struct view text, int protocol, struct buffer *reply) {
+static void run(struct scripts *scripts, struct view text, struct view function, int protocol, struct buffer *reply) {
     struct world world = {0};
     const struct view words[] = {VIEW("one"), VIEW("two")};
     struct script_world reach = {.self = &world, .call = call, .poll = poll};
-    struct script_run run = {text, words, 2, words, 2, protocol, 1, SCRIPT_BLOCK_BYTES_MAX};
+    struct script_run run = {text, function, hash128(text), words, 2, words, 2, protocol, 1, SCRIPT_BLOCK_BYTES_MAX};
     buffer_clear(reply);
     if (script_run(scripts, &run, &reach, reply) != SCRIPT_INTERRUPTED) {
         ENSURE(find_end(buffer_view(reply), 0, 0) == buffer_size(reply));
     } else {
         ENSURE(buffer_size(reply) == 0);
     }
+}
+
+static void run_as_library(struct scripts *scripts, struct view code, struct buffer *reply) {
+    enum { CALLS_MAX = 4 };
+    struct world world = {0};
+    struct function_index index = {0};
+    struct buffer table = {0};
+    buffer_clear(reply);
+    bool is_valid =
+        script_register_library(scripts, code, &(struct script_world){.self = &world, .poll = poll}, &table, reply);
+    function_index_build(&index, 1, buffer_view(&table));
+    ENSURE(is_valid ? index.function_count > 0 : find_end(buffer_view(reply), 0, 0) == buffer_size(reply));
+    for (size_t i = 0; is_valid && i < CALLS_MAX; i++) {
+        run(scripts, code, index.entries[i % index.function_count].name, 2, reply);
+    }
+    function_index_release(&index);
+    buffer_release(&table);
 }
 
 /* What a script can reach, and what differs from run to run if anything does. */
@@ -108,9 +125,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct scripts *scripts = scripts_new();
     buffer_init(&before);
     buffer_init(&reply);
-    run(scripts, view_of_string(LOOK), 2, &before);
-    run(scripts, view_of(data, size), 2 + (int)(size % 2), &reply);
-    run(scripts, view_of_string(LOOK), 2, &reply);
+    run(scripts, view_of_string(LOOK), VIEW(""), 2, &before);
+    run(scripts, view_of(data, size), VIEW(""), 2 + (int)(size % 2), &reply);
+    run_as_library(scripts, view_of(data, size), &reply);
+    run(scripts, view_of_string(LOOK), VIEW(""), 2, &reply);
     ENSURE(view_equal(buffer_view(&before), buffer_view(&reply)));
     scripts_free(scripts);
     buffer_release(&reply);

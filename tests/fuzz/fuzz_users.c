@@ -42,8 +42,7 @@ static void check_rules(struct view text) {
     while (text.size > 0) {
         size_t end = view_find(text, '\n');
         struct view rule = view_slice(text, 0, end);
-        bool is_of_command = rule.size > 0 && (rule.data[0] == '+' || rule.data[0] == '-');
-        if (!is_of_command || command_rule_problem(&commands, rule) == NULL) {
+        if (command_rule_problem(&commands, rule) == NULL) {
             (void)user_apply(&user, rule);
         }
         text = view_slice(text, end < text.size ? end + 1 : end, text.size - (end < text.size ? end + 1 : end));

@@ -4,6 +4,7 @@
 #include "base/name_index.h"
 #include "cli/copy/fetch.h"
 #include "cli/copy/file_window.h"
+#include "cli/copy/libraries.h"
 #include "cli/copy/pages.h"
 #include "cli/remote/key_scan.h"
 #include "rdb/format.h"
@@ -210,12 +211,27 @@ static void show_progress(void *self) {
                  (double)position(exporter) / 1e6);
 }
 
+static void write_libraries(struct exporter *exporter) {
+    struct buffer list = {0};
+    (void)libraries_fetch(exporter->gramme, &list);
+    if (buffer_size(&list) > 0 && exporter->options->version < RDB_VERSION_REDIS_7) {
+        job_print(exporter->file.job, "warning: leaving out the functions, which need --rdb-version 10 or later");
+        buffer_clear(&list);
+    }
+    for (struct reader reader = reader_of(buffer_view(&list)); reader_left(&reader) > 0;) {
+        write_u8(&exporter->output, RDB_OPCODE_FUNCTIONS);
+        rdb_write_string(&exporter->output, read_sized(&reader));
+    }
+    buffer_release(&list);
+}
+
 /* Counts are filled in after their elements, so the checksum needs a pass of its own. */
 static bool write_file(struct exporter *exporter, const char *path) {
     int descriptor = exporter->file.descriptor;
     struct arena arena = {0};
     exporter->seen = name_index_new(0, unix_time_ms(), &arena);
     rdb_write_header(&exporter->output, exporter->options->version);
+    write_libraries(exporter);
     key_scan(exporter->gramme, write_page, exporter);
     exporter->seen = (struct name_index){0};
     arena_release(&arena);

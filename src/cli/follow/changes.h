@@ -29,6 +29,7 @@ struct changes {
     uint64_t writes;           /* counts the source's changes other than deletions, which expiry also causes */
     bool has_unsupported;      /* the source may have written something that Gramme cannot have; only a pass names it */
     bool follows_field_expiry; /* the last notification was hexpired, so a del is the end of that hash */
+    bool are_libraries_dirty;
 };
 
 void changes_init(struct changes *changes, size_t bytes_max);

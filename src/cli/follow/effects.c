@@ -85,7 +85,8 @@ void effects_of_command(struct changes *changes, uint64_t *database, struct stre
     if (count == 1 || text_is_among(words[0], CHANGE_UNNAMED_KEYS)) {
         changes->gap = "the source ran a command that does not name its keys, such as FLUSHDB";
     } else if (text_is_among(words[0], "function")) {
-        changes->has_unsupported = true;
+        changes->writes++;
+        changes->are_libraries_dirty = true;
     } else if (text_is_among(words[0], "select")) {
         *database = text_number(words[1]);
     } else {

@@ -129,6 +129,10 @@ static bool apply_batch(struct follower *follower, uint32_t database, size_t cou
 /* Applies what is waiting now, up to `limit` keys of each database. Returns false if a replay has failed. */
 static bool apply_changes(struct follower *follower, size_t limit) {
     bool is_complete = true;
+    if (follower->changes.are_libraries_dirty) {
+        follower->changes.are_libraries_dirty = false;
+        server_import_libraries(follower->server, &follower->updates);
+    }
     for (uint32_t database = 0; database < DATABASE_COUNT; database++) {
         size_t waiting = follower->changes.queues[database].count;
         for (size_t left = waiting < limit ? waiting : limit; left > 0 && goes_on(follower);) {

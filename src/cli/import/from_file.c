@@ -1,6 +1,8 @@
 #include "cli/import/from_file.h"
 
+#include "base/codec.h"
 #include "base/heap.h"
+#include "cli/copy/libraries.h"
 #include "cli/import/dump_file.h"
 #include "rdb/file_reader.h"
 #include "rdb/value_reader.h"
@@ -19,6 +21,7 @@ struct file_import {
     size_t count;
     uint64_t bytes;
     struct arena names;
+    struct buffer libraries;
 };
 
 static void show_progress(void *self) {
@@ -61,8 +64,7 @@ static void take_record(struct file_import *state, const struct rdb_record *reco
         add_key(state, record);
         break;
     case RDB_RECORD_FUNCTIONS:
-        copier_skip(copier, pass, "the library %s: Gramme has no functions",
-                    quote(text_after(record->name, "name=", ' ')).text);
+        write_sized(&state->libraries, record->name);
         break;
     case RDB_RECORD_MODULE_DATA:
         /* Redis 8 and Redis Stack save such data even if the module was never used, so this is no failure. */
@@ -91,6 +93,8 @@ static bool run_pass(void *self) {
         job_fail(job, "%s changed during the import", state->file.window.path);
     }
     flush(state);
+    libraries_copy(&state->import->copier, &state->import->pass, buffer_view(&state->libraries), VIEW(""));
+    buffer_clear(&state->libraries);
     arena_release(&scratch);
     return job_ok(job);
 }
@@ -109,5 +113,6 @@ void import_from_file(struct import *import, const char *path) {
     import->job.on_tick = NULL;
     file_window_close(&state->file.window);
     arena_release(&state->names);
+    buffer_release(&state->libraries);
     heap_give(state);
 }

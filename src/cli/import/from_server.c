@@ -2,6 +2,7 @@
 
 #include "base/heap.h"
 #include "cli/copy/fetch.h"
+#include "cli/copy/libraries.h"
 #include "cli/remote/key_scan.h"
 #include "cli/remote/topology.h"
 
@@ -113,20 +114,25 @@ static bool take_target_page(void *self, uint32_t database, const struct view *k
     return goes_on;
 }
 
-/* Servers before Redis 7 answer with an error, which has no items. */
-static void name_functions(struct server_import *server) {
-    const struct resp_reply *libraries = remote_ask(&server->source, NULL, 0, WORDS(VIEW("FUNCTION"), VIEW("LIST")));
-    for (size_t i = 0; i < libraries->count; i++) {
-        copier_skip(&server->import->copier, &server->import->pass, "the library %s: Gramme has no functions",
-                    quote(reply_field(&libraries->items[i], "library_name")->text).text);
+void server_import_libraries(struct server_import *server, struct pass *pass) {
+    struct buffer list = {0};
+    if (libraries_fetch(&server->source, &list)) {
+        libraries_copy(&server->import->copier, pass, buffer_view(&list), buffer_view(&server->libraries));
+        buffer_swap(&list, &server->libraries);
     }
+    buffer_release(&list);
+}
+
+void server_import_close(struct server_import *server) {
+    remote_close(&server->source);
+    buffer_release(&server->libraries);
 }
 
 bool server_import_pass(void *self) {
     struct server_import *server = self;
     struct import *import = server->import;
     bool compares = import->pass.mode == MODE_COMPARE || import->pass.mode == MODE_REPAIR;
-    name_functions(server);
+    server_import_libraries(server, &import->pass);
     return key_scan(&server->source, take_source_page, server) &&
            (!compares || key_scan(&import->target, take_target_page, server));
 }

@@ -8,14 +8,17 @@
 struct server_import {
     struct import *import;
     struct remote source;
+    struct buffer libraries; /* the source's last list (copy/libraries.h) */
     struct changes *changes; /* NULL unless the source is followed */
     /* May be NULL. Called after each page of a pass, which ends early if it returns false. */
     bool (*after_page)(void *self);
     void *self;
 };
 
-/* Connects to both sides. Close `source` whether it succeeds or not. */
+/* Connects to both sides. Close it whether it succeeds or not. */
 bool server_import_open(struct server_import *server, const struct address *address, const struct client_login *login);
+void server_import_close(struct server_import *server);
+void server_import_libraries(struct server_import *server, struct pass *pass);
 bool server_import_keys(struct server_import *server, struct pass *pass, uint32_t database, const struct view *keys,
                         size_t count);
 /* Runs the import's `pass` over all keys of the source, and over the target's other keys if that pass compares.

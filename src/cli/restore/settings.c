@@ -2,7 +2,9 @@
 
 #include "cli/login.h"
 #include "cli/remote/remote.h"
+#include "front/shared_settings.h"
 #include "members/users.h"
+#include "script/function_table.h"
 #include "users/table.h"
 #include "wire/table_message.h"
 
@@ -16,8 +18,10 @@ static const struct resp_reply *ask_for_list(struct restore *restore, const stru
     return restore_ask(restore, words, count, &reply) && reply->kind == RESP_REPLY_ARRAY ? reply : &empty;
 }
 
-/* Sends a command that starts with `head` and continues with the words of `rest`. Reports a refusal as `kind`. */
-static void change(struct restore *sender, const char *kind, struct view rest, const struct view *head, size_t count) {
+/* Sends a command that starts with `head` and continues with the words of `rest`. Reports a refusal by `kind` and
+ * `name`. */
+static void change(struct restore *sender, const char *kind, struct view name, struct view rest,
+                   const struct view *head, size_t count) {
     enum { ATTEMPTS = 20, PAUSE_MS = 500 };
     const struct resp_reply *reply = &reply_null;
     struct buffer words = {0};
@@ -37,7 +41,7 @@ static void change(struct restore *sender, const char *kind, struct view rest, c
         finding_add_item(restore_report_add(sender->report, FINDING_MISSING, kind,
                                             "one of the %s could not be set (%s)", kind,
                                             is_answered ? quote(reply->text).text : sender->client.error),
-                         finding_text(head[2]));
+                         finding_text(name));
     }
     buffer_release(&words);
 }
@@ -50,24 +54,84 @@ static json_t *report_differences(const struct restore_settings *settings, const
         "these %s of the backup are missing or different in the cluster; --settings restores them", kind);
 }
 
+/* Empty if no command has changed the table. */
+static struct view newest_table(const struct backup_reader *reader, enum table_id id) {
+    struct table_record record = {0};
+    uint64_t version = 0;
+    for (size_t i = 0; i < backup_reader_count(reader); i++) {
+        struct stored_table stored;
+        if (stored_table_decode(buffer_view(&backup_reader_folder(reader, i)->metadata.tables[id]), &stored) &&
+            stored.version > version && table_record_decode(stored.record, &record)) {
+            version = stored.version;
+        }
+    }
+    return record.table;
+}
+
+/* ---- libraries and shared settings ---- */
+
+/* Returns whether to set a value, and reports one that stays different. A missing value is empty. */
+static bool should_set(const struct restore_settings *settings, const char *kind, struct view name, struct view wanted,
+                       struct view present, json_t **finding) {
+    if (view_equal(wanted, present)) {
+        return false;
+    }
+    if (settings->mode == SETTINGS_OVERWRITE || (settings->mode == SETTINGS_ADD && present.size == 0)) {
+        return true;
+    }
+    *finding = *finding != NULL ? *finding : report_differences(settings, kind, true);
+    finding_add_item(*finding, finding_text(name));
+    return false;
+}
+
+static struct view present_code(struct restore *sender, struct view name) {
+    const struct resp_reply *list =
+        ask_for_list(sender, WORDS(VIEW("FUNCTION"), VIEW("LIST"), VIEW("WITHCODE"), VIEW("LIBRARYNAME"), name));
+    for (size_t i = 0; i < list->count; i++) {
+        if (view_equal(reply_field(&list->items[i], "library_name")->text, name)) {
+            return reply_field(&list->items[i], "library_code")->text;
+        }
+    }
+    return VIEW("");
+}
+
+static void restore_libraries(const struct restore_settings *settings) {
+    struct reader table = reader_of(newest_table(settings->reader, TABLE_FUNCTIONS));
+    json_t *finding = NULL;
+    for (struct function_library library; function_library_read(&table, &library);) {
+        if (should_set(settings, "libraries", library.name, library.code, present_code(settings->sender, library.name),
+                       &finding)) {
+            change(settings->sender, "libraries", library.name, VIEW(""),
+                   WORDS(VIEW("FUNCTION"), VIEW("LOAD"), VIEW("REPLACE"), library.code));
+        }
+    }
+}
+
+static void restore_shared_settings(const struct restore_settings *settings) {
+    struct reader table = reader_of(newest_table(settings->reader, TABLE_SETTINGS));
+    json_t *finding = NULL;
+    for (struct view name, value; shared_settings_next(&table, &name, &value);) {
+        const struct resp_reply *pair = ask_for_list(settings->sender, WORDS(VIEW("CONFIG"), VIEW("GET"), name));
+        if (should_set(settings, "settings", name, value, reply_item(pair, 1)->text, &finding)) {
+            change(settings->sender, "settings", name, VIEW(""), WORDS(VIEW("CONFIG"), VIEW("SET"), name, value));
+        }
+    }
+}
+
 /* ---- users ---- */
 
 /* Returns whether the users were changed by command. Otherwise only a collected backup has them. */
 static bool find_newest_users(const struct backup_reader *reader, struct view *ret_table) {
-    uint64_t version = 0;
-    for (size_t i = 0; i < backup_reader_count(reader); i++) {
-        const struct backup_folder *folder = backup_reader_folder(reader, i);
-        struct stored_table kept;
-        struct table_record record;
-        if (stored_table_decode(buffer_view(&folder->metadata.tables[TABLE_USERS]), &kept) && kept.version > version &&
-            table_record_decode(kept.record, &record) && users_table_is_valid(record.table)) {
-            version = kept.version;
-            *ret_table = users_all(record.table);
-        } else if (ret_table->size == 0 && users_table_is_valid(buffer_view(&folder->users))) {
-            *ret_table = buffer_view(&folder->users);
-        }
+    const struct view stored = newest_table(reader, TABLE_USERS);
+    if (stored.size > 0 && users_table_is_valid(stored)) {
+        *ret_table = stored;
+        return true;
     }
-    return version > 0;
+    for (size_t i = 0; i < backup_reader_count(reader) && ret_table->size == 0; i++) {
+        const struct view listed = buffer_view(&backup_reader_folder(reader, i)->users);
+        *ret_table = users_table_is_valid(listed) ? listed : VIEW("");
+    }
+    return false;
 }
 
 /* Takes the next word that is not a password hash. Hashes are salted, so equal passwords have different ones. */
@@ -103,7 +167,7 @@ static struct view find_user(const struct resp_reply *lines, struct view name) {
 }
 
 static void set_user(struct restore *sender, const struct user_line *user) {
-    change(sender, "users", user->rules, WORDS(VIEW("ACL"), VIEW("SETUSER"), user->name, VIEW("reset")));
+    change(sender, "users", user->name, user->rules, WORDS(VIEW("ACL"), VIEW("SETUSER"), user->name, VIEW("reset")));
 }
 
 static void restore_users(const struct restore_settings *settings) {
@@ -224,7 +288,7 @@ static void set_keyspace(struct restore *sender, const struct keyspace *keyspace
             keyspace->read_quorum, keyspace->write_quorum, keyspace->primary_read_quorum,
             keyspace->primary_write_quorum, conflict_names[keyspace->conflict], durability_names[keyspace->durability]);
     }
-    change(sender, "keyspaces", view_of_string(text),
+    change(sender, "keyspaces", keyspace_prefix(keyspace), view_of_string(text),
            WORDS(VIEW("GRAMME.KEYSPACE"), VIEW("SET"), keyspace_prefix(keyspace)));
 }
 
@@ -281,6 +345,8 @@ void restore_settings_after_keys(const struct restore_settings *settings) {
     if (settings->mode != SETTINGS_IGNORE) {
         restore_keyspaces(settings, KEYSPACE_BUDGET);
         restore_keyspaces(settings, KEYSPACE_REGIONS);
+        restore_libraries(settings);
+        restore_shared_settings(settings);
         restore_users(settings);
     }
 }

@@ -1,4 +1,5 @@
-/* Restores users and keyspaces, and reports those that still differ from the backup. It never removes any. */
+/* Restores users, keyspaces, functions and shared settings, and reports those that still differ from the backup. It
+ * never removes any. */
 #ifndef GRAMME_CLI_RESTORE_SETTINGS_H
 #define GRAMME_CLI_RESTORE_SETTINGS_H
 

@@ -220,6 +220,9 @@ static const struct thread_rule thread_rules[] = {
     {.question = THREAD_TEXT_WANTED, .protocol = PROTOCOL_WITH_GROUPS, .takes_first = true},
     {.question = THREAD_TEXTS_KNOWN, .protocol = PROTOCOL_WITH_GROUPS},
     {.question = THREAD_KILL_SCRIPTS, .protocol = PROTOCOL_WITH_LONG_SCRIPTS},
+    {.question = THREAD_KILL_FUNCTIONS, .protocol = PROTOCOL_WITH_TABLES},
+    {.question = THREAD_LONG_FUNCTION, .protocol = PROTOCOL_WITH_TABLES, .takes_first = true},
+    {.question = THREAD_LIBRARY_WANTED, .protocol = PROTOCOL_WITH_TABLES, .takes_first = true},
     {.question = THREAD_SHIPPING, .protocol = PROTOCOL_WITH_REGIONS},
 };
 

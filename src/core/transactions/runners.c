@@ -74,12 +74,30 @@ uint64_t runners_slice_ns(const struct shard *shard) {
     return (shard->options.script_slice_us != 0 ? shard->options.script_slice_us : SLICE_US) * NS_PER_US;
 }
 
-bool runners_kill_scripts(struct shard *shard) {
+static bool is_killable(const struct runner *runner, bool as_function) {
+    const struct scripting_run *run = &runner->scripting.run;
+    return run->has_lua && (run->function_call != NULL) == as_function &&
+           runner->ran_ns >= KILLABLE_AFTER_MS * NS_PER_MS;
+}
+
+const struct script_message *runners_long_function(const struct shard *shard, uint64_t *ret_ran_ms) {
+    const struct list *busy = &shard->runners->busy;
+    for (struct list_node *node = list_first(busy); node != NULL; node = list_next(busy, node)) {
+        const struct runner *runner = CONTAINER_OF(node, struct runner, link);
+        if (is_killable(runner, true)) {
+            *ret_ran_ms = runner->ran_ns / NS_PER_MS;
+            return runner->scripting.run.function_call;
+        }
+    }
+    return NULL;
+}
+
+bool runners_kill_scripts(struct shard *shard, bool of_functions) {
     const struct list *busy = &shard->runners->busy;
     bool has_killed = false;
     for (struct list_node *node = list_first(busy); node != NULL; node = list_next(busy, node)) {
         struct runner *runner = CONTAINER_OF(node, struct runner, link);
-        if (runner->scripting.run.has_lua && runner->ran_ns >= KILLABLE_AFTER_MS * NS_PER_MS) {
+        if (is_killable(runner, of_functions)) {
             runner->error = runner->error != NULL ? runner->error : KILLED_ERROR;
             has_killed = true;
         }

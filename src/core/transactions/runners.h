@@ -50,8 +50,10 @@ void runners_release(struct shard *shard);
 uint64_t runners_clock(struct shard *shard);
 /* How long a transaction works before other clients get a turn. */
 uint64_t runners_slice_ns(const struct shard *shard);
-/* Ends the scripts that have run for long, and returns whether there were any. */
-bool runners_kill_scripts(struct shard *shard);
+/* Ends the scripts, or the functions, that have run for long, and returns whether there were any. */
+bool runners_kill_scripts(struct shard *shard, bool of_functions);
+/* The call of a function that has run for long, or NULL. It is valid during this step. */
+const struct script_message *runners_long_function(const struct shard *shard, uint64_t *ret_ran_ms);
 
 /* NULL if too many are busy. The job starts at the first runner_resume(). */
 struct runner *runner_take(struct shard *shard, void (*job)(void *argument));

@@ -6,7 +6,9 @@
 #include "replica/collections.h"
 #include "script/script.h"
 #include "shared/shard_state.h"
+#include "transactions/function_lookup.h"
 #include "transactions/recipes.h"
+#include "transactions/runners.h"
 #include "transactions/transfer.h"
 #include "transactions/transfer_sources.h"
 #include "types/element_cost.h"
@@ -525,12 +527,18 @@ static bool poll(void *self, const char **ret_error) {
     return *ret_error == NULL;
 }
 
-static bool run_script(struct running *running, struct buffer *reply) {
+static uint64_t read_clock(void *self) {
+    const struct running *running = self;
+    return runners_clock(running->scripting->shard);
+}
+
+/* `function` is NULL for a script. */
+static bool run_lua(struct running *running, const struct function_entry *function, struct buffer *reply) {
     struct scripting *scripting = running->scripting;
     const struct script_message *message = running->message;
     size_t bytes_max = scripting->shard->load.budget.transaction_bytes;
     size_t bytes = scripting_bytes(scripting);
-    const struct script_run run = {
+    struct script_run run = {
         .text = message->text,
         .keys = message->keys,
         .key_count = message->key_count,
@@ -540,7 +548,13 @@ static bool run_script(struct running *running, struct buffer *reply) {
         .seed = rng_next(&scripting->run.rng),
         .memory_bytes_max = bytes < bytes_max ? bytes_max - bytes : 0,
     };
-    const struct script_world world = {.self = running, .call = call, .log = write_log, .check = check, .poll = poll};
+    const struct script_world world = {
+        .self = running, .call = call, .log = write_log, .check = check, .poll = poll, .clock = read_clock};
+    if (function != NULL) {
+        run.text = function->library->code;
+        run.library = function->library->digest;
+        run.function = arena_copy(&scripting->memory, function->name); /* the table may change during the run */
+    }
     scripting->scripts = scripting->scripts != NULL ? scripting->scripts : scripts_new();
     scripting->run.idle_lua_bytes = scripts_bytes(scripting->scripts);
     scripting->run.has_lua = true;
@@ -552,6 +566,50 @@ static bool run_script(struct running *running, struct buffer *reply) {
     return outcome == SCRIPT_FINISHED || interrupt(scripting);
 }
 
+static bool call_function(struct running *running, const struct function_index *table, struct buffer *reply) {
+    struct scripting *scripting = running->scripting;
+    struct script_message call = *running->message;
+    const struct function_entry *function = function_index_find(table, call.text);
+    if (function == NULL || (call.is_read_only && (function->flags & SCRIPT_NO_WRITES) == 0)) {
+        resp_write_error(reply, function == NULL
+                                    ? VIEW(FUNCTION_NOT_FOUND)
+                                    : VIEW("ERR Can not execute a script with write flag using *_ro command."));
+        return true;
+    }
+    struct running restricted = *running;
+    restricted.message = &call;
+    call.is_read_only = (function->flags & SCRIPT_NO_WRITES) != 0;
+    scripting->run.function_call = running->message;
+    bool has_finished = run_lua(&restricted, function, reply);
+    scripting->run.function_call = NULL;
+    return has_finished;
+}
+
+static bool run_function(struct running *running, struct buffer *reply) {
+    struct scripting *scripting = running->scripting;
+    struct function_index fetched = {0};
+    struct buffer question = {0};
+    function_lookup_question(scripting->shard, running->message, &question);
+    struct view answer = buffer_size(&question) > 0 ? ask(scripting, buffer_view(&question)).object : VIEW("");
+    const struct function_index *table = function_lookup_table(scripting->shard, running->message, answer, &fetched);
+    if (table == NULL) {
+        (void)refuse(scripting, VIEW("BUSY the key's coordinator is still receiving the latest functions; nothing was "
+                                     "done. Retry shortly"));
+    }
+    bool has_finished = goes_on(scripting) && call_function(running, table, reply);
+    function_index_release(&fetched);
+    buffer_release(&question);
+    return has_finished;
+}
+
+static bool is_lua(const struct script_message *message) {
+    return message->kind == SCRIPT_IN_LUA || message->kind == SCRIPT_FUNCTION;
+}
+
+static bool run_script(struct running *running, struct buffer *reply) {
+    return running->message->kind == SCRIPT_FUNCTION ? run_function(running, reply) : run_lua(running, NULL, reply);
+}
+
 /* ---- batches ---- */
 
 static bool run_entry(struct running *running, const struct batch_entry *entry, struct buffer *reply) {
@@ -560,8 +618,7 @@ static bool run_entry(struct running *running, const struct batch_entry *entry, 
     case BATCH_COMMAND:
         return run_command(running, entry->arguments, entry->count, running->message->protocol, false, reply);
     case BATCH_SCRIPT:
-        if (!script_message_decode(entry->bytes, &running->scripting->memory, &script) ||
-            script.kind != SCRIPT_IN_LUA) {
+        if (!script_message_decode(entry->bytes, &running->scripting->memory, &script) || !is_lua(&script)) {
             resp_write_error(reply, VIEW("ERR internal error: the script or transaction request is malformed"));
             return true;
         }
@@ -702,7 +759,7 @@ enum scripting_end scripting_run(struct scripting *scripting) {
         buffer_append_view(reply, message->protocol == 3 ? VIEW("_\r\n") : VIEW("*-1\r\n"));
     } else if ((scripting->run.job.operation->flags & (OPERATION_BY_RECIPE | OPERATION_CONVERTS)) != 0) {
         run_lone_operation(scripting);
-    } else if (message->kind == SCRIPT_IN_LUA) {
+    } else if (is_lua(message)) {
         (void)run_script(&running, reply);
     } else {
         run_batch(&running, reply);

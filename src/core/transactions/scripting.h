@@ -76,7 +76,8 @@ struct scripting_run {
     size_t idle_lua_bytes; /* before it began */
     size_t operations;     /* on keys */
     bool has_lua;          /* it is a script, or a batch that has reached one */
-    const struct front_call *unlocked_call; /* the present command, until all of its keys were asked for */
+    const struct front_call *unlocked_call;     /* the present command, until all of its keys were asked for */
+    const struct script_message *function_call; /* the FCALL that is running, or NULL */
     struct instant call_began;
     enum scripting_steps steps;
     struct operation

@@ -8,6 +8,7 @@
 #include "front/text.h"
 #include "front/threads.h"
 #include "front/users.h"
+#include "wire/message.h"
 
 /* ---- telling ---- */
 
@@ -44,26 +45,31 @@ static struct view trimmed(const struct buffer *words) {
 }
 
 static void write_passwords(struct buffer *reply, const struct user *user) {
-    struct view counted = buffer_view(&user->passwords);
-    struct view rest = counted;
+    struct view rest = buffer_view(&user->passwords);
     struct view word;
-    size_t count = 0;
-    while (words_next(&counted, &word)) {
-        count++;
-    }
-    resp_write_array(reply, count);
+    resp_write_array(reply, words_count(rest));
     while (words_next(&rest, &word)) {
         resp_write_bulk(reply, view_slice(word, 1, word.size - 1));
     }
 }
 
+static void write_selector(struct call *call, const struct selector *selector) {
+    struct buffer *reply = call->reply;
+    struct buffer *commands = &call->front->encoding;
+    buffer_clear(commands);
+    words_add(commands, selector->begins_with_all ? VIEW("+@all") : VIEW("-@all"));
+    buffer_append_view(commands, buffer_view(&selector->commands));
+    resp_write_bulk(reply, VIEW("commands"));
+    resp_write_bulk(reply, trimmed(commands));
+    resp_write_bulk(reply, VIEW("keys"));
+    resp_write_bulk(reply, selector->has_all_keys ? VIEW("~*") : trimmed(&selector->keys));
+    resp_write_bulk(reply, VIEW("channels"));
+    resp_write_bulk(reply, selector->has_all_channels ? VIEW("&*") : trimmed(&selector->channels));
+}
+
 static void write_user(struct call *call, const struct user *user) {
     struct buffer *reply = call->reply;
     int protocol = call_protocol(call);
-    struct buffer *commands = &call->front->encoding;
-    buffer_clear(commands);
-    words_add(commands, user->begins_with_all ? VIEW("+@all") : VIEW("-@all"));
-    buffer_append_view(commands, buffer_view(&user->commands));
     resp_write_map(reply, 6, protocol);
     resp_write_bulk(reply, VIEW("flags"));
     resp_write_set(reply, user->needs_no_password ? 2 : 1, protocol);
@@ -73,14 +79,13 @@ static void write_user(struct call *call, const struct user *user) {
     }
     resp_write_bulk(reply, VIEW("passwords"));
     write_passwords(reply, user);
-    resp_write_bulk(reply, VIEW("commands"));
-    resp_write_bulk(reply, trimmed(commands));
-    resp_write_bulk(reply, VIEW("keys"));
-    resp_write_bulk(reply, user->has_all_keys ? VIEW("~*") : trimmed(&user->keys));
-    resp_write_bulk(reply, VIEW("channels"));
-    resp_write_bulk(reply, user->has_all_channels ? VIEW("&*") : trimmed(&user->channels));
+    write_selector(call, &user->root);
     resp_write_bulk(reply, VIEW("selectors"));
-    resp_write_array(reply, 0);
+    resp_write_array(reply, user_selector_count(user) - 1);
+    for (size_t i = 1; i < user_selector_count(user); i++) {
+        resp_write_map(reply, 3, protocol);
+        write_selector(call, user_selector(user, i));
+    }
 }
 
 void run_acl_getuser(struct call *call) {
@@ -120,7 +125,7 @@ static size_t list_category(struct buffer *reply, uint32_t category) {
 
 void run_acl_cat(struct call *call) {
     if (call->count > 3) {
-        call_wrong_arity(call, call->command);
+        call_subcommand_syntax_error(call);
         return;
     }
     if (call->count == 2) {
@@ -147,7 +152,7 @@ void run_acl_genpass(struct call *call) {
     uint8_t bytes[GENERATED_BITS_MOST / 8];
     int64_t bits = GENERATED_BITS;
     if (call->count > 3) {
-        call_wrong_arity(call, call->command);
+        call_subcommand_syntax_error(call);
         return;
     }
     if (call->count == 3 && !call_integer(call, 2, &bits)) {
@@ -284,12 +289,10 @@ static const char *problem_of(const struct front *front, struct user *user, stru
     if (is_of_password(rule)) {
         return "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters";
     }
-    if (rule.size > 0 && rule.data[0] == '(') {
-        return "Selectors are not supported; create a separate user instead";
+    if (rule_is_selector(rule) && !front->port.all_speak(front->port.self, PROTOCOL_WITH_TABLES)) {
+        return "Selectors need release 0.3.0 on every member; upgrade all nodes first";
     }
-    const char *problem = rule.size > 0 && (rule.data[0] == '+' || rule.data[0] == '-')
-                              ? command_rule_problem(&front->commands, rule)
-                              : NULL;
+    const char *problem = command_rule_problem(&front->commands, rule);
     return problem != NULL ? problem : user_apply(user, rule);
 }
 
@@ -311,10 +314,6 @@ void acl_set_user(struct call *call, struct view name, const struct view *typed,
     struct view *rules = ARENA_ARRAY(call->turn->arena, struct view, count + 1);
     struct user_line line;
     struct user user;
-    if (count > USERS_RULES_MOST) {
-        call_error(call, VIEW("ERR ACL SETUSER takes at most 1024 rules; split them over several commands"));
-        return;
-    }
     user_init(&user);
     if (users_find(buffer_view(&call->front->users), name, &line)) {
         (void)user_read(&user, line.rules);
@@ -328,13 +327,44 @@ void acl_set_user(struct call *call, struct view name, const struct view *typed,
     }
 }
 
+/* Joins the arguments of a selector into one rule. */
+static struct view take_rule(struct call *call, size_t *next) {
+    struct buffer *rule = &call->front->encoding;
+    if (!rule_is_open_selector(call->arguments[*next])) {
+        return call->arguments[(*next)++];
+    }
+    buffer_clear(rule);
+    buffer_append_view(rule, call->arguments[(*next)++]);
+    while (rule_is_open_selector(buffer_view(rule)) && *next < call->count) {
+        buffer_append_byte(rule, ' ');
+        buffer_append_view(rule, call->arguments[(*next)++]);
+    }
+    return arena_copy(call->turn->arena, buffer_view(rule));
+}
+
 /* ACL SETUSER name [rule ...] */
 void run_acl_setuser(struct call *call) {
     if (!word_is_one(call->arguments[2])) {
         call_error(call, VIEW("ERR Usernames can't contain spaces or null characters"));
         return;
     }
-    acl_set_user(call, call->arguments[2], call->arguments + 3, call->count - 3);
+    struct view *rules = ARENA_ARRAY(call->turn->arena, struct view, call->count);
+    size_t count = 0;
+    size_t word_count = 0;
+    for (size_t next = 3; next < call->count; count++) {
+        const struct view first = call->arguments[next];
+        rules[count] = take_rule(call, &next);
+        if (rule_is_open_selector(rules[count])) {
+            CALL_ERROR_OF(call, VIEW("ERR Unmatched parenthesis in acl selector starting at '"), first, VIEW("'."));
+            return;
+        }
+        word_count += rule_is_selector(rules[count]) ? words_count(rules[count]) : 1;
+    }
+    if (word_count > USERS_RULES_MOST) {
+        call_error(call, VIEW("ERR ACL SETUSER takes at most 1024 rules; split them over several commands"));
+        return;
+    }
+    acl_set_user(call, call->arguments[2], rules, count);
 }
 
 /* ACL DELUSER name [name ...] */
@@ -453,8 +483,7 @@ void run_acl_log(struct call *call) {
     uint8_t question = THREAD_DENIALS;
     int64_t count = LOG_COUNT;
     if (call->count > 3) {
-        CALL_ERROR_OF(call, VIEW("ERR unknown subcommand or wrong number of arguments for '"), call->arguments[1],
-                      VIEW("'. Try ACL HELP."));
+        call_subcommand_syntax_error(call);
         return;
     }
     if (call->count == 3 && call_is(call, 2, VIEW("reset"))) {

@@ -241,10 +241,6 @@ void run_gramme_restore(struct call *call);
 /* absent.c */
 /* FLUSH [SYNC | ASYNC]; else the error is written. */
 bool accepts_flush(struct call *call, struct view error);
-void run_function_flush(struct call *call);
-void run_function_list(struct call *call);
-void run_function_stats(struct call *call);
-void run_function_delete(struct call *call);
 void run_function_kill(struct call *call);
 void run_no_scripting(struct call *call);
 
@@ -268,6 +264,7 @@ bool script_counts_listeners(const struct call *call);
 void run_eval(struct call *call);
 void run_eval_ro(struct call *call);
 void run_evalsha(struct call *call);
+void run_fcall(struct call *call);
 void run_evalsha_ro(struct call *call);
 void run_script_load(struct call *call);
 void run_script_exists(struct call *call);

@@ -147,6 +147,8 @@ static void describe(const struct front *front, enum section section, const stru
         break;
     case SECTION_MEMORY:
         figure_level(&lines, VIEW("number_of_cached_scripts"), figures->scripts.count);
+        figure_level(&lines, VIEW("number_of_functions"), front->functions.function_count);
+        figure_level(&lines, VIEW("number_of_libraries"), front->functions.library_count);
         figure_level(&lines, VIEW("gramme_maxmemory_used"), figures->keys.budgeted_bytes);
         break;
     case SECTION_PERSISTENCE:

@@ -351,7 +351,7 @@ void run_randomkey(struct call *call) {
     /* A script that runs again must ask the same question, and its wall clock is the same in each run. */
     uint64_t drawn[2] = {call->session->is_script ? call->turn->wall.ms : call->turn->now.ns,
                          call->front->statistics.commands};
-    bool may_read_all = !call->session->is_restricted || call->session->user->user.has_all_keys;
+    bool may_read_all = !call->session->is_restricted || call->session->user->user.root.has_all_keys;
     struct chain chain = {.question = LISTING_RANDOM, .is_random = true, .most = 1, .asks_left = UINT32_MAX};
     if (!may_read_all) {
         chain.most = KEYS_AT_ONCE;

@@ -37,11 +37,35 @@ static struct view *plain_keys(const struct call *call, size_t count) {
     return keys;
 }
 
+static bool calls_function(const struct call *call) {
+    return call->command->run == run_fcall;
+}
+
+static const struct function_entry *function_of(const struct call *call) {
+    return function_index_find(&call->front->functions, call->arguments[1]);
+}
+
+/* A valid call of an unknown function goes to its coordinator, whose table may be later than this node's. */
+static bool may_call_function(struct call *call) {
+    const struct front_port *port = &call->front->port;
+    int64_t keys;
+    bool is_number = view_to_int64(call->arguments[2], &keys);
+    bool is_valid = is_number && keys >= 0 && keys <= (int64_t)call->count - 3;
+    if (!port->all_speak(port->self, PROTOCOL_WITH_TABLES) || (!is_valid && function_of(call) == NULL)) {
+        call_error(call, VIEW(FUNCTION_NOT_FOUND));
+        return false;
+    }
+    if (!is_number) {
+        call_error(call, VIEW("ERR Bad number of keys provided"));
+    }
+    return is_number;
+}
+
 /* False, with an error written: it is none that can run. */
 static bool read_script(struct call *call, struct view text, bool is_read_only, struct script_message *ret_message) {
     int64_t keys;
-    struct script_flags flags;
-    if (!call_integer(call, 2, &keys)) {
+    struct script_flags flags = {0};
+    if ((calls_function(call) && !may_call_function(call)) || !call_integer(call, 2, &keys)) {
         return false;
     }
     if (keys > (int64_t)call->count - 3) {
@@ -52,7 +76,7 @@ static bool read_script(struct call *call, struct view text, bool is_read_only, 
         call_error(call, VIEW("ERR Number of keys can't be negative"));
         return false;
     }
-    if (!script_read_flags(text, &flags, call->reply)) {
+    if (!calls_function(call) && !script_read_flags(text, &flags, call->reply)) {
         return false;
     }
     size_t key_count = (size_t)keys;
@@ -66,25 +90,12 @@ static bool read_script(struct call *call, struct view text, bool is_read_only, 
         .argument_count = call->count - 3 - key_count,
         .protocol = (uint8_t)call_protocol(call),
         .database = call->session->database,
-        .is_read_only = is_read_only || flags.no_writes,
+        .is_read_only = is_read_only || (flags.bits & SCRIPT_NO_WRITES) != 0,
         .rights = rights,
+        .kind = calls_function(call) ? SCRIPT_FUNCTION : SCRIPT_IN_LUA,
+        .functions_version = call->front->functions.version,
     };
     return true;
-}
-
-/* Searches for the word's rarest letter, because this reads every script that is called. */
-static bool mentions_publish(struct view text) {
-    const struct view word = VIEW("publish");
-    for (const char *letter = "bB"; *letter != '\0'; letter++) {
-        for (struct view rest = text; rest.size >= word.size; rest = view_slice(rest, 1, rest.size - 1)) {
-            size_t start = view_find(view_slice(rest, 2, rest.size - 2), (uint8_t)*letter);
-            rest = view_slice(rest, start, rest.size - start);
-            if (rest.size >= word.size && view_equal_ignoring_case(view_slice(rest, 0, word.size), word)) {
-                return true;
-            }
-        }
-    }
-    return false;
 }
 
 static bool calls_by_name(const struct call *call) {
@@ -102,7 +113,8 @@ bool script_counts_listeners(const struct call *call) {
     if (!subscriptions_exist(&front->subscriptions)) {
         return false;
     }
-    bool may_publish = mentions_publish(text_of(call));
+    const struct function_entry *function = calls_function(call) ? function_of(call) : NULL;
+    bool may_publish = function != NULL ? function->mentions_publish : script_mentions_publish(text_of(call));
     for (size_t i = 3; i < call->count && !may_publish; i++) {
         may_publish = call_is(call, i, VIEW("publish")) || call_is(call, i, VIEW("spublish"));
     }
@@ -181,13 +193,21 @@ void run_evalsha_ro(struct call *call) {
     eval_name(call, true);
 }
 
+void run_fcall(struct call *call) {
+    eval(call, call->arguments[1], (call->command->flags & COMMAND_READONLY) != 0);
+}
+
 bool script_declares_no_writes(const struct call *call) {
+    if (calls_function(call)) {
+        const struct function_entry *function = function_of(call);
+        return function != NULL && (function->flags & SCRIPT_NO_WRITES) != 0;
+    }
     struct script_flags flags;
     struct buffer ignored_error;
     buffer_init(&ignored_error);
     bool is_valid = script_read_flags(text_of(call), &flags, &ignored_error);
     buffer_release(&ignored_error);
-    return is_valid && flags.no_writes;
+    return is_valid && (flags.bits & SCRIPT_NO_WRITES) != 0;
 }
 
 /* ---- in a batch ---- */
@@ -207,7 +227,9 @@ void script_add_to_batch(struct call *call, struct buffer *batch) {
         char name[SCRIPT_NAME_BYTES];
         buffer_init(&encoded);
         script_message_encode(&encoded, &message);
-        texts_add(&call->front->texts, &call->front->blobs, text, name);
+        if (!calls_function(call)) {
+            texts_add(&call->front->texts, &call->front->blobs, text, name);
+        }
         batch_add_bytes(batch, BATCH_SCRIPT, buffer_view(&encoded));
         buffer_release(&encoded);
     }
@@ -321,5 +343,10 @@ void run_script_flush(struct call *call) {
 
 void run_script_kill(struct call *call) {
     const uint8_t question = THREAD_KILL_SCRIPTS;
+    call_ask_all_threads(call, &kill_kind, 0, view_of(&question, 1));
+}
+
+void run_function_kill(struct call *call) {
+    const uint8_t question = THREAD_KILL_FUNCTIONS;
     call_ask_all_threads(call, &kill_kind, 0, view_of(&question, 1));
 }

@@ -1,4 +1,5 @@
 /* The rows of the commands for scripts and functions. */
+#include "front/commands/functions.h"
 #include "front/table_parts.h"
 
 #define COST_SCRIPT "The script's work, plus reading its keys"
@@ -20,27 +21,38 @@ static const struct command script_call_rows[] = {
     {"evalsha_ro", run_evalsha_ro, -3, EVAL_FLAGS | COMMAND_READONLY, GROUP_SCRIPTING,
      COUNTED_KEYS(2, KEY_RO | KEY_ACCESS), NULL, "7.0.0", "Runs a cached read-only script by its SHA-1 digest",
      COST_SCRIPT, RUNS_SCRIPT, LEAF},
+    {"fcall", run_fcall, -3, EVAL_FLAGS | COMMAND_MAY_REPLICATE, GROUP_SCRIPTING,
+     COUNTED_KEYS(2, KEY_RW | KEY_ACCESS | KEY_UPDATE), NULL, "7.0.0", "Calls a function of a library", COST_SCRIPT,
+     RUNS_SCRIPT, LEAF},
+    {"fcall_ro", run_fcall, -3, EVAL_FLAGS | COMMAND_READONLY, GROUP_SCRIPTING, COUNTED_KEYS(2, KEY_RO | KEY_ACCESS),
+     NULL, "7.0.0", "Calls a function that has the no-writes flag", COST_SCRIPT, RUNS_SCRIPT, LEAF},
 };
 
 const struct command_part script_call_command_part = PART_OF_ROWS(script_call_rows);
 
+#define COST_LIBRARIES    "O(N) for N bytes of libraries"
+#define CHANGES_LIBRARIES "Needs a majority of the members, and replies once every reachable node has the change."
+
 static const struct command function_table[] = {
-    {"flush", run_function_flush, -2, COMMAND_NOSCRIPT | COMMAND_MAY_REPLICATE, GROUP_SCRIPTING, NO_KEYS, NULL, "7.0.0",
-     "Has no effect: Gramme does not have functions", COST_CONSTANT, NOTE_NONE, PART_OF("function")},
-    {"list", run_function_list, -2, COMMAND_NOSCRIPT, GROUP_SCRIPTING, NO_KEYS, NULL, "7.0.0", "Returns an empty list",
-     COST_CONSTANT, NOTE_NONE, PART_OF("function")},
+    {"load", run_function_load, -3, COMMAND_NOSCRIPT | COMMAND_WRITE | COMMAND_DENYOOM, GROUP_SCRIPTING, NO_KEYS, NULL,
+     "7.0.0", "Adds or replaces a library", COST_LIBRARIES, CHANGES_LIBRARIES, PART_OF("function")},
+    {"delete", run_function_delete, 3, COMMAND_NOSCRIPT | COMMAND_WRITE, GROUP_SCRIPTING, NO_KEYS, NULL, "7.0.0",
+     "Deletes a library", COST_LIBRARIES, CHANGES_LIBRARIES, PART_OF("function")},
+    {"flush", run_function_flush, -2, COMMAND_NOSCRIPT | COMMAND_WRITE, GROUP_SCRIPTING, NO_KEYS, NULL, "7.0.0",
+     "Deletes all libraries", COST_LIBRARIES, CHANGES_LIBRARIES, PART_OF("function")},
+    {"list", run_function_list, -2, COMMAND_NOSCRIPT, GROUP_SCRIPTING, NO_KEYS, NULL, "7.0.0",
+     "Lists the libraries and their functions", COST_LIBRARIES, NOTE_NONE, PART_OF("function")},
+    {"dump", run_function_dump, 2, COMMAND_NOSCRIPT, GROUP_SCRIPTING, NO_KEYS, NULL, "7.0.0",
+     "Serializes all libraries in Redis' format", COST_LIBRARIES, NOTE_NONE, PART_OF("function")},
+    {"restore", run_function_restore, -3, COMMAND_NOSCRIPT | COMMAND_WRITE | COMMAND_DENYOOM, GROUP_SCRIPTING, NO_KEYS,
+     NULL, "7.0.0", "Loads the libraries from a dump", COST_LIBRARIES, CHANGES_LIBRARIES, PART_OF("function")},
     {"stats", run_function_stats, 2, COMMAND_NOSCRIPT | COMMAND_ALLOW_BUSY, GROUP_SCRIPTING, NO_KEYS, NULL, "7.0.0",
-     "Reports that no function is running", COST_CONSTANT, NOTE_NONE, PART_OF("function")},
+     "Counts the libraries, and shows a long-running function", COST_CONSTANT,
+     "Shows one function that has run for at least 10 ms, on any reachable node.", PART_OF("function")},
     {"kill", run_function_kill, 2, COMMAND_NOSCRIPT | COMMAND_ALLOW_BUSY, GROUP_SCRIPTING, NO_KEYS, NULL, "7.0.0",
-     "Returns an error, because no function is running", COST_CONSTANT, NOTE_NONE, PART_OF("function")},
-    {"delete", run_function_delete, 3, COMMAND_NOSCRIPT | COMMAND_MAY_REPLICATE, GROUP_SCRIPTING, NO_KEYS, NULL,
-     "7.0.0", "Returns an error, because no library exists", COST_CONSTANT, NOTE_NONE, PART_OF("function")},
-    {"load", run_no_scripting, -3, COMMAND_NOSCRIPT | COMMAND_MAY_REPLICATE, GROUP_SCRIPTING, NO_KEYS, NULL, "7.0.0",
-     "Not supported; use EVAL", COST_CONSTANT, NOTE_NONE, PART_OF("function")},
-    {"dump", run_no_scripting, 2, COMMAND_NOSCRIPT, GROUP_SCRIPTING, NO_KEYS, NULL, "7.0.0", "Not supported; use EVAL",
-     COST_CONSTANT, NOTE_NONE, PART_OF("function")},
-    {"restore", run_no_scripting, -3, COMMAND_NOSCRIPT | COMMAND_MAY_REPLICATE, GROUP_SCRIPTING, NO_KEYS, NULL, "7.0.0",
-     "Not supported; use EVAL", COST_CONSTANT, NOTE_NONE, PART_OF("function")},
+     "Stops the functions that have been running for long", COST_CONSTANT,
+     "Stops every function that has run for at least 10 ms, on all reachable nodes. It writes nothing.",
+     PART_OF("function")},
     HELP_OF("function", COMMAND_ACL_SCRIPTING),
 };
 
@@ -64,8 +76,8 @@ static const struct command script_table[] = {
 };
 
 static const struct command script_management_rows[] = {
-    {"function", NULL, -2, 0, GROUP_SCRIPTING, NO_KEYS, NULL, "7.0.0",
-     "Commands for functions, which Gramme does not have", UNDOCUMENTED, PARENT_OF(function_table)},
+    {"function", NULL, -2, 0, GROUP_SCRIPTING, NO_KEYS, NULL, "7.0.0", "Commands for managing function libraries",
+     UNDOCUMENTED, PARENT_OF(function_table)},
     {"script", NULL, -2, 0, GROUP_SCRIPTING, NO_KEYS, NULL, "2.6.0", "Commands for managing the script cache",
      UNDOCUMENTED, PARENT_OF(script_table)},
 };

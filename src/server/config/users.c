@@ -61,11 +61,7 @@ static const char *check_rule(const struct command_index *commands, struct user 
     if (rule.size > 0 && rule.data[0] == '>') {
         return NULL;
     }
-    if (rule.size > 0 && rule.data[0] == '(') {
-        return "Selectors are not supported; create a separate user instead";
-    }
-    const char *problem =
-        rule.size > 0 && (rule.data[0] == '+' || rule.data[0] == '-') ? command_rule_problem(commands, rule) : NULL;
+    const char *problem = command_rule_problem(commands, rule);
     return problem != NULL ? problem : user_apply(user, rule);
 }
 
@@ -112,16 +108,27 @@ static bool parse_rules(struct parser *parser, struct view name, struct view lin
     user_init(&user);
     command_index_init(&commands);
     write_sized(rules, VIEW("reset"));
-    while (problem == NULL && take_word(&line, &rule)) {
-        if (!environment_expand(parser, &rule)) {
-            user_release(&user);
-            return false;
+    struct buffer joined = {0};
+    bool is_good = true;
+    while (problem == NULL && take_word(&line, &rule) && (is_good = environment_expand(parser, &rule))) {
+        if (rule_is_open_selector(buffer_view(&joined))) {
+            buffer_append_byte(&joined, ' ');
+        } else {
+            buffer_clear(&joined);
         }
-        problem = check_rule(&commands, &user, rule);
-        write_sized(rules, rule);
+        buffer_append_view(&joined, rule);
+        if (!rule_is_open_selector(buffer_view(&joined))) {
+            problem = check_rule(&commands, &user, buffer_view(&joined));
+            write_sized(rules, buffer_view(&joined));
+        }
     }
+    rule = buffer_view(&joined);
+    problem = rule_is_open_selector(rule) ? "Unmatched parenthesis in selector" : problem;
+    is_good =
+        is_good && (problem == NULL || parser_fail(parser, "user %.*s: '%.*s': %s", SHOWN(name), SHOWN(rule), problem));
+    buffer_release(&joined);
     user_release(&user);
-    return problem == NULL || parser_fail(parser, "user %.*s: '%.*s': %s", SHOWN(name), SHOWN(rule), problem);
+    return is_good;
 }
 
 static bool parse_user(struct parser *parser, struct view line) {

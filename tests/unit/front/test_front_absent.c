@@ -1,17 +1,6 @@
 /* What there is none of here is cleaned up with OK, listed as nothing, and refused to whoever would make some. */
 #include "front_world.h"
 
-static void test_functions(void **state) {
-    struct world *world = *state;
-    ask(world, "FUNCTION FLUSH", "+OK\r\n");
-    ask(world, "FUNCTION FLUSH ASYNC", "+OK\r\n");
-    ask(world, "FUNCTION FLUSH now", "-ERR FUNCTION FLUSH only supports SYNC|ASYNC option\r\n");
-    ask(world, "FUNCTION LIST WITHCODE", "*0\r\n");
-    ask(world, "FUNCTION KILL", "-NOTBUSY No scripts in execution right now.\r\n");
-    ask(world, "FUNCTION DELETE x", "-ERR Library not found\r\n");
-    ask(world, "FUNCTION LOAD x", "-ERR 'function' is not supported: Gramme does not have functions; use EVAL\r\n");
-}
-
 static void test_tracking(void **state) {
     struct world *world = *state;
     ask(world, "CLIENT TRACKING OFF", "+OK\r\n");
@@ -49,7 +38,6 @@ static void test_settings_as_they_are(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        WORLD_TEST(test_functions),
         WORLD_TEST(test_tracking),
         WORLD_TEST(test_modules),
         WORLD_TEST(test_wait),

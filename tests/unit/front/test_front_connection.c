@@ -97,8 +97,7 @@ static void test_unknown_commands(void **state) {
     ask(world, "foo", "-ERR unknown command 'foo', with args beginning with: \r\n");
     ask(world, "foo a b", "-ERR unknown command 'foo', with args beginning with: 'a' 'b' \r\n");
     ask(world, "\"a\\r\\nb\" x", "-ERR unknown command 'a  b', with args beginning with: 'x' \r\n");
-    ask(world, "FCALL x 0", "-ERR 'fcall' is not supported: Gramme does not have functions; use EVAL\r\n");
-    world_send(world, "FCALL_RO x 0\r\nLASTSAVE\r\nSHUTDOWN\r\nFCALL a 0\r\n");
+    world_send(world, "PFSELFTEST\r\nLASTSAVE\r\nSHUTDOWN\r\nSWAPDB 0 1\r\n");
     assert_int_equal(view_count(world_take(world), "' is not supported"), 4);
     assert_int_equal(world->submitted, 0);
 }

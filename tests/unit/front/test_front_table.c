@@ -31,12 +31,12 @@ static void check_command(const struct command *command, const char *parent) {
     }
     assert_true(parent == NULL ? command->parent == NULL : strcmp(command->parent, parent) == 0);
     bool has_keys = command->keys.first != 0;
-    bool touches = (command->flags & (COMMAND_READONLY | COMMAND_WRITE)) != 0 ||
-                   strncmp(command->name, "eval", 4) == 0 || strcmp(command->name, "watch") == 0;
+    bool touches = (command->flags & (COMMAND_READONLY | COMMAND_WRITE)) != 0 || command_runs_script(command) ||
+                   strcmp(command->name, "watch") == 0;
     static const char of_all[] = " flushall flushdb scan keys randomkey dbsize ";
     char name[32];
     (void)snprintf(name, sizeof(name), " %s ", command->name);
-    bool is_of_all = strstr(of_all, name) != NULL;
+    bool is_of_all = strstr(of_all, name) != NULL || (parent != NULL && strcmp(parent, "function") == 0);
     assert_true(has_keys == (touches && !is_of_all));
     assert_true((command->flags & COMMAND_READONLY) == 0 || (command->flags & COMMAND_WRITE) == 0);
     if (has_keys && command->keys.counted_by != 0) {

@@ -197,8 +197,9 @@ static void test_bad_rules(void **state) {
     ask(world, "ACL SETUSER a <none",
         "-ERR Error in ACL SETUSER modifier '<none': The password you are trying to remove from the user does not "
         "exist\r\n");
-    ask(world, "ACL SETUSER a (~b)",
-        "-ERR Error in ACL SETUSER modifier '(~b)': Selectors are not supported; create a separate user instead\r\n");
+    ask(world, "ACL SETUSER a \"(~b) +get)\"",
+        "-ERR Error in ACL SETUSER modifier '(~b) +get)': A rule in a selector cannot end with ')'; write '[)]' "
+        "instead\r\n");
     ask(world, "ACL SETUSER \"a b\" on", "-ERR Usernames can't contain spaces or null characters\r\n");
     ask(world, "ACL SETUSER a +migrate +swapdb", "+OK\r\n");
     ask(world, "ACL USERS", "*2\r\n$1\r\na\r\n$7\r\ndefault\r\n");

@@ -144,7 +144,8 @@ static void show(struct script_rig *rig, struct view text, struct view reply) {
 const char *rig_run_bytes(struct script_rig *rig, struct view text) {
     const struct view keys[] = {VIEW("k1"), VIEW("k2")};
     const struct view arguments[] = {VIEW("a1"), VIEW("a2")};
-    struct script_run run = {text, keys, 2, arguments, 2, rig->protocol, rig->seed, RIG_MEMORY_BYTES_MAX};
+    struct script_run run = {text,      VIEW(""), {0},           keys,      2,
+                             arguments, 2,        rig->protocol, rig->seed, RIG_MEMORY_BYTES_MAX};
     rig->polls = 0;
     struct buffer reply;
     buffer_init(&reply);

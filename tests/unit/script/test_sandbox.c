@@ -83,9 +83,10 @@ static void test_names(void **state) {
     assert_string_equal(
         rig_run(*state,
                 "local t = {} for k in pairs(_G) do t[#t + 1] = k end table.sort(t) return table.concat(t, ' ')"),
-        "$249 ARGV KEYS _G _VERSION assert bit cjson cmsgpack collectgarbage coroutine error gcinfo getmetatable "
+        "$259 ARGV KEYS _G _VERSION assert bit cjson cmsgpack collectgarbage coroutine error gcinfo getmetatable "
         "ipairs "
-        "load loadstring math next pairs pcall rawequal rawget rawset redis select setmetatable string struct table "
+        "load loadstring math next os pairs pcall rawequal rawget rawset redis select server setmetatable string "
+        "struct table "
         "tonumber tostring type unpack xpcall");
     assert_string_equal(
         rig_run(*state,

@@ -94,13 +94,12 @@ static void test_flags(void **state) {
     struct buffer reply;
     buffer_init(&reply);
     assert_true(script_read_flags(VIEW("return 1"), &flags, &reply));
-    assert_false(flags.has_line || flags.no_writes);
+    assert_false(flags.has_line || flags.bits != 0);
     assert_true(script_read_flags(VIEW("#!lua flags=no-writes,no-cluster\nreturn 1"), &flags, &reply));
-    assert_true(flags.has_line && flags.no_writes && flags.no_cluster);
-    assert_false(flags.allow_oom || flags.allow_stale || flags.allow_cross_slot_keys);
+    assert_true(flags.has_line && flags.bits == (SCRIPT_NO_WRITES | SCRIPT_NO_CLUSTER));
     assert_true(
         script_read_flags(VIEW("#!lua flags=allow-oom flags=allow-stale,allow-cross-slot-keys\n"), &flags, &reply));
-    assert_true(flags.allow_oom && flags.allow_stale && flags.allow_cross_slot_keys);
+    assert_true(flags.bits == (SCRIPT_ALLOW_OOM | SCRIPT_ALLOW_STALE | SCRIPT_ALLOW_CROSS_SLOT_KEYS));
     assert_int_equal(buffer_size(&reply), 0);
     assert_false(script_read_flags(VIEW("#!lua flags=,\n"), &flags, &reply));
     assert_true(view_equal(buffer_view(&reply), VIEW("-ERR Unexpected flag in script shebang: \r\n")));

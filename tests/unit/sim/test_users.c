@@ -2,6 +2,7 @@
 #include "members/users.h"
 
 #include "links/lane.h"
+#include "script/script.h"
 #include "shared/shard_state.h"
 #include "sim/cluster.h"
 #include "users/table.h"
@@ -347,6 +348,38 @@ static void one_node_is_a_majority_of_itself(void **state) {
     scene_free(scene);
 }
 
+/* ---- the table of functions ---- */
+
+static uint32_t sevens;
+
+static void count_sevens(struct sim_session *session, struct view bytes) {
+    (void)session;
+    assert_true(view_equal(bytes, VIEW(":7\r\n")));
+    sevens++;
+}
+
+/* Only the client's node has the library, and it does not spread, as if the table were still on its way. */
+static void a_coordinator_that_is_behind_fetches_the_library(void **state) {
+    (void)state;
+    struct scene *scene = scene_new(NODES);
+    struct sim_session session = {.received = count_sevens, .ended = ended};
+    struct scripts *scripts = scripts_new();
+    struct buffer table = {0};
+    assert_true(script_register_library(scripts,
+                                        VIEW("#!lua name=a\nredis.register_function('f', function() return 7 end)"),
+                                        &(struct script_world){0}, &table, &table));
+    function_index_build(front_functions(shard_of(scene, 0, 0)->front), 1, buffer_view(&table));
+    assert_true(node_session_open(&scene->cluster.nodes[0], 0, &session));
+    for (char call[] = "FCALL f 1 a\r\n"; call[10] <= 'l'; call[10]++) {
+        node_session_send(&session, view_of_string(call));
+        pass_ms(scene, 200);
+    }
+    assert_int_equal(sevens, 12);
+    scene_free(scene);
+    scripts_free(scripts);
+    buffer_release(&table);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_change_is_answered_when_every_shard_goes_by_it),
@@ -360,6 +393,7 @@ int main(void) {
         cmocka_unit_test(nor_does_it_choose_again_what_it_chose_before),
         cmocka_unit_test(a_wiped_node_does_not_choose_the_first_table_twice),
         cmocka_unit_test(its_clients_until_then_are_sent_away),
+        cmocka_unit_test(a_coordinator_that_is_behind_fetches_the_library),
         cmocka_unit_test(one_node_is_a_majority_of_itself),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,13 @@
+/* Copies function libraries into Gramme. A *list* of libraries holds the sized code of each. */
+#ifndef GRAMME_CLI_COPY_LIBRARIES_H
+#define GRAMME_CLI_COPY_LIBRARIES_H
+
+#include "cli/copy/copier.h"
+
+/* Appends a server's list. Returns false if the server has no functions, or does not show them. */
+bool libraries_fetch(struct remote *remote, struct buffer *list);
+/* Does with the libraries in `list` what the pass does with keys. Those that are only in `previous`, the source's list
+ * at the last call, are deleted. Gramme's other libraries stay, because an application may have loaded them already. */
+void libraries_copy(struct copier *copier, struct pass *pass, struct view list, struct view previous);
+
+#endif

@@ -1,0 +1,116 @@
+#!/usr/bin/python3
+"""Function libraries as state of the cluster: through any node, under faults, across regions and in backups."""
+
+import sys
+
+from harness import Cluster, encode, eventually, replies, run_tests
+from members import grow, shrink
+from regions import RegionCluster
+from test_backup import Folder
+from test_collected_backups import collect, kinds, restore, run
+
+SETTINGS = {"shards": 2, "partitions": 16, "deadline-ms": 10000, "busy-reply-threshold": 0}
+
+
+def library(name, body, top=""):
+    return f"#!lua name={name}\n{top}\nserver.register_function('{name}', function(keys, args) {body} end)"
+
+
+def load(node, name, body, top=""):
+    assert run(node, [["FUNCTION", "LOAD", "REPLACE", library(name, body, top)]]) == [name.encode()]
+
+
+def reply(node, *words):
+    return replies(node, [encode(*words)], 60)[0]
+
+
+def results(nodes, name):
+    """Of calls through each node, at many coordinators."""
+    return {str(found) for node in nodes
+            for found in replies(node, [encode("FCALL", name, 1, key) for key in range(12)], 60)}
+
+
+def expect(nodes, name, result):
+    eventually(lambda: results(nodes, name) == {str(result)}, 60, f"{name} returns {result} everywhere")
+
+
+def test_libraries_survive_faults_and_membership_changes():
+    with Cluster(3, room=1, settings=SETTINGS) as cluster:
+        first, second, third = cluster.nodes
+        for version in range(6):
+            load(cluster.nodes[version % 3], "f", f"return {version}")
+            assert {found for found in results(cluster.nodes, "f") if found[0] not in "BN"} <= {str(version)}
+        third.kill()
+        load(first, "f", "return 10")
+        second.kill()
+        eventually(lambda: first.info()["gramme_members_reachable"] == "1", 60, "the first node is alone")
+        assert str(reply(first, "FUNCTION", "FLUSH")).startswith("NOQUORUM")
+        first.kill()
+        cluster.start()
+        expect(cluster.nodes, "f", 10)
+        fourth = grow(cluster, cluster.nodes[:], 1, SETTINGS)[0]
+        assert len(reply(fourth, "FUNCTION", "LIST")) == 1
+        shrink(cluster.nodes, [first])
+        second.kill()
+        load(fourth, "f", "return 11")
+        expect([third, fourth], "f", 11)
+
+
+def test_a_running_function_is_shown_replaced_and_killed():
+    with Cluster(3, settings=SETTINGS) as cluster, cluster.nodes[0].connect(60) as caller:
+        node = cluster.nodes[1]
+        load(node, "f", "server.call('set', keys[1], 1) while true do end")
+        caller.send(encode("FCALL", "f", 1, "k", "secret"))
+        eventually(lambda: (reply(node, "FUNCTION", "STATS")[1] or [])[3:4] == [b"fcall f 1 k secret".split()], 60,
+                   "FUNCTION STATS shows the call")
+        run(node, [["ACL", "SETUSER", "guest", "on", "nopass", "+@all", "~own"]])
+        assert "secret" not in str(replies(node, [encode("AUTH", "guest", "x"), encode("FUNCTION", "STATS")]))
+        load(node, "f", "return server.call('exists', 'k')")
+        assert str(reply(node, "SCRIPT", "KILL")).startswith("NOTBUSY")
+        eventually(lambda: reply(node, "FUNCTION", "KILL") == "OK", 60, "the function is killed")
+        assert "killed by user" in str(caller.read_reply(errors_raise=False))
+        expect([node], "f", 0)
+        assert "can't access" in str(replies(node, [encode("AUTH", "guest", "x"), encode("FCALL", "f", 1, "own")])[1])
+
+
+def test_a_restarted_call_leaves_no_half_built_variable():
+    """A call with one key starts again as a transaction when it needs a second key."""
+    with Cluster(1, settings={**SETTINGS, "replicas": 1}) as cluster:
+        node = cluster.nodes[0]
+        load(node, "f", "if not cache then cache = {} cache[1] = server.call('exists', 'other') end return #cache",
+             "local cache")
+        assert results([node], "f") == {"1"}
+        assert reply(node, "EVAL", "local t = os.clock() while os.clock() == t do end return server == redis", 0) == 1
+
+
+def test_limits_and_backups_of_a_full_table():
+    alone, padding = {**SETTINGS, "replicas": 1}, "--" + "x" * 1_000_000
+    with Folder() as folder, Cluster(1, settings=alone) as old, Cluster(3, settings=SETTINGS) as new:
+        for name in "abcd":
+            load(old.nodes[0], name, "return 1", padding)
+        for top, error in ((padding, "limit of 4 MiB"), (padding * 2, "longer than 1 MiB"),
+                           ("while true do end", "timeout"), ("local s = ('x'):rep(2e7)", "at most 16 MiB")):
+            assert error in str(reply(old.nodes[0], "FUNCTION", "LOAD", library("e", "", top))), error
+        collect(old, folder)
+        load(new.nodes[0], "a", "return 2")
+        assert kinds(restore(new, folder, code=1)["missing"]) == {"libraries"}
+        expect(new.nodes, "d", 1)
+        expect(new.nodes, "a", 2)
+        restore(new, folder, "--settings")
+        expect(new.nodes, "a", 1)
+
+
+def test_a_separated_region_keeps_its_libraries_and_catches_up():
+    with RegionCluster({"east": 2, "west": 1}, replicas=1, settings={"deadline-ms": 10000}) as cluster:
+        east, west = cluster.regions["east"], cluster.regions["west"]
+        load(west[0], "f", "return 1")
+        expect(cluster.nodes, "f", 1)
+        cluster.separate()
+        load(east[0], "f", "return 2")
+        expect(west, "f", 1)
+        cluster.heal()
+        expect(cluster.nodes, "f", 2)
+
+
+if __name__ == "__main__":
+    sys.exit(run_tests(globals()))
