@@ -57,6 +57,7 @@ static void print_workload(const struct run_options *options) {
            options->has_frequent_flushes ? " --many-flushes" : "");
     printf("%s", options->has_client_caches ? " --client-caches" : options->is_cache ? " --cache" : "");
     printf("%s", options->has_field_ttls ? " --field-ttls" : "");
+    printf("%s", options->checks_events ? " --events" : "");
     const char *before = " --scenarios ";
     for (int scenario = 0; scenario < SCENARIO_KINDS; scenario++) {
         if ((options->scenarios >> scenario & 1) != 0) {

@@ -102,6 +102,8 @@ struct region_layout {
 struct cluster_options {
     struct region_layout regions;
     size_t outbox_bytes;
+    size_t expiry_queue_bytes; /* 0: the default */
+    uint32_t notify_flags;
     uint32_t node_count;  /* at birth */
     uint32_t spare_count; /* that may join */
     uint32_t shard_count;
@@ -140,7 +142,7 @@ struct cluster {
     struct node nodes[SIM_PLACES];
     /* Every trace record of every shard, for the checkers. */
     void (*watch)(void *watcher, struct sim_shard *shard, const struct trace_record *record);
-    /* Every record of a key that a store has taken. */
+    /* Every record of a key that a store has taken. May be NULL. */
     void (*watch_record)(void *watcher, struct sim_shard *shard, const struct watched_record *record);
     /* The result of a check in sim/summary_check.h. */
     void (*watch_summary)(void *watcher, const struct node *node, const char *problem);

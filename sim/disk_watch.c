@@ -106,7 +106,9 @@ void disk_watch_report(struct sim_shard *shard) {
     struct cluster *cluster = shard->node->cluster;
     if (shard->record.is_waiting) {
         shard->record.is_waiting = false;
-        cluster->watch_record(cluster->watcher, shard, &shard->record);
+        if (cluster->watch_record != NULL) {
+            cluster->watch_record(cluster->watcher, shard, &shard->record);
+        }
     }
 }
 

@@ -39,6 +39,7 @@ static const char *const usage_text =
     "  --client-caches  like --cache, with clients that use CLIENT TRACKING\n"
     "  --field-ttls     run hashes with field TTLs instead of the other workloads\n"
     "  --cache          run caches with tiny budgets instead of the other workloads\n"
+    "  --events         check keyspace notifications instead of running the other workloads\n"
     "  --upgrade        start as release 0.2.0, and upgrade the nodes one by one during the faults (1/5)\n"
     "  --long-tasks     run writes and merges of a few elements as long tasks (1/4)\n"
     "\n"
@@ -136,6 +137,7 @@ enum option_code {
     OPTION_UPGRADE,
     OPTION_CLIENT_CACHES,
     OPTION_CACHE,
+    OPTION_EVENTS,
     OPTION_REGIONS,
     OPTION_REGION_FAULTS,
     OPTION_LONG_TASKS,
@@ -194,6 +196,7 @@ static const struct option long_options[] = {
     {"region-faults", required_argument, NULL, OPTION_REGION_FAULTS},
     {"client-caches", no_argument, NULL, OPTION_CLIENT_CACHES},
     {"cache", no_argument, NULL, OPTION_CACHE},
+    {"events", no_argument, NULL, OPTION_EVENTS},
     {"upgrade", no_argument, NULL, OPTION_UPGRADE},
     {"long-tasks", no_argument, NULL, OPTION_LONG_TASKS},
     {"strict-quorums", no_argument, NULL, OPTION_STRICT_QUORUMS},
@@ -293,6 +296,9 @@ static bool take_workload_option(struct run_options *run, int option) {
         return true;
     case OPTION_CLIENT_CACHES:
         run->has_client_caches = run->is_cache = true;
+        return true;
+    case OPTION_EVENTS:
+        run->checks_events = true;
         return true;
     case OPTION_CACHE:
         run->is_cache = true;
@@ -413,8 +419,9 @@ int main(int count, char **arguments) {
         return usage_error("unexpected argument", arguments[optind]);
     }
     const struct run_options *run = &command.campaign.run;
-    if (run->has_regions && (run->is_cache || run->has_field_ttls || run->has_upgrade || run->node_count != 0)) {
-        return usage_error("--regions cannot be used with --cache, --field-ttls, --upgrade or --nodes", NULL);
+    if (run->has_regions &&
+        (run->is_cache || run->checks_events || run->has_field_ttls || run->has_upgrade || run->node_count != 0)) {
+        return usage_error("--regions cannot be used with --cache, --events, --field-ttls, --upgrade or --nodes", NULL);
     }
     if (command.helps) {
         fputs(usage_text, stdout);

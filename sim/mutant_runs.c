@@ -16,6 +16,7 @@ enum workload_kind {
     PAGES,
     CACHE,
     CLIENT_CACHES,
+    EVENTS,
     IDLE_KEYS,
     USERS,
     OUTAGE,
@@ -134,6 +135,12 @@ static const struct mutant_run {
     [MUTANT_LONG_TASK_IGNORES_CHANGES] = {1, ELEMENTS, MISSED_WRITES, 3, LONG_TASKS},
     [MUTANT_REDO_WRITES_EARLY] = {1, BANK, NO_FAULTS, 4, 0},
     [MUTANT_REPLAY_WRITES_EARLY] = {1, BANK, FAULT_BIT(CRASH), 4, CALM},
+    [MUTANT_EVENT_OF_FAILED_WRITE] = {1, EVENTS, FAULT_BIT(MEMORY) | FAULT_BIT(DISK) | MISSED_WRITES, 3, MANY_FAULTS},
+    [MUTANT_EXPIRY_REPEATED] = {1, EVENTS, NO_FAULTS, 3, 0},
+    [MUTANT_EXPIRY_OVERWRITTEN] = {1, EVENTS, NO_FAULTS, 3, 0},
+    [MUTANT_EXPIRY_OVERFLOW_LOST] = {1, EVENTS, NO_FAULTS, 3, 0},
+    [MUTANT_EXPIRY_UNCHECKED] = {1, EVENTS, MISSED_WRITES, 3, MANY_FAULTS},
+    [MUTANT_EXPIRY_PROGRESS_IGNORED] = {1, EVENTS, FAULT_BIT(CRASH), 3, 0},
     [MUTANT_EVICT_WITHOUT_HORIZON] = {3, CACHE, MISSED_WRITES, 3, 0},
     [MUTANT_READ_IGNORES_HORIZON] = {32, CACHE, MISSED_WRITES, 3, 0},
     [MUTANT_RESTART_FORGETS_HORIZON] = {10, CACHE, FAULT_BIT(CRASH), 3, MANY_FAULTS},
@@ -207,6 +214,7 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.draws_no_scenarios = true;
     run.has_client_caches = workload == CLIENT_CACHES;
     run.is_cache = workload == CACHE || run.has_client_caches;
+    run.checks_events = workload == EVENTS;
     run.has_outage = workload == OUTAGE;
     run.has_field_ttls = workload == FIELD_TTLS;
     run.has_long_tasks = (row->traits & LONG_TASKS) != 0;

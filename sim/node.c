@@ -415,6 +415,9 @@ static struct budget budget_of(const struct node *node) {
     if (cluster_has_regions(node->cluster)) {
         budget = budget_for(0, node->shard_count);
         budget.outbox_bytes = node->cluster->options.outbox_bytes;
+    } else if (node->cluster->options.expiry_queue_bytes != 0) {
+        budget = budget_for(0, node->shard_count);
+        budget.expiry_queue_bytes = node->cluster->options.expiry_queue_bytes;
     }
     return budget;
 }
@@ -426,6 +429,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
     struct shard_options options = {
         .ring = start->ring,
         .log = &start->log,
+        .notify_flags = cluster->options.notify_flags,
         .addresses = start->kept.addresses,
         .configured_addresses = buffer_view(&start->own_addresses),
         .log_is_kept = buffer_size(&birth->membership) > 0,

@@ -5,6 +5,7 @@
 #include "core/shard.h"
 #include "sim/cache_run.h"
 #include "sim/element_check.h"
+#include "sim/event_run.h"
 #include "sim/field_run.h"
 #include "sim/final.h"
 #include "sim/old_pages.h"
@@ -436,6 +437,10 @@ void run_seed(const struct run_options *options, struct run_result *ret_result) 
 #endif
     if (options->has_field_ttls) {
         field_run_seed(options, ret_result);
+        return;
+    }
+    if (options->checks_events) {
+        event_run_seed(options, ret_result);
         return;
     }
     if (options->is_cache) {

@@ -41,6 +41,7 @@ struct run_options {
     bool has_field_ttls;    /* sim/field_run.h */
     bool is_cache;          /* sim/cache_run.h */
     bool has_client_caches; /* with is_cache: sim/tracking_run.h */
+    bool checks_events;     /* sim/event_run.h */
     bool has_outage;        /* sim/outage.h */
     bool reconfigures;      /* sim/cluster.h */
     bool has_regions;       /* sim/regions/region_run.h */

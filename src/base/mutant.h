@@ -19,6 +19,12 @@
     X(REFUSE_FAR_TIME, "refuse-far-time", "a replica refuses stamped objects from the future but acknowledges them")   \
     X(COUNT_SELF_TWICE, "count-self-twice", "the coordinator's own write counts as two acknowledgements")              \
     X(INDOUBT_IS_FAILED, "indoubt-is-failed", "a put that may have landed is reported as certainly not done")          \
+    X(EVENT_OF_FAILED_WRITE, "event-of-failed-write", "a write that was refused publishes its events")                 \
+    X(EXPIRY_REPEATED, "expiry-repeated", "a write over an expired key announces the expiry again")                    \
+    X(EXPIRY_OVERWRITTEN, "expiry-overwritten", "a write over an expired key hides its expiry")                        \
+    X(EXPIRY_OVERFLOW_LOST, "expiry-overflow-lost", "a full expiry queue forgets that it has dropped keys")            \
+    X(EXPIRY_UNCHECKED, "expiry-unchecked", "an expiry is announced without asking other replicas")                    \
+    X(EXPIRY_PROGRESS_IGNORED, "expiry-progress-ignored", "a new announcer does not resume where the last one was")    \
     X(READ_ONE, "read-one", "a read answers after its first replica")                                                  \
     X(OUTLINE_IS_OBJECT, "outline-is-object", "an outline is merged as if it had its values' bytes")                   \
     X(LWW_KEEPS_OLDEST, "lww-keeps-oldest", "lww merges keep the least time")                                          \

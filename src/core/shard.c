@@ -4,6 +4,7 @@
 #include "coordinator/coordinator.h"
 #include "coordinator/delegation.h"
 #include "coordinator/eviction.h"
+#include "coordinator/expiry_announcer.h"
 #include "coordinator/old_formats.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/router.h"
@@ -13,10 +14,12 @@
 #include "core/counters.h"
 #include "core/figures.h"
 #include "core/health.h"
+#include "front/notifications.h"
 #include "links/addresses.h"
 #include "links/detection.h"
 #include "links/lane.h"
 #include "links/leaving.h"
+#include "links/notifications.h"
 #include "links/progress.h"
 #include "members/advance.h"
 #include "members/council.h"
@@ -240,6 +243,7 @@ static void shard_open_front(struct shard *shard) {
         .slow_most = shard->options.slow_most,
         .latency_threshold_ms = shard->options.latency_threshold_ms,
         .script_time_limit_ms = shard->options.script_time_limit_ms,
+        .notify_flags = shard->options.notify_flags,
         .max_pipelined = shard->options.max_pipelined,
         .reply_bytes = shard->load.budget.reply_bytes,
         .command_bytes = shard->load.budget.command_bytes,
@@ -393,6 +397,7 @@ struct whole {
     struct redos redos;
     struct listing listing;
     struct publish publish;
+    struct notifications notifications;
     struct conversions conversions;
     struct region_rings region_rings;
     struct scoped_replies scoped_replies;
@@ -458,6 +463,7 @@ static struct shard *take_whole(struct arena *permanent) {
     shard->redos = &whole->redos;
     shard->listing = &whole->listing;
     shard->publish = &whole->publish;
+    shard->notifications = &whole->notifications;
     shard->conversions = &whole->conversions;
     shard->region_rings = &whole->region_rings;
     shard->scoped_replies = &whole->scoped_replies;
@@ -505,6 +511,9 @@ static void answer(struct shard *shard, const struct origin *origin, const struc
     case ORIGIN_EVICTION:
         eviction_answered(shard, origin->token, result);
         break;
+    case ORIGIN_EXPIRY:
+        expiry_announcer_answered(shard, origin->token, result);
+        break;
     case ORIGIN_CONVERSION:
         conversions_answered(shard, origin->token, result);
         break;
@@ -517,6 +526,14 @@ static void absorbed(struct shard *shard, uint64_t request, enum answer_status s
     } else {
         hints_on_absorbed(shard, request, status);
     }
+}
+
+static void settings_changed(struct shard *shard) {
+    const uint32_t flags = front_notify_setting(shard->front);
+    const uint32_t channels = flags & NOTIFY_CHANNELS;
+    shard->notify_flags = channels != 0 && flags != channels ? flags : 0;
+    front_set_notify_flags(shard->front, shard->notify_flags);
+    expiry_announcer_update(shard);
 }
 
 static struct shard_calls calls_up(void) {
@@ -545,6 +562,7 @@ static struct shard_calls calls_up(void) {
                                 .write_upkeep = coordinator_write_upkeep,
                                 .convert = conversions_request,
                                 .keyspaces_changed = eviction_follow_table,
+                                .settings_changed = settings_changed,
                                 .adopt = adopt};
 }
 
@@ -673,6 +691,7 @@ void shard_free(struct shard *shard) {
     replica_release(shard);
     heads_release(shard);
     cache_index_release(shard);
+    expiry_announcer_release(shard);
     tree_nodes_release(shard);
     catch_ups_release(shard);
     long_tasks_release(shard);

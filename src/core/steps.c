@@ -3,6 +3,7 @@
 #include "coordinator/coordinator.h"
 #include "coordinator/delegation.h"
 #include "coordinator/eviction.h"
+#include "coordinator/expiry_announcer.h"
 #include "coordinator/node_reads.h"
 #include "coordinator/read_batch.h"
 #include "coordinator/router.h"
@@ -11,6 +12,7 @@
 #include "core/steps.h"
 #include "links/detection.h"
 #include "links/lane.h"
+#include "links/notifications.h"
 #include "links/progress.h"
 #include "members/advance.h"
 #include "members/auto_join.h"
@@ -116,6 +118,7 @@ static void shard_beat(struct shard *shard) {
     reaper_beat(shard);
     cache_scan_continue(shard);
     eviction_tick(shard);
+    expiry_announcer_tick(shard);
     conversions_beat(shard);
     delegation_tick(shard);
     coordinator_tick(shard);
@@ -143,6 +146,8 @@ static void shard_beat(struct shard *shard) {
 static void on_alarm_of_waiting_client(struct shard *shard, struct alarm *alarm) {
     if (alarm->kind == ALARM_LISTING) {
         listing_on_late(shard, alarm);
+    } else if (alarm->kind == ALARM_EXPIRY) {
+        expiry_announcer_on_alarm(shard);
     } else if (alarm->kind == ALARM_WAIT) {
         waits_on_alarm(shard, alarm);
     } else if (alarm->kind == ALARM_TRACKING) {
@@ -191,6 +196,7 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
         eviction_on_alarm(shard);
         break;
     case ALARM_LISTING:
+    case ALARM_EXPIRY:
     case ALARM_WAIT:
     case ALARM_HELD_REPLIES:
     case ALARM_TRACKING:
@@ -402,6 +408,12 @@ static void receive_of_keys(struct shard *shard, const struct source *source, ui
         break;
     case MESSAGE_TRACKING:
         tracking_receive(shard, body);
+        break;
+    case MESSAGE_EVENTS:
+        notifications_receive(shard, body);
+        break;
+    case MESSAGE_EXPIRY_PROGRESS:
+        expiry_announcer_on_progress(shard, body);
         break;
     case MESSAGE_USED:
         cache_usage_on_message(shard, body);
@@ -634,6 +646,9 @@ void shard_storage_scanned(struct shard *shard, uint64_t token, enum storage_sta
         break;
     case SCAN_SHIPPING:
         shipping_on_scanned(shard, token, status, records, count, is_end, next_hash);
+        break;
+    case SCAN_EXPIRY:
+        expiry_announcer_on_scanned(shard, token, status, records, count, is_end, next_hash);
         break;
     case SCAN_REDO:
         redo_log_on_scanned(shard, status, records, count, is_end, next_hash);

@@ -1,6 +1,7 @@
 #include "front/atomic_writes.h"
 
 #include "front/batches.h"
+#include "front/notifications.h"
 #include "front/replies.h"
 #include "wire/message.h"
 
@@ -34,7 +35,7 @@ static size_t stride_of(enum atomic_write_kind kind) {
  * value, so the transaction sets the keys first. It then counts them all as deleted, like a DEL of one key. */
 static void add_placeholders(struct buffer *entries, const struct view *keys, size_t count, struct arena *arena) {
     struct view *arguments = ARENA_ARRAY(arena, struct view, 1 + 2 * count);
-    arguments[0] = VIEW("mset");
+    arguments[0] = VIEW(PLACEHOLDER_MSET);
     for (size_t i = 0; i < count; i++) {
         arguments[1 + 2 * i] = keys[i];
         arguments[2 + 2 * i] = VIEW("");

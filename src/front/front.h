@@ -125,6 +125,7 @@ struct front_options {
     int64_t slow_us;               /* a command that takes so long goes into the slow log; negative: none does */
     uint32_t slow_most;            /* entries that are kept */
     uint32_t latency_threshold_ms; /* of LATENCY's events; 0: none */
+    uint32_t notify_flags;         /* notify-keyspace-events, until CONFIG SET changes it */
     uint32_t script_time_limit_ms; /* busy-reply-threshold, until CONFIG SET changes it */
     struct token_secrets secrets;
 };

@@ -3,6 +3,7 @@
 #include "front/latency.h"
 #include "front/tracking/accesses.h"
 
+#include "front/notifications.h"
 #include "ring/database.h"
 #include "types/type_call.h"
 #include "version/object_codec.h"
@@ -118,8 +119,10 @@ void pending_orphan_all(struct front *front, struct session *session) {
     session->held_bytes = 0;
 }
 
-static struct operation with_deadline(const struct front *front, const struct operation *operation) {
+static struct operation as_submitted(const struct front *front, const struct pending *pending,
+                                     const struct operation *operation) {
     struct operation submitted = *operation;
+    submitted.event = front->notify_flags != 0 ? (uint8_t)front_label_operation(front, pending->command, operation) : 0;
     bool is_brief = operation->deadline_ms > 0 && operation->deadline_ms < front->options.deadline_ms;
     bool waits_for_many = (operation->flags & OPERATION_ON_KEYS) != 0 || operation->kind == OPERATION_TABLE;
     submitted.deadline_ms = is_brief         ? operation->deadline_ms
@@ -129,7 +132,7 @@ static struct operation with_deadline(const struct front *front, const struct op
 }
 
 void pending_submit(struct front *front, struct pending *pending, uint32_t part, const struct operation *operation) {
-    struct operation submitted = with_deadline(front, operation);
+    struct operation submitted = as_submitted(front, pending, operation);
     uint64_t session_id = pending->session_id;
     ENSURE(pending->submitted < pending->parts);
     pending->submitted++;
@@ -158,7 +161,7 @@ void pending_submit(struct front *front, struct pending *pending, uint32_t part,
 static void stand_in_line(struct front *front, struct pending *pending, uint32_t part,
                           const struct operation *operation) {
     struct busy_keys *keys = &front->busy_keys;
-    const struct operation kept = with_deadline(front, operation);
+    const struct operation kept = as_submitted(front, pending, operation);
     ENSURE(pending->submitted < pending->parts);
     pending->submitted++;
     pending->writes |= operation_writes_key(operation);

@@ -272,6 +272,7 @@ struct front {
     struct map blocked; /* struct pending by the id of its session */
     struct transaction_queue transaction_queue;
     struct subscriptions subscriptions;
+    uint32_t notify_flags; /* notifications.h */
     /* In a front for the commands of scripts: those of the thread's clients, which PUBLISH counts. Otherwise NULL. */
     const struct subscriptions *client_subscriptions;
     struct texts texts;      /* of scripts */

@@ -145,6 +145,7 @@ struct told {
     struct view pattern; /* CHANNEL_PATTERN */
     struct view channel;
     struct view payload;
+    bool skips_cluster_clients;
 };
 
 static void write_message(struct buffer *output, const struct told *told, int protocol) {
@@ -254,7 +255,7 @@ static uint32_t tell(struct front *front, const struct channel *channel, struct 
     for (struct list_node *node = list_first(&channel->subscriptions); node != NULL;
          node = list_next(&channel->subscriptions, node)) {
         struct session *session = CONTAINER_OF(node, struct subscription, of_channel)->session;
-        if (!session->is_closing) {
+        if (!session->is_closing && !(told.skips_cluster_clients && session->redirects)) {
             bool had_output = buffer_size(&session->output) > 0;
             tell_session(front, session, &told);
             session_told(front, session, had_output);
@@ -264,9 +265,9 @@ static uint32_t tell(struct front *front, const struct channel *channel, struct 
     return count;
 }
 
-uint32_t subscriptions_deliver(struct front *front, bool is_sharded, struct view channel, struct view payload) {
+static uint32_t deliver(struct front *front, bool is_sharded, struct told told) {
     const struct subscriptions *subscriptions = &front->subscriptions;
-    const struct told told = {.channel = channel, .payload = payload};
+    const struct view channel = told.channel;
     const struct channel *listened = channel_find(subscriptions, is_sharded ? CHANNEL_SHARDED : CHANNEL_PLAIN, channel);
     uint32_t count = listened == NULL ? 0 : tell(front, listened, told);
     for (struct list_node *node = list_first(&subscriptions->patterns); !is_sharded && node != NULL;
@@ -277,6 +278,15 @@ uint32_t subscriptions_deliver(struct front *front, bool is_sharded, struct view
         }
     }
     return count;
+}
+
+uint32_t subscriptions_deliver(struct front *front, bool is_sharded, struct view channel, struct view payload) {
+    return deliver(front, is_sharded, (struct told){.channel = channel, .payload = payload});
+}
+
+void subscriptions_notify(struct front *front, struct view channel, struct view payload, bool is_own_slot) {
+    (void)deliver(front, false,
+                  (struct told){.channel = channel, .payload = payload, .skips_cluster_clients = !is_own_slot});
 }
 
 uint32_t subscriptions_count(const struct subscriptions *subscriptions, bool is_sharded, struct view channel) {

@@ -79,6 +79,8 @@ const struct channel *subscription_first(const struct session *session, enum cha
 /* To all who listen at this front; how many times it was told. */
 uint32_t subscriptions_deliver(struct front *front, bool is_sharded, struct view channel, struct view payload);
 
+/* Delivers a keyspace event (notifications.h). */
+void subscriptions_notify(struct front *front, struct view channel, struct view payload, bool is_own_slot);
 /* How many listeners a message would reach. */
 uint32_t subscriptions_count(const struct subscriptions *subscriptions, bool is_sharded, struct view channel);
 

@@ -108,6 +108,7 @@ struct config {
     uint64_t script_memory_limit_bytes; /* likewise; config_load() derives it from memory_limit_bytes */
     uint32_t script_time_limit_ms;
     uint32_t tracked_keys_max;
+    uint32_t notify_flags;
     uint32_t background_latency_ms;
     uint32_t moved_port_offset;
     enum config_answers answers_for;

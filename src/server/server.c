@@ -375,6 +375,7 @@ static void set_live_settings(struct shard_options *options, const struct config
     options->latency_threshold_ms = config->latency_threshold_ms;
     options->script_time_limit_ms = config->script_time_limit_ms;
     options->tracked_keys_max = config->tracked_keys_max;
+    options->notify_flags = config->notify_flags;
 }
 
 /* What the store may lack, and why. */

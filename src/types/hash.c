@@ -41,6 +41,7 @@ static int64_t set_fields(struct type_call *call) {
     for (size_t i = 2; hash != NULL && i < call->count; i += 2) {
         added += collection_set(hash, call->arguments[i], call->arguments[i + 1]) ? 1 : 0;
     }
+    type_notify(call, KEY_EVENT_HSET);
     return hash == NULL ? -1 : added;
 }
 
@@ -62,6 +63,7 @@ static void type_hsetnx(struct type_call *call) {
     if (hash != NULL) {
         bool is_new = !collection_contains(hash, call->arguments[2]) &&
                       collection_set(hash, call->arguments[2], call->arguments[3]);
+        type_notify_if(call, is_new, KEY_EVENT_HSET);
         resp_write_integer(call->reply, is_new ? 1 : 0);
     }
 }
@@ -83,12 +85,13 @@ static void type_gramme_hset(struct type_call *call) {
                               "was read; nothing was written. Read the field again and write with its new context"));
         return;
     }
+    type_notify(call, KEY_EVENT_HSET);
     collection_set_following(hash, call->arguments[2], call->arguments[3], call->follows);
     resp_write_integer(call->reply, 1);
 }
 
 static void type_hdel(struct type_call *call) {
-    type_remove_named(call, VALUE_FIELD);
+    type_remove_named(call, VALUE_FIELD, KEY_EVENT_HDEL);
 }
 
 static void type_hincrby(struct type_call *call) {
@@ -113,6 +116,7 @@ static void type_hincrby(struct type_call *call) {
     uint8_t *text = arena_take(call->arena, 1 + DECIMAL_BYTES_MOST);
     struct view sum = view_of(text, (size_t)(decimal_store_signed(text, number) - text));
     collection_add(hash, call->arguments[2], (struct fixed){.whole = addend}, sum);
+    type_notify(call, KEY_EVENT_HINCRBY);
     resp_write_integer(call->reply, number);
 }
 
@@ -162,6 +166,7 @@ static void type_hincrbyfloat(struct type_call *call) {
         return;
     }
     struct view before = field == NULL ? (struct view){0} : field->bytes;
+    type_notify(call, KEY_EVENT_HINCRBYFLOAT);
     resp_write_bulk(call->reply, add_fraction(call, hash, before, addend, number));
 }
 

@@ -63,9 +63,11 @@ static enum field_outcome change_ttl(struct type_call *call, const struct field_
     }
     if (expiry_is_due(arguments->expires_at, call->now)) {
         collection_remove(call->collection, field);
+        type_notify(call, KEY_EVENT_HDEL);
         return FIELD_REMOVED;
     }
     collection_expire(call->collection, field, arguments->expires_at);
+    type_notify(call, arguments->expires_at.ms != 0 ? KEY_EVENT_HEXPIRE : KEY_EVENT_HPERSIST);
     return TTL_CHANGED;
 }
 
@@ -152,6 +154,7 @@ static void type_hgetdel(struct type_call *call) {
         const struct item *field = reply_with_field(call, arguments.fields[i]);
         if (field != NULL) {
             collection_remove(call->collection, field);
+            type_notify(call, KEY_EVENT_HDEL);
         }
     }
 }
@@ -181,6 +184,12 @@ static void type_hsetex(struct type_call *call) {
         } else {
             (void)collection_set_expiring(hash, pair[0], pair[1], arguments.expires_at);
         }
+    }
+    if (sets) {
+        const bool removes = expiry_is_due(arguments.expires_at, call->now);
+        type_notify(call, KEY_EVENT_HSET);
+        type_notify_if(call, arguments.expires_at.ms != 0, removes ? KEY_EVENT_HDEL : KEY_EVENT_HEXPIRE);
+        type_notify_if(call, hash->count == 0, KEY_EVENT_DEL);
     }
     resp_write_integer(call->reply, sets ? 1 : 0);
 }

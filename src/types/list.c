@@ -35,6 +35,7 @@ static void push(struct type_call *call, enum end end, bool only_if_there) {
             (void)collection_set(list, position, call->arguments[i]);
             number += end == HEAD ? -1 : 1;
         }
+        type_notify(call, end == HEAD ? KEY_EVENT_LPUSH : KEY_EVENT_RPUSH);
     }
     resp_write_integer(call->reply, list->count);
 }
@@ -87,6 +88,7 @@ static void type_linsert(struct type_call *call) {
     }
     struct view position;
     if (find_insert_position(call, list, call->arguments[3], is_before, &position)) {
+        type_notify(call, KEY_EVENT_LINSERT);
         (void)collection_set(list, position, call->arguments[4]);
         resp_write_integer(call->reply, list->count);
     } else {
@@ -119,6 +121,7 @@ static void pop(struct type_call *call, enum end end) {
     if (list == NULL) {
         return;
     }
+    type_notify_if(call, list->count > 0 && (!has_count || wanted > 0), end == HEAD ? KEY_EVENT_LPOP : KEY_EVENT_RPOP);
     if (has_count && list->count > 0) {
         pop_several(call, list, end, wanted);
     } else if (has_count) {
@@ -198,6 +201,7 @@ static void type_lset(struct type_call *call) {
         type_error(call, VIEW("ERR index out of range"));
         return;
     }
+    type_notify(call, KEY_EVENT_LSET);
     (void)collection_set(list, collection_at(list, ORDER_BY_NAME, place).name, call->arguments[3]);
     resp_write_raw(call->reply, VIEW("+OK\r\n"));
 }
@@ -232,6 +236,7 @@ static void type_ltrim(struct type_call *call) {
     }
     struct span kept = find_span(first, last, list->count);
     const struct span removed[] = {{0, kept.from}, {kept.to, list->count}};
+    type_notify_if(call, list->count > 0, KEY_EVENT_LTRIM);
     collection_remove_spans(list, removed, 2);
     resp_write_raw(call->reply, VIEW("+OK\r\n"));
 }
@@ -261,6 +266,7 @@ static void type_lrem(struct type_call *call) {
             removed++;
         }
     }
+    type_notify_if(call, removed > 0, KEY_EVENT_LREM);
     resp_write_integer(call->reply, removed);
 }
 

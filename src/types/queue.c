@@ -32,6 +32,7 @@ static void type_ready(struct type_call *call) {
 struct queue_end {
     enum value_type kind;
     bool is_last;
+    enum key_event event;
 };
 
 static bool read_end(struct type_call *call, size_t argument, struct queue_end *ret) {
@@ -39,10 +40,10 @@ static bool read_end(struct type_call *call, size_t argument, struct queue_end *
         struct view name;
         struct queue_end end;
     } ends[] = {
-        {{(const uint8_t *)"left", 4}, {VALUE_ITEM, false}},
-        {{(const uint8_t *)"right", 5}, {VALUE_ITEM, true}},
-        {{(const uint8_t *)"min", 3}, {VALUE_SCORE, false}},
-        {{(const uint8_t *)"max", 3}, {VALUE_SCORE, true}},
+        {{(const uint8_t *)"left", 4}, {VALUE_ITEM, false, KEY_EVENT_LPOP}},
+        {{(const uint8_t *)"right", 5}, {VALUE_ITEM, true, KEY_EVENT_RPOP}},
+        {{(const uint8_t *)"min", 3}, {VALUE_SCORE, false, KEY_EVENT_ZPOPMIN}},
+        {{(const uint8_t *)"max", 3}, {VALUE_SCORE, true, KEY_EVENT_ZPOPMAX}},
     };
     for (size_t i = 0; argument < call->count && i < sizeof(ends) / sizeof(ends[0]); i++) {
         if (type_is(call, argument, ends[i].name)) {
@@ -85,6 +86,7 @@ static void type_pop(struct type_call *call) {
     struct span span = collection_end_span(queue, wanted, end.is_last);
     struct collection_cursor cursor = collection_cursor(queue, end.kind == VALUE_SCORE ? ORDER_BY_SCORE : ORDER_BY_NAME,
                                                         span, end.is_last ? BACKWARDS : FORWARDS);
+    type_notify(call, end.event);
     if (is_single) {
         resp_write_array(call->reply, end.kind == VALUE_SCORE ? 3 : 2);
         resp_write_bulk(call->reply, call->arguments[2]);

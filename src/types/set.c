@@ -42,12 +42,13 @@ static void type_sadd(struct type_call *call) {
         added += collection_set(set, call->arguments[i], (struct view){0}) ? 1 : 0;
     }
     if (set != NULL) {
+        type_notify_if(call, added > 0, KEY_EVENT_SADD);
         resp_write_integer(call->reply, added);
     }
 }
 
 static void type_srem(struct type_call *call) {
-    type_remove_named(call, VALUE_MEMBER);
+    type_remove_named(call, VALUE_MEMBER, KEY_EVENT_SREM);
 }
 
 static void type_spop(struct type_call *call) {
@@ -69,6 +70,7 @@ static void type_spop(struct type_call *call) {
     } else {
         write_member(call, popped.items[0]);
     }
+    type_notify_if(call, popped.count > 0, KEY_EVENT_SPOP);
     for (uint32_t i = 0; i < popped.count; i++) {
         collection_remove(set, popped.items[i]);
     }

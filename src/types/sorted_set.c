@@ -154,6 +154,7 @@ static void add_one(struct type_call *call, struct collection *set, struct view 
         resp_write_null(call->reply, call->protocol);
         return;
     }
+    type_notify_if(call, present == NULL || score != before, KEY_EVENT_ZINCR);
     if (!is_bound && !MUTANT(SCORE_IS_SET) && find_rise(present, &score, &rise)) {
         collection_add(set, member, rise, score_bytes(score, call->arena));
     } else {
@@ -183,6 +184,7 @@ void type_zadd(struct type_call *call) {
             added += collection_set(set, member, score_bytes(additions.scores[i], call->arena)) ? 1 : 0;
         }
     }
+    type_notify_if(call, added + changed > 0, KEY_EVENT_ZADD);
     resp_write_integer(call->reply, additions.counts_changed ? added + changed : added);
 }
 
@@ -196,7 +198,7 @@ static void type_zincrby(struct type_call *call) {
 }
 
 static void type_zrem(struct type_call *call) {
-    type_remove_named(call, VALUE_SCORE);
+    type_remove_named(call, VALUE_SCORE, KEY_EVENT_ZREM);
 }
 
 /* Without a count, the reply is a flat member and score even in RESP3. */
@@ -213,6 +215,7 @@ static void pop(struct type_call *call, enum direction direction) {
     }
     struct span span = collection_end_span(set, wanted, direction == BACKWARDS);
     struct collection_cursor cursor = collection_cursor(set, ORDER_BY_SCORE, span, direction);
+    type_notify_if(call, span_count(span) > 0, direction == FORWARDS ? KEY_EVENT_ZPOPMIN : KEY_EVENT_ZPOPMAX);
     if (has_count) {
         scored_write_header(call, span_count(span), true);
     } else {

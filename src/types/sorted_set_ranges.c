@@ -294,7 +294,7 @@ static void reply_partial_removal(struct type_call *call, const struct range *ra
 /* A larger sorted set that loses all its members is cleared instead, which does not read them. */
 enum { REMOVED_BY_NAME_MAX = 4096 };
 
-static void remove_range(struct type_call *call, enum range_kind kind) {
+static void remove_range(struct type_call *call, enum range_kind kind, enum key_event event) {
     struct range range;
     struct collection *set = open_range(call, kind, &range);
     if (set == NULL) {
@@ -304,6 +304,7 @@ static void remove_range(struct type_call *call, enum range_kind kind) {
     bool has_limit = call->count == 5 && view_to_uint64(call->arguments[4], &members_max) && members_max > 0;
     uint32_t count_before = set->count;
     struct span span = find_range(set, &range);
+    type_notify_if(call, span_count(span) > 0, event);
     if (span_count(span) == count_before && set->source->removes_ranges &&
         (count_before > REMOVED_BY_NAME_MAX || (has_limit && count_before > members_max))) {
         collection_clear(set);
@@ -334,15 +335,15 @@ static void remove_range(struct type_call *call, enum range_kind kind) {
 }
 
 static void type_zremrangebyrank(struct type_call *call) {
-    remove_range(call, RANGE_OF_RANKS);
+    remove_range(call, RANGE_OF_RANKS, KEY_EVENT_ZREMRANGEBYRANK);
 }
 
 static void type_zremrangebyscore(struct type_call *call) {
-    remove_range(call, RANGE_OF_SCORES);
+    remove_range(call, RANGE_OF_SCORES, KEY_EVENT_ZREMRANGEBYSCORE);
 }
 
 static void type_zremrangebylex(struct type_call *call) {
-    remove_range(call, RANGE_OF_NAMES);
+    remove_range(call, RANGE_OF_NAMES, KEY_EVENT_ZREMRANGEBYLEX);
 }
 
 /* ---- ranks ---- */

@@ -131,6 +131,7 @@ static void type_xtrim(struct type_call *call) {
         uint32_t excess = count_excess(&stream, &trimming, NULL);
         remove_oldest(&stream, excess);
         note_removal(call, &stream, excess, STREAM_ID_MIN);
+        type_notify_if(call, excess > 0, KEY_EVENT_XTRIM);
         resp_write_integer(call->reply, excess);
     }
 }
@@ -224,6 +225,8 @@ static void type_xadd(struct type_call *call) {
         }
         stream.last = id;
         note_removal(call, &stream, excess, STREAM_ID_MIN);
+        type_notify(call, KEY_EVENT_XADD);
+        type_notify_if(call, excess > 0, KEY_EVENT_XTRIM);
         stream_write_id(call, id);
     }
 }
@@ -249,6 +252,7 @@ static void type_xdel(struct type_call *call) {
         }
     }
     note_removal(call, &stream, removed, greatest);
+    type_notify_if(call, removed > 0, KEY_EVENT_XDEL);
     resp_write_integer(call->reply, removed);
 }
 
@@ -345,6 +349,7 @@ static void type_xsetid(struct type_call *call) {
         }
         stream_set_statistics(stream.elements, statistics);
         stream_mark_last(stream.elements, last.id);
+        type_notify(call, KEY_EVENT_XSETID);
         resp_write_simple(call->reply, VIEW("OK"));
     }
 }

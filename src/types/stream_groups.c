@@ -192,10 +192,10 @@ bool group_has_consumer(const struct stream_group *group, struct view name) {
     return collection_contains(group->elements, consumer_name(group, name));
 }
 
-void group_set_consumer(const struct stream_group *group, struct group_consumer consumer) {
+bool group_set_consumer(const struct stream_group *group, struct group_consumer consumer) {
     uint8_t *bytes = arena_take(group->elements->arena, VARINT_BYTES_MOST);
     size_t size = (size_t)(varint_store(bytes, consumer.seen_ms) - bytes);
-    (void)collection_set(group->elements, consumer_name(group, consumer.name), view_of(bytes, size));
+    return collection_set(group->elements, consumer_name(group, consumer.name), view_of(bytes, size));
 }
 
 uint32_t group_remove_consumer(const struct stream_group *group, struct view name) {

@@ -65,7 +65,8 @@ struct group_consumer {
 struct span group_consumers(const struct stream_group *group);
 struct group_consumer group_consumer_at(const struct stream_group *group, uint32_t rank);
 bool group_has_consumer(const struct stream_group *group, struct view name);
-void group_set_consumer(const struct stream_group *group, struct group_consumer consumer);
+/* Returns true if the consumer is new. */
+bool group_set_consumer(const struct stream_group *group, struct group_consumer consumer);
 /* Also removes the consumer's pending entries, and returns how many. This must be the command's first change. */
 uint32_t group_remove_consumer(const struct stream_group *group, struct view name);
 

@@ -155,7 +155,8 @@ static void type_undelivered(struct type_call *call) {
 }
 
 static void begin_delivery(struct type_call *call, const struct stream_group *group, uint32_t count) {
-    group_set_consumer(group, (struct group_consumer){call->arguments[READ_CONSUMER], call->now.ms});
+    bool is_new = group_set_consumer(group, (struct group_consumer){call->arguments[READ_CONSUMER], call->now.ms});
+    type_notify_if(call, is_new, KEY_EVENT_XGROUP_CREATECONSUMER);
     write_key(call, database_strip(call->arguments[1]));
     resp_write_array(call->reply, count);
 }

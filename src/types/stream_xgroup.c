@@ -76,6 +76,7 @@ static void type_create(struct type_call *call) {
     if (group_exists(&xgroup.group)) {
         type_error(call, VIEW("BUSYGROUP Consumer Group name already exists"));
     } else {
+        type_notify(call, KEY_EVENT_XGROUP_CREATE);
         place_cursor(call, &xgroup, start, call->now.ms);
     }
 }
@@ -86,6 +87,7 @@ static void type_setid(struct type_call *call) {
     struct stream_id start = is_end ? STREAM_ID_MAX : STREAM_ID_MIN;
     if (read_options(call, false, &xgroup) && open_group(call, &xgroup) && has_at_most(call, XGROUP_OPTIONS + 2) &&
         (is_end || type_is(call, XGROUP_ID, VIEW("-")) || read_start(call, &start))) {
+        type_notify(call, KEY_EVENT_XGROUP_SETID);
         place_cursor(call, &xgroup, start, 0);
         call->wakes_all = true;
     }
@@ -98,6 +100,7 @@ static void type_destroy(struct type_call *call) {
     }
     bool exists = group_exists(&xgroup.group);
     if (exists) {
+        type_notify(call, KEY_EVENT_XGROUP_DESTROY);
         group_destroy(&xgroup.group, &xgroup.stream);
         call->wakes_all = true;
     }
@@ -113,6 +116,7 @@ static void type_createconsumer(struct type_call *call) {
     if (is_new) {
         group_set_consumer(&xgroup.group, (struct group_consumer){call->arguments[XGROUP_CONSUMER], call->now.ms});
     }
+    type_notify_if(call, is_new, KEY_EVENT_XGROUP_CREATECONSUMER);
     resp_write_integer(call->reply, is_new ? 1 : 0);
 }
 
@@ -124,6 +128,7 @@ static void type_delconsumer(struct type_call *call) {
     const struct view *consumer = &call->arguments[XGROUP_CONSUMER];
     call->is_long = call->short_changes_max != 0 &&
                     span_count(group_pending(&xgroup.group, consumer, ALL_STREAM_IDS)) > call->short_changes_max;
+    type_notify_if(call, group_has_consumer(&xgroup.group, *consumer), KEY_EVENT_XGROUP_DELCONSUMER);
     resp_write_integer(call->reply, call->is_long ? 0 : group_remove_consumer(&xgroup.group, *consumer));
 }
 

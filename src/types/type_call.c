@@ -124,10 +124,12 @@ const struct item *type_next_for_reply(struct type_call *call, struct collection
     return resp_fits(call->reply, 0) ? collection_next(cursor) : NULL;
 }
 
-void type_remove_named(struct type_call *call, enum value_type kind) {
+void type_remove_named(struct type_call *call, enum value_type kind, enum key_event event) {
     struct collection *collection = type_open(call, kind);
     if (collection != NULL) {
-        resp_write_integer(call->reply, collection_remove_names(collection, call->arguments + 2, call->count - 2));
+        uint32_t removed = collection_remove_names(collection, call->arguments + 2, call->count - 2);
+        type_notify_if(call, removed > 0, event);
+        resp_write_integer(call->reply, removed);
     }
 }
 
@@ -191,6 +193,7 @@ bool type_run(struct type_call *call, const struct type_command *command, struct
     size_t before = buffer_size(call->reply);
     call->collection = NULL;
     call->has_failed = false;
+    call->events.count = 0;
     call->reserves = (struct view){0};
     call->releases = (struct view){0};
     struct resp_limit limit =
@@ -207,8 +210,11 @@ bool type_run(struct type_call *call, const struct type_command *command, struct
         resp_write_error(call->reply, is_too_long ? VIEW(LIMIT_ERROR_REPLY) : VIEW(LIMIT_ERROR_ELEMENTS));
     }
     ENSURE(buffer_size(call->reply) > before);
-    return command->use != TYPE_READS && !call->has_failed && call->collection != NULL &&
-           collection_changes(call->collection, ret_write);
+    call->events.count = call->has_failed ? 0 : call->events.count;
+    bool writes = command->use != TYPE_READS && !call->has_failed && call->collection != NULL &&
+                  collection_changes(call->collection, ret_write);
+    type_notify_if(call, writes && call->collection->count + call->collection->hidden_count == 0, KEY_EVENT_DEL);
+    return writes;
 }
 
 void type_arguments_encode(struct buffer *buffer, const struct view *arguments, size_t count, int protocol) {

@@ -20,6 +20,7 @@
 #include "base/rng.h"
 #include "types/collection.h"
 #include "wire/command_info.h"
+#include "wire/key_event.h"
 #include "wire/resp_writer.h"
 
 #define TYPE_WRONG "WRONGTYPE Operation against a key holding the wrong kind of value"
@@ -58,6 +59,7 @@ struct type_call {
     struct view releases;          /* the position of an item whose lease ends */
     struct collection *collection; /* the key's collection, once it is open */
     struct read_budget *reads;     /* of `stored`, while the command runs */
+    struct key_events events;      /* for keyspace notifications; type_run() adds the `del` of an emptied key */
     bool has_failed;               /* the reply is an error */
     bool is_long;                  /* see `short_changes_max`; the reply is void */
     bool is_conditional;           /* this run of a TYPE_SETS command depends on the stored elements after all */
@@ -117,7 +119,18 @@ struct item_list type_list_for_reply(struct type_call *call, const struct collec
 /* collection_next() for a reply. It also returns NULL once the reply is over its limit. */
 const struct item *type_next_for_reply(struct type_call *call, struct collection_cursor *cursor);
 /* The whole of HDEL, SREM and ZREM. */
-void type_remove_named(struct type_call *call, enum value_type kind);
+void type_remove_named(struct type_call *call, enum value_type kind, enum key_event event);
+
+/* Raises a keyspace event, unless the command fails in the end. */
+static inline void type_notify(struct type_call *call, enum key_event event) {
+    key_events_add(&call->events, event);
+}
+
+static inline void type_notify_if(struct type_call *call, bool condition, enum key_event event) {
+    if (condition) {
+        type_notify(call, event);
+    }
+}
 
 /* `text` begins with its code: "ERR syntax error". */
 void type_error(struct type_call *call, struct view text);

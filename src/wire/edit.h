@@ -13,6 +13,7 @@
 #include "base/blobs.h"
 #include "base/codec.h"
 #include "base/hyperloglog.h"
+#include "wire/key_event.h"
 
 enum { PROTOCOL_WITH_EDITS = 3 /* versions of the protocol between nodes (wire/message.h) */ };
 
@@ -37,6 +38,9 @@ void edit_write_log(struct buffer *edit, const struct hyperloglog *log);
 uint16_t edit_protocol(struct view edit);
 /* Whether the edit is a SETBIT or a BITFIELD. */
 bool edit_is_of_bits(struct view edit);
+/* Whether it is a PFMERGE. */
+bool edit_is_merge(struct view edit);
+enum key_event edit_event(struct view edit);
 
 /* Makes the new value, and appends what is told of it. `before` is NULL where there is no value. Returns NULL, or the
  * whole error line why nothing was made. No value is made, and `ret_value` is empty, where there is nothing to change.

@@ -8,7 +8,7 @@ enum {
     HAS_OFFSET = 1 << 4,
     HAS_ADDEND = 1 << 5,
     HAS_ALL_REGIONS = 1 << 6,
-    HAS_KNOWN = HAS_VALUE | HAS_CONTEXT | HAS_TARGET | HAS_EXPIRY | HAS_OFFSET | HAS_ADDEND | HAS_ALL_REGIONS,
+    HAS_EVENT = 1 << 7,
 };
 
 /* In the byte of a result's outcome. */
@@ -29,7 +29,8 @@ void operation_encode(struct buffer *buffer, const struct operation *operation) 
         (uint8_t)((operation->value.size > 0 ? HAS_VALUE : 0) | (operation->context.size > 0 ? HAS_CONTEXT : 0) |
                   (operation_has_target(operation) ? HAS_TARGET : 0) | (operation->expires_at_ms > 0 ? HAS_EXPIRY : 0) |
                   (operation->offset > 0 ? HAS_OFFSET : 0) | (operation->addend != 0 ? HAS_ADDEND : 0) |
-                  (operation->awaits_all_regions ? HAS_ALL_REGIONS : 0));
+                  (operation->awaits_all_regions ? HAS_ALL_REGIONS : 0) |
+                  (operation->event != KEY_EVENT_NONE ? HAS_EVENT : 0));
     write_u8(buffer, (uint8_t)((uint8_t)operation->kind | (operation->client != 0 ? HAS_CLIENT : 0)));
     if (operation->client != 0) {
         write_varint(buffer, operation->client);
@@ -60,6 +61,9 @@ void operation_encode(struct buffer *buffer, const struct operation *operation) 
     }
     if ((has & HAS_ADDEND) != 0) {
         write_u64(buffer, (uint64_t)operation->addend);
+    }
+    if ((has & HAS_EVENT) != 0) {
+        write_u8(buffer, operation->event);
     }
 }
 
@@ -95,8 +99,12 @@ bool operation_decode(struct reader *reader, struct operation *ret_operation) {
     if ((has & HAS_ADDEND) != 0) {
         operation.addend = (int64_t)read_u64(reader);
     }
-    if (reader->failed || kind < OPERATION_READ || kind > OPERATION_WAIT || (has & ~HAS_KNOWN) != 0 ||
-        (flags & ~(uint64_t)known_flags) != 0 || deadline_ms > UINT32_MAX || stamp_ms > UINT32_MAX) {
+    if ((has & HAS_EVENT) != 0) {
+        operation.event = read_u8(reader);
+    }
+    if (reader->failed || kind < OPERATION_READ || kind > OPERATION_WAIT ||
+        ((has & HAS_EVENT) != 0 && operation.event == KEY_EVENT_NONE) || (flags & ~(uint64_t)known_flags) != 0 ||
+        deadline_ms > UINT32_MAX || stamp_ms > UINT32_MAX) {
         return false;
     }
     operation.kind = (enum operation_kind)kind;

@@ -4,6 +4,7 @@
 #define GRAMME_WIRE_OPERATION_H
 
 #include "base/codec.h"
+#include "wire/key_event.h"
 
 enum operation_kind {
     OPERATION_READ = 1,    /* R replicas, merged */
@@ -112,6 +113,7 @@ struct operation {
     uint8_t primary_read_quorum;  /* at least so many of the R are owners; the keyspace may ask more */
     uint8_t primary_write_quorum; /* the same of the W */
     bool awaits_all_regions;      /* whatever the keyspace's write-scope is; only in a cluster with regions */
+    uint8_t event;                /* a label for keyspace notifications (front/notifications.h); 0 while they are off */
     uint32_t deadline_ms;         /* what is left of it */
     uint32_t stamp_ms;      /* PUT: what is left of the time in which it may be stamped; 0: as long as the deadline */
     uint64_t expires_at_ms; /* PUT, EXPIRE: 0 never (EXPIRE: persist) */

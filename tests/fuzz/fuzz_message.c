@@ -8,6 +8,7 @@
 #include "wire/compare_message.h"
 #include "wire/consensus_message.h"
 #include "wire/detector_message.h"
+#include "wire/event_message.h"
 #include "wire/eviction_message.h"
 #include "wire/exchange_message.h"
 #include "wire/farewell_message.h"
@@ -474,6 +475,22 @@ static void check_eviction(uint8_t kind, struct view body) {
     buffer_release(&again);
 }
 
+static void check_events(uint8_t kind, struct view body) {
+    struct message_events events;
+    struct message_expiry_progress progress;
+    struct buffer again = {0};
+    if (kind == MESSAGE_EVENTS && message_decode_events(body, &events)) {
+        message_encode_events(&again, &events);
+    } else if (kind == MESSAGE_EXPIRY_PROGRESS && message_decode_expiry_progress(body, &progress)) {
+        message_encode_expiry_progress(&again, &progress);
+    } else {
+        return;
+    }
+    buffer_consume(&again, FRAME_HEADER_BYTES);
+    ENSURE(view_equal(buffer_view(&again), body));
+    buffer_release(&again);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size == 0) {
         return 0;
@@ -503,6 +520,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_eviction(kind, body);
     } else if (kind == MESSAGE_TRACKING) {
         check_tracking(body);
+    } else if (kind == MESSAGE_EVENTS || kind == MESSAGE_EXPIRY_PROGRESS) {
+        check_events(kind, body);
     } else if (kind == MESSAGE_PARCEL) {
         check_parcel(body);
     } else if (kind >= MESSAGE_FAREWELL && kind <= MESSAGE_FILL) {

@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "coordinator/apply_collection.h"
 #include "coordinator/field_read.h"
+#include "coordinator/operation_events.h"
 #include "orset/part_values.h"
 #include "types/type_call.h"
 #include "version/counter.h"
@@ -275,6 +276,7 @@ static struct result evaluate_command(const struct object *object, const struct 
     if (writes && !is_for_part && !env->is_replay && !collection_fits(call.collection)) {
         return refused(COLLECTION_TOO_LARGE);
     }
+    effect->events = call.events;
     effect->leases = call.reserves;
     effect->releases = call.releases;
     if (writes) {
@@ -571,6 +573,9 @@ struct result apply(struct draft *draft, const struct operation *operation, cons
     buffer_init(&reply);
     own_env.reply = &reply;
     struct result result = apply_evaluate(&draft->object, &kept, &own_env, &effect);
+    if (env->events != NULL) {
+        *env->events = operation_events(&draft->object, &kept, result.outcome, &effect, env->now);
+    }
     result.object = arena_copy(env->arena, result.object);
     buffer_release(&reply);
     if (effect.kind == EFFECT_VALUE) {

@@ -41,7 +41,8 @@ struct apply_env {
     bool is_replay;
     /* A command that may change more elements of a collection part only sets `is_long` in its effect; 0: no limit. */
     uint32_t short_changes_max;
-    size_t whole_bytes_max; /* for OPERATION_WHOLE */
+    size_t whole_bytes_max;    /* for OPERATION_WHOLE */
+    struct key_events *events; /* where apply() puts the keyspace events; NULL if nobody wants them */
 };
 
 enum effect_kind {
@@ -68,16 +69,17 @@ struct effect {
         struct object restored;
     };
     struct update restored_part;
-    struct orset *view;      /* of the object's part, if evaluating opened one */
-    bool replaces_all;       /* a value also replaces the part's elements */
-    struct dot_set reported; /* ... and these writes, which other replicas reported in the first round */
-    struct blob computed;    /* the bytes of a value that APPEND or SETBIT made. The caller gives them back */
-    struct view leases;      /* a list item that the command leased */
-    struct view releases;    /* a list item whose lease the command ended */
-    bool grows;              /* the collection gets larger */
-    bool wakes_all;          /* see `struct type_call` */
-    bool is_long;            /* see `short_changes_max`; the command has no result and no effect yet */
-    bool is_conditional;     /* a command that is usually unconditional was not, like ZADD with NX */
+    struct orset *view;       /* of the object's part, if evaluating opened one */
+    bool replaces_all;        /* a value also replaces the part's elements */
+    struct dot_set reported;  /* ... and these writes, which other replicas reported in the first round */
+    struct blob computed;     /* the bytes of a value that APPEND or SETBIT made. The caller gives them back */
+    struct view leases;       /* a list item that the command leased */
+    struct view releases;     /* a list item whose lease the command ended */
+    struct key_events events; /* that a command on a collection has named */
+    bool grows;               /* the collection gets larger */
+    bool wakes_all;           /* see `struct type_call` */
+    bool is_long;             /* see `short_changes_max`; the command has no result and no effect yet */
+    bool is_conditional;      /* a command that is usually unconditional was not, like ZADD with NX */
 };
 
 /* A key's object while operations are applied to it. Nothing is stored until the draft is committed. */

@@ -9,6 +9,7 @@
 #include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
+#include "coordinator/request_events.h"
 #include "coordinator/second_round.h"
 #include "coordinator/versioning.h"
 #include "coordinator/write_obstacle.h"
@@ -287,6 +288,9 @@ static enum step_outcome apply_operation(struct shard *shard, struct batch *batc
     if (effect->is_long) {
         return begin_long_write(shard, batch, request, &env);
     }
+    if (shard->notify_flags != 0 && request->write.round == 0) {
+        request_events_keep(shard, request, &draft->object, ret_result->outcome, effect);
+    }
     if (is_series(batch->leader)) {
         keep_reply(shard, request, ret_result);
     } else if (effect->kind != EFFECT_NONE) {
@@ -548,6 +552,9 @@ void batch_begin(struct shard *shard, struct request *request) {
 
 static void commit_long(struct shard *shard, struct request *request, struct copy *copy, struct long_write *write) {
     const char *error = write->effect.grows ? commit_growth_error(shard, request) : NULL;
+    if (shard->notify_flags != 0) {
+        request_events_keep(shard, request, &copy->object, write->result.outcome, &write->effect);
+    }
     if (write->result.outcome == OUTCOME_REFUSED || error != NULL) {
         request_refuse(shard, request, error != NULL ? view_of_string(error) : write->result.detail);
     } else if (!write->draft.is_changed) {

@@ -7,6 +7,7 @@
 #include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
+#include "coordinator/request_events.h"
 #include "coordinator/versioning.h"
 #include "queues/held_replies.h"
 #include "queues/item_leases.h"
@@ -223,6 +224,9 @@ static void answer(struct shard *shard, const struct request *request, struct re
     coordinator->in_doubt += result.outcome == OUTCOME_INDOUBT ? 1 : 0;
     coordinator->no_quorum += result.outcome == OUTCOME_NOQUORUM ? 1 : 0;
     load_measured(shard, shard_now(shard).ns - request->begun.ns);
+    if (request->events.records.size > 0) {
+        request_events_publish(shard, request, result.outcome);
+    }
     if (is_success(result.outcome)) {
         result.detail = participants_describe_timing(shard, request);
         result.has_written = request_sole_client(request) != 0 && request->write.round > 0;

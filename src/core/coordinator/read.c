@@ -7,6 +7,7 @@
 #include "coordinator/lifetimes.h"
 #include "coordinator/locks.h"
 #include "coordinator/participants.h"
+#include "coordinator/request_events.h"
 #include "links/progress.h"
 #include "queues/held_replies.h"
 #include "queues/waits.h"
@@ -205,6 +206,9 @@ static void answer_read(struct shard *shard, struct request *request, const stru
     }
     if (request->operation.client != 0) {
         result.context = key_access_prepend(shard, request->operation.key, copy->record.object_bytes, result.context);
+    }
+    if (request->operation.event == KEY_EVENT_KEYMISS) {
+        request_events_keep_miss(shard, request, copy->record.object_bytes);
     }
     shard->coordinator->reads += result.outcome == OUTCOME_DONE ? 1 : 0;
     if (runs_command && result.outcome == OUTCOME_DONE && request_has(request, OPERATION_WAITS)) {

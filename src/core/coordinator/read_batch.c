@@ -332,9 +332,10 @@ bool read_batches_take(struct shard *shard, const struct operation *operation, c
                        struct partition partition, bool is_forwarded) {
     struct read_batches *batches = &shard->coordinator->read_batches;
     bool is_plain_read = operation->kind == OPERATION_READ && operation->flags == 0 && operation->value.size == 0 &&
-                         operation->read_quorum == 0 && operation->primary_read_quorum == 0 && operation->client == 0;
+                         operation->read_quorum == 0 && operation->primary_read_quorum == 0 && operation->client == 0 &&
+                         operation->event == KEY_EVENT_NONE;
     if (!is_plain_read || !batches->is_gathering || operation->key.size > READ_BATCH_KEY_BYTES_MAX ||
-        (origin->kind != ORIGIN_CLIENT && origin->kind != ORIGIN_MESSAGE) ||
+        (origin->kind != ORIGIN_CLIENT && origin->kind != ORIGIN_MESSAGE && origin->kind != ORIGIN_EXPIRY) ||
         replica_role(shard, partition) != ROLE_HOLDER) {
         return false;
     }

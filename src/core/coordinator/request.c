@@ -137,6 +137,9 @@ void request_free(struct shard *shard, struct request *request) {
     blob_give(&shard->blobs, &request->write.removed_item);
     blob_give(&shard->blobs, &request->reply.object);
     blob_give(&shard->blobs, &request->reply.context);
+    if (request->events.records.size > 0) {
+        blob_give(&shard->blobs, &request->events.records);
+    }
     blob_give(&shard->blobs, &request->bytes);
     ring_free(request->ring);
     pool_give(&coordinator->request_pool, request);

@@ -146,6 +146,12 @@ struct request_reply {
     struct blob context;
 };
 
+/* See request_events.h. */
+struct request_events {
+    struct blob records;
+    bool follow_expiry; /* the write replaces a key that had expired */
+};
+
 struct request {
     struct map_node node;     /* in coordinator.requests */
     struct list_node active;  /* in coordinator.active or coordinator.locked */
@@ -176,6 +182,7 @@ struct request {
     struct request_lock lock;
     struct request_lifetime lifetime;
     struct request_reply reply;
+    struct request_events events;
     struct quorum quorum; /* last, because it ends in an array that is not initialised */
 };
 

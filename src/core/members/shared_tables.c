@@ -12,6 +12,7 @@ static const char too_old[] =
 
 static void adopt_settings(struct shard *shard) {
     front_take_settings(shard->front, cluster_table_contents(&shard->tables->of[TABLE_SETTINGS]));
+    shard->up.settings_changed(shard);
 }
 
 static const struct table_kind settings_kind = {

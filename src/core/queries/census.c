@@ -4,8 +4,8 @@
 #include "coordinator/region_choice.h"
 #include "coordinator/router.h"
 #include "front/threads.h"
+#include "links/gateway.h"
 #include "links/lane.h"
-#include "queries/publish.h"
 #include "regions/shipping_report.h"
 #include "replica/trees.h"
 #include "ring/slot.h"
@@ -666,7 +666,7 @@ static void send_to_other_regions(struct shard *shard, const struct census *cens
     const struct share_ask ask = ask_of(census, (struct view){0});
     struct member_index gateway;
     for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
-        if (reaches_all_regions(&ask) && publish_find_gateway(shard, region, &gateway)) {
+        if (reaches_all_regions(&ask) && gateway_find(shard, region, &gateway)) {
             struct operation operation = operation_of(shard, census, &ask);
             operation.deadline_ms = shard->options.deadline_ms;
             router_ask_member(shard, &operation, &(struct origin){.kind = ORIGIN_NOBODY}, gateway);

@@ -1,6 +1,7 @@
 #include "queries/publish.h"
 
 #include "front/front.h"
+#include "links/gateway.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
 #include "wire/publish_message.h"
@@ -15,25 +16,11 @@ static struct buffer *output_to(struct shard *shard, struct member_index member)
     return is_full ? NULL : output;
 }
 
-/* A gateway is kept while it is reachable, so that messages keep their order. */
-bool publish_find_gateway(struct shard *shard, struct region region, struct member_index *ret_gateway) {
-    struct member_index *gateway = &shard->publish->gateways[region.value];
-    const size_t members = region.value == ring_home(shard->ring).value ? 0 : ring_member_count(shard->ring);
-    for (size_t step = 0; step < members; step++) {
-        if (ring_region_of(shard->ring, *gateway).value == region.value && peer_is_alive(shard, *gateway)) {
-            *ret_gateway = *gateway;
-            return true;
-        }
-        gateway->value = (uint16_t)((gateway->value + 1U) % members);
-    }
-    return false;
-}
-
 static void tell_other_regions(struct shard *shard, const struct message_publish *message) {
     for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
         struct member_index gateway;
         struct buffer *output = NULL;
-        if (publish_find_gateway(shard, region, &gateway)) {
+        if (gateway_find(shard, region, &gateway)) {
             output = output_to(shard, gateway);
         } else if (region.value != ring_home(shard->ring).value) {
             shard->publish->dropped += ring_region_state(shard->ring, region) != REGION_EMPTY ? 1 : 0;

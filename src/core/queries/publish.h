@@ -13,7 +13,6 @@
 
 #include "base/figure.h"
 #include "base/view.h"
-#include "ring/regions.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -26,11 +25,7 @@ enum { PUBLISH_OUTPUT_MOST = 32 * 1024 * 1024 }; /* waiting to be sent to one me
 struct publish {
     uint64_t spread;  /* from sessions of this shard */
     uint64_t dropped; /* first shards: once for each member that was not told */
-    struct member_index gateways[LIMIT_REGIONS];
 };
-
-/* False for this node's own region, and for one that is unreachable. */
-bool publish_find_gateway(struct shard *shard, struct region region, struct member_index *ret_gateway);
 
 /* The front's: what listens at this shard has been told already. */
 void publish_spread(void *shard, bool is_sharded, struct view channel, struct view payload);

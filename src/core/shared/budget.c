@@ -12,6 +12,9 @@ enum {
     COMMAND_BYTES_MIN = 2 * (LIMIT_VALUE_BYTES + 1024 * 1024),
     COMMAND_DIVISOR = 2,
     STEP_BYTES = 8 * 1024 * 1024,
+    EXPIRY_QUEUE_DIVISOR = 32,
+    EXPIRY_QUEUE_BYTES_MIN = 1024 * 1024,
+    EXPIRY_QUEUE_BYTES_MAX = 256 * 1024 * 1024,
     OUTBOX_DIVISOR = 64,
     OUTBOX_BYTES_MIN = 1024 * 1024,
     OUTBOX_BYTES_MAX = 32 * 1024 * 1024,
@@ -45,6 +48,8 @@ struct budget budget_for(uint64_t memory_limit, uint32_t shard_count) {
         .reply_bytes = clamp(limit / REPLY_DIVISOR, REPLY_BYTES_MIN, LIMIT_OUTPUT_BYTES),
         .command_bytes = clamp(limit / COMMAND_DIVISOR, COMMAND_BYTES_MIN, COMMAND_BYTES_MAX),
         .step_bytes = STEP_BYTES,
+        .expiry_queue_bytes =
+            clamp(limit / EXPIRY_QUEUE_DIVISOR / shard_count, EXPIRY_QUEUE_BYTES_MIN, EXPIRY_QUEUE_BYTES_MAX),
         .outbox_bytes = clamp(limit / OUTBOX_DIVISOR / shard_count, OUTBOX_BYTES_MIN, OUTBOX_BYTES_MAX),
         .tracking_bytes = clamp(limit / TRACKING_DIVISOR / shard_count, 0, TRACKING_BYTES_MAX),
         .unwritten_bytes = clamp(limit / UNWRITTEN_DIVISOR / shard_count, UNWRITTEN_BYTES_MIN, UNWRITTEN_BYTES_MAX),

@@ -17,6 +17,8 @@ struct budget {
     size_t locked_bytes;
     /* Scratch memory after which a step starts no more requests. */
     size_t step_bytes;
+    /* Of the keys whose expiries one shard will announce next. */
+    size_t expiry_queue_bytes;
     /* Of writes that wait for the disk, beyond which even those without durability are not acknowledged at once. */
     size_t unwritten_bytes;
     /* Of writes that wait in memory for one other region. */

@@ -142,6 +142,7 @@ struct shard_options {
     int64_t slow_us;            /* the same */
     uint32_t slow_most;
     uint32_t latency_threshold_ms;
+    uint32_t notify_flags;         /* `notify-keyspace-events`, until CONFIG SET changes it */
     uint32_t script_time_limit_ms; /* until CONFIG SET changes it; 0: none */
     uint32_t tracked_keys_max;     /* likewise */
     uint32_t script_slice_us;      /* that a transaction works before others get a turn; 0: the default */

@@ -30,6 +30,7 @@ enum origin_kind {
     ORIGIN_REDO,          /* transactions/redo.h */
     ORIGIN_ITEM_REMOVAL,  /* queues/item_leases.h */
     ORIGIN_EVICTION,      /* coordinator/eviction.h */
+    ORIGIN_EXPIRY,        /* coordinator/expiry_announcer.h */
     ORIGIN_CONVERSION,    /* upgrade/conversion.h */
     ORIGIN_DELEGATION,    /* coordinator/delegation.h */
     ORIGIN_REMOTE_COPIES, /* queries/remote_copies.h */

@@ -82,6 +82,8 @@ struct shard_calls {
     void (*convert)(struct shard *shard, struct partition partition, struct view key);
     /* `options.keyspaces` has been replaced. */
     void (*keyspaces_changed)(struct shard *shard);
+    /* The front has new shared settings (front/shared_settings.h). */
+    void (*settings_changed)(struct shard *shard);
     /* Takes over the ring, a successor of the present one, with all that follows from it. */
     void (*adopt)(struct shard *shard, struct ring *ring);
 };
@@ -114,7 +116,8 @@ struct shard {
     struct front *front;
     struct mailbox mailboxes[LIMIT_SHARDS];
 
-    struct peer *peers; /* by member, this node's own unused */
+    struct peer *peers;                          /* by member, this node's own unused */
+    struct member_index gateways[LIMIT_REGIONS]; /* links/gateway.h */
     struct pool lane_pool;
     struct pool link_pool;
     struct list lanes;
@@ -125,6 +128,7 @@ struct shard {
     bool is_rolled_back;        /* its store: it takes nothing in any more (members/witness.h) */
     bool has_failed_store;      /* it could stamp the same dot again: writes go to other coordinators */
     bool has_unsaved_keyspaces; /* `options.keyspaces` is not on disk yet (members/keyspaces.h) */
+    uint32_t notify_flags;      /* of `notify-keyspace-events`; 0 if they select no event or no channel */
     struct load load;
     struct floor floor;
     uint64_t *cleanup_marks; /* by partition (shared/cleanup.h) */
@@ -186,6 +190,9 @@ struct shard {
     struct redos *redos;
     struct listing *listing;
     struct publish *publish;
+    struct notifications *notifications;
+    struct expiry_queue *expiry_queue; /* these two are NULL unless expiries are announced */
+    struct expiry_announcer *expiry_announcer;
     struct conversions *conversions;
     struct region_rings *region_rings;
     struct scoped_replies *scoped_replies;

@@ -17,6 +17,7 @@ enum scan_owner {
     SCAN_REDO = 10,
     SCAN_CACHE_INDEX = 11,
     SCAN_SHIPPING = 12,
+    SCAN_EXPIRY = 13,
 };
 
 enum write_owner {

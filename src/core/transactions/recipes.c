@@ -104,6 +104,7 @@ static enum recipe_end follow(struct following *following, const struct operatio
     struct buffer value = {0};
     ret_result->write = recipe_write(operation->key, kind, buffer_view(&following->elements),
                                      following->recipe->expires_at_ms, &value, env->arena);
+    ret_result->write.event = operation->event;
     ret_result->write.value = arena_copy(env->arena, ret_result->write.value);
     buffer_release(&value);
     return RECIPE_WRITES;

@@ -137,6 +137,7 @@ bool script_apply(struct shard *shard, struct request *request, const struct cop
         return true;
     }
     scripting_publish(shard, buffer_view(&scripting->published));
+    request_keep(shard, &request->events.records, buffer_view(&scripting->events.records));
     *draft = key->copy;
     ret_result->outcome = OUTCOME_DONE;
     return true;

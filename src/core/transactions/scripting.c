@@ -1,6 +1,8 @@
 #include "transactions/scripting.h"
 
+#include "coordinator/operation_events.h"
 #include "front/front.h"
+#include "front/notifications.h"
 #include "links/lane.h"
 #include "queries/publish.h"
 #include "replica/collections.h"
@@ -54,6 +56,7 @@ size_t scripting_bytes(const struct scripting *scripting) {
     const struct scripting_run *run = &scripting->run;
     size_t lua_bytes = run->has_lua ? scripts_bytes(scripting->scripts) : 0;
     return run->read_bytes + run->changed_bytes + run->logged_bytes + buffer_size(&scripting->published) +
+           buffer_size(&scripting->events.records) +
            (lua_bytes > run->idle_lua_bytes ? lua_bytes - run->idle_lua_bytes : 0);
 }
 
@@ -150,7 +153,9 @@ static void record_change(struct scripting_run *run, struct scripting_key *key, 
     run->changed_bytes += key->changed_bytes;
     if (key->changes != NULL) {
         size_t before = buffer_size(key->changes);
-        change_add(key->changes, seed, operation);
+        struct operation change = *operation;
+        change.event = KEY_EVENT_NONE; /* the lock holder raises no events, and may be too old to decode one */
+        change_add(key->changes, seed, &change);
         run->logged_bytes += buffer_size(key->changes) - before;
     }
 }
@@ -160,12 +165,17 @@ static struct result apply_to_copy(struct scripting *scripting, struct scripting
                                    const struct operation *operation, uint64_t seed) {
     struct rng rng;
     rng_init(&rng, seed);
-    const struct apply_env env = env_of(scripting, key, &rng);
+    struct key_events events = {0};
+    struct apply_env env = env_of(scripting, key, &rng);
+    env.events = scripting->events.flags != 0 ? &events : NULL;
     const struct dot dot = key->copy.stamp.dot;
     bool was_changed = key->copy.is_changed;
     key->copy.is_changed = false;
     struct result result = apply(&key->copy, operation, &env);
     key->access |= key->copy.is_changed ? ACCESS_WRITTEN : operation->kind == OPERATION_READ ? ACCESS_READ : 0;
+    if (events.count > 0 && result.outcome != OUTCOME_REFUSED && key->copy.trees->failed == NULL) {
+        run_events_add(&scripting->events, operation->event, &events, key->key);
+    }
     if (key->copy.is_changed) {
         record_change(&scripting->run, key, operation, seed);
     }
@@ -226,6 +236,10 @@ static struct result leave_to_transfer(struct scripting *scripting, const struct
         *transfer = *operation;
         transfer->key = arena_copy(&scripting->memory, operation->key);
         transfer->value = arena_copy(&scripting->memory, operation->value);
+        const struct key_events events =
+            operation_events(&find_key(scripting, operation->key)->copy.object, operation, OUTCOME_DONE,
+                             &(struct effect){.kind = EFFECT_COLLECTION}, scripting->run.job.wall);
+        run_events_add(&scripting->events, operation->event, &events, operation->key);
     }
     return replied(VIEW(":1\r\n"));
 }
@@ -242,6 +256,11 @@ static const struct draft **lock_sources(struct scripting *scripting, const stru
         if (source != NULL) {
             source->access |= is_read ? ACCESS_READ : 0;
             copies[i] = &source->copy;
+        }
+        if (source != NULL && (scripting->events.flags & NOTIFY_KEY_MISS) != 0 &&
+            !object_has_live(&source->copy.object, scripting->run.job.wall)) {
+            run_events_add(&scripting->events, KEY_EVENT_NONE, &(struct key_events){1, {KEY_EVENT_KEYMISS}},
+                           source->key);
         }
     }
     return goes_on(scripting) ? copies : NULL;
@@ -434,6 +453,7 @@ void scripting_release(struct scripting *scripting) {
     scripts_free(scripting->scripts);
     buffer_release(&scripting->reply);
     buffer_release(&scripting->published);
+    buffer_release(&scripting->events.records);
     buffer_release(&scripting->refusal);
     arena_release(&scripting->memory);
     workspace_release(&scripting->workspace);
@@ -490,7 +510,11 @@ static bool run_command(struct running *running, const struct view *arguments, s
     shard->scripting = scripting;
     scripting->run.unlocked_call = &called;
     scripting->run.call_began = called.now;
+    run_events_begin_command(&scripting->events);
     front_call(scripting->front, scripting->session, &called, workspace_arena(&scripting->workspace), reply);
+    if (running->message->kind == SCRIPT_COMMAND && view_equal(arguments[0], VIEW(PLACEHOLDER_MSET))) {
+        run_events_drop_command(&scripting->events);
+    }
     scripting->run.unlocked_call = NULL;
     return goes_on(scripting) && check_memory(scripting);
 }
@@ -747,6 +771,8 @@ void scripting_begin(struct shard *shard, struct scripting *scripting, const str
     buffer_clear(&scripting->reply);
     buffer_clear(&scripting->published);
     buffer_clear(&scripting->refusal);
+    run_events_begin(&scripting->events, shard->notify_flags);
+    front_set_notify_flags(scripting->front, shard->notify_flags);
 }
 
 enum scripting_end scripting_run(struct scripting *scripting) {
@@ -790,6 +816,7 @@ enum scripting_end scripting_run(struct scripting *scripting) {
 void scripting_forget(struct scripting *scripting) {
     clear(&scripting->reply);
     clear(&scripting->published);
+    clear(&scripting->events.records);
     arena_reset(&scripting->memory);
     workspace_clear(&scripting->workspace);
 }

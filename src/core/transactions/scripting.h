@@ -9,6 +9,7 @@
 #ifndef GRAMME_CORE_TRANSACTIONS_SCRIPTING_H
 #define GRAMME_CORE_TRANSACTIONS_SCRIPTING_H
 
+#include "transactions/run_events.h"
 #include "transactions/workspace.h"
 #include "wire/script_message.h"
 
@@ -96,6 +97,7 @@ struct scripting {
     struct buffer reply;
     struct buffer published; /* for scripting_publish() */
     struct buffer refusal;   /* the text of an error */
+    struct run_events events;
 };
 
 void scripting_release(struct scripting *scripting);

@@ -114,6 +114,7 @@ struct transaction {
     struct transaction_key *paged; /* only release 0.2.0 can use it (coordinator/old_formats.h) */
     struct blob reply;
     struct blob published; /* by the run that is being written */
+    struct blob events;    /* the keyspace events of that run */
     bool is_asking;        /* answers that come now are looked at when all requests have been sent */
     bool must_restart;     /* a lock has ended */
     bool has_written;

@@ -5,6 +5,7 @@
 #include "coordinator/region_choice.h"
 #include "coordinator/router.h"
 #include "links/lane.h"
+#include "links/notifications.h"
 #include "links/progress.h"
 #include "members/flush.h"
 #include "shared/kept_operation.h"
@@ -167,6 +168,7 @@ static void end_with(struct shard *shard, struct transaction *transaction, enum 
 }
 
 static void end_done(struct shard *shard, struct transaction *transaction) {
+    notifications_publish(shard, blob_view(&transaction->events));
     scripting_publish(shard, blob_view(&transaction->published));
     end_with(shard, transaction, OUTCOME_DONE, (struct view){0});
 }
@@ -194,6 +196,7 @@ static void free_and_answer(struct shard *shard, struct transaction *transaction
     timers_cancel(&shard->timers, &transaction->alarm.timer);
     arena_release(&transaction->declared.arena);
     blob_give(&shard->blobs, &transaction->bytes);
+    blob_give(&shard->blobs, &transaction->events);
     blob_give(&shard->blobs, &transaction->published);
     pool_give(&shard->transactions->pool, transaction);
     origin_answer(shard, &origin, &result);
@@ -333,6 +336,8 @@ static void finish_run(struct shard *shard, struct transaction *transaction) {
     const struct scripting *scripting = transaction_run_scripting(transaction);
     blob_give(&shard->blobs, &transaction->reply);
     transaction->reply = blob_copy(&shard->blobs, buffer_view(&scripting->reply));
+    blob_give(&shard->blobs, &transaction->events);
+    transaction->events = blob_copy(&shard->blobs, buffer_view(&scripting->events.records));
     if (scripting->run.transfer.kind != 0) {
         begin_transfer(shard, transaction, &scripting->run.transfer);
         return;
@@ -418,6 +423,7 @@ static void go_on_committing(struct shard *shard, struct transaction *transactio
         end_done(shard, transaction);
         break;
     case COMMIT_IN_DOUBT:
+        notifications_publish(shard, blob_view(&transaction->events));
         end_with(shard, transaction, OUTCOME_INDOUBT, (struct view){0});
         break;
     case COMMIT_LOST_LOCKS:
@@ -583,6 +589,18 @@ void transactions_answered(struct shard *shard, uint64_t token, const struct res
 
 /* ---- transfers ---- */
 
+/* The run has expected elements. If there are none, the destination is deleted or left alone. */
+static void correct_transfer_events(struct shard *shard, struct transaction *transaction, struct view reply) {
+    const struct transaction_key *destination = transaction->destination;
+    const struct key_events deletion = {buffer_size(&destination->changes) > 0 ? 1 : 0, {KEY_EVENT_DEL}};
+    if (deletion.count == 0 || view_equal(reply, VIEW(":0\r\n"))) {
+        buffer_clear(&shard->encoded);
+        event_records_add(&shard->encoded, shard->notify_flags, &deletion, blob_view(&destination->name));
+        blob_give(&shard->blobs, &transaction->events);
+        transaction->events = blob_copy(&shard->blobs, buffer_view(&shard->encoded));
+    }
+}
+
 static void commit_transfer(struct shard *shard, struct transaction *transaction) {
     struct view reply = transfer_reply(shard, transaction->transfer);
     if (reply.size > 0) {
@@ -590,6 +608,7 @@ static void commit_transfer(struct shard *shard, struct transaction *transaction
         transaction->reply = blob_copy(&shard->blobs, reply);
     }
     transfer_write_change(shard, transaction->transfer, &transaction->destination->changes);
+    correct_transfer_events(shard, transaction, reply);
     transaction_commit_begin(shard, transaction);
 }
 

@@ -219,6 +219,7 @@ static struct operation write_next(struct answer *answer, struct copy_chain *cha
     return (struct operation){
         .kind = OPERATION_PUT,
         .flags = chain->written == 0 ? OPERATION_PLAIN | condition : 0,
+        .event = chain->written == 0 ? KEY_EVENT_NONE : KEY_EVENT_SILENT,
         .key = arena_copy(answer->arena, target_of(pending)),
         .value = arena_copy(answer->arena, read_bytes(&value, reader_left(&value))),
         .expires_at_ms = expires_at_ms,

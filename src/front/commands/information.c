@@ -3,6 +3,7 @@
 #include "front/commands/commands.h"
 #include "front/commands/keyspaces.h"
 #include "front/latency.h"
+#include "front/notifications.h"
 #include "front/text.h"
 #include "front/threads.h"
 #include "front/users.h"
@@ -44,9 +45,6 @@ static void emit_current(void *context, struct view name, struct view value) {
     emit_setting(context, name, value);
 }
 
-/* Nobody is told of what happens to keys, which is how Redis begins. */
-static const struct view events_setting = {(const uint8_t *)"notify-keyspace-events", 22};
-
 /* Of the user `default`, as in Redis, on every member. */
 static const struct view password_setting = {(const uint8_t *)"requirepass", 11};
 
@@ -64,7 +62,8 @@ void run_config_get(struct call *call) {
                          view_of(text, (size_t)(end - text)));
         }
     }
-    emit_setting(&settings, events_setting, (struct view){0});
+    char letters[NOTIFY_FLAGS_TEXT_BYTES];
+    emit_setting(&settings, VIEW(NOTIFY_SETTING), notify_flags_format(front_notify_setting(front), letters));
     /* Nobody knows a password that there is. */
     if (front->rights_of_default->user.needs_no_password) {
         emit_setting(&settings, password_setting, (struct view){0});
@@ -107,7 +106,10 @@ static void know_name(void *context, struct view name, struct view value) {
 static void refuse_setting(struct call *call, struct view name) {
     struct known_name known = {.name = name};
     call->front->port.configuration(call->front->port.self, know_name, &known);
-    if (known.is_known) {
+    if (view_equal_ignoring_case(name, VIEW(NOTIFY_SETTING))) {
+        call_error(call, VIEW("ERR CONFIG SET failed - " NOTIFY_SETTING
+                              " applies to the whole cluster; change it in a separate command"));
+    } else if (known.is_known) {
         CALL_ERROR_OF(
             call, VIEW("ERR CONFIG SET failed (possibly related to argument '"), name,
             VIEW("') - this setting cannot be changed at run time; edit the configuration file and restart the node"));
@@ -131,8 +133,9 @@ static void compare_setting(void *context, struct view name, struct view value) 
 static bool is_so_already(struct call *call, size_t argument) {
     struct wanted_setting wanted = {.name = call->arguments[argument], .value = call->arguments[argument + 1]};
     call->front->port.configuration(call->front->port.self, compare_setting, &wanted);
-    compare_setting(&wanted, events_setting, (struct view){0});
-    return wanted.is_so;
+    uint32_t flags;
+    return wanted.is_so || (call_is(call, argument, VIEW(NOTIFY_SETTING)) && notify_flags_parse(wanted.value, &flags) &&
+                            flags == front_notify_setting(call->front));
 }
 
 /* Who sets the name of a certificate's file to what it is has renewed the file. */
@@ -213,6 +216,10 @@ void run_config_set(struct call *call) {
     }
     if (call->count == 4 && call_is(call, 2, password_setting)) {
         set_password(call);
+        return;
+    }
+    if (call->count == 4 && call_is(call, 2, VIEW(NOTIFY_SETTING))) {
+        notify_setting_change(call, call->arguments[3]);
         return;
     }
     if (set_budget(call)) {

@@ -237,6 +237,9 @@ static bool next_move(struct answer *answer, struct operation *ret_operation) {
     }
     *ret_operation = move->is_of_set ? step_of_set(answer, move->state) : step_of_list(answer, move);
     ret_operation->flags |= blocking_step_flags(&move->blocking);
+    if (!move->is_of_set && move->state == MOVE_TAKE) {
+        ret_operation->event = move->from_right ? KEY_EVENT_RPOP : KEY_EVENT_LPOP;
+    }
     return true;
 }
 

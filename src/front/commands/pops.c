@@ -25,9 +25,10 @@ struct pops {
     uint32_t cursor;      /* the key that key_at() found last */
     size_t cursor_offset; /* where that key is stored, counted from the end of this struct */
     enum pop_state state;
-    bool offers;       /* in two steps */
-    bool was_repeated; /* the step that is under way */
-    bool may_be_taken; /* an answer to TAKE was lost */
+    uint8_t take_event; /* TAKE names an item, and not the end that it came from */
+    bool offers;        /* in two steps */
+    bool was_repeated;  /* the step that is under way */
+    bool may_be_taken;  /* an answer to TAKE was lost */
 };
 
 struct pop_key {
@@ -160,6 +161,7 @@ static bool next_pop(struct answer *answer, struct operation *ret_operation) {
     }
     if (pops->state == POP_TAKE || pops->state == POP_LEAVE) {
         *ret_operation = step_with_item(answer, pops);
+        ret_operation->event = pops->take_event;
         ret_operation->flags |= blocking_step_flags(&pops->blocking);
         return true;
     }
@@ -210,6 +212,7 @@ static void begin_pops(struct call *call, const struct blocking *blocking, struc
     struct buffer *kept = &call->front->encoding;
     struct buffer command;
     struct pops pops = {.blocking = *blocking, .offers = blocking->kind == VALUE_ITEM && count.size == 0};
+    pops.take_event = view_equal(end, VIEW("left")) ? KEY_EVENT_LPOP : KEY_EVENT_RPOP;
     for (size_t key = command_next_key(call->command, call->arguments, call->count, 0); key != 0;
          key = command_next_key(call->command, call->arguments, call->count, key)) {
         if (!call_key_fits(call, call->arguments[key])) {

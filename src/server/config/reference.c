@@ -163,6 +163,9 @@ static const struct description network[] = {
     {"answers-for", .text = "What `SCAN`, `KEYS`, `DBSIZE`, `RANDOMKEY` and `PUBSUB` cover on the ordinary client "
                             "port: only this node's share, or the whole cluster. `cluster` needs `moved-port-offset`. "
                             "`gramme init` and `gramme dev` set both. See [Compatibility](../guide/compatibility.md)."},
+    {"notify-keyspace-events",
+     .text = "Which [keyspace notifications](../guide/notifications.md) are published. Give all nodes the same value. "
+             "`CONFIG SET` changes it for the whole cluster, and from then on overrides the files."},
     {0},
 };
 

@@ -6,6 +6,7 @@
 #include "server/config/quantities.h"
 #include "server/config/values.h"
 #include "server/config_text.h"
+#include "wire/key_event.h"
 
 #include <stdio.h>
 #include <sys/stat.h>
@@ -230,6 +231,16 @@ static bool read_home(struct parser *parser, const struct setting *setting, stru
     return parse_region_option(parser, &parser->defaults, REGION_OPTION_HOME, word);
 }
 
+static bool read_events(struct parser *parser, const struct setting *setting, struct view word) {
+    return notify_flags_parse(word, &parser->config.notify_flags) ||
+           parser_fail(parser, "%s must consist of the letters KEAg$lshzxetdmn, not '%.*s'", setting->name,
+                       SHOWN(word));
+}
+
+static void show_events(const struct setting *setting, const void *value, char text[CONFIG_PATH_SIZE]) {
+    text[notify_flags_format((uint32_t)number_at(value, setting->place.size), text).size] = '\0';
+}
+
 static void show_text(const struct setting *setting, const void *value, char text[CONFIG_PATH_SIZE]) {
     ENSURE(setting->place.size <= CONFIG_PATH_SIZE);
     memcpy(text, value, setting->place.size);
@@ -310,6 +321,8 @@ static const struct setting settings[] = {
     {"memory-limit", SIZE(config.memory_limit_bytes, 64 << 20, 0)},
     {"script-memory-limit", SIZE(config.script_memory_limit_bytes, 1 << 20, 0)},
     {"busy-reply-threshold", TIME(config.script_time_limit_ms, UNIT_MS, 0, INT32_MAX, 5000), .is_live = true},
+    {"notify-keyspace-events", .read = read_events, .show = show_events, .place = {PLACE(config.notify_flags)},
+     .is_live = true},
     {"background-latency-ms", TIME(config.background_latency_ms, UNIT_MS, 1, 60000, 50)},
     {"moved-port-offset", NUMBER(config.moved_port_offset, 0, 60000, 0)},
     {"answers-for", CHOICE(config.answers_for, answers_for_names, CONFIG_ANSWERS_FOR_NODE),
@@ -517,6 +530,8 @@ static void format_values(const struct setting *setting, char text[SETTING_FACT_
         snprintf(text, SETTING_FACT_BYTES, "a number of microseconds, or `-1`");
     } else if (setting->read == read_path) {
         snprintf(text, SETTING_FACT_BYTES, "a path of up to %zu bytes", setting->place.size - 1);
+    } else if (setting->read == read_events) {
+        snprintf(text, SETTING_FACT_BYTES, "any of the letters `KEAg$lshzxetdmn`");
     } else if (setting->read == read_home) {
         snprintf(text, SETTING_FACT_BYTES, "`none`, or the name of a region");
     } else if (setting->read == read_address) {

@@ -30,7 +30,7 @@ static void test_settings_as_they_are(void **state) {
     ask(world, "CONFIG SET notify-keyspace-events \"\"", "+OK\r\n");
     ask(world, "CONFIG GET notify-keyspace-events", "*2\r\n$22\r\nnotify-keyspace-events\r\n$0\r\n\r\n");
     ask(world, "CONFIG SET maxclients 100 maxmemory 0", "+OK\r\n");
-    world_send(world, "CONFIG SET maxclients 101\r\nCONFIG SET notify-keyspace-events KEA\r\n");
+    world_send(world, "CONFIG SET maxclients 101\r\nCONFIG SET notify-keyspace-events KEA?\r\n");
     assert_int_equal(view_count(world_take(world), "-ERR "), 2);
 }
 

@@ -95,10 +95,16 @@ static void lives_of_each_kind_pass_under_faults(void **state) {
     }
 }
 
+static void keyspace_events_match_their_causes(void **state) {
+    (void)state;
+    assert_true(live(&(struct run_options){.seed = 3, .time_ns = TEN_SECONDS_NS / 2, .checks_events = true}).passed);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_seed_replays_to_the_identical_trace),
         cmocka_unit_test(seeds_differ),
+        cmocka_unit_test(keyspace_events_match_their_causes),
         cmocka_unit_test(without_faults_everything_succeeds),
         cmocka_unit_test(collections_without_faults_succeed),
         cmocka_unit_test(transactions_without_faults_succeed),

@@ -1,0 +1,165 @@
+#include "links/notifications.h"
+
+#include "front/notifications.h"
+#include "links/gateway.h"
+#include "links/lane.h"
+#include "shared/shard_state.h"
+
+enum { MESSAGE_BYTES = 32 * 1024, UNSENT_BYTES_MAX = 64 * 1024 * 1024 };
+
+/* ---- sending ---- */
+
+/* A peer channel is named by a partition. A shard that has none has no channels either. */
+static bool find_own_partition(const struct shard *shard, struct partition *ret_partition) {
+    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
+        ret_partition->value = (uint16_t)index;
+        if (shard_of_partition(shard, *ret_partition) == shard->options.shard_index) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool send_by(struct shard *shard, struct member_index member, struct partition partition,
+                    const struct message_events *message) {
+    struct buffer *output =
+        peer_of(shard, member)->version >= PROTOCOL_WITH_EVENTS ? lane_output(shard, member, partition, 0) : NULL;
+    if (output == NULL || buffer_size(output) > UNSENT_BYTES_MAX) {
+        return false;
+    }
+    message_encode_events(output, message);
+    return true;
+}
+
+static void send_to_region(struct shard *shard, struct region region, struct partition way,
+                           struct message_events message) {
+    struct member_index gateway;
+    message.scope = SCOPE_REGION;
+    bool is_sent = gateway_find(shard, region, &gateway) && send_by(shard, gateway, way, &message);
+    shard->notifications->dropped += !is_sent && ring_region_state(shard->ring, region) != REGION_EMPTY ? 1 : 0;
+}
+
+static void send_to_nodes(struct shard *shard, struct partition way, struct message_events message) {
+    message.scope = SCOPE_NODE;
+    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+        if (ring_is_awaited(shard->ring, member) && ring_is_local(shard->ring, member) &&
+            !member_index_equal(member, shard->self) && !send_by(shard, member, way, &message)) {
+            shard->notifications->dropped++;
+        }
+    }
+}
+
+static void send_to_shards(struct shard *shard, struct message_events message) {
+    message.scope = SCOPE_SHARD;
+    for (uint32_t index = 0; index < shard->options.shard_count; index++) {
+        if (index != shard->options.shard_index) {
+            message_encode_events(mail_output(shard, index), &message);
+        }
+    }
+}
+
+static void deliver(struct shard *shard, const struct message_events *message) {
+    struct reader records = reader_of(message->records);
+    struct event_record record;
+    while (front_has_subscribers(shard->front) && event_records_next(&records, &record)) {
+        if (key_event_class(record.event) != 0) {
+            bool is_own_slot = lanes_is_primary(shard, ring_partition_of_key(shard->ring, record.key));
+            front_notify(shard->front, message->channels, record, is_own_slot, &shard->scratch);
+        }
+    }
+}
+
+static void spread(struct shard *shard, const struct message_events *message) {
+    struct partition way = {0};
+    if (message->scope >= SCOPE_REGION && !find_own_partition(shard, &way)) {
+        message_encode_events(mail_output(shard, 0), message);
+        return;
+    }
+    const uint8_t regions = message->scope == SCOPE_CLUSTER ? ring_region_count(shard->ring) : 0;
+    for (struct region region = {0}; region.value < regions; region.value++) {
+        if (region.value != ring_home(shard->ring).value) {
+            send_to_region(shard, region, way, *message);
+        }
+    }
+    if (message->scope >= SCOPE_REGION) {
+        send_to_nodes(shard, way, *message);
+    }
+    if (message->scope >= SCOPE_NODE) {
+        send_to_shards(shard, *message);
+    }
+    deliver(shard, message);
+}
+
+void notifications_receive(struct shard *shard, struct view body) {
+    struct message_events message;
+    if (message_decode_events(body, &message)) {
+        spread(shard, &message);
+    }
+}
+
+/* ---- raising ---- */
+
+/* Takes as many records as one message should have. */
+static struct message_events take_message(struct shard *shard, enum event_scope scope, struct view *records) {
+    struct reader reader = reader_of(*records);
+    struct event_record record;
+    while (reader.position < MESSAGE_BYTES && event_records_next(&reader, &record)) {
+        shard->notifications->raised++;
+    }
+    ENSURE(!reader.failed);
+    const struct view taken = view_slice(*records, 0, reader.position);
+    *records = view_slice(*records, taken.size, records->size - taken.size);
+    return (struct message_events){scope, shard->notify_flags & NOTIFY_CHANNELS, taken};
+}
+
+void notifications_publish(struct shard *shard, struct view records) {
+    while (records.size > 0) {
+        const struct message_events message = take_message(shard, SCOPE_CLUSTER, &records);
+        spread(shard, &message);
+    }
+}
+
+void notifications_publish_at_coordinator(struct shard *shard, struct partition partition, struct view records) {
+    bool is_served;
+    const struct member_index coordinator = lanes_primary(shard, partition, &is_served);
+    while (records.size > 0) {
+        const struct message_events message = take_message(shard, SCOPE_CLUSTER, &records);
+        if (member_index_equal(coordinator, shard->self) || !send_by(shard, coordinator, partition, &message)) {
+            spread(shard, &message);
+        }
+    }
+}
+
+/* A region that is being added or removed coordinates no keys, so the first region that does serves its subscribers. */
+static void send_to_idle_regions(struct shard *shard, const struct message_events *message) {
+    const struct region home = ring_home(shard->ring);
+    struct partition way = {0};
+    for (struct region region = {0}; region.value < home.value; region.value++) {
+        if (ring_region_state(shard->ring, region) == REGION_SERVING) {
+            return;
+        }
+    }
+    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+        if (region.value != home.value && ring_region_state(shard->ring, region) != REGION_SERVING &&
+            find_own_partition(shard, &way)) {
+            send_to_region(shard, region, way, *message);
+        }
+    }
+}
+
+void notifications_publish_in_region(struct shard *shard, enum key_event event, struct view key) {
+    struct buffer encoded = {0};
+    event_records_add(&encoded, shard->notify_flags, &(struct key_events){1, {(uint8_t)event}}, key);
+    struct view records = buffer_view(&encoded);
+    if (records.size > 0) {
+        const struct message_events message = take_message(shard, SCOPE_REGION, &records);
+        send_to_idle_regions(shard, &message);
+        spread(shard, &message);
+    }
+    buffer_release(&encoded);
+}
+
+void notifications_figures(const struct shard *shard, const struct figure_list *list) {
+    figure_count(list, VIEW("gramme_keyspace_events"), shard->notifications->raised);
+    figure_count(list, VIEW("gramme_keyspace_events_dropped"), shard->notifications->dropped);
+}
