@@ -146,6 +146,8 @@ static void shard_beat(struct shard *shard) {
 static void on_alarm_of_waiting_client(struct shard *shard, struct alarm *alarm) {
     if (alarm->kind == ALARM_LISTING) {
         listing_on_late(shard, alarm);
+    } else if (alarm->kind == ALARM_EVICTION) {
+        eviction_on_alarm(shard);
     } else if (alarm->kind == ALARM_EXPIRY) {
         expiry_announcer_on_alarm(shard);
     } else if (alarm->kind == ALARM_WAIT) {
@@ -193,8 +195,6 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
         reaper_on_rest(shard);
         break;
     case ALARM_EVICTION:
-        eviction_on_alarm(shard);
-        break;
     case ALARM_LISTING:
     case ALARM_EXPIRY:
     case ALARM_WAIT:

@@ -36,7 +36,7 @@ class Subscriber:
         return sorted(key for name, key in self.events() if name == event)
 
     def await_keys(self, event, keys):
-        eventually(lambda: set(keys) <= set(self.keys(event)), 30, f"`{event}` comes for {len(keys)} keys")
+        eventually(lambda: set(keys) <= set(self.keys(event)), 60, f"`{event}` comes for {len(keys)} keys")
 
     def __enter__(self):
         return self

@@ -3,6 +3,7 @@
 #include "front/notifications.h"
 #include "links/gateway.h"
 #include "links/lane.h"
+#include "ring/page.h"
 #include "shared/shard_state.h"
 
 enum { MESSAGE_BYTES = 32 * 1024, UNSENT_BYTES_MAX = 64 * 1024 * 1024 };
@@ -58,11 +59,12 @@ static void send_to_shards(struct shard *shard, struct message_events message) {
     }
 }
 
+/* The pages in which release 0.2.0 stored large collections are no keys for clients. */
 static void deliver(struct shard *shard, const struct message_events *message) {
     struct reader records = reader_of(message->records);
     struct event_record record;
     while (front_has_subscribers(shard->front) && event_records_next(&records, &record)) {
-        if (key_event_class(record.event) != 0) {
+        if (key_event_class(record.event) != 0 && !page_is(record.key)) {
             bool is_own_slot = lanes_is_primary(shard, ring_partition_of_key(shard->ring, record.key));
             front_notify(shard->front, message->channels, record, is_own_slot, &shard->scratch);
         }
