@@ -47,7 +47,7 @@ static bool replica_has(struct node *node, struct view name, uint64_t digest) {
     struct cluster *cluster = node->cluster;
     const struct partition partition = ring_partition_of_key(cluster->ring, name);
     const struct shard *shard = node->is_up ? node->shards[partition_shard(partition, node->shard_count)].shard : NULL;
-    if (shard == NULL || replica_role(shard, partition) != ROLE_HOLDER) {
+    if (shard == NULL || node->memory_is_short || replica_role(shard, partition) != ROLE_HOLDER) {
         return false;
     }
     const struct object stored = final_durable_object(cluster, node, name);

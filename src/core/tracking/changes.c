@@ -1,6 +1,5 @@
 #include "tracking/changes.h"
 
-#include "links/lane.h"
 #include "tracking/transport.h"
 
 enum { REPORT_WAIT_MS = 50, WAITING_BYTES_MAX = 8 * 1024 * 1024 };
@@ -48,15 +47,6 @@ static struct change *change_for(struct shard *shard, const struct message_track
     return change;
 }
 
-static uint32_t count_reachable_replicas(const struct shard *shard, struct view key) {
-    const struct member_index *replicas = ring_preference(shard->ring, ring_partition_of_key(shard->ring, key));
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < ring_replica_count(shard->ring); i++) {
-        count += peer_is_alive(shard, replicas[i]) ? 1 : 0;
-    }
-    return count;
-}
-
 static void add_write(struct shard *shard, const struct message_tracking *report) {
     struct tracking_changes *changes = &shard->tracking->changes;
     struct change *change = change_for(shard, report);
@@ -67,7 +57,7 @@ static void add_write(struct shard *shard, const struct message_tracking *report
     }
     change->has_several_versions = change->has_several_versions || report->value != change->version;
     change->writer = report->id != 0 ? report->id : change->writer;
-    change->awaited = change->awaited > 0 ? change->awaited : count_reachable_replicas(shard, report->bytes);
+    change->awaited = change->awaited > 0 ? change->awaited : transport_count_replicas(shard, report->bytes);
     if (change->awaited == 0 || --change->awaited == 0) {
         timers_schedule(&changes->timers, &change->timer, shard_now(shard));
     }

@@ -132,11 +132,11 @@ uint64_t tracking_streams_watch(struct shard *shard, struct view key, uint64_t w
     const struct partition partition = ring_partition_of_key(ring, key);
     const struct member_index *replicas = ring_preference(ring, partition);
     struct stream *stream = NULL;
-    for (uint32_t i = 0; stream == NULL && i < ring_replica_count(ring); i++) {
+    for (uint32_t i = 0; stream == NULL && shard_can_watch(shard) && i < ring_replica_count(ring); i++) {
         stream = member_index_equal(replicas[i], shard->self) ? open_to_replica(shard, shard->self, partition) : NULL;
     }
     for (uint32_t i = 0; stream == NULL && i < ring_replica_count(ring); i++) {
-        stream = open_to_replica(shard, replicas[i], partition);
+        stream = member_index_equal(replicas[i], shard->self) ? NULL : open_to_replica(shard, replicas[i], partition);
     }
     if (stream == NULL) {
         return 0;

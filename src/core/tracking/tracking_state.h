@@ -62,4 +62,9 @@ struct tracking {
     struct tracking_expiries expiries;
 };
 
+/* A replica that refuses writes would not notice that its keys change. */
+static inline bool shard_can_watch(const struct shard *shard) {
+    return !shard->has_failed_store && !shard->load.memory_is_short && !shard->load.disk_is_full;
+}
+
 #endif

@@ -23,6 +23,15 @@ bool transport_reaches(const struct shard *shard, struct shard_address address) 
                                                        peer_is_reachable(shard, member, shard->tracking->path));
 }
 
+uint32_t transport_count_replicas(const struct shard *shard, struct view key) {
+    const struct member_index *replicas = ring_preference(shard->ring, ring_partition_of_key(shard->ring, key));
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < ring_replica_count(shard->ring); i++) {
+        count += peer_is_alive(shard, replicas[i]) ? 1 : 0;
+    }
+    return count;
+}
+
 bool transport_is_silent(const struct shard *shard, struct shard_address address, struct instant heard, uint32_t ms) {
     return !member_index_equal(address_member(address), shard->self) &&
            shard_now(shard).ns > instant_after_ms(heard, ms).ns;

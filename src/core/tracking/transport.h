@@ -17,6 +17,8 @@ static inline struct shard_address transport_own_address(const struct shard *sha
 bool transport_find_path(const struct shard *shard, struct partition *ret_path);
 /* The address may be anything. */
 bool transport_reaches(const struct shard *shard, struct shard_address address);
+/* The key's reachable replicas, which may include this node. */
+uint32_t transport_count_replicas(const struct shard *shard, struct view key);
 /* Whether nothing has come from another node for that long. A shard of this node is never given up. */
 bool transport_is_silent(const struct shard *shard, struct shard_address address, struct instant heard, uint32_t ms);
 /* A message to this shard itself waits for tracking_settle(), so that sending never changes the caller's state. */

@@ -130,7 +130,7 @@ void watchers_check_key(struct shard *shard, struct view key) {
     const struct partition partition = ring_partition_of_key(shard->ring, key);
     enum storage_status status = STORAGE_ERROR;
     struct copy copy;
-    if (serves_reads(shard, partition) && !shard->has_failed_store) {
+    if (serves_reads(shard, partition) && shard_can_watch(shard)) {
         status = replica_load_head(shard, partition, key, &copy) ? STORAGE_FOUND
                                                                  : replica_load_to_read(shard, partition, key, &copy);
     }
@@ -141,13 +141,21 @@ void watchers_check_key(struct shard *shard, struct view key) {
     }
 }
 
+/* Another node may be reading from the other replicas, whose writes would not arrive here. */
+static bool is_cut_off(const struct shard *shard, const struct watcher *watcher, struct view key) {
+    return !member_index_equal(address_member(watcher->tracker), shard->self) && ring_replica_count(shard->ring) > 1 &&
+           transport_count_replicas(shard, key) < 2;
+}
+
 static void add_watch(struct shard *shard, struct watcher *watcher, const struct message_tracking *message) {
     struct tracking_watchers *watchers = watchers_of(shard);
     struct watch *watch = pool_take(&watchers->watch_pool);
     *watch = (struct watch){.watcher = watcher, .id = message->id, .version = message->value};
     list_push_back(&watcher->watches, &watch->link);
     map_insert(&watchers->watches, &watch->node, tracked_key_hash(message->bytes));
-    if (watchers->watches.size * sizeof(*watch) > shard->load.budget.tracking_bytes) {
+    if (is_cut_off(shard, watcher, message->bytes)) {
+        fire(shard, watch);
+    } else if (watchers->watches.size * sizeof(*watch) > shard->load.budget.tracking_bytes) {
         fire(shard, CONTAINER_OF(list_first(&watcher->watches), struct watch, link));
     }
     if (!MUTANT(WATCH_IS_UNCHECKED)) {
@@ -351,7 +359,7 @@ void watchers_receive(struct shard *shard, const struct message_tracking *messag
 }
 
 /* A BCAST client may have read from a fallback node while a member was unreachable, or may have seen an expired key on
- * a clock that has just been set back. Nothing would report that. A replica whose store has failed takes no writes. */
+ * a clock that has just been set back. Nothing would report that. */
 void watchers_tick(struct shard *shard) {
     struct tracking_watchers *watchers = watchers_of(shard);
     const uint32_t reachable_before = watchers->reachable;
@@ -364,7 +372,7 @@ void watchers_tick(struct shard *shard) {
     while ((watcher = each_watcher(shard, &cursor)) != NULL) {
         if (transport_is_silent(shard, watcher->tracker, watcher->heard_at, WATCHER_SILENCE_MS) ||
             (doubts_reads && !list_empty(&watcher->prefixes)) ||
-            (shard->has_failed_store && !list_empty(&watcher->watches))) {
+            (!shard_can_watch(shard) && !list_empty(&watcher->watches))) {
             reset(shard, watcher);
         }
     }
