@@ -194,6 +194,9 @@ static void session_run(struct front *front, struct session *session, struct vie
         } else {
             step = input_run_next(front, session, input, &expected, turn);
         }
+        if (session->has_invalidations) {
+            invalidations_send(front, session);
+        }
     }
     session->has_more = step != INPUT_EMPTY && session_has_work(session, *input);
     session->is_running = false;

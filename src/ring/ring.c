@@ -7,6 +7,7 @@
 
 #include "base/codec.h"
 #include "base/limits.h"
+#include "ring/member_number.h"
 
 static uint32_t least(uint32_t a, size_t b) {
     return b < a ? (uint32_t)b : a;
@@ -119,6 +120,12 @@ static void snapshot_members(struct ring *ring, const struct ring *base, const s
     }
     if (base == NULL) {
         qsort(ring->members, ring->member_count, sizeof(*ring->members), compare_members);
+    }
+    for (size_t i = 0; i < fold->name_count; i++) {
+        struct ring_member_entry *entry = entry_of(ring, fold->names[i]);
+        if (entry != NULL) {
+            entry->number = (uint16_t)i;
+        }
     }
     for (size_t i = 0; i < fold->excused_count; i++) {
         struct ring_member_entry *entry = entry_of(ring, fold->excused[i]);
@@ -427,6 +434,14 @@ const struct member *ring_member(const struct ring *ring, struct member_index me
 struct member_index ring_nth_by_id(const struct ring *ring, size_t nth) {
     ENSURE(nth < ring->present_count);
     return ring->by_id[nth];
+}
+
+uint16_t ring_member_number(const struct ring *ring, struct member_index member) {
+    return ring->members[member.value].number;
+}
+
+bool ring_find_numbered(const struct ring *ring, uint32_t number, struct member_index *ret_member) {
+    return number < ring->fold.name_count && ring_find_member(ring, ring->fold.names[number], ret_member);
 }
 
 bool ring_find_member(const struct ring *ring, struct node_id id, struct member_index *ret_member) {

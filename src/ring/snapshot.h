@@ -8,6 +8,7 @@
 
 struct ring_member_entry {
     struct member member;
+    uint16_t number; /* ring/member_number.h */
     bool is_present;
     bool is_leaving;
     bool is_excused;

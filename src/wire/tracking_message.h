@@ -9,7 +9,7 @@ enum { PROTOCOL_WITH_TRACKING = 10, MESSAGE_TRACKING = 180 };
 
 /* ---- addresses ---- */
 
-/* Names one shard in the cluster. */
+/* Names one shard in the cluster, by its member's number (ring/member_number.h) and its index. */
 struct shard_address {
     uint16_t value;
 };

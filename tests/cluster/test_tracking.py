@@ -113,6 +113,8 @@ def is_replicated(cluster, key):
 
 
 def test_every_kind_of_read_and_change(cluster):
+    ask(cluster.nodes[0], "FUNCTION", "LOAD", "REPLACE",
+        "#!lua name=reader\nredis.register_function('read', function(keys) return redis.call('get', keys[1]) end)")
     cases = [
         ("PING", "GET KEY", "SET KEY 1"),
         ("SET KEY 1", "MGET a b c d KEY", "INCR KEY"),
@@ -123,6 +125,8 @@ def test_every_kind_of_read_and_change(cluster):
         ("RPUSH KEY 1", "MULTI;LLEN KEY;GET a;EXEC", "LPOP KEY"),
         ("SET KEY 1", "EVAL return(redis.call('get','KEY')) 0", "EVAL redis.call('set','KEY',2) 1 KEY"),
         ("SELECT 3", "SELECT 3;GET KEY", "SET KEY 1"),
+        ("HSET KEY f 1 g 2;HPEXPIRE KEY 1000 FIELDS 1 f", "HLEN KEY", "PING"),
+        ("SET KEY 1", "FCALL read 1 KEY", "DEL KEY"),
         ("SET KEY 1 PX 1000", "GET KEY", "PING"),
         ("SET KEY 1 PX 1000", "MGET KEY KEY KEY KEY KEY", "PING"),
     ]

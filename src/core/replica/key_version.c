@@ -1,5 +1,6 @@
 #include "replica/key_version.h"
 
+#include "orset/part.h"
 #include "shared/shard_state.h"
 #include "version/counter.h"
 #include "version/object_codec.h"
@@ -39,7 +40,8 @@ struct key_access key_access_of(const struct object *object, struct hybrid_time 
     }
     if (part != NULL) {
         add_expiry(&access, part->expires_at, now);
-        (void)arena;
+        add_expiry(&access, part->field_expiries.last, now);
+        add_expiry(&access, part_next_field_expiry(object, (struct wall_time){now.ms - 1}, NULL, arena), now);
     }
     return access;
 }

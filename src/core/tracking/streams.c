@@ -123,7 +123,7 @@ static void fail(struct shard *shard, struct stream *stream) {
 /* ---- watches ---- */
 
 static struct stream *open_to_replica(struct shard *shard, struct member_index replica, struct partition partition) {
-    return open_stream(shard, shard_address_of(replica.value, peer_shard_of(shard, replica, partition)).value);
+    return open_stream(shard, transport_address(shard, replica, peer_shard_of(shard, replica, partition)).value);
 }
 
 /* Any replica will do. This node costs no messages, and the key's coordinator has most writes first. */
@@ -188,7 +188,7 @@ static void subscribe_where_missing(struct shard *shard, uint32_t regions, enum 
     for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
         const uint32_t shards = is_in_regions(shard, member, regions) ? peer_shard_count(shard, member) : 0;
         for (uint32_t index = 0; index < shards; index++) {
-            struct stream *stream = open_stream(shard, shard_address_of(member.value, index).value);
+            struct stream *stream = open_stream(shard, transport_address(shard, member, index).value);
             if (stream != NULL && stream->subscription == UNSUBSCRIBED) {
                 stream->subscription = state;
                 send_all_prefixes(shard, stream);
@@ -295,9 +295,11 @@ void tracking_streams_receive(struct shard *shard, const struct message_tracking
 /* A broken redirection costs the application more than a flush, so it outlasts a short pause of the peer. */
 static bool has_failed(const struct shard *shard, const struct stream *stream, uint32_t regions) {
     const struct shard_address address = address_of(stream);
-    return transport_is_silent(shard, address, stream->answered_at, STREAM_SILENCE_MS) ||
+    struct member_index member;
+    return !transport_find_member(shard, address, &member) ||
+           transport_is_silent(shard, address, stream->answered_at, STREAM_SILENCE_MS) ||
            ((stream->id & FOR_REDIRECTS) == 0 && !transport_reaches(shard, address)) ||
-           (stream->subscription != UNSUBSCRIBED && !is_in_regions(shard, address_member(address), regions));
+           (stream->subscription != UNSUBSCRIBED && !is_in_regions(shard, member, regions));
 }
 
 static bool is_needed(const struct shard *shard, const struct stream *stream) {

@@ -100,8 +100,7 @@ static void dispatch(struct shard *shard, const struct message_tracking *message
 
 void tracking_receive(struct shard *shard, struct view body) {
     struct message_tracking message;
-    if (!message_decode_tracking(body, &message) || !member_index_equal(address_member(message.to), shard->self) ||
-        address_member(message.from).value >= ring_member_count(shard->ring)) {
+    if (!message_decode_tracking(body, &message) || !transport_is_own_node(shard, message.to)) {
         return;
     }
     if (message.to.value == transport_own_address(shard).value) {

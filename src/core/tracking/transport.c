@@ -14,8 +14,8 @@ bool transport_find_path(const struct shard *shard, struct partition *ret_path) 
 }
 
 bool transport_reaches(const struct shard *shard, struct shard_address address) {
-    const struct member_index member = address_member(address);
-    if (member.value >= ring_member_count(shard->ring) ||
+    struct member_index member;
+    if (!transport_find_member(shard, address, &member) ||
         address.value % LIMIT_SHARDS >= peer_shard_count(shard, member)) {
         return false;
     }
@@ -33,8 +33,7 @@ uint32_t transport_count_replicas(const struct shard *shard, struct view key) {
 }
 
 bool transport_is_silent(const struct shard *shard, struct shard_address address, struct instant heard, uint32_t ms) {
-    return !member_index_equal(address_member(address), shard->self) &&
-           shard_now(shard).ns > instant_after_ms(heard, ms).ns;
+    return !transport_is_own_node(shard, address) && shard_now(shard).ns > instant_after_ms(heard, ms).ns;
 }
 
 void transport_wake_at(struct shard *shard, struct instant due) {
@@ -45,12 +44,12 @@ void transport_wake_at(struct shard *shard, struct instant due) {
 }
 
 static struct buffer *output_to(struct shard *shard, struct shard_address address) {
-    const struct member_index member = address_member(address);
+    struct member_index member;
     const uint32_t index = address.value % LIMIT_SHARDS;
-    if (member_index_equal(member, shard->self)) {
+    if (transport_is_own_node(shard, address)) {
         return index < shard->options.shard_count ? mail_output(shard, index) : NULL;
     }
-    if (peer_of(shard, member)->version < PROTOCOL_WITH_TRACKING) {
+    if (!transport_find_member(shard, address, &member) || peer_of(shard, member)->version < PROTOCOL_WITH_TRACKING) {
         return NULL;
     }
     struct buffer *output = lane_output_even_silent(shard, member, shard->tracking->path);

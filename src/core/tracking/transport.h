@@ -3,14 +3,25 @@
 #ifndef GRAMME_CORE_TRACKING_TRANSPORT_H
 #define GRAMME_CORE_TRACKING_TRANSPORT_H
 
+#include "ring/member_number.h"
 #include "tracking/tracking_state.h"
 
-static inline struct member_index address_member(struct shard_address address) {
-    return (struct member_index){address.value / LIMIT_SHARDS};
+static inline struct shard_address transport_address(const struct shard *shard, struct member_index member,
+                                                     uint32_t index) {
+    return shard_address_of(ring_member_number(shard->ring, member), index);
 }
 
 static inline struct shard_address transport_own_address(const struct shard *shard) {
-    return shard_address_of(shard->self.value, shard->options.shard_index);
+    return transport_address(shard, shard->self, shard->options.shard_index);
+}
+
+static inline bool transport_is_own_node(const struct shard *shard, struct shard_address address) {
+    return address.value / LIMIT_SHARDS == ring_member_number(shard->ring, shard->self);
+}
+
+static inline bool transport_find_member(const struct shard *shard, struct shard_address address,
+                                         struct member_index *ret_member) {
+    return ring_find_numbered(shard->ring, address.value / LIMIT_SHARDS, ret_member);
 }
 
 /* A shard is connected only to those shards of a peer with which it shares a partition. False if it has none. */

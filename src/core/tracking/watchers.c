@@ -143,7 +143,7 @@ void watchers_check_key(struct shard *shard, struct view key) {
 
 /* Another node may be reading from the other replicas, whose writes would not arrive here. */
 static bool is_cut_off(const struct shard *shard, const struct watcher *watcher, struct view key) {
-    return !member_index_equal(address_member(watcher->tracker), shard->self) && ring_replica_count(shard->ring) > 1 &&
+    return !transport_is_own_node(shard, watcher->tracker) && ring_replica_count(shard->ring) > 1 &&
            transport_count_replicas(shard, key) < 2;
 }
 

@@ -10,6 +10,7 @@
 
 #include "base/ensure.h"
 #include "histories.h"
+#include "ring/member_number.h"
 
 enum { Q = 64, N = 3 };
 
@@ -282,6 +283,11 @@ static void positions_hold(uint64_t seed) {
     same_owners(often, anew);
     same_state(often, anew);
     same_state(seldom, anew);
+    for (size_t nth = 0; nth < ring_present_count(often); nth++) {
+        struct member_index found;
+        assert_true(ring_find_numbered(anew, ring_member_number(often, ring_nth_by_id(often, nth)), &found));
+        assert_int_equal(found.value, ring_nth_by_id(anew, nth).value);
+    }
     assert_true(digest_equal(ring_digest(often), ring_digest(anew)));
     ring_free(often);
     ring_free(seldom);
