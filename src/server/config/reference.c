@@ -188,8 +188,8 @@ static const struct description resources[] = {
     {"tracking-table-max-keys",
      .text =
          "How many keys each thread remembers for clients that use `CLIENT TRACKING`. Past the limit it invalidates "
-         "the oldest ones. 0 turns this limit off, but all threads together never use more than a sixteenth of "
-         "`memory-limit` for these keys."},
+         "the oldest ones. 0 turns this limit off. The keys of all threads are also limited to about a sixteenth of "
+         "`memory-limit`."},
     {"max-clients", .text = "How many clients may be connected at once. The node lowers the limit, and logs a warning, "
                             "if it has too few file descriptors."},
     {"max-requests", .text = "How many requests each shard may have in progress. Further requests fail with `-BUSY`."},
