@@ -147,7 +147,7 @@ void monitors_show_batch(const struct call *exec) {
 
 void monitors_show_exec(struct front *front, const struct session *session, const struct turn *turn) {
     begin_line(&front->line, session, turn);
-    append_argument(&front->line, VIEW("EXEC"));
+    append_argument(&front->line, view_of(session->batch->exec, sizeof(session->batch->exec)));
     end_line(&front->line);
     send_line(front, session);
 }

@@ -147,6 +147,7 @@ struct batch {
     struct segment segment;
     uint32_t count;
     uint32_t left;     /* running: commands still to begin */
+    uint8_t exec[4];   /* the word EXEC as the client typed it, for MONITOR */
     bool has_writes;   /* among its commands */
     bool is_running;   /* EXEC came */
     bool is_submitted; /* EXEC came, and waits for a result that decides whether the commands run one by one */

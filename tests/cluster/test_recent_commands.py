@@ -73,6 +73,20 @@ def test_one_of_several_comparing_clients_wins(cluster):
         assert sorted(sum(pool.map(advance, cluster.nodes), [])) == list(range(100))
 
 
+def test_a_full_keyspace_lets_a_lock_be_released(cluster):
+    with cluster.nodes[0].connect() as connection:
+        expect(connection, [("set full:lock me", "OK"), ("gramme.keyspace set full: maxmemory 1", "OK")])
+        harness.eventually(lambda: "is full" in alone(connection, "SET", "full:lock", "me", "IFEQ", "me"), 60, "full")
+        expect(connection, [("delex full:lock ifeq me", 1), ("gramme.keyspace del full:", "OK")])
+
+
+def test_monitor_shows_exec_as_it_was_typed(cluster):
+    with cluster.nodes[0].connect() as monitor, cluster.nodes[0].connect() as connection:
+        monitor.command("MONITOR")
+        expect(connection, [("multi", "OK"), ("ping", "QUEUED"), ("Exec", ["PONG"])])
+        assert [monitor.read_reply().split()[-1] for _ in range(3)] == ['"multi"', '"ping"', '"Exec"']
+
+
 def test_sort_with_patterns(cluster):
     expect_everywhere(cluster, [
         ("rpush ids 1 2 3", 3), ("mset w1 30 w2 -4 h3 text", "OK"), ("hset h1 f b", 1), ("hset h2 f a", 1),

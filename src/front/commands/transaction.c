@@ -215,5 +215,6 @@ void run_exec(struct call *call) {
         call_wait_for_pause(call);
         return;
     }
+    memcpy(batch->exec, call->arguments[0].data, sizeof(batch->exec));
     begin_segment(call);
 }
