@@ -23,7 +23,7 @@ import sys
 import time
 
 from generated_collections import PAYLOADS as COLLECTIONS, FORMS, SCORES, WAITING, cleared_away, look_at
-from generated_recent import RECENT
+from generated_recent import RECENT, sort_patterns
 from same_replies import differences, harness, read_reply
 from servers import MOVED_OFFSET, RedisCluster, Reference, require_redis_7_0
 
@@ -310,6 +310,8 @@ class RecentGenerator(Generator):
         self.reference = reference
         self.forms = {make: forms for make in RECENT if (forms := make(self))}
         self.kinds = self.random.choices(list(self.forms), k=2)
+        if sort_patterns in self.kinds:  # Redis' SORT fails if an earlier command has left a range error in errno
+            self.kinds = [sort_patterns]
 
     @staticmethod
     def look_at(key):

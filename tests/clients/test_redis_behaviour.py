@@ -110,16 +110,17 @@ def minimal_call(name, entry):
 def sample_calls(name, entry):
     call = minimal_call(name, entry)
     names = name.split("|")
-    yield call + ["1", "1"]
-    yield names + [f"word{place}" for place in range(len(call) - len(names) + 2)]
-    yield names + ["2", "2", "2", "2", "2", "2"]
+    if name not in ("zrank", "zrevrank"):  # Redis 7.0 lacks their option
+        yield call + ["1", "1"]
+        yield names + [f"word{place}" for place in range(len(call) - len(names) + 2)]
+        yield names + ["2", "2", "2", "2", "2", "2"]
     if name != "pfmerge":  # Redis 7.0 runs PFMERGE without sources, but finds no key in it
         yield call
 
 
 OPTION_CALLS = ["SET k v GET", "SET k v EX 1", "BITFIELD k GET u8 0", "BITFIELD k GET u8 0 SET u8 0 1",
                 "SORT k STORE to", "SORT k LIMIT 0 1 STORE first STORE last", "XREAD COUNT 1 STREAMS a b 0 0",
-                "EVAL script 0"]
+                "EVAL script 0", "GEORADIUS k 0 0 1 m STORE to", "GEORADIUSBYMEMBER k m 1 m COUNT 1 STOREDIST to"]
 # These would take effect even in a run of the script that is then discarded.
 REFUSED_IN_SCRIPTS = {"flushall", "flushdb", "slowlog|reset"}
 CALL = "return redis.call(unpack(ARGV))"
