@@ -36,7 +36,10 @@ static const char *const usage_text =
     "  --regions        two or three regions of one to four nodes each, in place of --nodes\n"
     "  --region-faults A,B  regions, with only these faults between them: down, link, narrow, relay, late, add,\n"
     "                   remove, lose. With --no-faults, there are no other faults\n"
+    "  --client-caches  like --cache, with clients that use CLIENT TRACKING\n"
+    "  --field-ttls     run hashes with field TTLs instead of the other workloads\n"
     "  --cache          run caches with tiny budgets instead of the other workloads\n"
+    "  --events         check keyspace notifications instead of running the other workloads\n"
     "  --upgrade        start as release 0.2.0, and upgrade the nodes one by one during the faults (1/5)\n"
     "  --long-tasks     run writes and merges of a few elements as long tasks (1/4)\n"
     "\n"
@@ -113,6 +116,7 @@ enum option_code {
     OPTION_TIME,
     OPTION_NO_FAULTS,
     OPTION_FAULTS,
+    OPTION_FIELD_TTLS,
     OPTION_HASHES,
     OPTION_NO_HASHES,
     OPTION_TRANSACTIONS,
@@ -131,7 +135,9 @@ enum option_code {
     OPTION_OUTAGE,
     OPTION_RECONFIGURE,
     OPTION_UPGRADE,
+    OPTION_CLIENT_CACHES,
     OPTION_CACHE,
+    OPTION_EVENTS,
     OPTION_REGIONS,
     OPTION_REGION_FAULTS,
     OPTION_LONG_TASKS,
@@ -160,6 +166,7 @@ static const struct option long_options[] = {
     {"rate", required_argument, NULL, OPTION_RATE},
     {"time", required_argument, NULL, OPTION_TIME},
     {"no-faults", no_argument, NULL, OPTION_NO_FAULTS},
+    {"field-ttls", no_argument, NULL, OPTION_FIELD_TTLS},
     {"hashes", no_argument, NULL, OPTION_HASHES},
     {"no-hashes", no_argument, NULL, OPTION_NO_HASHES},
     {"trace", required_argument, NULL, OPTION_TRACE},
@@ -187,7 +194,9 @@ static const struct option long_options[] = {
     {"reconfigure", no_argument, NULL, OPTION_RECONFIGURE},
     {"regions", no_argument, NULL, OPTION_REGIONS},
     {"region-faults", required_argument, NULL, OPTION_REGION_FAULTS},
+    {"client-caches", no_argument, NULL, OPTION_CLIENT_CACHES},
     {"cache", no_argument, NULL, OPTION_CACHE},
+    {"events", no_argument, NULL, OPTION_EVENTS},
     {"upgrade", no_argument, NULL, OPTION_UPGRADE},
     {"long-tasks", no_argument, NULL, OPTION_LONG_TASKS},
     {"strict-quorums", no_argument, NULL, OPTION_STRICT_QUORUMS},
@@ -285,6 +294,12 @@ static bool take_workload_option(struct run_options *run, int option) {
     case OPTION_UPGRADE:
         run->has_upgrade = true;
         return true;
+    case OPTION_CLIENT_CACHES:
+        run->has_client_caches = run->is_cache = true;
+        return true;
+    case OPTION_EVENTS:
+        run->checks_events = true;
+        return true;
     case OPTION_CACHE:
         run->is_cache = true;
         return true;
@@ -324,6 +339,9 @@ static const char *take_option(struct command *command, int option, const char *
         }
         command->campaign.for_s = number / 1000000000;
         command->has_seeds = true;
+        return NULL;
+    case OPTION_FIELD_TTLS:
+        run->has_field_ttls = true;
         return NULL;
     case OPTION_NO_FAULTS:
         run->is_quiet_network = true;
@@ -401,8 +419,10 @@ int main(int count, char **arguments) {
         return usage_error("unexpected argument", arguments[optind]);
     }
     const struct run_options *run = &command.campaign.run;
-    if (run->has_regions && (run->has_upgrade || run->node_count != 0)) {
-        return usage_error("--regions cannot be used with --upgrade or --nodes", NULL);
+    if (run->has_regions && (run->has_client_caches || run->checks_events || run->has_field_ttls || run->has_upgrade ||
+                             run->node_count != 0)) {
+        return usage_error(
+            "--regions cannot be used with --client-caches, --events, --field-ttls, --upgrade or --nodes", NULL);
     }
     if (run->is_cache && run->region_faults >= REGION_FAULT_BIT(ADD)) {
         return usage_error("--cache cannot be used with the region faults add, remove and lose", NULL);

@@ -10,10 +10,13 @@ enum workload_kind {
     STRINGS,
     ELEMENTS,
     OLD_ELEMENTS,
+    FIELD_TTLS,
     TRANSACTIONS,
     QUEUES,
     PAGES,
     CACHE,
+    CLIENT_CACHES,
+    EVENTS,
     IDLE_KEYS,
     USERS,
     OUTAGE,
@@ -51,6 +54,13 @@ static const struct mutant_run {
     [MUTANT_READ_ONE] = {1, STRINGS, MISSED_WRITES, 3, 0},
     [MUTANT_BATCH_IGNORES_VERDICT] = {5, STRINGS, FAULT_BIT(MEMORY), 3, STRICT | MANY_FAULTS | ALL_COMMANDS},
     [MUTANT_OUTLINE_IS_OBJECT] = {3, STRINGS, 0, 0, 0},
+    [MUTANT_FIELD_TTL_REWRITES_VALUE] = {1, FIELD_TTLS, MISSED_WRITES, 4, 0},
+    [MUTANT_FIELD_TTL_HITS_ANY_VALUE] = {1, FIELD_TTLS, MISSED_WRITES, 4, 0},
+    [MUTANT_FIELD_TTLS_OUTLIVE_RANGE] = {1, FIELD_TTLS, MISSED_WRITES, 3, 0},
+    [MUTANT_EXPIRED_FIELD_COUNTS_ON] = {1, FIELD_TTLS, NO_FAULTS, 3, 0},
+    [MUTANT_EXPIRED_FIELDS_STAY] = {1, FIELD_TTLS, NO_FAULTS, 3, 0},
+    [MUTANT_LIVE_FIELDS_RECLAIMED] = {1, FIELD_TTLS, NO_FAULTS, 3, 0},
+    [MUTANT_HASH_OUTLIVES_FIELDS] = {1, FIELD_TTLS, NO_FAULTS, 3, 0},
     [MUTANT_FALLBACK_IS_OWNER] = {3, STRINGS, FAULT_BIT(CRASH), 5, STRICT | MANY_FAULTS},
     [MUTANT_HANDOFF_UNSYNCED] = {1, STRINGS, MISSED_WRITES, 5, 0},
     [MUTANT_HINT_FORGOTTEN_AT_BOOT] = {1, STRINGS, MISSED_WRITES, 5, 0},
@@ -125,6 +135,12 @@ static const struct mutant_run {
     [MUTANT_LONG_TASK_IGNORES_CHANGES] = {1, ELEMENTS, MISSED_WRITES, 3, LONG_TASKS},
     [MUTANT_REDO_WRITES_EARLY] = {1, BANK, NO_FAULTS, 4, 0},
     [MUTANT_REPLAY_WRITES_EARLY] = {1, BANK, FAULT_BIT(CRASH), 4, CALM},
+    [MUTANT_EVENT_OF_FAILED_WRITE] = {1, EVENTS, FAULT_BIT(MEMORY) | FAULT_BIT(DISK) | MISSED_WRITES, 3, MANY_FAULTS},
+    [MUTANT_EXPIRY_REPEATED] = {1, EVENTS, NO_FAULTS, 3, 0},
+    [MUTANT_EXPIRY_OVERWRITTEN] = {1, EVENTS, NO_FAULTS, 3, 0},
+    [MUTANT_EXPIRY_OVERFLOW_LOST] = {1, EVENTS, NO_FAULTS, 3, 0},
+    [MUTANT_EXPIRY_UNCHECKED] = {1, EVENTS, MISSED_WRITES, 3, MANY_FAULTS},
+    [MUTANT_EXPIRY_PROGRESS_IGNORED] = {1, EVENTS, FAULT_BIT(CRASH), 3, 0},
     [MUTANT_EVICT_WITHOUT_HORIZON] = {3, CACHE, MISSED_WRITES, 3, 0},
     [MUTANT_READ_IGNORES_HORIZON] = {32, CACHE, MISSED_WRITES, 3, 0},
     [MUTANT_RESTART_FORGETS_HORIZON] = {10, CACHE, FAULT_BIT(CRASH), 3, MANY_FAULTS},
@@ -154,6 +170,9 @@ static const struct mutant_run {
     [MUTANT_ALL_REGIONS_IS_LOCAL] = {1, STRINGS, NO_FAULTS, 0, CALM},
     [MUTANT_HOME_IS_IGNORED] = {1, TRANSACTIONS, NO_FAULTS, 0, CALM},
     [MUTANT_REQUESTS_LEAVE_REGION] = {7, STRINGS, NO_FAULTS, 0, CALM},
+    [MUTANT_MERGE_IS_SILENT] = {8, CLIENT_CACHES, FAULT_BIT(CRASH) | FAULT_BIT(PARTITION), 3, 0},
+    [MUTANT_TRACKING_IGNORES_GAP] = {1, CLIENT_CACHES, FAULT_BIT(LOSS), 5, 0},
+    [MUTANT_WATCH_IS_UNCHECKED] = {1, CLIENT_CACHES, FAULT_BIT(SLOW), 5, 0},
     [MUTANT_REPAIR_OVERWRITES] = {1, STRINGS, MISSED_WRITES, 3, 0},
 };
 
@@ -193,8 +212,11 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.faults = run.is_quiet_network ? 0 : row->faults;
     run.is_basic = workload != OUTAGE && (row->traits & ALL_COMMANDS) == 0;
     run.draws_no_scenarios = true;
-    run.is_cache = workload == CACHE;
+    run.has_client_caches = workload == CLIENT_CACHES;
+    run.is_cache = workload == CACHE || run.has_client_caches;
+    run.checks_events = workload == EVENTS;
     run.has_outage = workload == OUTAGE;
+    run.has_field_ttls = workload == FIELD_TTLS;
     run.has_long_tasks = (row->traits & LONG_TASKS) != 0;
     run.has_upgrade = workload == OLD_ELEMENTS || (row->traits & UPGRADE) != 0;
     run.hashes = workload == ELEMENTS || workload == OLD_ELEMENTS ? HASHES_ALONE : HASHES_NONE;

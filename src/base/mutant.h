@@ -19,12 +19,25 @@
     X(REFUSE_FAR_TIME, "refuse-far-time", "a replica refuses stamped objects from the future but acknowledges them")   \
     X(COUNT_SELF_TWICE, "count-self-twice", "the coordinator's own write counts as two acknowledgements")              \
     X(INDOUBT_IS_FAILED, "indoubt-is-failed", "a put that may have landed is reported as certainly not done")          \
+    X(EVENT_OF_FAILED_WRITE, "event-of-failed-write", "a write that was refused publishes its events")                 \
+    X(EXPIRY_REPEATED, "expiry-repeated", "a write over an expired key announces the expiry again")                    \
+    X(EXPIRY_OVERWRITTEN, "expiry-overwritten", "a write over an expired key hides its expiry")                        \
+    X(EXPIRY_OVERFLOW_LOST, "expiry-overflow-lost", "a full expiry queue forgets that it has dropped keys")            \
+    X(EXPIRY_UNCHECKED, "expiry-unchecked", "an expiry is announced without asking other replicas")                    \
+    X(EXPIRY_PROGRESS_IGNORED, "expiry-progress-ignored", "a new announcer does not resume where the last one was")    \
     X(READ_ONE, "read-one", "a read answers after its first replica")                                                  \
     X(OUTLINE_IS_OBJECT, "outline-is-object", "an outline is merged as if it had its values' bytes")                   \
     X(LWW_KEEPS_OLDEST, "lww-keeps-oldest", "lww merges keep the least time")                                          \
     X(TOKEN_ANY_KEY, "token-any-key", "a context is accepted for any key")                                             \
     X(LOSE_EXPIRY_ON_MERGE, "lose-expiry-on-merge", "merging forgets the greater expiry stamp")                        \
     X(STAMP_NOT_ABOVE, "stamp-not-above", "a new value's time may be below what it replaces")                          \
+    X(FIELD_TTL_REWRITES_VALUE, "field-ttl-rewrites-value", "HEXPIRE writes the field's value again")                  \
+    X(FIELD_TTL_HITS_ANY_VALUE, "field-ttl-hits-any-value", "a field's TTL also applies to a concurrent HSET")         \
+    X(FIELD_TTLS_OUTLIVE_RANGE, "field-ttls-outlive-range", "removing a range of fields leaves their expiry times")    \
+    X(EXPIRED_FIELD_COUNTS_ON, "expired-field-counts-on", "HINCRBY adds to a field that has expired")                  \
+    X(EXPIRED_FIELDS_STAY, "expired-fields-stay", "expired fields are never reclaimed")                                \
+    X(LIVE_FIELDS_RECLAIMED, "live-fields-reclaimed", "reclaiming also removes fields that expire later")              \
+    X(HASH_OUTLIVES_FIELDS, "hash-outlives-fields", "a hash still exists after its last field has expired")            \
     X(FALLBACK_IS_OWNER, "fallback-is-owner", "a fallback counts for the owners that a strict quorum asks for")        \
     X(HANDOFF_UNSYNCED, "handoff-unsynced", "an owner acknowledges a hint before it is durable")                       \
     X(HINT_FORGOTTEN_AT_BOOT, "hint-forgotten-at-boot", "a restarted fallback does not look for the hints it holds")   \
@@ -132,6 +145,9 @@
     X(ALL_REGIONS_IS_LOCAL, "all-regions-is-local", "write-scope all-regions waits for one region")                    \
     X(HOME_IS_IGNORED, "home-is-ignored", "every region coordinates a key that has a home region")                     \
     X(REQUESTS_LEAVE_REGION, "requests-leave-region", "a healthy region forwards its requests")                        \
+    X(MERGE_IS_SILENT, "merge-is-silent", "a repair changes a copy without invalidating client caches")                \
+    X(TRACKING_IGNORES_GAP, "tracking-ignores-gap", "a lost invalidation does not flush client caches")                \
+    X(WATCH_IS_UNCHECKED, "watch-is-unchecked", "a replica does not compare a new watch with its copy")                \
     X(REPAIR_OVERWRITES, "repair-overwrites", "read repair replaces the replica's object instead of merging")
 
 /* These break the rules of collections, and the model in models/collections must find them. */

@@ -4,6 +4,7 @@
 #include "coordinator/coordinator.h"
 #include "coordinator/delegation.h"
 #include "coordinator/eviction.h"
+#include "coordinator/expiry_announcer.h"
 #include "coordinator/old_formats.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/router.h"
@@ -13,10 +14,12 @@
 #include "core/counters.h"
 #include "core/figures.h"
 #include "core/health.h"
+#include "front/notifications.h"
 #include "links/addresses.h"
 #include "links/detection.h"
 #include "links/lane.h"
 #include "links/leaving.h"
+#include "links/notifications.h"
 #include "links/progress.h"
 #include "members/advance.h"
 #include "members/council.h"
@@ -27,6 +30,7 @@
 #include "members/keyspaces.h"
 #include "members/member_records.h"
 #include "members/roster.h"
+#include "members/shared_tables.h"
 #include "members/stage.h"
 #include "members/users.h"
 #include "members/witness.h"
@@ -66,6 +70,9 @@
 #include "replica/unsynced_batches.h"
 #include "shared/cleanup.h"
 #include "shared/shard_state.h"
+#include "tracking/tracking.h"
+#include "tracking/transport.h"
+#include "tracking/watchers.h"
 #include "transactions/atomic_batch.h"
 #include "transactions/runners.h"
 #include "transactions/script.h"
@@ -190,6 +197,15 @@ static uint8_t port_least_write_quorum(void *self) {
     return least;
 }
 
+static bool port_all_keyspaces_sync(void *self) {
+    const struct keyspace_table *table = ((const struct shard *)self)->options.keyspaces;
+    bool all_sync = true;
+    for (size_t index = 0; index < table->count; index++) {
+        all_sync = all_sync && table->keyspaces[index].durability == DURABILITY_SYNC;
+    }
+    return all_sync;
+}
+
 static bool port_has_other_regions(void *self) {
     const struct ring *ring = shard_ring(self);
     uint32_t count = 0;
@@ -203,8 +219,16 @@ static bool port_all_speak(void *self, uint16_t protocol) {
     return lanes_all_speak(self, protocol);
 }
 
-static bool port_kill_scripts(void *self) {
-    return runners_kill_scripts(self);
+static bool port_kill_scripts(void *self, bool of_functions) {
+    return runners_kill_scripts(self, of_functions);
+}
+
+static const struct script_message *port_long_function(void *self, uint64_t *ret_ran_ms) {
+    return runners_long_function(self, ret_ran_ms);
+}
+
+static uint64_t port_work_clock(void *self) {
+    return runners_clock(self);
 }
 
 static void shard_open_front(struct shard *shard) {
@@ -219,10 +243,13 @@ static void shard_open_front(struct shard *shard) {
         .slow_most = shard->options.slow_most,
         .latency_threshold_ms = shard->options.latency_threshold_ms,
         .script_time_limit_ms = shard->options.script_time_limit_ms,
+        .notify_flags = shard->options.notify_flags,
         .max_pipelined = shard->options.max_pipelined,
         .reply_bytes = shard->load.budget.reply_bytes,
         .command_bytes = shard->load.budget.command_bytes,
-        .client_id_base = (uint64_t)shard->options.shard_index << 48,
+        .client_id_base = (uint64_t)transport_own_address(shard).value << CLIENT_COUNTER_BITS,
+        .tracked_keys_max = shard->options.tracked_keys_max,
+        .tracking_bytes = shard->load.budget.tracking_bytes,
         .secrets = shard->options.secrets,
     };
     struct front_port port = {
@@ -241,6 +268,7 @@ static void shard_open_front(struct shard *shard) {
         .renew = port_renew,
         .sleep = shard->options.debug_commands && shard->options.driver.sleep != NULL ? port_sleep : NULL,
         .all_speak = port_all_speak,
+        .all_keyspaces_sync = port_all_keyspaces_sync,
         .least_write_quorum = port_least_write_quorum,
         .has_other_regions = port_has_other_regions,
         .keyspaces = port_keyspaces,
@@ -249,14 +277,17 @@ static void shard_open_front(struct shard *shard) {
         .ask_password = port_ask_password,
         .draw = port_draw,
         .placement = cluster_view_placement,
+        .tracking = tracking_port(shard),
         .publish = publish_spread,
         .show = publish_show,
         .kill_scripts = port_kill_scripts,
+        .long_function = port_long_function,
+        .work_clock = port_work_clock,
         .script_log = shard->options.driver.script_log,
         .flush_log = shard->options.driver.flush_log,
     };
     shard->front = front_new(options, port);
-    front_take_users(shard->front, shard->users->version, users_table(shard));
+    front_take_users(shard->front, shard->users->table->version, users_table(shard));
 }
 
 /* ---- what modules below ask for ---- */
@@ -264,6 +295,7 @@ static void shard_open_front(struct shard *shard) {
 static void peer_lost(struct shard *shard, struct member_index member) {
     shipping_peer_lost(shard, member);
     hints_peer_lost(shard, member);
+    watchers_on_peer_lost(shard, member);
     coordinator_peer_lost(shard, member);
     router_peer_lost(shard, member);
     redo_log_peer_lost(shard, member);
@@ -272,6 +304,7 @@ static void peer_lost(struct shard *shard, struct member_index member) {
 
 static void partition_lost(struct shard *shard, struct partition partition) {
     exchange_on_lost(shard);
+    watchers_reset(shard);
     moves_lost(shard, partition);
     shipping_partition_lost(shard, partition);
     recovery_partition_lost(shard, partition);
@@ -294,13 +327,14 @@ static void adopt(struct shard *shard, struct ring *ring) {
     remote_copies_adopt(shard, before);
     records_adopt(shard);
     lanes_adopt(shard);
+    watchers_reset(shard);
     detection_adopt(shard);
     due_runs_changed(shard);
     roster_tell_all(shard);
     forced_removal_adopt(shard);
     fence_adopt(shard);
     council_adopt(shard);
-    users_adopt_ring(shard);
+    cluster_tables_adopt_ring(shard);
     ring_free(before);
 }
 
@@ -316,6 +350,7 @@ struct whole {
     struct stage stage;
     struct flush flush;
     struct keyspaces keyspaces;
+    struct cluster_tables tables;
     struct users users;
     struct witness witness;
     struct data_loss data_loss;
@@ -363,6 +398,7 @@ struct whole {
     struct redos redos;
     struct listing listing;
     struct publish publish;
+    struct notifications notifications;
     struct conversions conversions;
     struct region_rings region_rings;
     struct scoped_replies scoped_replies;
@@ -380,6 +416,7 @@ static struct shard *take_whole(struct arena *permanent) {
     shard->stage = &whole->stage;
     shard->flush = &whole->flush;
     shard->keyspaces = &whole->keyspaces;
+    shard->tables = &whole->tables;
     shard->users = &whole->users;
     shard->witness = &whole->witness;
     shard->data_loss = &whole->data_loss;
@@ -427,6 +464,7 @@ static struct shard *take_whole(struct arena *permanent) {
     shard->redos = &whole->redos;
     shard->listing = &whole->listing;
     shard->publish = &whole->publish;
+    shard->notifications = &whole->notifications;
     shard->conversions = &whole->conversions;
     shard->region_rings = &whole->region_rings;
     shard->scoped_replies = &whole->scoped_replies;
@@ -485,6 +523,9 @@ static void answer(struct shard *shard, const struct origin *origin, const struc
     case ORIGIN_EVICTION:
         eviction_answered(shard, origin->token, result);
         break;
+    case ORIGIN_EXPIRY:
+        expiry_announcer_answered(shard, origin->token, result);
+        break;
     case ORIGIN_CONVERSION:
         conversions_answered(shard, origin->token, result);
         break;
@@ -497,6 +538,14 @@ static void absorbed(struct shard *shard, uint64_t request, enum answer_status s
     } else {
         hints_on_absorbed(shard, request, status);
     }
+}
+
+static void settings_changed(struct shard *shard) {
+    const uint32_t flags = front_notify_setting(shard->front);
+    const uint32_t channels = flags & NOTIFY_CHANNELS;
+    shard->notify_flags = channels != 0 && flags != channels ? flags : 0;
+    front_set_notify_flags(shard->front, shard->notify_flags);
+    expiry_announcer_update(shard);
 }
 
 static struct shard_calls calls_up(void) {
@@ -516,6 +565,8 @@ static struct shard_calls calls_up(void) {
                                 .await_copies = remote_copies_await,
                                 .shipped = write_scope_on_receipt,
                                 .record_dropped = catch_ups_abandon,
+                                .storing = watchers_on_store,
+                                .reading = watchers_on_read,
                                 .generation_stored = staging_on_stored,
                                 .intercept_start = delegation_intercepts,
                                 .intercept_lagging = delegation_begin,
@@ -523,6 +574,7 @@ static struct shard_calls calls_up(void) {
                                 .write_upkeep = coordinator_write_upkeep,
                                 .convert = conversions_request,
                                 .keyspaces_changed = eviction_follow_table,
+                                .settings_changed = settings_changed,
                                 .adopt = adopt};
 }
 
@@ -622,6 +674,7 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     catch_up_init(shard);
     shard->options.summaries = NULL;
     shard_open_front(shard);
+    shared_tables_init(shard);
     shard->heartbeat.kind = ALARM_HEARTBEAT;
     shard->later.kind = ALARM_LATER;
     timers_schedule(&shard->timers, &shard->heartbeat.timer, moment.now);
@@ -630,7 +683,9 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
 
 void shard_free(struct shard *shard) {
     transactions_release(shard); /* first, because suspended scripts run to their end */
+    tracking_stop(shard);
     front_free(shard->front);
+    tracking_release(shard);
     lanes_release(shard);
     router_release(shard);
     coordinator_release(shard);
@@ -648,6 +703,7 @@ void shard_free(struct shard *shard) {
     replica_release(shard);
     heads_release(shard);
     cache_index_release(shard);
+    expiry_announcer_release(shard);
     tree_nodes_release(shard);
     catch_ups_release(shard);
     long_tasks_release(shard);
@@ -661,7 +717,7 @@ void shard_free(struct shard *shard) {
     listing_release(shard);
     reaper_release(shard);
     council_release(shard);
-    users_release(shard);
+    cluster_tables_release(shard);
     records_release(shard);
     addresses_release(shard);
     for (uint32_t index = 0; index < shard->options.shard_count; index++) {
@@ -752,7 +808,7 @@ bool shard_lets_clients_in(const struct shard *shard) {
 }
 
 uint64_t shard_users_version(const struct shard *shard) {
-    return shard->users->version;
+    return shard->users->table->version;
 }
 
 struct floors shard_flush_floor(const struct shard *shard) {

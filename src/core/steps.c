@@ -3,6 +3,7 @@
 #include "coordinator/coordinator.h"
 #include "coordinator/delegation.h"
 #include "coordinator/eviction.h"
+#include "coordinator/expiry_announcer.h"
 #include "coordinator/node_reads.h"
 #include "coordinator/read_batch.h"
 #include "coordinator/router.h"
@@ -11,10 +12,12 @@
 #include "core/steps.h"
 #include "links/detection.h"
 #include "links/lane.h"
+#include "links/notifications.h"
 #include "links/progress.h"
 #include "members/advance.h"
 #include "members/auto_join.h"
 #include "members/clock_bound.h"
+#include "members/cluster_table.h"
 #include "members/council.h"
 #include "members/data_loss.h"
 #include "members/everyone.h"
@@ -25,7 +28,6 @@
 #include "members/region_reports.h"
 #include "members/roster.h"
 #include "members/stage.h"
-#include "members/users.h"
 #include "members/witness.h"
 #include "queries/listing.h"
 #include "queries/publish.h"
@@ -59,6 +61,8 @@
 #include "replica/unsynced_batches.h"
 #include "shared/shard_state.h"
 #include "shared/token.h"
+#include "tracking/tracking.h"
+#include "tracking/watchers.h"
 #include "transactions/redo.h"
 #include "transactions/transactions.h"
 #include "upgrade/conversion.h"
@@ -114,6 +118,7 @@ static void shard_beat(struct shard *shard) {
     reaper_beat(shard);
     cache_scan_continue(shard);
     eviction_tick(shard);
+    expiry_announcer_tick(shard);
     conversions_beat(shard);
     delegation_tick(shard);
     coordinator_tick(shard);
@@ -125,8 +130,9 @@ static void shard_beat(struct shard *shard) {
     long_tasks_tick(shard);
     node_sweep_beat(shard);
     keyspaces_beat(shard);
-    users_beat(shard);
+    cluster_tables_tick(shard);
     witness_beat(shard);
+    tracking_tick(shard);
     front_beat(shard->front, shard_now(shard));
     clock_bound_keep(shard);
     buffer_clear(&shard->encoded);
@@ -140,8 +146,14 @@ static void shard_beat(struct shard *shard) {
 static void on_alarm_of_waiting_client(struct shard *shard, struct alarm *alarm) {
     if (alarm->kind == ALARM_LISTING) {
         listing_on_late(shard, alarm);
+    } else if (alarm->kind == ALARM_EVICTION) {
+        eviction_on_alarm(shard);
+    } else if (alarm->kind == ALARM_EXPIRY) {
+        expiry_announcer_on_alarm(shard);
     } else if (alarm->kind == ALARM_WAIT) {
         waits_on_alarm(shard, alarm);
+    } else if (alarm->kind == ALARM_TRACKING) {
+        tracking_settle(shard);
     } else if (alarm->kind == ALARM_HELD_REPLIES) {
         held_replies_on_alarm(shard, alarm);
     } else {
@@ -183,11 +195,11 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
         reaper_on_rest(shard);
         break;
     case ALARM_EVICTION:
-        eviction_on_alarm(shard);
-        break;
     case ALARM_LISTING:
+    case ALARM_EXPIRY:
     case ALARM_WAIT:
     case ALARM_HELD_REPLIES:
+    case ALARM_TRACKING:
     case ALARM_REMOTE_COPIES:
         on_alarm_of_waiting_client(shard, alarm);
         break;
@@ -267,6 +279,7 @@ void shard_session_input(struct shard *shard, struct session *session, struct vi
     read_batches_gather(shard);
     front_input(shard->front, session, bytes, moment.now, moment.wall, &shard->scratch);
     read_batches_start(shard);
+    tracking_end_step(shard);
 }
 
 void shard_session_resume(struct shard *shard, struct session *session, struct moment moment) {
@@ -274,6 +287,7 @@ void shard_session_resume(struct shard *shard, struct session *session, struct m
     read_batches_gather(shard);
     front_resume(shard->front, session, moment.now, moment.wall, &shard->scratch);
     read_batches_start(shard);
+    tracking_end_step(shard);
 }
 
 void shard_session_closed(struct shard *shard, struct session *session, struct moment moment) {
@@ -351,15 +365,16 @@ static void receive_of_members(struct shard *shard, const struct source *source,
     case MESSAGE_CONSENSUS_BEHIND:
         council_receive(shard, source, kind, body);
         break;
-    case MESSAGE_CONSENSUS_PREPARE + CONSENSUS_OF_USERS:
-    case MESSAGE_CONSENSUS_PROMISE + CONSENSUS_OF_USERS:
-    case MESSAGE_CONSENSUS_ACCEPT + CONSENSUS_OF_USERS:
-    case MESSAGE_CONSENSUS_ACCEPTED + CONSENSUS_OF_USERS:
-    case MESSAGE_CONSENSUS_REFUSED + CONSENSUS_OF_USERS:
-    case MESSAGE_CONSENSUS_BEHIND + CONSENSUS_OF_USERS:
-    case MESSAGE_USERS:
-    case MESSAGE_USERS_KNOWN:
-        users_receive(shard, source, kind, body);
+    case MESSAGE_CONSENSUS_PREPARE + CONSENSUS_OF_TABLE:
+    case MESSAGE_CONSENSUS_PROMISE + CONSENSUS_OF_TABLE:
+    case MESSAGE_CONSENSUS_ACCEPT + CONSENSUS_OF_TABLE:
+    case MESSAGE_CONSENSUS_ACCEPTED + CONSENSUS_OF_TABLE:
+    case MESSAGE_CONSENSUS_REFUSED + CONSENSUS_OF_TABLE:
+    case MESSAGE_CONSENSUS_BEHIND + CONSENSUS_OF_TABLE:
+    case MESSAGE_TABLE:
+    case MESSAGE_TABLE_PROGRESS:
+    case MESSAGE_OF_TABLE:
+        cluster_tables_receive(shard, source, kind, body);
         break;
     case MESSAGE_PUBLISH:
     case MESSAGE_PUBLISHED:
@@ -390,6 +405,15 @@ static void receive_of_keys(struct shard *shard, const struct source *source, ui
         break;
     case MESSAGE_REGION_REPORT:
         region_reports_receive(shard, source, body);
+        break;
+    case MESSAGE_TRACKING:
+        tracking_receive(shard, body);
+        break;
+    case MESSAGE_EVENTS:
+        notifications_receive(shard, body);
+        break;
+    case MESSAGE_EXPIRY_PROGRESS:
+        expiry_announcer_on_progress(shard, body);
         break;
     case MESSAGE_USED:
         cache_usage_on_message(shard, body);
@@ -501,6 +525,7 @@ void shard_mail_input(struct shard *shard, uint32_t from_shard, struct view byte
         ENSURE(status != FRAME_CORRUPT); /* it never left this process */
         if (status == FRAME_MORE) {
             read_batches_start(shard);
+            tracking_end_step(shard);
             return;
         }
         shard_receive(shard, &source, frame.kind, frame.body);
@@ -547,6 +572,9 @@ static void run_parked(struct shard *shard, const struct parked *parked) {
         break;
     case PARKED_NODE_READ:
         node_reads_resume(shard, body);
+        break;
+    case PARKED_WATCH:
+        watchers_check_key(shard, blob_view(&parked->key));
         break;
     case PARKED_VICTIM:
         eviction_on_loaded(shard, blob_view(&parked->key));
@@ -619,6 +647,9 @@ void shard_storage_scanned(struct shard *shard, uint64_t token, enum storage_sta
     case SCAN_SHIPPING:
         shipping_on_scanned(shard, token, status, records, count, is_end, next_hash);
         break;
+    case SCAN_EXPIRY:
+        expiry_announcer_on_scanned(shard, token, status, records, count, is_end, next_hash);
+        break;
     case SCAN_REDO:
         redo_log_on_scanned(shard, status, records, count, is_end, next_hash);
         break;
@@ -670,11 +701,11 @@ void shard_storage_written(struct shard *shard, uint64_t token, enum storage_sta
     case WRITE_COUNCIL:
         council_on_durable(shard, token, is_durable);
         break;
-    case WRITE_USERS:
-        users_on_durable(shard, is_durable);
+    case WRITE_TABLE:
+        cluster_tables_on_durable(shard, token, is_durable);
         break;
-    case WRITE_USERS_PROMISE:
-        users_on_promise_durable(shard, token, is_durable);
+    case WRITE_TABLE_PROMISE:
+        table_changes_on_durable(shard, token, is_durable);
         break;
     case WRITE_MOVES:
         moves_on_durable(shard, token, is_durable);

@@ -8,10 +8,12 @@
 #include "front/scripted.h"
 #include "front/secrets.h"
 #include "front/text.h"
+#include "front/tracking/accesses.h"
 #include "front/users.h"
 #include "ring/database.h"
 #include "ring/page.h"
 #include "wire/limit_errors.h"
+#include "wire/message.h"
 
 /* ---- replies at once ---- */
 
@@ -56,6 +58,15 @@ void call_expire_error(struct call *call) {
     CALL_ERROR_OF(call, VIEW("ERR invalid expire time in '"), view_of(name, size), VIEW("' command"));
 }
 
+bool call_awaits_upgrade(struct call *call) {
+    if (call->front->port.all_speak(call->front->port.self, PROTOCOL_WITH_REDIS_7_4)) {
+        return false;
+    }
+    call_error(call, VIEW("ERR a member of the cluster runs a version that does not support this command or option: "
+                          "upgrade all nodes first"));
+    return true;
+}
+
 /* Redis shows at most so much of what a client said, and nothing behind a zero byte. */
 enum { SHOWN_BYTES = 128 };
 
@@ -70,6 +81,14 @@ void call_unknown_subcommand(struct call *call) {
     text_append_upper(upper, view_of_string(call->command->name));
     CALL_ERROR_OF(call, VIEW("ERR unknown subcommand '"), shown(call->arguments[1], SHOWN_BYTES), VIEW("'. Try "),
                   buffer_view(upper), VIEW(" HELP."));
+}
+
+void call_subcommand_syntax_error(struct call *call) {
+    struct buffer *upper = &call->front->encoding;
+    buffer_clear(upper);
+    text_append_upper(upper, view_of_string(call->command->parent));
+    CALL_ERROR_OF(call, VIEW("ERR unknown subcommand or wrong number of arguments for '"), call->arguments[1],
+                  VIEW("'. Try "), buffer_view(upper), VIEW(" HELP."));
 }
 
 static void call_unknown(struct call *call) {
@@ -302,6 +321,11 @@ static bool call_resolve(struct call *call) {
     }
     if (call->command->subcommand_count > 0 && call->count > 1) {
         const struct command *subcommand = command_find_subcommand(call->command, call->arguments[1]);
+        refusal = subcommand == NULL ? refusal_of_subcommand(call->command, call->arguments[1]) : NULL;
+        if (refusal != NULL) {
+            call_refuse(call, refusal);
+            return false;
+        }
         if (subcommand == NULL && call->command->run == NULL) {
             call_unknown_subcommand(call);
             batch_abort(call);
@@ -536,6 +560,9 @@ bool call_run(struct front *front, struct session *session, const struct view *a
     if (session->has_looked_up) {
         session->has_looked_up = false;
         buffer_release(&session->passwords);
+    }
+    if (session->cache != NULL) {
+        accesses_end_command(session, call.command);
     }
     latency_end(&call, call.did_run);
     settle_reply(&call);

@@ -43,8 +43,13 @@ void call_ok(struct call *call);
 void call_syntax_error(struct call *call);
 void call_wrong_arity(struct call *call, const struct command *command);
 void call_unknown_subcommand(struct call *call);
+/* A subcommand has more arguments than it takes. */
+void call_subcommand_syntax_error(struct call *call);
 /* "ERR invalid expire time in 'set' command" */
 void call_expire_error(struct call *call);
+
+/* Returns true, with an error written, while a member lacks the commands that release 0.3.0 adds. */
+bool call_awaits_upgrade(struct call *call);
 
 static inline int call_protocol(const struct call *call) {
     return call->session->protocol;

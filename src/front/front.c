@@ -1,6 +1,7 @@
 #include "front/front.h"
 
 #include "front/pending.h"
+#include "front/tracking/cache_clients.h"
 #include "front/users.h"
 #include "script/script.h"
 
@@ -39,13 +40,19 @@ struct front *front_new(struct front_options options, struct front_port port) {
     return front;
 }
 
+struct function_index *front_functions(struct front *front) {
+    return &front->functions;
+}
+
 void front_free(struct front *front) {
     struct list_node *node;
     while ((node = list_first(&front->sessions)) != NULL) {
         front_close(front, CONTAINER_OF(node, struct session, link));
     }
+    cache_clients_release(front);
     subscriptions_release(&front->subscriptions);
     front_users_release(front);
+    function_index_release(&front->functions);
     latency_release(front);
     pool_release(&front->session_pool);
     pool_release(&front->pending_pool);

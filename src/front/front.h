@@ -21,7 +21,9 @@
 #include "wire/script_message.h"
 
 struct front;
+struct function_index;
 struct session;
+struct tracking_port;
 
 /* Keys, by database, and what became of some. */
 struct key_counts {
@@ -39,7 +41,7 @@ struct front_port {
     /* The operation's views are borrowed for the call. Exactly one front_complete() with the token follows, at the
      * latest at the operation's deadline; it may come before submit() returns. */
     void (*submit)(void *self, const struct operation *operation, uint64_t token);
-    /* An operation on that key of the first database will come soon, perhaps. NULL: nobody wants to know. */
+    /* An operation on that stored key will come soon, perhaps. NULL: nobody wants to know. */
     void (*expect)(void *self, struct view key);
     /* Much is under way: a session that has commands in flight waits for those before it begins others. NULL: never. */
     bool (*is_crowded)(void *self);
@@ -73,6 +75,8 @@ struct front_port {
     /* WAIT: the least write quorum of all keyspaces. */
     uint8_t (*least_write_quorum)(void *self);
     bool (*has_other_regions)(void *self); /* NULL: never */
+    /* WAITAOF: whether every keyspace has `durability sync`. NULL: no. */
+    bool (*all_keyspaces_sync)(void *self);
     /* GRAMME.KEYSPACES: appends the whole reply. */
     void (*keyspaces)(void *self, int protocol, struct buffer *reply);
     /* CONFIG GET and SET of maxmemory and its policy. NULL in a front without a shard. */
@@ -93,10 +97,15 @@ struct front_port {
     void (*script_log)(int level, struct view text);
     void (*flush_log)(const struct flush_report *report); /* NULL: there is no log */
     /* SCRIPT KILL: stops this thread's long scripts, and returns whether there were any. NULL: it runs none. */
-    bool (*kill_scripts)(void *self);
+    bool (*kill_scripts)(void *self, bool of_functions);
+    /* FUNCTION STATS: a call that has run for long in this thread, or NULL. NULL: it runs none. */
+    const struct script_message *(*long_function)(void *self, uint64_t *ret_ran_ms);
+    /* Nanoseconds that advance within a step, for the time limit of FUNCTION LOAD. NULL: there is no limit. */
+    uint64_t (*work_clock)(void *self);
     /* GRAMME.EXPLAIN: placement as known here; the front gathers the replicas' records through INSPECT operations to
      * each of the nodes that this lists. Returns their number. */
     size_t (*placement)(void *self, struct view key, struct placement *ret_placement);
+    const struct tracking_port *tracking; /* front/tracking/port.h; may be NULL */
 };
 
 struct front_options {
@@ -107,13 +116,16 @@ struct front_options {
     size_t reply_bytes;            /* the longest reply of one command; 0: LIMIT_OUTPUT_BYTES */
     size_t command_bytes;          /* memory for the elements of one command (types/element_cost.h); 0: no limit */
     uint32_t max_strangers;        /* clients that have not logged in yet; the oldest give way. 0: any number */
-    uint64_t client_id_base;       /* CLIENT ID: unique over the node's shards */
+    uint64_t client_id_base;       /* CLIENT ID: unique in the cluster */
+    uint32_t tracked_keys_max;     /* tracking-table-max-keys, until CONFIG SET changes it */
+    size_t tracking_bytes;         /* for those keys */
     uint32_t moved_port_offset;    /* ports of sessions that redirect lie so far above those that members tell */
     bool answers_for_cluster;      /* other sessions are told of all that the cluster has, and CLUSTER tells them of
                                       those ports */
     int64_t slow_us;               /* a command that takes so long goes into the slow log; negative: none does */
     uint32_t slow_most;            /* entries that are kept */
     uint32_t latency_threshold_ms; /* of LATENCY's events; 0: none */
+    uint32_t notify_flags;         /* notify-keyspace-events, until CONFIG SET changes it */
     uint32_t script_time_limit_ms; /* busy-reply-threshold, until CONFIG SET changes it */
     struct token_secrets secrets;
 };
@@ -194,6 +206,8 @@ void front_drop_errors(struct front *from);
 /* The table of users (users/table.h) is this from now on, unless one as new is known. Closes the sessions of users who
  * are gone or off, or whose password was taken away. */
 void front_take_users(struct front *front, uint64_t version, struct view table);
+/* The function libraries that this thread has (script/function_table.h). */
+struct function_index *front_functions(struct front *front);
 /* The users that this node went by until now were never those of the cluster: whoever came in by them goes. */
 void front_send_away(struct front *front);
 /* Now and then: what waited for the end of a pause goes on. */

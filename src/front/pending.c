@@ -1,7 +1,9 @@
 #include "front/pending.h"
 
 #include "front/latency.h"
+#include "front/tracking/accesses.h"
 
+#include "front/notifications.h"
 #include "ring/database.h"
 #include "types/type_call.h"
 #include "version/object_codec.h"
@@ -25,6 +27,7 @@ struct pending *pending_begin(struct front *front, struct session *session, cons
     pending->begun = front->now;
     pending->is_muted = session->replies == REPLIES_OFF || session->replies == REPLIES_SKIP;
     pending->command = session->last_command;
+    pending->tracking = session->cache != NULL ? accesses_wanted(session) : PENDING_UNTRACKED;
     if (kind != NULL) {
         latency_follow(&front->latency, pending);
     }
@@ -34,6 +37,16 @@ struct pending *pending_begin(struct front *front, struct session *session, cons
         session->tail->next = pending;
     }
     session->tail = pending;
+    session->in_flight++;
+    return pending;
+}
+
+struct pending *pending_begin_ahead(struct front *front, struct session *session, const struct pending_kind *kind) {
+    struct pending *pending = pool_take(&front->pending_pool);
+    *pending = (struct pending){
+        .next = session->head, .session = session, .session_id = session->id, .kind = kind, .parts = 1};
+    session->tail = session->head == NULL ? pending : session->tail;
+    session->head = pending;
     session->in_flight++;
     return pending;
 }
@@ -106,10 +119,12 @@ void pending_orphan_all(struct front *front, struct session *session) {
     session->held_bytes = 0;
 }
 
-static struct operation with_deadline(const struct front *front, const struct operation *operation) {
+static struct operation as_submitted(const struct front *front, const struct pending *pending,
+                                     const struct operation *operation) {
     struct operation submitted = *operation;
+    submitted.event = front->notify_flags != 0 ? (uint8_t)front_label_operation(front, pending->command, operation) : 0;
     bool is_brief = operation->deadline_ms > 0 && operation->deadline_ms < front->options.deadline_ms;
-    bool waits_for_many = (operation->flags & OPERATION_ON_KEYS) != 0 || operation->kind == OPERATION_USERS;
+    bool waits_for_many = (operation->flags & OPERATION_ON_KEYS) != 0 || operation->kind == OPERATION_TABLE;
     submitted.deadline_ms = is_brief         ? operation->deadline_ms
                             : waits_for_many ? front->options.deadline_ms * DEADLINES_OF_MANY
                                              : front->options.deadline_ms;
@@ -117,12 +132,15 @@ static struct operation with_deadline(const struct front *front, const struct op
 }
 
 void pending_submit(struct front *front, struct pending *pending, uint32_t part, const struct operation *operation) {
-    struct operation submitted = with_deadline(front, operation);
+    struct operation submitted = as_submitted(front, pending, operation);
     uint64_t session_id = pending->session_id;
     ENSURE(pending->submitted < pending->parts);
     pending->submitted++;
     pending->writes |= operation_writes_key(operation);
     uint64_t token = flight_begin(&front->flights, pending, part);
+    if (pending->tracking != PENDING_UNTRACKED) {
+        accesses_prepare(front, token, &submitted);
+    }
     if (pending->uses_queue) {
         transaction_queue_submit(front, &submitted, token);
     } else {
@@ -143,7 +161,7 @@ void pending_submit(struct front *front, struct pending *pending, uint32_t part,
 static void stand_in_line(struct front *front, struct pending *pending, uint32_t part,
                           const struct operation *operation) {
     struct busy_keys *keys = &front->busy_keys;
-    const struct operation kept = with_deadline(front, operation);
+    const struct operation kept = as_submitted(front, pending, operation);
     ENSURE(pending->submitted < pending->parts);
     pending->submitted++;
     pending->writes |= operation_writes_key(operation);
@@ -187,6 +205,9 @@ static void submit_waiter(struct front *front, struct key_waiter *waiter) {
         pending->begun = front->now; /* that it stood in line is not counted as time that it took */
     }
     pool_give(&front->busy_keys.waiter_pool, waiter);
+    if (pending->tracking != PENDING_UNTRACKED) {
+        accesses_prepare(front, token, &operation);
+    }
     front->port.submit(front->port.self, &operation, token);
     blob_give(&front->blobs, &encoded);
 }
@@ -246,6 +267,12 @@ struct buffer *session_reply_buffer(struct front *front, struct session *session
 static void pending_finish(struct front *front, struct answer *answer) {
     struct pending *pending = answer->pending;
     struct session *session = pending->session;
+    if (pending->tracking == PENDING_BROADCASTS && pending->writes) {
+        /* The reply leaves together with the write's invalidation, so the client cannot read its old value in between.
+         */
+        leave_blocked(front, pending);
+        accesses_sync(front, session, false);
+    }
     bool is_head = session->head == pending;
     ENSURE(buffer_size(&front->scratch) == 0 && session->scatter != pending);
     answer->reply = is_head && !pending->is_muted ? &session->output : &front->scratch;
@@ -423,6 +450,9 @@ static void track_write(const struct pending *pending, const struct result *resu
 }
 
 void pending_answer(struct front *front, struct flight *flight, struct answer *answer) {
+    if (flight->access != FLIGHT_UNTRACKED) {
+        accesses_take_result(flight, answer);
+    }
     if (answer->result->regions != 0) { /* only in a cluster with regions */
         track_write(flight->pending, answer->result);
     }
@@ -501,7 +531,7 @@ bool answer_keep(struct answer *answer, struct view bytes) {
 static struct operation scatter_operation(const struct pending_kind *kind, struct view key, struct view value) {
     return (struct operation){
         .kind = kind->operation,
-        .flags = kind->operation_flags,
+        .flags = kind->operation_flags | (kind->operation == OPERATION_READ && value.size > 0 ? OPERATION_ON_TYPE : 0),
         .offset = kind->operation_offset,
         .key = key,
         .value = value,
@@ -513,7 +543,7 @@ static struct operation scatter_operation(const struct pending_kind *kind, struc
  * grows only while they turn out to be small. */
 static uint32_t scatter_window(const struct pending *pending) {
     enum { FIRST_WINDOW = 16, WINDOW_BYTES = 32 * 1024 * 1024 };
-    if (pending->kind->has_values) {
+    if (pending->kind->has_values && pending->kind->operation != OPERATION_READ) {
         return SCATTER_WINDOW;
     }
     size_t by_answers = FIRST_WINDOW * ((size_t)pending->answered + 1);
@@ -577,6 +607,23 @@ void scatter_begin(struct front *front, struct pending *pending, const struct vi
         scatter_cut_short(front, pending);
         parts = pending->parts;
         pending_submit_in_turn(front, pending, part, &operation, turn);
+    }
+}
+
+void scatter_extend(struct answer *answer, struct view pairs, uint32_t count) {
+    const struct front_port *port = &answer->front->port;
+    struct pending *pending = answer->pending;
+    ENSURE(pending->kind->is_alone && pending->answered == pending->parts && count > 0);
+    pending->rest = blob_copy(&answer->front->blobs, pairs);
+    pending->rest_position = 0;
+    pending->parts += count;
+    pending->arena_start = arena_bytes(answer->arena);
+    pending->session->scatter = pending;
+    pending->session->has_more = !pending->session->is_on_copies;
+    if (pending->session->is_on_copies && port->expect != NULL) {
+        for (struct reader reader = reader_of(pairs); reader_left(&reader) > 0; (void)read_sized(&reader)) {
+            port->expect(port->self, read_sized(&reader));
+        }
     }
 }
 

@@ -30,8 +30,8 @@ struct pending_kind {
     enum operation_kind operation;
     uint32_t operation_flags;
     uint32_t operation_offset;
-    bool has_values;       /* arguments are pairs of key and value */
-    bool is_alone;         /* begins when all before it of the session are over, and those behind wait for it */
+    bool has_values; /* arguments are pairs of key and value; a read's value is empty, or a command on a collection */
+    bool is_alone;   /* begins when all before it of the session are over, and those behind wait for it */
     bool outlives_session; /* a chain that leaves nothing half done because its client went away */
 };
 
@@ -40,6 +40,7 @@ struct part {
     struct blob bytes;
     enum outcome outcome;
     bool is_there;
+    uint8_t tag; /* for the handler */
 };
 
 /* Results of a command with several parts, by outcome. */
@@ -59,6 +60,14 @@ struct chain_turn {
     bool is_over; /* the pending command is gone */
 };
 
+/* What CLIENT TRACKING does about a command (tracking/accesses.h). */
+enum pending_tracking {
+    PENDING_UNTRACKED,
+    PENDING_TRACKS_WRITES,
+    PENDING_TRACKS_READS, /* and writes */
+    PENDING_BROADCASTS,
+};
+
 struct pending {
     struct pending *next;
     struct session *session; /* NULL: closed */
@@ -76,6 +85,7 @@ struct pending {
     bool uses_queue; /* its operation goes through transaction_queue.h */
     bool writes;     /* one of its operations does */
     int protocol;    /* of the session when the command came */
+    enum pending_tracking tracking;
     struct tally tally;
     struct blob detail; /* of the worst failure, when that is REFUSED */
     struct blob reply;  /* is_done */
@@ -86,7 +96,7 @@ struct pending {
     size_t gathered_bytes;
     size_t largest_result_bytes;
     size_t arena_start;  /* on copies: the arena's size at the first answer */
-    bool is_cut_short;   /* on copies: its reads took too much of the arena */
+    bool is_cut_short;   /* it has failed, so its scatter begins no more reads */
     struct blob extra;   /* the handler's */
     struct blob pieces;  /* of a chain: sized ones so far, */
     size_t pieces_bytes; /* in so many of its bytes */
@@ -104,6 +114,8 @@ static inline struct reader pending_pieces(const struct pending *pending) {
 /* Puts a command in the session's line. */
 struct pending *pending_begin(struct front *front, struct session *session, const struct pending_kind *kind,
                               uint32_t parts);
+/* Puts one with a single part at the head of the line, where it holds back all replies. */
+struct pending *pending_begin_ahead(struct front *front, struct session *session, const struct pending_kind *kind);
 /* Submits one part; without a deadline of its own it has the usual one, and never a later one. The pending command may
  * be gone when this returns from the last of its parts.
  */
@@ -140,6 +152,9 @@ bool answer_keep(struct answer *answer, struct view bytes);
 
 /* `arguments` without the command's name. What does not fit the window is copied, and the session's scatter set. */
 void scatter_begin(struct front *front, struct pending *pending, const struct view *arguments);
+/* For next(), once all parts of a command that is alone are answered: adds reads, as sized pairs of key and value. The
+ * session submits them. On copies, the handler must call scatter_continue() instead. */
+void scatter_extend(struct answer *answer, struct view pairs, uint32_t count);
 bool scatter_has_room(const struct pending *pending);
 void scatter_continue(struct front *front, struct session *session);
 

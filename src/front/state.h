@@ -22,6 +22,7 @@
 #include "front/subscriptions.h"
 #include "front/texts.h"
 #include "front/transaction_queue.h"
+#include "script/function_table.h"
 #include "wire/resp.h"
 #include "wire/wait_message.h"
 
@@ -92,6 +93,9 @@ void busy_key_wait(struct busy_keys *keys, uint64_t session_id, uint64_t hash, c
 
 /* ---- operations in flight ---- */
 
+/* For CLIENT TRACKING (tracking/accesses.h). */
+enum flight_access { FLIGHT_UNTRACKED, FLIGHT_READS, FLIGHT_WRITES, FLIGHT_RUNS_SCRIPT };
+
 struct flight {
     struct pending *pending; /* NULL: free */
     struct busy_key *key;    /* NULL while it is being submitted: what is answered at once keeps nobody waiting */
@@ -99,6 +103,9 @@ struct flight {
     uint32_t part;
     uint32_t generation; /* in the token, so that a token answers once */
     uint32_t next_free;
+    enum flight_access access;
+    bool has_client; /* in its operation */
+    struct blob tracked_key;
 };
 
 struct flights {
@@ -140,6 +147,7 @@ struct batch {
     struct segment segment;
     uint32_t count;
     uint32_t left;     /* running: commands still to begin */
+    uint8_t exec[4];   /* the word EXEC as the client typed it, for MONITOR */
     bool has_writes;   /* among its commands */
     bool is_running;   /* EXEC came */
     bool is_submitted; /* EXEC came, and waits for a result that decides whether the commands run one by one */
@@ -209,6 +217,7 @@ struct session {
     bool is_restricted;      /* whether its user may run a command has to be looked at */
     bool is_operators;       /* front_enter_as_operator() */
     bool changes_users;      /* it waits for a change of the table of users, which may end it: behind the reply */
+    bool has_invalidations;  /* that wait for its replies (tracking/invalidations.h) */
     bool never_evict;
     bool never_touch;
     enum reply_mode replies; /* CLIENT REPLY */
@@ -227,6 +236,7 @@ struct session {
     struct blob library_name;
     struct blob library_version;
     struct subscribed listening;
+    struct cache_client *cache; /* tracking/state.h; usually NULL */
 };
 
 /* ---- the front ---- */
@@ -236,6 +246,7 @@ struct denials {
     struct list list; /* newest first */
     struct pool pool;
     uint32_t count;
+    uint64_t created; /* entries since the start */
 };
 
 /* What the running script has to report so far (reports.h). The byte counts include entries that were dropped. */
@@ -264,6 +275,7 @@ struct front {
     struct map blocked; /* struct pending by the id of its session */
     struct transaction_queue transaction_queue;
     struct subscriptions subscriptions;
+    uint32_t notify_flags; /* notifications.h */
     /* In a front for the commands of scripts: those of the thread's clients, which PUBLISH counts. Otherwise NULL. */
     const struct subscriptions *client_subscriptions;
     struct texts texts;      /* of scripts */
@@ -281,6 +293,8 @@ struct front {
     struct backlogs backlogs;
     struct buffer users; /* the table of users (users/table.h), ... */
     uint64_t users_version;
+    struct view shared_settings; /* shared_settings.h */
+    struct function_index functions;
     struct list strangers; /* sessions that are nobody's yet, the oldest first */
     uint32_t stranger_count;
     struct list rights; /* of users who have sessions, ... */
@@ -289,6 +303,7 @@ struct front {
     struct rights *rights_of_operator; /* of no user */
     struct denials denials;
     struct report report;
+    struct client_caches *caches; /* tracking/state.h; NULL until it is needed */
     uint64_t next_session;
 };
 

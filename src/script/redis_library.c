@@ -1,5 +1,6 @@
 #include "base/float_text.h"
 #include "base/limits.h"
+#include "base/redis_version.h"
 #include "base/sha1.h"
 #include "script/libraries.h"
 #include "script/library_text.h"
@@ -191,7 +192,8 @@ static int write_log(lua_State *lua) {
         }
     }
     script_spend(lua, CALL_STEPS);
-    if (world->log != NULL) {
+    /* A library's top level runs again in every Lua state, but logs only at FUNCTION LOAD. */
+    if (world->log != NULL && (!machine_of(lua)->is_at_top_level || machine_of(lua)->registered != NULL)) {
         world->log(world->self, (int)level, view_of(text.bytes, text.size));
     }
     return 0;
@@ -230,7 +232,6 @@ static const luaL_Reg functions[] = {
     {"call", call},
     {"debug", do_nothing},
     {"error_reply", error_reply},
-    {"log", write_log},
     {"pcall", call_protected},
     {"replicate_commands", replicate_commands},
     {"set_repl", set_replication},
@@ -244,18 +245,35 @@ static const struct {
     const char *name;
     int value;
 } numbers[] = {
-    {"LOG_DEBUG", 0}, {"LOG_VERBOSE", 1}, {"LOG_NOTICE", 2},   {"LOG_WARNING", 3}, {"REPL_NONE", 0},
-    {"REPL_AOF", 1},  {"REPL_SLAVE", 2},  {"REPL_REPLICA", 2}, {"REPL_ALL", 3},    {"REDIS_VERSION_NUM", 0x07000f},
+    {"LOG_DEBUG", 0},  {"LOG_VERBOSE", 1},
+    {"LOG_NOTICE", 2}, {"LOG_WARNING", 3},
+    {"REPL_NONE", 0},  {"REPL_AOF", 1},
+    {"REPL_SLAVE", 2}, {"REPL_REPLICA", 2},
+    {"REPL_ALL", 3},   {"REDIS_VERSION_NUM", REDIS_VERSION_NUMBER},
 };
 
 int script_open_redis(lua_State *lua) {
-    lua_newtable(lua);
+    (void)script_open_redis_basics(lua);
     luaL_register(lua, NULL, functions);
+    return 1;
+}
+
+int script_open_redis_basics(lua_State *lua) {
+    lua_newtable(lua);
+    lua_pushcfunction(lua, write_log);
+    lua_setfield(lua, -2, "log");
+    /* Valkey's own constants name the release that introduced `server`. */
+    lua_pushliteral(lua, "gramme");
+    lua_setfield(lua, -2, "SERVER_NAME");
+    lua_pushliteral(lua, "7.2.5");
+    lua_setfield(lua, -2, "VALKEY_VERSION");
+    lua_pushinteger(lua, 0x070205);
+    lua_setfield(lua, -2, "VALKEY_VERSION_NUM");
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
         lua_pushinteger(lua, numbers[i].value);
         lua_setfield(lua, -2, numbers[i].name);
     }
-    lua_pushliteral(lua, "7.0.15");
+    lua_pushliteral(lua, REDIS_VERSION);
     lua_setfield(lua, -2, "REDIS_VERSION");
     return 1;
 }

@@ -31,11 +31,24 @@ static bool is_compact(const struct collection *collection) {
     return true;
 }
 
+static bool has_field_ttls(const struct collection *collection) {
+    struct collection_cursor cursor = collection_walk(collection);
+    for (const struct item *item; collection->kind == VALUE_FIELD && (item = collection_next(&cursor)) != NULL;) {
+        if (item->expires_at.ms != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static struct view collection_encoding(const struct collection *collection) {
     if (collection->kind == VALUE_ITEM || collection->kind == VALUE_ENTRY) {
         return collection->kind == VALUE_ITEM ? VIEW("quicklist") : VIEW("stream");
     }
     if (is_compact(collection)) {
+        if (has_field_ttls(collection)) {
+            return VIEW("listpackex");
+        }
         return collection->kind == VALUE_MEMBER ? VIEW("intset") : VIEW("listpack");
     }
     return collection->kind == VALUE_SCORE ? VIEW("skiplist") : VIEW("hashtable");

@@ -90,7 +90,10 @@ static void type_news(struct type_call *call) {
     if (type_is(call, 3, VIEW(">"))) {
         type_error(call, VIEW("ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
                               "<consumer> option."));
-    } else if (type_is(call, 3, VIEW("$"))) {
+    } else if (type_is(call, 3, VIEW("+")) && span_count(stream.entries) > 0) {
+        write_key(call, call->arguments[2]);
+        stream_write_entries(call, &stream, stream.entries, 1, BACKWARDS);
+    } else if (type_is(call, 3, VIEW("$")) || type_is(call, 3, VIEW("+"))) {
         uint8_t text[STREAM_ID_TEXT_BYTES_MOST];
         resp_write_simple(call->reply, stream_id_text(stream.last, text));
     } else if (!stream_read_id(call, 3, &after)) {
@@ -152,7 +155,8 @@ static void type_undelivered(struct type_call *call) {
 }
 
 static void begin_delivery(struct type_call *call, const struct stream_group *group, uint32_t count) {
-    group_set_consumer(group, (struct group_consumer){call->arguments[READ_CONSUMER], call->now.ms});
+    bool is_new = group_set_consumer(group, (struct group_consumer){call->arguments[READ_CONSUMER], call->now.ms});
+    type_notify_if(call, is_new, KEY_EVENT_XGROUP_CREATECONSUMER);
     write_key(call, database_strip(call->arguments[1]));
     resp_write_array(call->reply, count);
 }

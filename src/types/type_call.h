@@ -20,6 +20,7 @@
 #include "base/rng.h"
 #include "types/collection.h"
 #include "wire/command_info.h"
+#include "wire/key_event.h"
 #include "wire/resp_writer.h"
 
 #define TYPE_WRONG "WRONGTYPE Operation against a key holding the wrong kind of value"
@@ -48,6 +49,7 @@ struct type_call {
     uint32_t short_changes_max;
     int protocol;
     bool writes_old_format; /* the elements stay in the object, where release 0.2.0 can read them */
+    bool has_old_counters;  /* some increments have not moved into the collection part yet */
     /* The positions of list items that are leased to other clients. The command does not see those items. */
     const struct view *reserved;
     size_t reserved_count;
@@ -57,6 +59,7 @@ struct type_call {
     struct view releases;          /* the position of an item whose lease ends */
     struct collection *collection; /* the key's collection, once it is open */
     struct read_budget *reads;     /* of `stored`, while the command runs */
+    struct key_events events;      /* for keyspace notifications; type_run() adds the `del` of an emptied key */
     bool has_failed;               /* the reply is an error */
     bool is_long;                  /* see `short_changes_max`; the reply is void */
     bool is_conditional;           /* this run of a TYPE_SETS command depends on the stored elements after all */
@@ -72,17 +75,16 @@ enum type_use {
 
 /* How the front runs a command that a client has sent. */
 enum type_route {
-    ROUTE_KEY,      /* it sends the command to the key's coordinator */
-    ROUTE_REMOVAL,  /* likewise, and then the command for the rest of its range (range_removal.h) */
-    ROUTE_KEYS,     /* it reads each source, runs the command itself, and stores any result in the first key */
-    ROUTE_SORT,     /* as SORT_RO, or with STORE as ROUTE_KEYS */
-    ROUTE_INTERNAL, /* clients cannot send the command */
+    ROUTE_KEY,          /* it sends the command to the key's coordinator */
+    ROUTE_REMOVAL,      /* likewise, and then the command for the rest of its range (range_removal.h) */
+    ROUTE_KEYS,         /* it reads each source, runs the command itself, and stores any result in the first key */
+    ROUTE_STORE_OPTION, /* as ROUTE_KEY, or with a STORE option as ROUTE_KEYS */
+    ROUTE_INTERNAL,     /* clients cannot send the command */
 };
 
 /* One row of a table in commands.h. */
 struct type_command {
     struct command info; /* an internal command has little more than a name */
-    struct command_note note;
     void (*run)(struct type_call *call);
     enum type_use use;
     enum type_route route;
@@ -117,7 +119,18 @@ struct item_list type_list_for_reply(struct type_call *call, const struct collec
 /* collection_next() for a reply. It also returns NULL once the reply is over its limit. */
 const struct item *type_next_for_reply(struct type_call *call, struct collection_cursor *cursor);
 /* The whole of HDEL, SREM and ZREM. */
-void type_remove_named(struct type_call *call, enum value_type kind);
+void type_remove_named(struct type_call *call, enum value_type kind, enum key_event event);
+
+/* Raises a keyspace event, unless the command fails in the end. */
+static inline void type_notify(struct type_call *call, enum key_event event) {
+    key_events_add(&call->events, event);
+}
+
+static inline void type_notify_if(struct type_call *call, bool condition, enum key_event event) {
+    if (condition) {
+        type_notify(call, event);
+    }
+}
 
 /* `text` begins with its code: "ERR syntax error". */
 void type_error(struct type_call *call, struct view text);

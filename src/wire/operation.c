@@ -10,11 +10,13 @@ enum {
     HAS_OFFSET = 1 << 4,
     HAS_ADDEND = 1 << 5,
     HAS_ALL_REGIONS = 1 << 6,
-    HAS_KNOWN = HAS_VALUE | HAS_CONTEXT | HAS_TARGET | HAS_EXPIRY | HAS_OFFSET | HAS_ADDEND | HAS_ALL_REGIONS,
+    HAS_EVENT = 1 << 7,
 };
 
 /* In the byte of a result's outcome. */
-enum { HAS_REGIONS = 1 << 7 };
+enum { HAS_WRITTEN = 1 << 6, HAS_REGIONS = 1 << 7 };
+/* In the byte of an operation's kind. */
+enum { HAS_CLIENT = 1 << 7 };
 
 static const uint32_t known_flags =
     OPERATION_PLAIN | OPERATION_TOMBSTONE | OPERATION_IF_ABSENT | OPERATION_IF_PRESENT | OPERATION_RETURN_OLD |
@@ -29,8 +31,12 @@ void operation_encode(struct buffer *buffer, const struct operation *operation) 
         (uint8_t)((operation->value.size > 0 ? HAS_VALUE : 0) | (operation->context.size > 0 ? HAS_CONTEXT : 0) |
                   (operation_has_target(operation) ? HAS_TARGET : 0) | (operation->expires_at_ms > 0 ? HAS_EXPIRY : 0) |
                   (operation->offset > 0 ? HAS_OFFSET : 0) | (operation->addend != 0 ? HAS_ADDEND : 0) |
-                  (operation->awaits_all_regions ? HAS_ALL_REGIONS : 0));
-    write_u8(buffer, (uint8_t)operation->kind);
+                  (operation->awaits_all_regions ? HAS_ALL_REGIONS : 0) |
+                  (operation->event != KEY_EVENT_NONE ? HAS_EVENT : 0));
+    write_u8(buffer, (uint8_t)((uint8_t)operation->kind | (operation->client != 0 ? HAS_CLIENT : 0)));
+    if (operation->client != 0) {
+        write_varint(buffer, operation->client);
+    }
     write_u8(buffer, has);
     write_u8(buffer, operation->read_quorum);
     write_u8(buffer, operation->write_quorum);
@@ -58,11 +64,16 @@ void operation_encode(struct buffer *buffer, const struct operation *operation) 
     if ((has & HAS_ADDEND) != 0) {
         write_u64(buffer, (uint64_t)operation->addend);
     }
+    if ((has & HAS_EVENT) != 0) {
+        write_u8(buffer, operation->event);
+    }
 }
 
 bool operation_decode(struct reader *reader, struct operation *ret_operation) {
     struct operation operation = {0};
     uint8_t kind = read_u8(reader);
+    operation.client = (kind & HAS_CLIENT) != 0 ? read_varint(reader) : 0;
+    kind = operation.client != 0 ? (uint8_t)(kind - HAS_CLIENT) : kind;
     uint8_t has = read_u8(reader);
     operation.read_quorum = read_u8(reader);
     operation.write_quorum = read_u8(reader);
@@ -90,8 +101,12 @@ bool operation_decode(struct reader *reader, struct operation *ret_operation) {
     if ((has & HAS_ADDEND) != 0) {
         operation.addend = (int64_t)read_u64(reader);
     }
-    if (reader->failed || kind < OPERATION_READ || kind > OPERATION_WAIT || (has & ~HAS_KNOWN) != 0 ||
-        (flags & ~(uint64_t)known_flags) != 0 || deadline_ms > UINT32_MAX || stamp_ms > UINT32_MAX) {
+    if ((has & HAS_EVENT) != 0) {
+        operation.event = read_u8(reader);
+    }
+    if (reader->failed || kind < OPERATION_READ || kind > OPERATION_WAIT ||
+        ((has & HAS_EVENT) != 0 && operation.event == KEY_EVENT_NONE) || (flags & ~(uint64_t)known_flags) != 0 ||
+        deadline_ms > UINT32_MAX || stamp_ms > UINT32_MAX) {
         return false;
     }
     operation.kind = (enum operation_kind)kind;
@@ -109,7 +124,8 @@ uint64_t sole_holder_bit(struct node_id node) {
 
 void result_encode(struct buffer *buffer, const struct result *result) {
     const bool has_regions = result->regions != 0 || result->has_no_op || result->sole_holders != 0;
-    write_u8(buffer, (uint8_t)((uint8_t)result->outcome | (has_regions ? HAS_REGIONS : 0)));
+    write_u8(buffer, (uint8_t)((uint8_t)result->outcome | (has_regions ? HAS_REGIONS : 0) |
+                               (result->has_written ? HAS_WRITTEN : 0)));
     if (has_regions) {
         write_u8(buffer, result->regions);
         write_u8(buffer, result->has_no_op ? 1 : 0);
@@ -129,6 +145,8 @@ bool result_decode(struct reader *reader, struct result *ret_result) {
         result.has_no_op = read_u8(reader) != 0;
         result.sole_holders = read_varint(reader);
     }
+    result.has_written = (outcome & HAS_WRITTEN) != 0;
+    outcome &= (uint8_t)~HAS_WRITTEN;
     result.outcome = (enum outcome)outcome;
     result.object = read_sized(reader);
     result.context = read_sized(reader);

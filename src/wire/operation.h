@@ -4,6 +4,7 @@
 #define GRAMME_WIRE_OPERATION_H
 
 #include "base/codec.h"
+#include "wire/key_event.h"
 
 enum operation_kind {
     OPERATION_READ = 1,    /* R replicas, merged */
@@ -19,7 +20,7 @@ enum operation_kind {
     OPERATION_THREAD = 10,   /* `value` asks a thread of this node, `offset` says which (front/threads.h); no key */
     OPERATION_SETTLE = 11, /* `value` says what became of keys that `target` holds (wire/group_message.h); `key` is one
                               of them */
-    OPERATION_USERS = 12,  /* `value` is a change of the table of users (users/table.h); has no key */
+    OPERATION_TABLE = 12,  /* `value` changes the cluster table that `offset` names (wire/table_id.h); has no key */
     /* From PROTOCOL_WITH_REDO on (transactions/redo.h). REDO: `target` stores or drops a redo record, as `offset` says
      * (wire/redo_message.h). MERGE: `value` is the delta of an entry, `addend` the timestamp of its lock, and `context`
      * the record's epoch. */
@@ -112,6 +113,7 @@ struct operation {
     uint8_t primary_read_quorum;  /* at least so many of the R are owners; the keyspace may ask more */
     uint8_t primary_write_quorum; /* the same of the W */
     bool awaits_all_regions;      /* whatever the keyspace's write-scope is; only in a cluster with regions */
+    uint8_t event;                /* a label for keyspace notifications (front/notifications.h); 0 while they are off */
     uint32_t deadline_ms;         /* what is left of it */
     uint32_t stamp_ms;      /* PUT: what is left of the time in which it may be stamped; 0: as long as the deadline */
     uint64_t expires_at_ms; /* PUT, EXPIRE: 0 never (EXPIRE: persist) */
@@ -122,6 +124,9 @@ struct operation {
     struct view value;     /* PUT; READ: of which element, behind the sized key, if it has a page of its own */
     struct view context;   /* PUT without PLAIN: encoded context (version/object_codec.h); empty: follows nothing */
     struct node_id target; /* INSPECT, SETTLE, REDO */
+    /* The id of a client that uses CLIENT TRACKING, or 0. The result then says which versions were read: that of a READ
+     * before its context, and that of a script before its reply (wire/tracking_message.h). */
+    uint64_t client;
 };
 
 enum outcome {
@@ -136,7 +141,8 @@ enum outcome {
 
 struct result {
     enum outcome outcome;
-    uint8_t regions; /* a bit for each region that has coordinated a part of it; 0: only that of the answering node */
+    uint8_t regions;  /* a bit for each region that has coordinated a part of it; 0: only that of the answering node */
+    bool has_written; /* for an operation with a `client`: it has certainly changed its key */
     /* Only in a cluster with regions (coordinator/no_ops.h): */
     bool has_no_op;
     uint64_t sole_holders; /* the nodes that may have the only copy of what was read, by sole_holder_bit() */

@@ -25,12 +25,17 @@ restore KEY 0 PAYLOAD REPLACE; restore-asking KEY 0 PAYLOAD REPLACE
 ttl KEY; pttl KEY; expiretime KEY; pexpiretime KEY; persist KEY; expire KEY 100; pexpire KEY 100000
 expireat KEY 99999999999; pexpireat KEY 99999999999000
 sort KEY ALPHA; sort KEY ALPHA STORE NEW; sort KEY BY nosort GET # STORE NEW; sort OWN ALPHA STORE KEY
-sort_ro KEY ALPHA
+sort_ro KEY ALPHA; sort OWN ALPHA GET *; sort OWN ALPHA GET *->m STORE NEW
+digest KEY; delex KEY; delex KEY IFNE v; delifeq KEY v; set KEY v IFNE v; zrank KEY m WITHSCORE; xread STREAMS KEY +
+georadius KEY 0 0 9000 km STORE NEW; georadiusbymember OWN m 9 km STOREDIST KEY
 gramme.get KEY; gramme.put KEY v; gramme.del KEY; gramme.hget KEY m; gramme.hset KEY m v; gramme.explain KEY
 gramme.restore KEY v
-eval SCRIPT 1 KEY; eval_ro SCRIPT 1 KEY; evalsha SHA 1 KEY; evalsha_ro SHA 1 KEY
+eval SCRIPT 1 KEY; eval_ro SCRIPT 1 KEY; evalsha SHA 1 KEY; evalsha_ro SHA 1 KEY; fcall read 1 KEY; fcall_ro read 1 KEY
 hset KEY m v; hmset KEY m v; hsetnx KEY m v; hdel KEY m; hget KEY m; hmget KEY m; hgetall KEY; hexists KEY m; hlen KEY
 hstrlen KEY m; hkeys KEY; hvals KEY; hincrby KEY m 0; hincrbyfloat KEY m 0; hrandfield KEY 9 WITHVALUES; hscan KEY 0
+hexpire KEY 100 FIELDS 1 m; hpexpire KEY 100000 FIELDS 1 m; hexpireat KEY 9999999999 FIELDS 1 m; httl KEY FIELDS 1 m
+hpexpireat KEY 9999999999000 FIELDS 1 m; hpttl KEY FIELDS 1 m; hexpiretime KEY FIELDS 1 m; hpexpiretime KEY FIELDS 1 m
+hpersist KEY FIELDS 1 m; hgetex KEY EX 100 FIELDS 1 m; hsetex KEY EX 100 FIELDS 1 m v; hgetdel KEY FIELDS 1 m
 sadd KEY m; srem KEY m; sismember KEY m; smismember KEY m; scard KEY; smembers KEY; spop KEY 9; srandmember KEY 9
 sscan KEY 0; smove KEY NEW m; smove OWN KEY m; sinter OWN KEY; sintercard 2 OWN KEY; sunion OWN KEY; sdiff OWN KEY
 sinterstore NEW OWN KEY; sunionstore NEW OWN KEY; sdiffstore NEW OWN KEY; sunionstore KEY KEY; sunionstore KEY OWN
@@ -72,6 +77,7 @@ slowlog get -1; slowlog len; slowlog reset; debug sleep 0; module list
 latency histogram; latency history command; latency latest; latency reset
 command; command count; command docs get; command info get; command list; command getkeys get KEY
 command getkeysandflags get KEY
+waitaof 0 0 1; memory stats; cluster myshardid; cluster countkeysinslot 0; cluster getkeysinslot 0 1
 cluster info; cluster slots; cluster shards; cluster nodes; cluster myid; cluster keyslot KEY
 function flush; function list; function stats; function kill; function delete f; function load f; function dump
 function restore f; script flush; script exists SHA; script kill; script load SCRIPT; script debug no

@@ -8,6 +8,7 @@
 #include "wire/compare_message.h"
 #include "wire/consensus_message.h"
 #include "wire/detector_message.h"
+#include "wire/event_message.h"
 #include "wire/eviction_message.h"
 #include "wire/exchange_message.h"
 #include "wire/farewell_message.h"
@@ -23,9 +24,26 @@
 #include "wire/script_report.h"
 #include "wire/share_message.h"
 #include "wire/wait_message.h"
-#include "wire/users_message.h"
+#include "wire/table_message.h"
+#include "wire/tracking_message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void check_tracking(struct view body) {
+    struct message_tracking message;
+    struct key_access access;
+    struct view accesses = {0};
+    if (message_decode_tracking(body, &message) && message.verb == TRACKING_DELIVER) {
+        for (struct reader keys = reader_of(message.bytes); reader_left(&keys) > 0;) {
+            (void)read_sized(&keys);
+            ENSURE(!keys.failed);
+        }
+    }
+    (void)key_accesses_take(&body, &accesses);
+    for (struct reader reader = reader_of(accesses); key_access_decode(&reader, &access);) {
+        ENSURE(access.key.size < accesses.size);
+    }
+}
 
 static void check_exchange(uint8_t kind, struct view body) {
     struct message_summary summary;
@@ -142,13 +160,15 @@ static void check_consensus(uint8_t kind, struct view body) {
 
 /* What is read can be followed: somebody chooses the next one. */
 static void check_users(uint8_t kind, struct view body) {
-    struct message_users users;
-    struct message_users_known known;
-    struct users_record record;
-    if (kind == MESSAGE_USERS && message_decode_users(body, &users)) {
-        ENSURE(users.version > 0 && users_record_decode(users.record, &record) && record.voters.size > 0);
+    struct message_table users;
+    struct table_progress known;
+    struct table_record record;
+    enum table_id id;
+    ENSURE(!table_message_unwrap(&kind, &body, &id) || id < TABLE_COUNT);
+    if (kind == MESSAGE_TABLE && message_decode_table(body, &users)) {
+        ENSURE(users.version > 0 && table_record_decode(users.record, &record) && record.voters.size > 0);
     }
-    if (kind == MESSAGE_USERS_KNOWN && message_decode_users_known(body, &known)) {
+    if (kind == MESSAGE_TABLE_PROGRESS && message_decode_table_progress(body, &known)) {
         ENSURE(known.whole <= known.version);
     }
 }
@@ -455,6 +475,22 @@ static void check_eviction(uint8_t kind, struct view body) {
     buffer_release(&again);
 }
 
+static void check_events(uint8_t kind, struct view body) {
+    struct message_events events;
+    struct message_expiry_progress progress;
+    struct buffer again = {0};
+    if (kind == MESSAGE_EVENTS && message_decode_events(body, &events)) {
+        message_encode_events(&again, &events);
+    } else if (kind == MESSAGE_EXPIRY_PROGRESS && message_decode_expiry_progress(body, &progress)) {
+        message_encode_expiry_progress(&again, &progress);
+    } else {
+        return;
+    }
+    buffer_consume(&again, FRAME_HEADER_BYTES);
+    ENSURE(view_equal(buffer_view(&again), body));
+    buffer_release(&again);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size == 0) {
         return 0;
@@ -463,7 +499,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     uint8_t kind = data[0];
     if (kind >= MESSAGE_CONSENSUS_PREPARE && kind <= MESSAGE_CONSENSUS_BEHIND) {
         check_consensus(kind, body);
-    } else if (kind == MESSAGE_USERS || kind == MESSAGE_USERS_KNOWN) {
+    } else if (kind == MESSAGE_OF_TABLE || kind == MESSAGE_TABLE || kind == MESSAGE_TABLE_PROGRESS) {
         check_users(kind, body);
     } else if (kind == MESSAGE_ADDRESSES) {
         check_addresses(body);
@@ -482,6 +518,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_compare(kind, body);
     } else if (kind == MESSAGE_EVICTED || kind == MESSAGE_USED) {
         check_eviction(kind, body);
+    } else if (kind == MESSAGE_TRACKING) {
+        check_tracking(body);
+    } else if (kind == MESSAGE_EVENTS || kind == MESSAGE_EXPIRY_PROGRESS) {
+        check_events(kind, body);
     } else if (kind == MESSAGE_PARCEL) {
         check_parcel(body);
     } else if (kind >= MESSAGE_FAREWELL && kind <= MESSAGE_FILL) {

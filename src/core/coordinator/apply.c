@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "coordinator/apply_collection.h"
 #include "coordinator/field_read.h"
+#include "coordinator/operation_events.h"
 #include "orset/part_values.h"
 #include "types/type_call.h"
 #include "version/counter.h"
@@ -275,6 +276,7 @@ static struct result evaluate_command(const struct object *object, const struct 
     if (writes && !is_for_part && !env->is_replay && !collection_fits(call.collection)) {
         return refused(COLLECTION_TOO_LARGE);
     }
+    effect->events = call.events;
     effect->leases = call.reserves;
     effect->releases = call.releases;
     if (writes) {
@@ -301,13 +303,15 @@ static struct result evaluate_conversion(const struct object *object, const stru
     return (struct result){.outcome = OUTCOME_DONE};
 }
 
-static struct result evaluate_upkeep(const struct object *object, const struct apply_env *env, struct effect *effect) {
+static struct result evaluate_upkeep(const struct object *object, struct wall_time reclaims_until,
+                                     const struct apply_env *env, struct effect *effect) {
     struct orset_header header;
     if (object->collection == NULL || !orset_header_decode(object->collection->bytes, env->arena, &header) ||
-        !orset_header_owes_writes(&header)) {
+        (!orset_header_owes_writes(&header) && !expiry_is_due(header.field_expiries.first, reclaims_until))) {
         return (struct result){.outcome = OUTCOME_UNCHANGED};
     }
     effect->kind = EFFECT_UPKEEP;
+    effect->expires_at = reclaims_until;
     return (struct result){.outcome = OUTCOME_DONE};
 }
 
@@ -406,7 +410,7 @@ static struct result evaluate(const struct object *object, const struct operatio
         return evaluate_restore(object, operation, env, ret_effect);
     }
     if (has(operation, OPERATION_UPKEEP)) {
-        return evaluate_upkeep(object, env, ret_effect);
+        return evaluate_upkeep(object, (struct wall_time){operation->expires_at_ms}, env, ret_effect);
     }
     if (has(operation, OPERATION_CONVERTS)) {
         return evaluate_conversion(object, env, ret_effect);
@@ -569,6 +573,9 @@ struct result apply(struct draft *draft, const struct operation *operation, cons
     buffer_init(&reply);
     own_env.reply = &reply;
     struct result result = apply_evaluate(&draft->object, &kept, &own_env, &effect);
+    if (env->events != NULL) {
+        *env->events = operation_events(&draft->object, &kept, result.outcome, &effect, env->now);
+    }
     result.object = arena_copy(env->arena, result.object);
     buffer_release(&reply);
     if (effect.kind == EFFECT_VALUE) {

@@ -7,6 +7,7 @@
 #include "coordinator/lifetimes.h"
 #include "coordinator/locks.h"
 #include "coordinator/participants.h"
+#include "coordinator/request_events.h"
 #include "links/progress.h"
 #include "queues/held_replies.h"
 #include "queues/waits.h"
@@ -14,6 +15,7 @@
 #include "replica/label.h"
 #include "types/type_call.h"
 #include "replica/catch_ups.h"
+#include "replica/key_version.h"
 #include "replica/unsynced_batches.h"
 
 enum { OWN_OBJECT_BYTES_MAX = 1024 };
@@ -217,6 +219,12 @@ static void answer_read(struct shard *shard, struct request *request, const stru
     if ((runs_command || expands || reads_field) && !batch_apply_read(shard, request, copy, &result)) {
         return;
     }
+    if (request->operation.client != 0) {
+        result.context = key_access_prepend(shard, request->operation.key, copy->record.object_bytes, result.context);
+    }
+    if (request->operation.event == KEY_EVENT_KEYMISS) {
+        request_events_keep_miss(shard, request, copy->record.object_bytes);
+    }
     shard->coordinator->reads += result.outcome == OUTCOME_DONE ? 1 : 0;
     if (runs_command && result.outcome == OUTCOME_DONE && request_has(request, OPERATION_WAITS)) {
         finish_wait(shard, request, &result);
@@ -342,6 +350,9 @@ static void end_phase(struct shard *shard, struct request *request) {
     const uint32_t holders = 1 + repair_stale_replicas(shard, request, copy.record.object_bytes);
     if (status == STORAGE_FOUND && holders < request->quorum.placements[PLACEMENT_READ].write_quorum) {
         note_sole_holder(shard, request);
+    }
+    if (shard->has_prefix_watchers) {
+        shard->up.reading(shard, request->operation.key, copy.record.object_bytes);
     }
     use_merged_copy(shard, request, &copy);
 }

@@ -148,6 +148,12 @@ struct request_reply {
     struct blob context;
 };
 
+/* See request_events.h. */
+struct request_events {
+    struct blob records;
+    bool follow_expiry; /* the write replaces a key that had expired */
+};
+
 struct request {
     struct map_node node;     /* in coordinator.requests */
     struct list_node active;  /* in coordinator.active or coordinator.locked */
@@ -178,6 +184,7 @@ struct request {
     struct request_lock lock;
     struct request_lifetime lifetime;
     struct request_reply reply;
+    struct request_events events;
     struct quorum quorum; /* last, because it ends in an array that is not initialised */
 };
 
@@ -227,6 +234,11 @@ static inline bool request_is_writing(const struct request *request) {
 
 static inline bool request_awaits_acknowledgements(const struct request *request) {
     return request->state == REQUEST_PROPOSED || request->state == REQUEST_COMMITTING;
+}
+
+/* The tracking client that the request's write belongs to, unless other requests share it. Otherwise 0. */
+static inline uint64_t request_sole_client(const struct request *request) {
+    return request->operation.client != 0 && list_empty(&request->write.followers) ? request->operation.client : 0;
 }
 
 /* Whether this node coordinates as a fallback, so that its copy of the key is a hint. */

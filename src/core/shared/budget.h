@@ -17,10 +17,15 @@ struct budget {
     size_t locked_bytes;
     /* Scratch memory after which a step starts no more requests. */
     size_t step_bytes;
+    /* Of the keys whose expiries one shard will announce next. */
+    size_t expiry_queue_bytes;
     /* Of writes that wait for the disk, beyond which even those without durability are not acknowledged at once. */
     size_t unwritten_bytes;
     /* Of writes that wait in memory for one other region. */
     size_t outbox_bytes;
+    /* For each of a shard's tables of client-side caching: tracked keys, watches, and expiries under prefixes.
+     */
+    size_t tracking_bytes;
 };
 
 /* `memory_limit` is that of the whole node; 0: none. The largest value can always be read and renamed. */

@@ -112,10 +112,10 @@ struct shard_options {
     struct view data_loss;          /* store_birth.data_loss: lent for shard_new() only */
     /* store_birth.unsynced, lent for shard_new() only. NULL: the last run had the same `keyspaces`. */
     const struct unsynced_keys *unsynced;
-    struct view users;      /* the table of the configuration (users/table.h), version 0: lent for shard_new() alone */
-    struct view users_kept; /* store_birth.users: the same */
-    struct view users_promise; /* store_birth.users_promise: the same */
-    struct view addresses;     /* that the store has (roster_read()): lent for shard_new() alone */
+    struct view users; /* the table of the configuration (users/table.h), version 0: lent for shard_new() alone */
+    const struct buffer *tables;         /* store_birth.tables: the same, or NULL */
+    const struct buffer *table_promises; /* store_birth.table_promises: the same, or NULL */
+    struct view addresses;               /* that the store has (roster_read()): lent for shard_new() alone */
     /* The same of the configuration, this node's own among them; what it does not name is where the log says. Lent for
      * shard_new() alone. */
     struct view configured_addresses;
@@ -142,7 +142,9 @@ struct shard_options {
     int64_t slow_us;            /* the same */
     uint32_t slow_most;
     uint32_t latency_threshold_ms;
+    uint32_t notify_flags;         /* `notify-keyspace-events`, until CONFIG SET changes it */
     uint32_t script_time_limit_ms; /* until CONFIG SET changes it; 0: none */
+    uint32_t tracked_keys_max;     /* likewise */
     uint32_t script_slice_us;      /* that a transaction works before others get a turn; 0: the default */
     bool auto_join;                /* members/auto_join.h */
     bool debug_commands;

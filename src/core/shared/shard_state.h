@@ -62,6 +62,11 @@ struct shard_calls {
     void (*await_copies)(struct shard *shard, const struct operation *operation, const struct origin *origin);
     /* The key's record is being deleted, so what its catch-ups have merged no longer counts (replica/catch_ups.h). */
     void (*record_dropped)(struct shard *shard, struct view key);
+    /* While `has_watchers`: the object is about to replace the copy, or NULL to evict it (tracking/watchers.h). */
+    void (*storing)(struct shard *shard, struct partition partition, struct view key, const struct copy *copy,
+                    const struct object *object);
+    /* While `has_prefix_watchers`: a request has read this encoded object. */
+    void (*reading)(struct shard *shard, struct view key, struct view object_bytes);
     /* A record has been stored with tree nodes of that generation (replica/staging.h). */
     void (*generation_stored)(struct shard *shard, uint64_t generation);
     /* Each of these three may send a request to another replica, and returns true if the request must not go on here:
@@ -71,11 +76,14 @@ struct shard_calls {
     bool (*intercept_lagging)(struct shard *shard, struct request *request, struct member_index ahead);
     bool (*intercept_paged)(struct shard *shard, struct request *request, const struct copy *copy);
     /* Begins an OPERATION_UPKEEP on the key, unless one is under way. */
-    void (*write_upkeep)(struct shard *shard, struct partition partition, struct view key);
+    void (*write_upkeep)(struct shard *shard, struct partition partition, struct view key,
+                         struct wall_time reclaims_until);
     /* Asks for a collection in a format of release 0.2.0 to be converted (upgrade/conversion.h). */
     void (*convert)(struct shard *shard, struct partition partition, struct view key);
     /* `options.keyspaces` has been replaced. */
     void (*keyspaces_changed)(struct shard *shard);
+    /* The front has new shared settings (front/shared_settings.h). */
+    void (*settings_changed)(struct shard *shard);
     /* Takes over the ring, a successor of the present one, with all that follows from it. */
     void (*adopt)(struct shard *shard, struct ring *ring);
 };
@@ -96,8 +104,10 @@ struct shard {
     struct hybrid_clock clock;
     bool bound_pending; /* a new clock bound is on its way to the disk */
     struct hybrid_time bound_wanted;
-    bool has_trees;  /* like the option, but it follows what this shard stores */
-    bool is_leaving; /* see links/leaving.h */
+    bool has_trees;           /* like the option, but it follows what this shard stores */
+    bool is_leaving;          /* see links/leaving.h */
+    bool has_watchers;        /* client caches may depend on this replica */
+    bool has_prefix_watchers; /* ... in BCAST mode */
     struct alarm heartbeat;
     struct instant last_heartbeat;
     uint64_t next_request;
@@ -106,7 +116,8 @@ struct shard {
     struct front *front;
     struct mailbox mailboxes[LIMIT_SHARDS];
 
-    struct peer *peers; /* by member, this node's own unused */
+    struct peer *peers;                          /* by member, this node's own unused */
+    struct member_index gateways[LIMIT_REGIONS]; /* links/gateway.h */
     struct pool lane_pool;
     struct pool link_pool;
     struct list lanes;
@@ -117,6 +128,7 @@ struct shard {
     bool is_rolled_back;        /* its store: it takes nothing in any more (members/witness.h) */
     bool has_failed_store;      /* it could stamp the same dot again: writes go to other coordinators */
     bool has_unsaved_keyspaces; /* `options.keyspaces` is not on disk yet (members/keyspaces.h) */
+    uint32_t notify_flags;      /* of `notify-keyspace-events`; 0 if they select no event or no channel */
     struct load load;
     struct floor floor;
     uint64_t *cleanup_marks; /* by partition (shared/cleanup.h) */
@@ -130,6 +142,7 @@ struct shard {
     struct advance *advance;
     struct flush *flush;
     struct keyspaces *keyspaces;
+    struct cluster_tables *tables;
     struct users *users;
     struct witness *witness;
     struct forced_removal *forced_removal;
@@ -177,11 +190,15 @@ struct shard {
     struct redos *redos;
     struct listing *listing;
     struct publish *publish;
+    struct notifications *notifications;
+    struct expiry_queue *expiry_queue; /* these two are NULL unless expiries are announced */
+    struct expiry_announcer *expiry_announcer;
     struct conversions *conversions;
     struct region_rings *region_rings;
     struct scoped_replies *scoped_replies;
     struct remote_copies *remote_copies;
     struct shipping *shipping; /* NULL until there is a second region */
+    struct tracking *tracking; /* NULL until a client uses CLIENT TRACKING */
 };
 
 static inline struct instant shard_now(const struct shard *shard) {

@@ -17,6 +17,7 @@ enum scan_owner {
     SCAN_REDO = 10,
     SCAN_CACHE_INDEX = 11,
     SCAN_SHIPPING = 12,
+    SCAN_EXPIRY = 13,
 };
 
 enum write_owner {
@@ -30,8 +31,8 @@ enum write_owner {
     WRITE_COUNCIL = 7,
     WRITE_MOVES = 8,
     WRITE_FILLING = 9,
-    WRITE_USERS = 10,
-    WRITE_USERS_PROMISE = 11,
+    WRITE_TABLE = 10,
+    WRITE_TABLE_PROMISE = 11,
     WRITE_REDO = 12,
     WRITE_ATOMIC_BATCH = 13,
     WRITE_EXCLUSION = 14,

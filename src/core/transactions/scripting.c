@@ -1,18 +1,23 @@
 #include "transactions/scripting.h"
 
 #include "coordinator/no_ops.h"
+#include "coordinator/operation_events.h"
 #include "front/front.h"
+#include "front/notifications.h"
 #include "links/lane.h"
 #include "queries/publish.h"
 #include "replica/collections.h"
 #include "script/script.h"
 #include "shared/shard_state.h"
+#include "transactions/function_lookup.h"
 #include "transactions/recipes.h"
+#include "transactions/runners.h"
 #include "transactions/transfer.h"
 #include "transactions/transfer_sources.h"
 #include "types/element_cost.h"
 #include "version/object_codec.h"
 #include "orset/print.h"
+#include "replica/key_version.h"
 #include "wire/group_message.h"
 #include "wire/limit_errors.h"
 #include "wire/resp_writer.h"
@@ -52,6 +57,7 @@ size_t scripting_bytes(const struct scripting *scripting) {
     const struct scripting_run *run = &scripting->run;
     size_t lua_bytes = run->has_lua ? scripts_bytes(scripting->scripts) : 0;
     return run->read_bytes + run->changed_bytes + run->logged_bytes + buffer_size(&scripting->published) +
+           buffer_size(&scripting->events.records) +
            (lua_bytes > run->idle_lua_bytes ? lua_bytes - run->idle_lua_bytes : 0);
 }
 
@@ -84,6 +90,7 @@ void scripting_add_key(struct scripting *scripting, struct scripting_key *key) {
     struct scripting_run *run = &scripting->run;
     key->before = key->copy;
     key->changed_bytes = 0;
+    key->access = 0;
     key->next = NULL;
     *(run->last_key != NULL ? &run->last_key->next : &run->first_key) = key;
     run->last_key = key;
@@ -147,7 +154,9 @@ static void record_change(struct scripting_run *run, struct scripting_key *key, 
     run->changed_bytes += key->changed_bytes;
     if (key->changes != NULL) {
         size_t before = buffer_size(key->changes);
-        change_add(key->changes, seed, operation);
+        struct operation change = *operation;
+        change.event = KEY_EVENT_NONE; /* the lock holder raises no events, and may be too old to decode one */
+        change_add(key->changes, seed, &change);
         run->logged_bytes += buffer_size(key->changes) - before;
     }
 }
@@ -157,11 +166,17 @@ static struct result apply_to_copy(struct scripting *scripting, struct scripting
                                    const struct operation *operation, uint64_t seed) {
     struct rng rng;
     rng_init(&rng, seed);
-    const struct apply_env env = env_of(scripting, key, &rng);
+    struct key_events events = {0};
+    struct apply_env env = env_of(scripting, key, &rng);
+    env.events = scripting->events.flags != 0 ? &events : NULL;
     const struct dot dot = key->copy.stamp.dot;
     bool was_changed = key->copy.is_changed;
     key->copy.is_changed = false;
     struct result result = apply(&key->copy, operation, &env);
+    key->access |= key->copy.is_changed ? ACCESS_WRITTEN : operation->kind == OPERATION_READ ? ACCESS_READ : 0;
+    if (events.count > 0 && result.outcome != OUTCOME_REFUSED && key->copy.trees->failed == NULL) {
+        run_events_add(&scripting->events, operation->event, &events, key->key);
+    }
     if (key->copy.is_changed) {
         record_change(&scripting->run, key, operation, seed);
     } else if (key->copy.trees->failed == NULL &&
@@ -225,20 +240,32 @@ static struct result leave_to_transfer(struct scripting *scripting, const struct
         *transfer = *operation;
         transfer->key = arena_copy(&scripting->memory, operation->key);
         transfer->value = arena_copy(&scripting->memory, operation->value);
+        const struct key_events events =
+            operation_events(&find_key(scripting, operation->key)->copy.object, operation, OUTCOME_DONE,
+                             &(struct effect){.kind = EFFECT_COLLECTION}, scripting->run.job.wall);
+        run_events_add(&scripting->events, operation->event, &events, operation->key);
     }
     return replied(VIEW(":1\r\n"));
 }
 
 /* NULL if the run has ended. */
-static const struct draft **lock_sources(struct scripting *scripting, const struct recipe *recipe) {
+static const struct draft **lock_sources(struct scripting *scripting, const struct recipe *recipe, bool is_read) {
     const struct draft **copies =
         ARENA_ARRAY(workspace_arena(&scripting->workspace), const struct draft *, recipe->source_count);
     if (!find_keys(scripting, recipe->sources, recipe->source_count)) {
         (void)wait_for_host(scripting);
     }
     for (size_t i = 0; i < recipe->source_count && goes_on(scripting); i++) {
-        const struct scripting_key *source = lock_key(scripting, recipe->sources[i]);
-        copies[i] = source != NULL ? &source->copy : NULL;
+        struct scripting_key *source = lock_key(scripting, recipe->sources[i]);
+        if (source != NULL) {
+            source->access |= is_read ? ACCESS_READ : 0;
+            copies[i] = &source->copy;
+        }
+        if (source != NULL && (scripting->events.flags & NOTIFY_KEY_MISS) != 0 &&
+            !object_has_live(&source->copy.object, scripting->run.job.wall)) {
+            run_events_add(&scripting->events, KEY_EVENT_NONE, &(struct key_events){1, {KEY_EVENT_KEYMISS}},
+                           source->key);
+        }
     }
     return goes_on(scripting) ? copies : NULL;
 }
@@ -265,7 +292,7 @@ static struct result run_recipe(struct scripting *scripting, const struct operat
     struct shard *shard = scripting->shard;
     const struct recipe recipe = recipe_decode(operation->value, workspace_arena(&scripting->workspace));
     const struct scripting_key *key = lock_key(scripting, operation->key);
-    const struct draft **sources = lock_sources(scripting, &recipe);
+    const struct draft **sources = lock_sources(scripting, &recipe, operation->kind == OPERATION_READ);
     if (key == NULL || sources == NULL) {
         return abandoned();
     }
@@ -355,6 +382,14 @@ static void submit(void *self, const struct operation *operation, uint64_t token
                    workspace_arena(&scripting->workspace));
 }
 
+/* The host then locks all expected keys in one wait, instead of one after the other. */
+static void expect(void *self, struct view key) {
+    struct shard *shard = self;
+    struct scripting *scripting = shard->scripting;
+    (void)find_keys(scripting, &key, 1);
+    shard->scripting = scripting;
+}
+
 /* Or the script would not have come here. */
 static bool all_speak(void *self, uint16_t protocol) {
     (void)self;
@@ -402,6 +437,7 @@ static void open_front(struct shard *shard, struct scripting *scripting) {
     struct front_port port = {
         .self = shard,
         .submit = submit,
+        .expect = expect,
         .session_wake = session_wake,
         .all_speak = all_speak,
         .publish = publish,
@@ -421,6 +457,7 @@ void scripting_release(struct scripting *scripting) {
     scripts_free(scripting->scripts);
     buffer_release(&scripting->reply);
     buffer_release(&scripting->published);
+    buffer_release(&scripting->events.records);
     buffer_release(&scripting->refusal);
     arena_release(&scripting->memory);
     workspace_release(&scripting->workspace);
@@ -477,7 +514,11 @@ static bool run_command(struct running *running, const struct view *arguments, s
     shard->scripting = scripting;
     scripting->run.unlocked_call = &called;
     scripting->run.call_began = called.now;
+    run_events_begin_command(&scripting->events);
     front_call(scripting->front, scripting->session, &called, workspace_arena(&scripting->workspace), reply);
+    if (running->message->kind == SCRIPT_COMMAND && view_equal(arguments[0], VIEW(PLACEHOLDER_MSET))) {
+        run_events_drop_command(&scripting->events);
+    }
     scripting->run.unlocked_call = NULL;
     return goes_on(scripting) && check_memory(scripting);
 }
@@ -514,12 +555,18 @@ static bool poll(void *self, const char **ret_error) {
     return *ret_error == NULL;
 }
 
-static bool run_script(struct running *running, struct buffer *reply) {
+static uint64_t read_clock(void *self) {
+    const struct running *running = self;
+    return runners_clock(running->scripting->shard);
+}
+
+/* `function` is NULL for a script. */
+static bool run_lua(struct running *running, const struct function_entry *function, struct buffer *reply) {
     struct scripting *scripting = running->scripting;
     const struct script_message *message = running->message;
     size_t bytes_max = scripting->shard->load.budget.transaction_bytes;
     size_t bytes = scripting_bytes(scripting);
-    const struct script_run run = {
+    struct script_run run = {
         .text = message->text,
         .keys = message->keys,
         .key_count = message->key_count,
@@ -529,7 +576,13 @@ static bool run_script(struct running *running, struct buffer *reply) {
         .seed = rng_next(&scripting->run.rng),
         .memory_bytes_max = bytes < bytes_max ? bytes_max - bytes : 0,
     };
-    const struct script_world world = {.self = running, .call = call, .log = write_log, .check = check, .poll = poll};
+    const struct script_world world = {
+        .self = running, .call = call, .log = write_log, .check = check, .poll = poll, .clock = read_clock};
+    if (function != NULL) {
+        run.text = function->library->code;
+        run.library = function->library->digest;
+        run.function = arena_copy(&scripting->memory, function->name); /* the table may change during the run */
+    }
     scripting->scripts = scripting->scripts != NULL ? scripting->scripts : scripts_new();
     scripting->run.idle_lua_bytes = scripts_bytes(scripting->scripts);
     scripting->run.has_lua = true;
@@ -541,6 +594,50 @@ static bool run_script(struct running *running, struct buffer *reply) {
     return outcome == SCRIPT_FINISHED || interrupt(scripting);
 }
 
+static bool call_function(struct running *running, const struct function_index *table, struct buffer *reply) {
+    struct scripting *scripting = running->scripting;
+    struct script_message call = *running->message;
+    const struct function_entry *function = function_index_find(table, call.text);
+    if (function == NULL || (call.is_read_only && (function->flags & SCRIPT_NO_WRITES) == 0)) {
+        resp_write_error(reply, function == NULL
+                                    ? VIEW(FUNCTION_NOT_FOUND)
+                                    : VIEW("ERR Can not execute a script with write flag using *_ro command."));
+        return true;
+    }
+    struct running restricted = *running;
+    restricted.message = &call;
+    call.is_read_only = (function->flags & SCRIPT_NO_WRITES) != 0;
+    scripting->run.function_call = running->message;
+    bool has_finished = run_lua(&restricted, function, reply);
+    scripting->run.function_call = NULL;
+    return has_finished;
+}
+
+static bool run_function(struct running *running, struct buffer *reply) {
+    struct scripting *scripting = running->scripting;
+    struct function_index fetched = {0};
+    struct buffer question = {0};
+    function_lookup_question(scripting->shard, running->message, &question);
+    struct view answer = buffer_size(&question) > 0 ? ask(scripting, buffer_view(&question)).object : VIEW("");
+    const struct function_index *table = function_lookup_table(scripting->shard, running->message, answer, &fetched);
+    if (table == NULL) {
+        (void)refuse(scripting, VIEW("BUSY the key's coordinator is still receiving the latest functions; nothing was "
+                                     "done. Retry shortly"));
+    }
+    bool has_finished = goes_on(scripting) && call_function(running, table, reply);
+    function_index_release(&fetched);
+    buffer_release(&question);
+    return has_finished;
+}
+
+static bool is_lua(const struct script_message *message) {
+    return message->kind == SCRIPT_IN_LUA || message->kind == SCRIPT_FUNCTION;
+}
+
+static bool run_script(struct running *running, struct buffer *reply) {
+    return running->message->kind == SCRIPT_FUNCTION ? run_function(running, reply) : run_lua(running, NULL, reply);
+}
+
 /* ---- batches ---- */
 
 static bool run_entry(struct running *running, const struct batch_entry *entry, struct buffer *reply) {
@@ -549,8 +646,7 @@ static bool run_entry(struct running *running, const struct batch_entry *entry, 
     case BATCH_COMMAND:
         return run_command(running, entry->arguments, entry->count, running->message->protocol, false, reply);
     case BATCH_SCRIPT:
-        if (!script_message_decode(entry->bytes, &running->scripting->memory, &script) ||
-            script.kind != SCRIPT_IN_LUA) {
+        if (!script_message_decode(entry->bytes, &running->scripting->memory, &script) || !is_lua(&script)) {
             resp_write_error(reply, VIEW("ERR internal error: the script or transaction request is malformed"));
             return true;
         }
@@ -611,6 +707,41 @@ static void run_lone_operation(struct scripting *scripting) {
     (void)(result.outcome == OUTCOME_DONE ? check_memory(scripting) : refuse(scripting, result.detail));
 }
 
+/* ---- client-side caching ---- */
+
+/* A script that reads anything also depends on its declared keys, because clients cache its reply under those. */
+static void mark_declared_as_read(struct scripting *scripting) {
+    const struct script_message *message = scripting->run.job.message;
+    struct scripting_key *key = scripting->run.first_key;
+    while (key != NULL && (key->access & ACCESS_READ) == 0) {
+        key = key->next;
+    }
+    for (size_t i = 0; key != NULL && i < message->key_count && poll_host(scripting); i++) {
+        key = lock_key(scripting, database_stored(message->database, message->keys[i], &scripting->memory));
+        if (key != NULL && key->access == 0) {
+            key->access = ACCESS_READ;
+        }
+    }
+}
+
+static void prepend_accesses(struct scripting *scripting) {
+    struct buffer accesses = {0};
+    for (struct scripting_key *key = scripting->run.first_key; key != NULL && poll_host(scripting); key = key->next) {
+        struct key_access access = {.flags = key->access | ACCESS_UNCACHEABLE};
+        if (key->access == ACCESS_READ && !key->copy.is_changed) {
+            access = key_access_of(&key->copy.object, key->copy.trees->floor, scripting->run.job.wall,
+                                   &scripting->shard->scratch);
+        }
+        access.key = key->key;
+        key_access_encode(&accesses, &access);
+    }
+    /* Without them, the client's whole cache is flushed. */
+    if (buffer_size(&accesses) + buffer_size(&scripting->reply) <= scripting->shard->load.budget.reply_bytes) {
+        key_accesses_prepend(&scripting->reply, buffer_view(&accesses));
+    }
+    buffer_release(&accesses);
+}
+
 /* ---- one run ---- */
 
 static bool is_as_watched(struct scripting *scripting) {
@@ -644,6 +775,8 @@ void scripting_begin(struct shard *shard, struct scripting *scripting, const str
     buffer_clear(&scripting->reply);
     buffer_clear(&scripting->published);
     buffer_clear(&scripting->refusal);
+    run_events_begin(&scripting->events, shard->notify_flags);
+    front_set_notify_flags(scripting->front, shard->notify_flags);
 }
 
 enum scripting_end scripting_run(struct scripting *scripting) {
@@ -656,10 +789,15 @@ enum scripting_end scripting_run(struct scripting *scripting) {
         buffer_append_view(reply, message->protocol == 3 ? VIEW("_\r\n") : VIEW("*-1\r\n"));
     } else if ((scripting->run.job.operation->flags & (OPERATION_BY_RECIPE | OPERATION_CONVERTS)) != 0) {
         run_lone_operation(scripting);
-    } else if (message->kind == SCRIPT_IN_LUA) {
+    } else if (is_lua(message)) {
         (void)run_script(&running, reply);
     } else {
         run_batch(&running, reply);
+    }
+    const struct operation *operation = scripting->run.job.operation;
+    const bool is_tracked = operation->client != 0 && (operation->flags & OPERATION_SCRIPT) != 0;
+    if (is_tracked && scripting->run.has_lua && message->kind != SCRIPT_BATCH) {
+        mark_declared_as_read(scripting);
     }
     if (buffer_size(reply) > shard->load.budget.reply_bytes) {
         (void)refuse(scripting, VIEW(LIMIT_ERROR_REPLY));
@@ -673,12 +811,16 @@ enum scripting_end scripting_run(struct scripting *scripting) {
     if (goes_on(scripting)) {
         front_report_finish(scripting->front, reply, 0, shard->load.budget.reply_bytes);
     }
+    if (goes_on(scripting) && is_tracked && scripting->run.transfer.kind == 0) {
+        prepend_accesses(scripting);
+    }
     return scripting->run.end;
 }
 
 void scripting_forget(struct scripting *scripting) {
     clear(&scripting->reply);
     clear(&scripting->published);
+    clear(&scripting->events.records);
     arena_reset(&scripting->memory);
     workspace_clear(&scripting->workspace);
 }

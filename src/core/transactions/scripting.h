@@ -9,6 +9,7 @@
 #ifndef GRAMME_CORE_TRANSACTIONS_SCRIPTING_H
 #define GRAMME_CORE_TRANSACTIONS_SCRIPTING_H
 
+#include "transactions/run_events.h"
 #include "transactions/workspace.h"
 #include "wire/script_message.h"
 
@@ -29,6 +30,7 @@ struct scripting_key {
     /* Set by scripting_add_key(): */
     struct draft before;
     size_t changed_bytes; /* of the copy's values, once the run has changed it */
+    uint8_t access;       /* of enum key_access_flag */
     struct scripting_key *next;
 };
 
@@ -76,7 +78,8 @@ struct scripting_run {
     size_t idle_lua_bytes; /* before it began */
     size_t operations;     /* on keys */
     bool has_lua;          /* it is a script, or a batch that has reached one */
-    const struct front_call *unlocked_call; /* the present command, until all of its keys were asked for */
+    const struct front_call *unlocked_call;     /* the present command, until all of its keys were asked for */
+    const struct script_message *function_call; /* the FCALL that is running, or NULL */
     struct instant call_began;
     enum scripting_steps steps;
     struct operation
@@ -95,6 +98,7 @@ struct scripting {
     struct buffer reply;
     struct buffer published; /* for scripting_publish() */
     struct buffer refusal;   /* the text of an error */
+    struct run_events events;
 };
 
 void scripting_release(struct scripting *scripting);

@@ -4,9 +4,11 @@
 #include "front/denials.h"
 #include "front/passwords.h"
 #include "front/scripted.h"
+#include "front/table_change.h"
 #include "front/text.h"
 #include "front/threads.h"
 #include "front/users.h"
+#include "wire/message.h"
 
 /* ---- telling ---- */
 
@@ -43,26 +45,31 @@ static struct view trimmed(const struct buffer *words) {
 }
 
 static void write_passwords(struct buffer *reply, const struct user *user) {
-    struct view counted = buffer_view(&user->passwords);
-    struct view rest = counted;
+    struct view rest = buffer_view(&user->passwords);
     struct view word;
-    size_t count = 0;
-    while (words_next(&counted, &word)) {
-        count++;
-    }
-    resp_write_array(reply, count);
+    resp_write_array(reply, words_count(rest));
     while (words_next(&rest, &word)) {
         resp_write_bulk(reply, view_slice(word, 1, word.size - 1));
     }
 }
 
+static void write_selector(struct call *call, const struct selector *selector) {
+    struct buffer *reply = call->reply;
+    struct buffer *commands = &call->front->encoding;
+    buffer_clear(commands);
+    words_add(commands, selector->begins_with_all ? VIEW("+@all") : VIEW("-@all"));
+    buffer_append_view(commands, buffer_view(&selector->commands));
+    resp_write_bulk(reply, VIEW("commands"));
+    resp_write_bulk(reply, trimmed(commands));
+    resp_write_bulk(reply, VIEW("keys"));
+    resp_write_bulk(reply, selector->has_all_keys ? VIEW("~*") : trimmed(&selector->keys));
+    resp_write_bulk(reply, VIEW("channels"));
+    resp_write_bulk(reply, selector->has_all_channels ? VIEW("&*") : trimmed(&selector->channels));
+}
+
 static void write_user(struct call *call, const struct user *user) {
     struct buffer *reply = call->reply;
     int protocol = call_protocol(call);
-    struct buffer *commands = &call->front->encoding;
-    buffer_clear(commands);
-    words_add(commands, user->begins_with_all ? VIEW("+@all") : VIEW("-@all"));
-    buffer_append_view(commands, buffer_view(&user->commands));
     resp_write_map(reply, 6, protocol);
     resp_write_bulk(reply, VIEW("flags"));
     resp_write_set(reply, user->needs_no_password ? 2 : 1, protocol);
@@ -72,14 +79,13 @@ static void write_user(struct call *call, const struct user *user) {
     }
     resp_write_bulk(reply, VIEW("passwords"));
     write_passwords(reply, user);
-    resp_write_bulk(reply, VIEW("commands"));
-    resp_write_bulk(reply, trimmed(commands));
-    resp_write_bulk(reply, VIEW("keys"));
-    resp_write_bulk(reply, user->has_all_keys ? VIEW("~*") : trimmed(&user->keys));
-    resp_write_bulk(reply, VIEW("channels"));
-    resp_write_bulk(reply, user->has_all_channels ? VIEW("&*") : trimmed(&user->channels));
+    write_selector(call, &user->root);
     resp_write_bulk(reply, VIEW("selectors"));
-    resp_write_array(reply, 0);
+    resp_write_array(reply, user_selector_count(user) - 1);
+    for (size_t i = 1; i < user_selector_count(user); i++) {
+        resp_write_map(reply, 3, protocol);
+        write_selector(call, user_selector(user, i));
+    }
 }
 
 void run_acl_getuser(struct call *call) {
@@ -119,7 +125,7 @@ static size_t list_category(struct buffer *reply, uint32_t category) {
 
 void run_acl_cat(struct call *call) {
     if (call->count > 3) {
-        call_wrong_arity(call, call->command);
+        call_subcommand_syntax_error(call);
         return;
     }
     if (call->count == 2) {
@@ -146,7 +152,7 @@ void run_acl_genpass(struct call *call) {
     uint8_t bytes[GENERATED_BITS_MOST / 8];
     int64_t bits = GENERATED_BITS;
     if (call->count > 3) {
-        call_wrong_arity(call, call->command);
+        call_subcommand_syntax_error(call);
         return;
     }
     if (call->count == 3 && !call_integer(call, 2, &bits)) {
@@ -218,52 +224,11 @@ void run_acl_dryrun(struct call *call) {
 
 /* ---- ACL SETUSER, ACL DELUSER ---- */
 
-/* What is said of keys elsewhere does not fit here. */
-static struct view change_problem(const struct result *result) {
-    switch (result->outcome) {
-    case OUTCOME_NOQUORUM:
-        return VIEW("NOQUORUM a majority of the members is not reachable; no user was changed");
-    case OUTCOME_INDOUBT:
-        return VIEW("INDOUBT the users may or may not have been changed, or some reachable members have not applied "
-                    "the change yet; run the command again");
-    default:
-        return (struct view){0};
-    }
-}
-
-static void finish_change(struct answer *answer) {
-    struct view problem = change_problem(answer->result);
-    if (answer->pending->session != NULL) {
-        answer->pending->session->changes_users = false;
-    }
-    if (problem.size > 0) {
-        answer_error(answer, problem);
-        return;
-    }
-    if (!answer_is_good(answer)) {
-        return;
-    }
-    if (answer->pending->option == UINT32_MAX) {
-        resp_write_raw(answer->reply, VIEW("+OK\r\n"));
-    } else {
-        resp_write_integer(answer->reply, answer->pending->option);
-    }
-}
-
-static const struct pending_kind change_kind = {.finish = finish_change, .is_alone = true};
-
-/* `number`: the reply; UINT32_MAX: OK. */
-static void submit_change(struct call *call, const struct users_change *change, uint32_t number) {
+static void submit_change(struct call *call, const struct users_change *change, struct view reply) {
     struct buffer *encoding = &call->front->encoding;
-    if (call_must_wait_alone(call)) {
-        return;
-    }
     buffer_clear(encoding);
     users_change_encode(encoding, change);
-    call->session->changes_users = true;
-    struct operation operation = {.kind = OPERATION_USERS,
-                                  .value = arena_copy(call->turn->arena, buffer_view(encoding))};
-    call_submit(call, &change_kind, number, &operation);
+    table_change_submit(call, TABLE_USERS, buffer_view(encoding), reply);
 }
 
 /* It names a password, or the SHA-256 of one, and not what the table keeps of it. */
@@ -324,12 +289,10 @@ static const char *problem_of(const struct front *front, struct user *user, stru
     if (is_of_password(rule)) {
         return "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters";
     }
-    if (rule.size > 0 && rule.data[0] == '(') {
-        return "Selectors are not supported; create a separate user instead";
+    if (rule_is_selector(rule) && !front->port.all_speak(front->port.self, PROTOCOL_WITH_TABLES)) {
+        return "Selectors need release 0.3.0 on every member; upgrade all nodes first";
     }
-    const char *problem = rule.size > 0 && (rule.data[0] == '+' || rule.data[0] == '-')
-                              ? command_rule_problem(&front->commands, rule)
-                              : NULL;
+    const char *problem = command_rule_problem(&front->commands, rule);
     return problem != NULL ? problem : user_apply(user, rule);
 }
 
@@ -351,10 +314,6 @@ void acl_set_user(struct call *call, struct view name, const struct view *typed,
     struct view *rules = ARENA_ARRAY(call->turn->arena, struct view, count + 1);
     struct user_line line;
     struct user user;
-    if (count > USERS_RULES_MOST) {
-        call_error(call, VIEW("ERR ACL SETUSER takes at most 1024 rules; split them over several commands"));
-        return;
-    }
     user_init(&user);
     if (users_find(buffer_view(&call->front->users), name, &line)) {
         (void)user_read(&user, line.rules);
@@ -364,8 +323,23 @@ void acl_set_user(struct call *call, struct view name, const struct view *typed,
         replace_passwords(call, name, &user, rules, count) && rules_are_good(call, &user, typed, rules, count);
     user_release(&user);
     if (is_good) {
-        submit_change(call, &(struct users_change){.name = name, .words = rules, .count = count}, UINT32_MAX);
+        submit_change(call, &(struct users_change){.name = name, .words = rules, .count = count}, VIEW("+OK\r\n"));
     }
+}
+
+/* Joins the arguments of a selector into one rule. */
+static struct view take_rule(struct call *call, size_t *next) {
+    struct buffer *rule = &call->front->encoding;
+    if (!rule_is_open_selector(call->arguments[*next])) {
+        return call->arguments[(*next)++];
+    }
+    buffer_clear(rule);
+    buffer_append_view(rule, call->arguments[(*next)++]);
+    while (rule_is_open_selector(buffer_view(rule)) && *next < call->count) {
+        buffer_append_byte(rule, ' ');
+        buffer_append_view(rule, call->arguments[(*next)++]);
+    }
+    return arena_copy(call->turn->arena, buffer_view(rule));
 }
 
 /* ACL SETUSER name [rule ...] */
@@ -374,7 +348,23 @@ void run_acl_setuser(struct call *call) {
         call_error(call, VIEW("ERR Usernames can't contain spaces or null characters"));
         return;
     }
-    acl_set_user(call, call->arguments[2], call->arguments + 3, call->count - 3);
+    struct view *rules = ARENA_ARRAY(call->turn->arena, struct view, call->count);
+    size_t count = 0;
+    size_t word_count = 0;
+    for (size_t next = 3; next < call->count; count++) {
+        const struct view first = call->arguments[next];
+        rules[count] = take_rule(call, &next);
+        if (rule_is_open_selector(rules[count])) {
+            CALL_ERROR_OF(call, VIEW("ERR Unmatched parenthesis in acl selector starting at '"), first, VIEW("'."));
+            return;
+        }
+        word_count += rule_is_selector(rules[count]) ? words_count(rules[count]) : 1;
+    }
+    if (word_count > USERS_RULES_MOST) {
+        call_error(call, VIEW("ERR ACL SETUSER takes at most 1024 rules; split them over several commands"));
+        return;
+    }
+    acl_set_user(call, call->arguments[2], rules, count);
 }
 
 /* ACL DELUSER name [name ...] */
@@ -389,7 +379,10 @@ void run_acl_deluser(struct call *call) {
         }
         known += users_find(buffer_view(&call->front->users), change.words[i], &line) ? 1 : 0;
     }
-    submit_change(call, &change, known); /* also if it is 0: there may be a later table than this one */
+    struct buffer reply = {0};
+    resp_write_integer(&reply, known);
+    submit_change(call, &change, buffer_view(&reply)); /* also if it is 0: there may be a later table than this one */
+    buffer_release(&reply);
 }
 
 /* Users are always kept. */
@@ -446,7 +439,7 @@ static void write_entry(struct answer *answer, const struct denial_entry *entry)
     static const char *const reasons[] = {
         [DENIED_NOTHING] = "auth", [DENIED_COMMAND] = "command", [DENIED_KEY] = "key", [DENIED_CHANNEL] = "channel"};
     struct buffer *reply = answer->reply;
-    resp_write_map(reply, 7, answer->pending->protocol);
+    resp_write_map(reply, 10, answer->pending->protocol);
     resp_write_bulk(reply, VIEW("count"));
     resp_write_integer(reply, (int64_t)entry->count);
     resp_write_bulk(reply, VIEW("reason"));
@@ -461,6 +454,12 @@ static void write_entry(struct answer *answer, const struct denial_entry *entry)
     write_age(answer, entry->since_ms);
     resp_write_bulk(reply, VIEW("client-info"));
     resp_write_bulk(reply, entry->client);
+    resp_write_bulk(reply, VIEW("entry-id"));
+    resp_write_integer(reply, (int64_t)entry->id);
+    resp_write_bulk(reply, VIEW("timestamp-created"));
+    resp_write_integer(reply, (int64_t)entry->since_ms);
+    resp_write_bulk(reply, VIEW("timestamp-last-updated"));
+    resp_write_integer(reply, (int64_t)entry->last_ms);
 }
 
 static void finish_log(struct answer *answer) {
@@ -484,8 +483,7 @@ void run_acl_log(struct call *call) {
     uint8_t question = THREAD_DENIALS;
     int64_t count = LOG_COUNT;
     if (call->count > 3) {
-        CALL_ERROR_OF(call, VIEW("ERR unknown subcommand or wrong number of arguments for '"), call->arguments[1],
-                      VIEW("'. Try ACL HELP."));
+        call_subcommand_syntax_error(call);
         return;
     }
     if (call->count == 3 && call_is(call, 2, VIEW("reset"))) {

@@ -167,6 +167,9 @@ static const struct description network[] = {
     {"answers-for", .text = "What `SCAN`, `KEYS`, `DBSIZE`, `RANDOMKEY` and `PUBSUB` cover on the ordinary client "
                             "port: only this node's share, or the whole cluster. `cluster` needs `moved-port-offset`. "
                             "`gramme init` and `gramme dev` set both. See [Compatibility](../guide/compatibility.md)."},
+    {"notify-keyspace-events",
+     .text = "Which [keyspace notifications](../guide/notifications.md) are published. Give all nodes the same value. "
+             "`CONFIG SET` changes it for the whole cluster, and from then on overrides the files."},
     {0},
 };
 
@@ -186,6 +189,11 @@ static const struct description resources[] = {
     {"object-buffer", .default_text = "three quarters of `memory-limit`",
      .text = "An upper limit for the node's record cache. You seldom need to set it, because the cache takes only the "
              "memory that the rest of the node leaves free."},
+    {"tracking-table-max-keys",
+     .text =
+         "How many keys each thread remembers for clients that use `CLIENT TRACKING`. Past the limit it invalidates "
+         "the oldest ones. 0 turns this limit off. The keys of all threads are also limited to about a sixteenth of "
+         "`memory-limit`."},
     {"max-clients", .text = "How many clients may be connected at once. The node lowers the limit, and logs a warning, "
                             "if it has too few file descriptors."},
     {"max-requests", .text = "How many requests each shard may have in progress. Further requests fail with `-BUSY`."},

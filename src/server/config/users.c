@@ -61,11 +61,7 @@ static const char *check_rule(const struct command_index *commands, struct user 
     if (rule.size > 0 && rule.data[0] == '>') {
         return NULL;
     }
-    if (rule.size > 0 && rule.data[0] == '(') {
-        return "Selectors are not supported; create a separate user instead";
-    }
-    const char *problem =
-        rule.size > 0 && (rule.data[0] == '+' || rule.data[0] == '-') ? command_rule_problem(commands, rule) : NULL;
+    const char *problem = command_rule_problem(commands, rule);
     return problem != NULL ? problem : user_apply(user, rule);
 }
 
@@ -104,6 +100,11 @@ bool parse_password(struct parser *parser, struct view password) {
     return true;
 }
 
+static bool expand_rule(struct parser *parser, struct view *rule) {
+    bool is_password = view_starts_with(*rule, VIEW(">")) || view_starts_with(*rule, VIEW("<"));
+    return is_password ? environment_expand_password(parser, rule, 1) : environment_expand(parser, rule);
+}
+
 static bool parse_rules(struct parser *parser, struct view name, struct view line, struct buffer *rules) {
     struct command_index commands;
     struct user user;
@@ -112,17 +113,27 @@ static bool parse_rules(struct parser *parser, struct view name, struct view lin
     user_init(&user);
     command_index_init(&commands);
     write_sized(rules, VIEW("reset"));
-    while (problem == NULL && take_word(&line, &rule)) {
-        bool is_password = view_starts_with(rule, VIEW(">")) || view_starts_with(rule, VIEW("<"));
-        if (!(is_password ? environment_expand_password(parser, &rule, 1) : environment_expand(parser, &rule))) {
-            user_release(&user);
-            return false;
+    struct buffer joined = {0};
+    bool is_good = true;
+    while (problem == NULL && take_word(&line, &rule) && (is_good = expand_rule(parser, &rule))) {
+        if (rule_is_open_selector(buffer_view(&joined))) {
+            buffer_append_byte(&joined, ' ');
+        } else {
+            buffer_clear(&joined);
         }
-        problem = check_rule(&commands, &user, rule);
-        write_sized(rules, rule);
+        buffer_append_view(&joined, rule);
+        if (!rule_is_open_selector(buffer_view(&joined))) {
+            problem = check_rule(&commands, &user, buffer_view(&joined));
+            write_sized(rules, buffer_view(&joined));
+        }
     }
+    rule = buffer_view(&joined);
+    problem = rule_is_open_selector(rule) ? "Unmatched parenthesis in selector" : problem;
+    is_good =
+        is_good && (problem == NULL || parser_fail(parser, "user %.*s: '%.*s': %s", SHOWN(name), SHOWN(rule), problem));
+    buffer_release(&joined);
     user_release(&user);
-    return problem == NULL || parser_fail(parser, "user %.*s: '%.*s': %s", SHOWN(name), SHOWN(rule), problem);
+    return is_good;
 }
 
 static bool parse_user(struct parser *parser, struct view line) {

@@ -11,13 +11,13 @@
 /* Every one that runs says what it costs. */
 static void check_note(const struct command *command) {
     char name[COMMAND_NAME_BYTES];
-    const struct command_note *note = command_note_find(view_of(name, command_full_name(command, name)));
     bool wants_note = command_handler_of(command) != NULL && strcmp(command->name, "help") != 0;
     bool is_container = command_handler_of(command) == NULL || command->subcommand_count > 0;
-    if (wants_note && note == NULL && strcmp(command->name, "cluster") != 0) {
+    if (wants_note && command->cost == NULL && strcmp(command->name, "cluster") != 0) {
         fail_msg("no note of %.*s", (int)command_full_name(command, name), name);
     }
-    assert_true(note == NULL || (note->complexity[0] != '\0' && (wants_note || is_container)));
+    assert_true(command->cost == NULL ||
+                (command->note != NULL && command->cost[0] != '\0' && (wants_note || is_container)));
 }
 
 static void check_command(const struct command *command, const char *parent) {
@@ -31,12 +31,12 @@ static void check_command(const struct command *command, const char *parent) {
     }
     assert_true(parent == NULL ? command->parent == NULL : strcmp(command->parent, parent) == 0);
     bool has_keys = command->keys.first != 0;
-    bool touches = (command->flags & (COMMAND_READONLY | COMMAND_WRITE)) != 0 ||
-                   strncmp(command->name, "eval", 4) == 0 || strcmp(command->name, "watch") == 0;
+    bool touches = (command->flags & (COMMAND_READONLY | COMMAND_WRITE)) != 0 || command_runs_script(command) ||
+                   strcmp(command->name, "watch") == 0;
     static const char of_all[] = " flushall flushdb scan keys randomkey dbsize ";
     char name[32];
     (void)snprintf(name, sizeof(name), " %s ", command->name);
-    bool is_of_all = strstr(of_all, name) != NULL;
+    bool is_of_all = strstr(of_all, name) != NULL || (parent != NULL && strcmp(parent, "function") == 0);
     assert_true(has_keys == (touches && !is_of_all));
     assert_true((command->flags & COMMAND_READONLY) == 0 || (command->flags & COMMAND_WRITE) == 0);
     if (has_keys && command->keys.counted_by != 0) {
@@ -154,7 +154,7 @@ static void test_info(void **state) {
     world_send(world, "INFO\r\n");
     struct view all = world_take(world);
     static const char *const wanted[] = {
-        "# Server\r\nredis_version:7.0.15\r\ngramme_version:",
+        "# Server\r\nredis_version:7.4.0\r\ngramme_version:",
         "redis_mode:cluster\r\n",
         "# Clients\r\nconnected_clients:1\r\n",
         "# Memory\r\nnumber_of_cached_scripts:0\r\ngramme_maxmemory_used:0\r\nused_memory:123\r\n",

@@ -2,6 +2,7 @@
 #include "members/users.h"
 
 #include "links/lane.h"
+#include "script/script.h"
 #include "shared/shard_state.h"
 #include "sim/cluster.h"
 #include "users/table.h"
@@ -89,9 +90,9 @@ static void asks(struct scene *scene, uint32_t node, uint64_t token, const char 
     struct buffer bytes;
     buffer_init(&bytes);
     users_change_encode(&bytes, &change);
-    struct operation operation = {.kind = OPERATION_USERS, .deadline_ms = 1000, .value = buffer_view(&bytes)};
+    struct operation operation = {.kind = OPERATION_TABLE, .deadline_ms = 1000, .value = buffer_view(&bytes)};
     struct origin origin = {.token = token};
-    users_begin(shard_of(scene, node, 0), &operation, &origin);
+    table_changes_begin(shard_of(scene, node, 0), &operation, &origin);
     buffer_release(&bytes);
 }
 
@@ -124,7 +125,7 @@ static void a_change_is_answered_when_every_shard_goes_by_it(void **state) {
     passes_until_answered(scene, 0);
     assert_int_equal(answers[0], OUTCOME_DONE);
     assert_int_equal(shards_with(scene, "ann"), NODES * SHARDS);
-    assert_int_equal(shard_of(scene, 2, 1)->users->version, 1);
+    assert_int_equal(shard_of(scene, 2, 1)->users->table->version, 1);
     scene_free(scene);
 }
 
@@ -151,7 +152,7 @@ static void a_bad_rule_is_told_and_nothing_changes(void **state) {
     assert_int_equal(answers[0], OUTCOME_REFUSED);
     assert_non_null(strstr(details[0], "nonsense"));
     pass_ms(scene, 500);
-    assert_int_equal(shard_of(scene, 1, 0)->users->version, 0);
+    assert_int_equal(shard_of(scene, 1, 0)->users->table->version, 0);
     scene_free(scene);
 }
 
@@ -239,7 +240,7 @@ static void a_node_that_lost_its_disk_learns_and_votes_again(void **state) {
     start(scene, 2);
     pass_ms(scene, 6000);
     assert_int_equal(shards_with(scene, "ann"), NODES * SHARDS);
-    assert_true(shard_of(scene, 0, 0)->users->version > 1); /* the same table, chosen again for its sake */
+    assert_true(shard_of(scene, 0, 0)->users->table->version > 1); /* the same table, chosen again for its sake */
     node_crash(&scene->cluster.nodes[0], 0);
     pass_ms(scene, 2000);
     asks(scene, 1, 1, "bob", "on");
@@ -347,6 +348,38 @@ static void one_node_is_a_majority_of_itself(void **state) {
     scene_free(scene);
 }
 
+/* ---- the table of functions ---- */
+
+static uint32_t sevens;
+
+static void count_sevens(struct sim_session *session, struct view bytes) {
+    (void)session;
+    assert_true(view_equal(bytes, VIEW(":7\r\n")));
+    sevens++;
+}
+
+/* Only the client's node has the library, and it does not spread, as if the table were still on its way. */
+static void a_coordinator_that_is_behind_fetches_the_library(void **state) {
+    (void)state;
+    struct scene *scene = scene_new(NODES);
+    struct sim_session session = {.received = count_sevens, .ended = ended};
+    struct scripts *scripts = scripts_new();
+    struct buffer table = {0};
+    assert_true(script_register_library(scripts,
+                                        VIEW("#!lua name=a\nredis.register_function('f', function() return 7 end)"),
+                                        &(struct script_world){0}, &table, &table));
+    function_index_build(front_functions(shard_of(scene, 0, 0)->front), 1, buffer_view(&table));
+    assert_true(node_session_open(&scene->cluster.nodes[0], 0, &session));
+    for (char call[] = "FCALL f 1 a\r\n"; call[10] <= 'l'; call[10]++) {
+        node_session_send(&session, view_of_string(call));
+        pass_ms(scene, 200);
+    }
+    assert_int_equal(sevens, 12);
+    scene_free(scene);
+    scripts_free(scripts);
+    buffer_release(&table);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_change_is_answered_when_every_shard_goes_by_it),
@@ -360,6 +393,7 @@ int main(void) {
         cmocka_unit_test(nor_does_it_choose_again_what_it_chose_before),
         cmocka_unit_test(a_wiped_node_does_not_choose_the_first_table_twice),
         cmocka_unit_test(its_clients_until_then_are_sent_away),
+        cmocka_unit_test(a_coordinator_that_is_behind_fetches_the_library),
         cmocka_unit_test(one_node_is_a_majority_of_itself),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -153,10 +153,10 @@ static uint32_t computed_read(struct element_source *source, enum element_order 
 
 static struct scan_step computed_scan(struct element_source *source, uint64_t cursor, uint64_t wanted) {
     if (misses(source)) {
-        return (struct scan_step){{missed_number(source, 2 * SMALL), missed_number(source, 2 * SMALL)}, 0};
+        return (struct scan_step){{missed_number(source, 2 * SMALL), missed_number(source, 2 * SMALL)}, 0, {0}};
     }
     uint64_t end = cursor + wanted < source->count ? cursor + wanted : source->count;
-    return (struct scan_step){{(uint32_t)cursor, (uint32_t)end}, end < source->count ? end : 0};
+    return (struct scan_step){{(uint32_t)cursor, (uint32_t)end}, end < source->count ? end : 0, {0}};
 }
 
 static struct context_check computed_check_context(struct element_source *source, struct view name,
@@ -218,6 +218,18 @@ static const struct example examples[] = {
     {HASH, 2, "hdel k m7 x m7"},
     {HASH, 2, "hincrby k x 5"},
     {HASH, 2, "hincrbyfloat k x 0.5"},
+    {HASH, 2, "hexpire k 9 fields 2 m7 x"},
+    {HASH, 1, "hpexpire k 9 nx fields 1 m7"},
+    {HASH, 1, "hexpireat k 0 fields 1 m7"},
+    {HASH, 1, "hpexpireat k 4000000000000 lt fields 1 m7"},
+    {HASH, 2, "httl k fields 2 m7 x"},
+    {HASH, 1, "hpttl k fields 1 m7"},
+    {HASH, 1, "hexpiretime k fields 1 m7"},
+    {HASH, 1, "hpexpiretime k fields 1 m7"},
+    {HASH, 1, "hpersist k fields 1 m7"},
+    {HASH, 2, "hgetex k ex 9 fields 2 m7 x"},
+    {HASH, 2, "hsetex k fxx ex 9 fields 1 m7 1"},
+    {HASH, 2, "hgetdel k fields 2 m7 x"},
     {HASH, 1, "?hrandfield k"},
     {HASH, 5, "?hrandfield k 5 withvalues"},
     {HASH, 50, "?hrandfield k -50"},
@@ -300,6 +312,7 @@ static const struct example examples[] = {
     {STREAM, 6, "xrange k (7 + count 5"},
     {STREAM, 6, "xrevrange k + 7 count 5"},
     {STREAM, 4, "xrange k 9 7"},
+    {STREAM, 6, "gramme.news k k + 5"},
     {STREAM, 6, "gramme.news k k 7 5"},
     /* These streams have no groups. test_stream_groups.c checks the costs with one. */
     {STREAM, 5, "xsetid k 2000000000"},
@@ -362,6 +375,8 @@ static const struct example examples[] = {
     {PLACES, 400, "geosearch k fromlonlat 179.999 -60 bybox 2 2 km"},
     {PLACES, 11, "geosearch k fromlonlat 0 0 byradius 30000 km count 3 any withhash"},
     {PLACES, 400, "geosearchstore d k fromlonlat 13 38 byradius 2 km"},
+    {PLACES, 400, "gramme.radius d k 13 38 2 km store d"},
+    {PLACES, 400, "gramme.radiusbymember d k m7 100 m storedist d"},
     {PLACES, 400, "georadius k 13 38 2 km"},
     {PLACES, WHOLE, "georadius_ro k 13 38 5000 km withdist"},
     {PLACES, 400, "georadiusbymember k m7 100 m withcoord"},
