@@ -214,10 +214,22 @@ size_t tree_nodes_read_ahead(uint32_t rounds, size_t largest_bytes) {
     return count * largest_bytes <= BYTES_MAX ? count : BYTES_MAX / largest_bytes;
 }
 
+/* On a busy key the rounds never end, however small its trees are. Only nodes that exist justify reading more. */
+static size_t limit_read_ahead(const struct pin_owner *owner, size_t count) {
+    enum { READS_PER_NODE = 4 };
+    size_t limit = 0;
+    for (struct list_node *link = list_first(&owner->pins); link != NULL && limit < count;
+         link = list_next(&owner->pins, link)) {
+        limit += CONTAINER_OF(link, struct pin, link)->status == FOREST_COMPLETE ? READS_PER_NODE : 0;
+    }
+    return limit < count ? limit : count;
+}
+
 /* Follows the first miss of a round. A list or a stream gives its leaves ascending ids as it grows. */
 static void read_ahead(struct shard *shard, struct node_owner of, const struct pin *missed) {
     const struct pin_owner *owner = missed->owner;
     size_t count = owner->reading == 1 ? tree_nodes_read_ahead(owner->round, owner->largest_bytes) : 0;
+    count = limit_read_ahead(owner, count);
     uint64_t first = missed->id.value > count / 2 ? missed->id.value - count / 2 : 1;
     for (struct tree_node_id id = {first}; id.value < first + count; id.value++) {
         uint8_t key[TREE_NODE_KEY_BYTES_MAX];
