@@ -106,6 +106,7 @@ void shipping_peer_lost(struct shard *shard, struct member_index member) {
     } else if (to->is_active) {
         outbox_peer_lost(shard, to, member);
         syncs_peer_lost(shard, to, member);
+        catch_ups_peer_lost(shard, member);
     }
 }
 

@@ -30,6 +30,7 @@ struct job {
     struct map_node by_id; /* the id changes with each request, so that a late answer finds nothing */
     struct map_node by_key;
     struct list_node queued;
+    struct list_node expected;
     struct alarm alarm;
     enum job_state state;
     enum catch_up_urgency urgency;
@@ -56,6 +57,7 @@ void catch_ups_init(struct shard *shard) {
     map_init(&jobs->by_key, 0);
     list_init(&jobs->local.queued);
     list_init(&jobs->remote.queued);
+    list_init(&jobs->expected);
     jobs->local.running_max = RUNNING_MAX;
     jobs->remote.running_max = REMOTE_RUNNING_MAX;
     compressor_init(&jobs->compressor);
@@ -173,8 +175,15 @@ static void start(struct shard *shard, struct job *job) {
     wait_a_moment(shard, job);
 }
 
+static void stop_expecting(struct job *job) {
+    if (list_node_linked(&job->expected)) {
+        list_remove(&job->expected);
+    }
+}
+
 static void end(struct shard *shard, struct job *job) {
     struct catch_ups *jobs = shard->catch_ups;
+    stop_expecting(job);
     if (replica_is_awaited(shard, blob_view(&job->key))) {
         collection_work_add(shard, job->partition, blob_view(&job->key), WORK_WAKE);
     }
@@ -259,6 +268,7 @@ void catch_ups_key_changed(struct shard *shard, struct partition partition, stru
 /* ---- the receiver ---- */
 
 static void take_answer(struct shard *shard, struct job *job, uint64_t epoch, struct view update) {
+    stop_expecting(job);
     job->state = JOB_MERGING;
     job->epoch = epoch;
     blob_give(&shard->blobs, &job->answer);
@@ -308,6 +318,9 @@ static enum storage_status ask(struct shard *shard, struct job *job) {
     struct catch_up_request request = catch_up_next(&job->progress);
     job->asked_at = shard_now(shard);
     job->epoch = shard->label->now;
+    if (job->queue == &shard->catch_ups->remote) {
+        list_push_back(&shard->catch_ups->expected, &job->expected);
+    }
     map_remove(&shard->catch_ups->by_id, &job->by_id);
     map_insert(&shard->catch_ups->by_id, &job->by_id, shard->next_request++);
     message_encode_catch_up(output,
@@ -416,8 +429,30 @@ static bool awaits_another_region(const struct shard *shard, const struct job *j
 
 /* On a narrow link an answer takes long, and can queue behind others. */
 static bool may_be_on_its_way(struct shard *shard, const struct job *job) {
-    return awaits_another_region(shard, job) && progress_peer_moves(shard, peer_of(shard, job->from), ANSWER_MS) &&
+    return list_node_linked(&job->expected) && progress_peer_moves(shard, peer_of(shard, job->from), ANSWER_MS) &&
            shard_now(shard).ns < instant_after_ms(job->asked_at, REMOTE_ANSWER_MS_MAX).ns;
+}
+
+/* A shard answers in order, apart from its disk reads. */
+static bool has_overtaken(const struct shard *shard, const struct job *answered, const struct job *job) {
+    return peer_shard_of(shard, job->from, job->partition) == peer_shard_of(shard, job->from, answered->partition) &&
+           instant_after_ms(job->asked_at, ANSWER_MS).ns < answered->asked_at.ns;
+}
+
+/* The member's answers that `answered` has overtaken, or with NULL all of them. Their jobs end at the next alarm. */
+static void note_lost_answers(struct shard *shard, struct member_index member, const struct job *answered) {
+    struct list *expected = &shard->catch_ups->expected;
+    for (struct list_node *node = list_first(expected), *next; node != NULL; node = next) {
+        struct job *job = CONTAINER_OF(node, struct job, expected);
+        next = list_next(expected, node);
+        if (member_index_equal(job->from, member) && (answered == NULL || has_overtaken(shard, answered, job))) {
+            stop_expecting(job);
+        }
+    }
+}
+
+void catch_ups_peer_lost(struct shard *shard, struct member_index member) {
+    note_lost_answers(shard, member, NULL);
 }
 
 void catch_ups_on_alarm(struct shard *shard, struct alarm *alarm) {
@@ -455,6 +490,7 @@ static void on_answer(struct shard *shard, struct peer *peer, struct view body) 
         return;
     }
     progress_peer_moved(shard, peer);
+    note_lost_answers(shard, peer->member, job);
     label_hear_from_afar(shard, answer.epoch);
     take_answer(shard, job, answer.epoch, answer.update);
     advance(shard, job);

@@ -27,6 +27,7 @@ struct catch_ups {
     struct map by_key;
     struct catch_up_queue local;
     struct catch_up_queue remote; /* from other regions */
+    struct list expected;         /* jobs whose answer may still be on its way from another region */
     struct compressor compressor;
     struct buffer converted; /* an update that was compressed or decompressed */
     struct pool pool;
@@ -57,6 +58,7 @@ void catch_ups_key_changed(struct shard *shard, struct partition partition, stru
 uint64_t catch_ups_oldest_remote_epoch(const struct shard *shard);
 
 void catch_ups_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
+void catch_ups_peer_lost(struct shard *shard, struct member_index member);
 void catch_ups_on_alarm(struct shard *shard, struct alarm *alarm);
 /* The disk has read what it was parked for. */
 void catch_ups_resume(struct shard *shard, uint64_t id);
