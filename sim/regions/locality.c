@@ -2,6 +2,7 @@
 
 #include "members/flush.h"
 #include "shared/shard_state.h"
+#include "sim/client_parts.h"
 #include "sim/regions/region_state.h"
 #include "wire/message.h"
 
@@ -139,13 +140,27 @@ static bool is_healthy(struct region_run *run, uint32_t region, struct instant s
 /* A script takes along the keys that it does not declare. */
 static bool may_belong_to(const struct region_run *run, const struct op_record *operation, const struct node *from,
                           const struct key_record *key, const struct operation *sent) {
-    const char *name = run->history->keys[operation->key].name;
+    const struct view name = client_name_of(&run->history->keys[operation->key]);
     if (operation->name == OP_LIST) {
         return operation->node == from->index;
     }
     return operation_is_on(run->history, operation, key) ||
            (operation->node == from->index && (sent->flags & OPERATION_SCRIPT) != 0 &&
-            memmem(sent->value.data, sent->value.size, name, strlen(name)) != NULL);
+            memmem(sent->value.data, sent->value.size, name.data, name.size) != NULL);
+}
+
+/* A transaction that has failed over stays in the other region until its commit is over. */
+static struct instant oldest_unfinished(const struct region_run *run, const struct node *node,
+                                        const struct key_record *key) {
+    const struct history *history = run->history;
+    for (const struct op_record *operation = history->operations;
+         key->part != PART_NONE && operation < history->operations + history->count; operation++) {
+        if ((operation->outcome == OP_PENDING || operation->outcome == OP_IN_DOUBT) && operation->node == node->index &&
+            operation_is_on(history, operation, key)) {
+            return operation->start;
+        }
+    }
+    return run->world->now;
 }
 
 void locality_on_crossing(struct region_run *run, const struct node *from, const struct node *to, uint8_t kind,
@@ -173,7 +188,8 @@ void locality_on_crossing(struct region_run *run, const struct node *from, const
     note_use(run, NULL, key, to->region);
     /* A script runs at the home of the keys that it names, and may use others. */
     const bool may_cross = key->has_home || (key->part != PART_NONE && run->plan.has_stronger_keyspaces);
-    if (!may_cross && is_healthy(run, from->region, run->world->now) && ring_phase(run->cluster->ring) == RING_REST) {
+    if (!may_cross && is_healthy(run, from->region, oldest_unfinished(run, from, key)) &&
+        ring_phase(run->cluster->ring) == RING_REST) {
         account_report(run->elements->account, "a healthy region sends a request to another region", "regions",
                        key->name, (struct dot){0}, 0);
     }

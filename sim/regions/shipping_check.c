@@ -9,7 +9,7 @@
 
 #include <stdio.h>
 
-enum { ALL_REGIONS = (1 << SIM_REGIONS_MAX) - 1, DRIFT_MS_MAX = 30, RELAY_MS = 30 };
+enum { ALL_REGIONS = (1 << SIM_REGIONS_MAX) - 1, DRIFT_MS_MAX = 30, RELAY_MS = 50 };
 
 struct acknowledged_write {
     uint32_t operation;

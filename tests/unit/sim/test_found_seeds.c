@@ -120,6 +120,27 @@ static void seeds_that_found_bugs_in_locks_pass(void **state) {
     }
 }
 
+static void seeds_that_found_bugs_in_regions_pass(void **state) {
+    static const uint64_t found[] = {
+        31,     /* a header was refused for its epoch each time that it was retried */
+        100059, /* the checker missed that a script had failed over with undeclared keys */
+        100084, /* after a lost ping, a long link kept being taken for silent */
+        100154, /* each miss in a small, busy collection read thousands of tree nodes ahead */
+        110209, /* the checker expected a long commit to end its failover */
+        100247, /* a catch-up waited five minutes for an answer that was lost in a crash */
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof(found) / sizeof(found[0]); i++) {
+        const struct run_options options = {.seed = found[i],
+                                            .client_count = 4,
+                                            .operations_per_s = 30,
+                                            .time_ns = TEN_SECONDS_NS,
+                                            .has_regions = true,
+                                            .groups = GROUPS_DRAWN};
+        assert_true(live(&options).passed);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(seeds_that_found_bugs_in_upgrades_pass),
@@ -127,6 +148,7 @@ int main(void) {
         cmocka_unit_test(seeds_that_found_bugs_in_commits_pass),
         cmocka_unit_test(the_seed_that_found_a_stuck_read_passes),
         cmocka_unit_test(seeds_that_found_bugs_in_locks_pass),
+        cmocka_unit_test(seeds_that_found_bugs_in_regions_pass),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
