@@ -35,6 +35,7 @@
 #include "members/users.h"
 #include "members/witness.h"
 #include "regions/shipping.h"
+#include "replica/expiry_queue.h"
 #include "replica/redo_log.h"
 #include "replica/staging.h"
 #include "transactions/redo.h"
@@ -308,6 +309,9 @@ static void partition_lost(struct shard *shard, struct partition partition) {
     moves_lost(shard, partition);
     shipping_partition_lost(shard, partition);
     recovery_partition_lost(shard, partition);
+    if (shard->expiry_queue != NULL) {
+        expiry_queue_lost(shard, partition);
+    }
 }
 
 /* Requests under way go on by the ring that they began with. */
@@ -563,6 +567,7 @@ static struct shard_calls calls_up(void) {
                                 .convert = conversions_request,
                                 .keyspaces_changed = eviction_follow_table,
                                 .settings_changed = settings_changed,
+                                .expiry_changed = expiry_queue_changed,
                                 .adopt = adopt};
 }
 

@@ -67,7 +67,8 @@ ROOMS = ["shared", "links", "replica", "members", "repair", "queues", "regions",
 # The coordinator's other headers expose its requests. Only transactions, which extend the write path, may include them.
 COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "router", "router_choice", "apply", "bundle",
                                                            "delegation", "eviction", "node_reads", "old_formats",
-                                                           "read_batch", "region_choice", "write_scope")}
+                                                           "read_batch", "region_choice", "write_scope",
+                                                           "expiry_announcer")}
 CIRCLE_MOST = 6  # modules of one room that know each other, directly or by way of others
 PURE = ["base", "users", "http", "tree", "rdb", "ring", "version", "orset", "wire", "script", "types", "front", *ROOMS,
         "core", "store"]

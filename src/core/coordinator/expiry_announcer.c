@@ -245,7 +245,11 @@ void expiry_announcer_on_scanned(struct shard *shard, uint64_t token, enum stora
                                  uint64_t next_hash) {
     if (shard->expiry_announcer != NULL) {
         expiry_queue_on_scanned(shard, token, status, records, count, is_end, next_hash);
-        wake(shard);
+        if (shard->expiry_queue->scan.state == EXPIRY_SCAN_READY) {
+            expiry_queue_scan(shard);
+        } else {
+            wake(shard);
+        }
     }
 }
 

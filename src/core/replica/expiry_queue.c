@@ -252,6 +252,12 @@ void expiry_queue_changed(struct shard *shard, struct partition partition, struc
     set_entry(shard, &found, next_expiry_ms(shard, &after, from_ms, NULL), encoded.size);
 }
 
+void expiry_queue_lost(struct shard *shard, struct partition partition) {
+    struct expiry_partition *state = &shard->expiry_queue->partitions[partition.value];
+    state->inherited = state->taken;
+    state->in_touch = state->in_touch.ms > shard_wall(shard).ms ? state->in_touch : shard_wall(shard);
+}
+
 bool expiry_queue_take(struct shard *shard, struct partition partition, struct expiry_entry **check) {
     struct expiry_queue *queue = shard->expiry_queue;
     struct expiry_partition *state = &queue->partitions[partition.value];

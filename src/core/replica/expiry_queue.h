@@ -83,6 +83,9 @@ void expiry_queue_stop(struct shard *shard);
 void expiry_queue_changed(struct shard *shard, struct partition partition, struct view key, const struct object *before,
                           struct view encoded);
 
+/* This replica has lost records. Their expiries must not be announced again when repair brings them back. */
+void expiry_queue_lost(struct shard *shard, struct partition partition);
+
 static inline struct view expiry_entry_key(const struct expiry_entry *entry) {
     return view_of(entry->key, entry->key_bytes);
 }

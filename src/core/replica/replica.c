@@ -6,7 +6,6 @@
 #include "replica/collection_parts.h"
 #include "replica/collection_work.h"
 #include "replica/due.h"
-#include "replica/expiry_queue.h"
 #include "replica/hint_count.h"
 #include "replica/horizons.h"
 #include "replica/informed.h"
@@ -416,7 +415,7 @@ static enum storage_status write_record(struct shard *shard, struct partition pa
         heads_stored(shard, key, &copy->record.local, object, written.size, change.after);
         cache_index_stored(shard, key, object, buffer_size(&shard->record));
         if (shard->expiry_queue != NULL) {
-            expiry_queue_changed(shard, partition, key, &copy->object, written);
+            shard->up.expiry_changed(shard, partition, key, &copy->object, written);
         }
     } else {
         heads_drop(shard, key);
@@ -555,7 +554,7 @@ bool replica_reap(struct shard *shard, struct partition partition, struct view k
         due_replaced(shard, partition, change.was, change.is);
         trees_changed(shard, partition, key, &change);
         if (shard->expiry_queue != NULL) {
-            expiry_queue_changed(shard, partition, key, &copy->object, (struct view){0});
+            shard->up.expiry_changed(shard, partition, key, &copy->object, (struct view){0});
         }
         cache_index_remove(shard, key);
     }

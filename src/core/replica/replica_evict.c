@@ -3,7 +3,6 @@
 #include "links/notifications.h"
 #include "replica/cache_index.h"
 #include "replica/due.h"
-#include "replica/expiry_queue.h"
 #include "replica/horizons.h"
 #include "replica/replica.h"
 #include "replica/tree_nodes.h"
@@ -64,7 +63,7 @@ enum storage_status replica_evict(struct shard *shard, struct partition partitio
     due_replaced(shard, partition, change.was, change.is);
     trees_changed(shard, partition, key, &change);
     if (shard->expiry_queue != NULL) {
-        expiry_queue_changed(shard, partition, key, &copy->object, (struct view){0});
+        shard->up.expiry_changed(shard, partition, key, &copy->object, (struct view){0});
     }
     if ((shard->notify_flags & NOTIFY_EVICTED) != 0 && lanes_is_primary(shard, partition) &&
         object_has_live(&copy->object, shard_wall(shard))) {

@@ -84,6 +84,9 @@ struct shard_calls {
     void (*keyspaces_changed)(struct shard *shard);
     /* The front has new shared settings (front/shared_settings.h). */
     void (*settings_changed)(struct shard *shard);
+    /* A record has changed while there is an expiry queue (replica/expiry_queue.h). */
+    void (*expiry_changed)(struct shard *shard, struct partition partition, struct view key,
+                           const struct object *before, struct view encoded);
     /* Takes over the ring, a successor of the present one, with all that follows from it. */
     void (*adopt)(struct shard *shard, struct ring *ring);
 };

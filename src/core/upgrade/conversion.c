@@ -174,7 +174,7 @@ static void write_update(struct shard *shard, struct conversion *conversion, boo
     object_encode(&shard->encoded, &object);
     struct view bytes = arena_copy(&shard->scratch, buffer_view(&shard->encoded));
     submit_on_root(shard, conversion, is_last ? CONVERSION_WRITING_LAST : CONVERSION_WRITING,
-                   (struct operation){.kind = OPERATION_RESTORE, .value = bytes});
+                   (struct operation){.kind = OPERATION_RESTORE, .event = KEY_EVENT_SILENT, .value = bytes});
 }
 
 static void advance(struct shard *shard, struct conversion *conversion) {

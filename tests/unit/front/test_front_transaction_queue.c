@@ -154,7 +154,7 @@ static void a_deletion_without_a_read_quorum_writes_every_tombstone(void **state
     struct world *world = *state;
     world_send(world, "UNLINK a b\r\n");
     fail_first(world, OUTCOME_NOQUORUM, "");
-    assert_held(world, 0, "mset a  b ;del a b;");
+    assert_held(world, 0, "MSET a  b ;del a b;");
     assert_true(world->last.flags & OPERATION_MAY_SKIP_READ);
     succeed(world, "+OK\r\n:2\r\n");
     expect(world, ":2\r\n");

@@ -97,7 +97,7 @@ static void lives_of_each_kind_pass_under_faults(void **state) {
 
 static void keyspace_events_match_their_causes(void **state) {
     (void)state;
-    assert_true(live(&(struct run_options){.seed = 3, .time_ns = TEN_SECONDS_NS / 2, .checks_events = true}).passed);
+    assert_true(live(&(struct run_options){.seed = 7, .time_ns = TEN_SECONDS_NS, .checks_events = true}).passed);
 }
 
 int main(void) {
