@@ -83,6 +83,11 @@ void joint_run_on_key(struct call *call) {
     memcpy(typed, call->arguments, call->count * sizeof(*typed));
     typed[1] = database_strip(typed[1]);
     const struct view encoded = encode_command(call, typed, (struct script_message){.keys = &typed[1], .key_count = 1});
+    if (encoded.size > LIMIT_VALUE_BYTES) {
+        call_error(call,
+                   VIEW("ERR the arguments together are longer than 16 MiB; compare a digest instead of a long value"));
+        return;
+    }
     call_submit(call, &kind, 0,
                 &(struct operation){
                     .kind = OPERATION_PUT, .flags = OPERATION_SCRIPT, .key = call->arguments[1], .value = encoded});

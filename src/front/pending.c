@@ -381,6 +381,13 @@ void pending_wake(struct front *front, struct pending *pending, struct answer *a
     chain_go_on(front, answer);
 }
 
+/* SORT counts as a write command even without STORE. */
+static bool only_reads(const struct pending *pending) {
+    const struct command *command = pending->command;
+    return command_sorts(command) ? !pending->writes
+                                  : (command->flags & COMMAND_READONLY) != 0 && !command_runs_script(command);
+}
+
 /* The result of a read can be dropped without harm. Returns the error that takes its place, or NULL. */
 static const struct result *refusal_of_read(struct front *front, const struct pending *pending,
                                             const struct result *result) {
@@ -389,8 +396,7 @@ static const struct result *refusal_of_read(struct front *front, const struct pe
     static const struct result full = {.outcome = OUTCOME_REFUSED,
                                        .detail = {(const uint8_t *)BACKLOG_FULL_ERROR, sizeof(BACKLOG_FULL_ERROR) - 1}};
     bool is_long = pending->gathered_bytes + pending->pieces_bytes + result->object.size >= BACKLOG_LONG_BYTES;
-    if (!is_long || pending->command == NULL || (pending->command->flags & COMMAND_READONLY) == 0 ||
-        command_runs_script(pending->command)) {
+    if (!is_long || pending->command == NULL || !only_reads(pending)) {
         return NULL;
     }
     if (pending->pieces_bytes > front->options.reply_bytes) {

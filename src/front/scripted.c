@@ -6,6 +6,8 @@
 #include "front/users.h"
 #include "ring/database.h"
 
+#define NOT_ALLOWED "ERR This Redis command is not allowed from script"
+
 /* Commands on keys, and those few others that neither ask the cluster nor change the session. */
 bool command_runs_on_copies(const struct command *command) {
     command_handler *run = command->run;
@@ -60,7 +62,7 @@ static const char *problem_of_command(const struct command *command, const struc
     if (!command_runs_on_copies(command) &&
         !(called->is_of_script ? script_may_call(command)
                                : command->run == run_select || command_blocks_on_keys(command))) {
-        return "ERR This Redis command is not allowed from script";
+        return NOT_ALLOWED;
     }
     bool writes = command_counts_as_write(command);
     return writes && called->is_read_only ? "ERR Write commands are not allowed from read-only scripts." : NULL;
@@ -118,6 +120,10 @@ static const char *problem_of(const struct front *front, const struct front_call
     const struct command *command = command_named(front, called->arguments, called->count);
     if (command == NULL) {
         return "ERR Unknown Redis command called from script";
+    }
+    if (command->subcommand_count > 0 && called->count > 1 &&
+        refusal_of_subcommand(command, called->arguments[1]) != NULL) {
+        return NOT_ALLOWED;
     }
     return command_accepts(command, called->count) ? problem_of_command(command, called)
                                                    : "ERR Wrong number of args calling Redis command from script";

@@ -64,6 +64,7 @@ return replies
 class Generator:
     held = {}  # names of elements that there are from the start, by type
     takes_more_since_7_0 = ("ZRANK", "ZREVRANK")
+    varies_arity = True
     look_at = staticmethod(look_at)
 
     def __init__(self, seed):
@@ -276,7 +277,7 @@ class Generator:
         kind = self.any(self.kinds)
         name = self.any(list(self.forms[kind]))
         words = self.forms[kind][name]()
-        draw_arity = self.random.random()
+        draw_arity = self.random.random() if self.varies_arity else 1
         if draw_arity < 0.015:
             words = words[:-1]
         elif draw_arity < 0.03 and name not in WAITING:
@@ -308,10 +309,12 @@ class RecentGenerator(Generator):
     def __init__(self, seed, reference):
         super().__init__(seed)
         self.reference = reference
+        self.varies_arity = reference.has(redis=(8, 8), valkey=(9, 0))  # earlier ones word these errors differently
         self.forms = {make: forms for make in RECENT if (forms := make(self))}
         self.kinds = self.random.choices(list(self.forms), k=2)
         if sort_patterns in self.kinds:  # Redis' SORT fails if an earlier command has left a range error in errno
             self.kinds = [sort_patterns]
+            self.varies_arity = False  # an extra element could be " 1", which only Redis 7 sorts as a number
 
     @staticmethod
     def look_at(key):

@@ -84,7 +84,8 @@ def sort_patterns(draw):
         return of.any(["w*", "w*", "h*->f", "h*->f", "h*->g", "w*->f", "h*", "w*->", "*", "w**"])
 
     def weight():
-        return of.any(["x", ""]) if of.chance(0.05) else element()
+        """Like Redis 7, and unlike later servers, Gramme takes an empty weight for 0."""
+        return of.any(["x", "" if draw.reference.version < (8, 0) else "1x"]) if of.chance(0.05) else element()
 
     def sorting():
         key = of.any(["list", "set", "zset"])

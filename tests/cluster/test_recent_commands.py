@@ -61,6 +61,8 @@ def test_writes_that_compare(cluster):
         ("delifeq k 2", 1), ("set k abc", "OK"), ("delex k ifne abc", 0), (f"delex k ifdeq {ABC_DIGEST}", 1),
         ("sadd k m", 1), ("set k v ifne m", "-WRONGTYPE"), ("delifeq k m", "-WRONGTYPE"), ("digest k", "-WRONGTYPE"),
         ("delex k ifeq m", "-ERR Key should be of string type"), ("delex k", 1)])
+    with cluster.nodes[0].connect() as connection:
+        assert "together are longer" in alone(connection, "SET", "k", "a" * 9_000_000, "IFEQ", "b" * 9_000_000)
 
 
 def test_one_of_several_comparing_clients_wins(cluster):
@@ -179,6 +181,7 @@ def test_commands_about_the_node(cluster):
             ("cluster myshardid", alone(connection, "CLUSTER", "MYID")), ("auth nobody x", "-WRONGPASS"),
             ("cluster FAILOVER", "-ERR 'cluster|failover' is not supported: Gramme has no primary"),
             ("config set maxmemory 1gb MAXMEMORY 2gb", "-ERR CONFIG SET failed")])
+        assert "not allowed from script" in in_script(connection, "CLUSTER", "RESET")
         assert alone(connection, "ACL", "LOG")[0][-6::2] == ["entry-id", "timestamp-created", "timestamp-last-updated"]
 
 
