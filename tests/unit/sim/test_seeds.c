@@ -119,7 +119,7 @@ static void regions_pass_while_they_change(void **state) {
 
 static void keyspace_events_match_their_causes(void **state) {
     (void)state;
-    assert_true(live(&(struct run_options){.seed = 3, .time_ns = TEN_SECONDS_NS / 2, .checks_events = true}).passed);
+    assert_true(live(&(struct run_options){.seed = 7, .time_ns = TEN_SECONDS_NS, .checks_events = true}).passed);
 }
 
 int main(void) {
