@@ -9,7 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-enum { THINK_MS = 60, TICK_MS = 500, STALE_TICKS_MAX = 20, LINE_SIZE = 256, NAME_SIZE = 16, ONE_IN_FOUR = 250000 };
+enum { THINK_MS = 60, TICK_MS = 500, STALE_TICKS_MAX = 20, LINE_SIZE = 256, NAME_SIZE = 24, ONE_IN_FOUR = 250000 };
 enum key_type { KEY_STRING, KEY_COUNTER, KEY_LIST, KEY_TYPES };
 
 static struct view name_of(uint32_t key, char name[NAME_SIZE]) {
