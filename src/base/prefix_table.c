@@ -15,12 +15,20 @@ void prefix_table_release(struct prefix_table *table) {
     blobs_release(&table->blobs);
 }
 
-static size_t hashed_length(struct view text) {
-    return text.size < PREFIX_HASHED_BYTES_MAX ? text.size : PREFIX_HASHED_BYTES_MAX;
-}
+/* Hashes ever longer prefixes of one text. */
+struct hasher {
+    struct view text;
+    size_t blocks;
+    uint64_t blocks_hash;
+};
 
-static uint64_t hash_of(struct view text, size_t length) {
-    return hash64(view_of(text.data, length), 0);
+static uint64_t hash_up_to(struct hasher *hasher, size_t length) {
+    for (; hasher->blocks < length / PREFIX_BLOCK_BYTES; hasher->blocks++) {
+        const struct view block = view_slice(hasher->text, hasher->blocks * PREFIX_BLOCK_BYTES, PREFIX_BLOCK_BYTES);
+        hasher->blocks_hash = hash64(block, hasher->blocks_hash);
+    }
+    const size_t rest = length % PREFIX_BLOCK_BYTES;
+    return rest > 0 ? hash64(view_slice(hasher->text, length - rest, rest), hasher->blocks_hash) : hasher->blocks_hash;
 }
 
 static struct prefix *prefix_of(struct map_node *node) {
@@ -28,7 +36,7 @@ static struct prefix *prefix_of(struct map_node *node) {
 }
 
 struct prefix *prefix_table_find(const struct prefix_table *table, struct view text) {
-    struct map_node *node = map_first(&table->prefixes, hash_of(text, hashed_length(text)));
+    struct map_node *node = map_first(&table->prefixes, hash_up_to(&(struct hasher){.text = text}, text.size));
     while (node != NULL && !view_equal(prefix_of(node)->text, text)) {
         node = map_next(node);
     }
@@ -43,8 +51,11 @@ static struct prefix *prefix_new(struct prefix_table *table, struct view text) {
         memcpy(prefix + 1, text.data, text.size);
     }
     list_init(&prefix->subscriptions);
-    map_insert(&table->prefixes, &prefix->node, hash_of(text, hashed_length(text)));
-    table->counts[hashed_length(text)]++;
+    struct hasher hasher = {.text = text};
+    map_insert(&table->prefixes, &prefix->node, hash_up_to(&hasher, text.size));
+    prefix->blocks_hash = hasher.blocks_hash;
+    table->counts[text.size % PREFIX_BLOCK_BYTES]++;
+    table->longest = table->prefixes.size == 1 || text.size > table->longest ? text.size : table->longest;
     return prefix;
 }
 
@@ -59,7 +70,7 @@ void prefix_table_remove(struct prefix_table *table, struct prefix_subscription 
     list_remove(&subscription->link);
     if (list_empty(&prefix->subscriptions)) {
         struct blob memory = prefix->memory;
-        table->counts[hashed_length(prefix->text)]--;
+        table->counts[prefix->text.size % PREFIX_BLOCK_BYTES]--;
         map_remove(&table->prefixes, &prefix->node);
         blob_give(&table->blobs, &memory);
     }
@@ -72,7 +83,7 @@ bool prefix_subscription_is_alone(const struct prefix_subscription *subscription
 /* The first subscription of the first matching prefix from `node` on. */
 static struct list_node *first_match(struct map_node *node, struct view key, size_t length) {
     for (; node != NULL; node = map_next(node)) {
-        if (hashed_length(prefix_of(node)->text) == length && view_starts_with(key, prefix_of(node)->text)) {
+        if (prefix_of(node)->text.size == length && view_starts_with(key, prefix_of(node)->text)) {
             return list_first(&prefix_of(node)->subscriptions);
         }
     }
@@ -82,16 +93,17 @@ static struct list_node *first_match(struct map_node *node, struct view key, siz
 struct prefix_subscription *prefix_table_match(const struct prefix_table *table, struct view key,
                                                const struct prefix_subscription *previous) {
     struct list_node *found = NULL;
+    struct hasher hasher = {.text = key};
     size_t length = 0;
     if (previous != NULL) {
-        length = hashed_length(previous->prefix->text);
+        length = previous->prefix->text.size;
+        hasher = (struct hasher){key, length / PREFIX_BLOCK_BYTES, previous->prefix->blocks_hash};
         found = list_next(&previous->prefix->subscriptions, &previous->link);
-        found = found != NULL ? found : first_match(map_next(&previous->prefix->node), key, length);
         length++;
     }
-    for (; found == NULL && length <= hashed_length(key); length++) {
-        if (table->counts[length] > 0) {
-            found = first_match(map_first(&table->prefixes, hash_of(key, length)), key, length);
+    for (; found == NULL && length <= key.size && length <= table->longest; length++) {
+        if (table->counts[length % PREFIX_BLOCK_BYTES] > 0) {
+            found = first_match(map_first(&table->prefixes, hash_up_to(&hasher, length)), key, length);
         }
     }
     return found != NULL ? CONTAINER_OF(found, struct prefix_subscription, link) : NULL;

@@ -1,5 +1,5 @@
-/* Finds the subscribers of all prefixes that a key starts with. It takes one lookup for each length of prefix in use.
- */
+/* Finds the subscribers of all prefixes that a key starts with. That takes at most one lookup for each byte of the key,
+ * however many prefixes there are and however much they have in common. */
 #ifndef GRAMME_BASE_PREFIX_TABLE_H
 #define GRAMME_BASE_PREFIX_TABLE_H
 
@@ -7,13 +7,15 @@
 #include "base/list.h"
 #include "base/map.h"
 
-enum { PREFIX_HASHED_BYTES_MAX = 255 }; /* longer prefixes are hashed by their start */
+/* A prefix is hashed block by block, so that a key's longer prefixes reuse the work for its shorter ones. */
+enum { PREFIX_BLOCK_BYTES = 128 };
 
 struct prefix {
     struct map_node node;
     struct list subscriptions;
     struct blob memory; /* of this struct and its text */
     struct view text;
+    uint64_t blocks_hash; /* of its complete blocks */
 };
 
 /* The caller embeds it. */
@@ -25,7 +27,8 @@ struct prefix_subscription {
 struct prefix_table {
     struct map prefixes;
     struct blobs blobs;
-    uint32_t counts[PREFIX_HASHED_BYTES_MAX + 1]; /* by hashed length */
+    uint32_t counts[PREFIX_BLOCK_BYTES]; /* by length, modulo the size of a block */
+    size_t longest;                      /* since the table was last empty */
 };
 
 void prefix_table_init(struct prefix_table *table);

@@ -8,11 +8,11 @@
 
 #include <cmocka.h>
 
-enum { SEED = 1, SUBSCRIBERS = 60, TEXT_BYTES = PREFIX_HASHED_BYTES_MAX + 4 };
+enum { SEED = 1, SUBSCRIBERS = 60, TEXT_BYTES = 2 * PREFIX_BLOCK_BYTES + 4 };
 
-/* Short texts, and texts that differ only around the end of their hashed part. */
+/* Short texts, and texts that differ only around the end of a block. */
 static struct view draw_text(struct rng *rng, uint8_t text[TEXT_BYTES]) {
-    const size_t common = rng_below(rng, 2) * (PREFIX_HASHED_BYTES_MAX - 1);
+    const size_t common = rng_below(rng, 3) * (PREFIX_BLOCK_BYTES - 1);
     const size_t size = common + rng_below(rng, 5);
     for (size_t i = 0; i < size; i++) {
         text[i] = i < common ? 0 : (uint8_t)rng_below(rng, 2);
@@ -56,7 +56,24 @@ static void test_matches_equal_those_of_a_linear_search(void **state) {
     prefix_table_release(&table);
 }
 
+static void test_prefixes_with_a_long_common_start_do_not_collide(void **state) {
+    (void)state;
+    struct prefix_subscription subscriptions[SUBSCRIBERS];
+    struct prefix_table table;
+    uint8_t text[1000] = {0};
+    prefix_table_init(&table);
+    for (size_t i = 0; i < SUBSCRIBERS; i++) {
+        text[sizeof(text) - 1] = (uint8_t)i;
+        prefix_table_add(&table, &subscriptions[i], view_of(text, sizeof(text)));
+        assert_null(map_next(&subscriptions[i].prefix->node));
+    }
+    prefix_table_release(&table);
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_matches_equal_those_of_a_linear_search)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_matches_equal_those_of_a_linear_search),
+        cmocka_unit_test(test_prefixes_with_a_long_common_start_do_not_collide),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
