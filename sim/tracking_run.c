@@ -40,5 +40,4 @@ void tracking_run(struct nemesis *nemesis, const struct run_options *options, st
     result->ok = clients.ok;
     result->failed = clients.failed;
     tracking_clients_stop(&clients);
-    run_collect_totals(nemesis, result);
 }

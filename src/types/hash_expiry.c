@@ -6,6 +6,7 @@
 /* The values are replies. */
 enum field_outcome { NO_SUCH_FIELD = -2, NO_TTL = -1, CONDITION_FAILED = 0, TTL_CHANGED = 1, FIELD_REMOVED = 2 };
 
+/* HGETDEL needs this too, because a node of release 0.2.0 could not repeat it for a transaction. */
 bool hash_require_field_ttls(struct type_call *call) {
     if (call->writes_old_format || call->has_old_counters) {
         type_error(call, VIEW(FIELD_TTLS_NEED_UPGRADE));
@@ -15,10 +16,6 @@ bool hash_require_field_ttls(struct type_call *call) {
 
 static bool has(const struct field_arguments *arguments, uint32_t options) {
     return (arguments->options & options) != 0;
-}
-
-static bool may_store(struct type_call *call, const struct field_arguments *arguments) {
-    return arguments->expires_at.ms == 0 || hash_require_field_ttls(call);
 }
 
 static uint32_t time_form_of(const struct type_call *call) {
@@ -82,7 +79,7 @@ static void change_ttls(struct type_call *call, const struct field_arguments *ar
 static void type_hexpire(struct type_call *call) {
     struct field_arguments arguments;
     if (type_open(call, VALUE_FIELD) != NULL && field_arguments_read_hexpire(call, time_form_of(call), &arguments) &&
-        may_store(call, &arguments)) {
+        hash_require_field_ttls(call)) {
         change_ttls(call, &arguments);
     }
 }
@@ -132,7 +129,7 @@ static const struct item *reply_with_field(struct type_call *call, struct view n
 static void type_hgetex(struct type_call *call) {
     struct field_arguments arguments;
     if (type_open(call, VALUE_FIELD) == NULL || !field_arguments_read_hgetex(call, &arguments) ||
-        !may_store(call, &arguments)) {
+        !hash_require_field_ttls(call)) {
         return;
     }
     resp_write_array(call->reply, arguments.count);
@@ -146,7 +143,8 @@ static void type_hgetex(struct type_call *call) {
 
 static void type_hgetdel(struct type_call *call) {
     struct field_arguments arguments;
-    if (type_open(call, VALUE_FIELD) == NULL || !field_arguments_read(call, &arguments)) {
+    if (type_open(call, VALUE_FIELD) == NULL || !field_arguments_read(call, &arguments) ||
+        !hash_require_field_ttls(call)) {
         return;
     }
     resp_write_array(call->reply, arguments.count);
@@ -171,7 +169,7 @@ static bool may_set(const struct collection *hash, const struct field_arguments 
 static void type_hsetex(struct type_call *call) {
     struct field_arguments arguments;
     struct collection *hash = field_arguments_read_hsetex(call, &arguments) ? type_open(call, VALUE_FIELD) : NULL;
-    if (hash == NULL || !may_store(call, &arguments)) {
+    if (hash == NULL || !hash_require_field_ttls(call)) {
         return;
     }
     const bool sets = may_set(hash, &arguments);
