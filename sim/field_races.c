@@ -1,13 +1,15 @@
 #include "sim/field_races.h"
 
 #include "orset/read.h"
+#include "sim/final.h"
+#include "sim/parts.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 #define FAR_MS UINT64_C(9000000000000)
 
-enum { REQUESTS_PER_FIELD = 6, FIELDS_IN_USE = 40, TEXT_SIZE = 160 };
+enum { KEYS = 8, REQUESTS_PER_FIELD = 4, FIELDS_IN_USE = 3, FIELDS_AHEAD = 100, TEXT_SIZE = 160 };
 
 enum raced_verb { RACED_SET, RACED_EXPIRE, RACED_REMOVE };
 enum raced_outcome { RACED_IN_DOUBT, RACED_FAILED, RACED_DONE };
@@ -19,23 +21,26 @@ struct raced_request {
     uint64_t seen; /* the value in the reply, or UINT64_MAX */
 };
 
+/* Each field is first set long before its race, so that both sides of a network partition have the value. */
 static void ask(struct line_client *client, struct buffer *request) {
-    static const enum raced_verb verbs[] = {RACED_SET, RACED_SET, RACED_EXPIRE, RACED_EXPIRE, RACED_REMOVE};
+    static const enum raced_verb verbs[] = {RACED_SET, RACED_EXPIRE, RACED_EXPIRE, RACED_REMOVE};
     struct racer *racer = CONTAINER_OF(client, struct racer, client);
     struct field_races *races = racer->races;
     const uint32_t number = racer->request = races->request_count++;
-    const enum raced_verb verb = verbs[rng_below(client->rng, sizeof(verbs) / sizeof(verbs[0]))];
-    const uint32_t field = number / REQUESTS_PER_FIELD + (uint32_t)rng_below(client->rng, FIELDS_IN_USE);
+    const bool prepares = number % REQUESTS_PER_FIELD == 0;
+    const enum raced_verb verb = prepares ? RACED_SET : verbs[rng_below(client->rng, sizeof(verbs) / sizeof(verbs[0]))];
+    const uint32_t field =
+        number / REQUESTS_PER_FIELD + (prepares ? FIELDS_AHEAD : (uint32_t)rng_below(client->rng, FIELDS_IN_USE));
     char line[TEXT_SIZE];
     races->requests = arena_grow(&races->arena, races->requests, number, sizeof(*races->requests));
     races->requests[number] = (struct raced_request){verb, RACED_IN_DOUBT, field, UINT64_MAX};
     if (verb == RACED_SET) {
-        (void)snprintf(line, sizeof(line), "hset " RACED_KEY " %u %u\n", field, number);
+        (void)snprintf(line, sizeof(line), "hset " RACED_PREFIX "%u %u %u\n", field % KEYS, field, number);
     } else if (verb == RACED_EXPIRE) {
-        (void)snprintf(line, sizeof(line), "hgetex " RACED_KEY " pxat %" PRIu64 " fields 1 %u\n", FAR_MS + number,
-                       field);
+        (void)snprintf(line, sizeof(line), "hgetex " RACED_PREFIX "%u pxat %" PRIu64 " fields 1 %u\n", field % KEYS,
+                       FAR_MS + number, field);
     } else {
-        (void)snprintf(line, sizeof(line), "hgetdel " RACED_KEY " fields 1 %u\n", field);
+        (void)snprintf(line, sizeof(line), "hgetdel " RACED_PREFIX "%u fields 1 %u\n", field % KEYS, field);
     }
     buffer_append_view(request, view_of_string(line));
 }
@@ -71,7 +76,7 @@ void field_races_release(struct field_races *races) {
     arena_release(&races->arena);
 }
 
-/* ---- the converged hash ---- */
+/* ---- the converged hashes ---- */
 
 static bool may_have_run(const struct field_races *races, uint64_t number, enum raced_verb verb, uint32_t field) {
     return number < races->request_count && races->requests[number].verb == verb &&
@@ -109,16 +114,30 @@ static const char *problem_of(const struct field_races *races, const struct race
     return is_own ? NULL : "it has a TTL that was not meant for its value";
 }
 
-void field_races_check(const struct field_races *races, struct orset *hash) {
+/* NULL if the key does not exist. */
+static struct orset *open_hash(struct cluster *cluster, uint32_t number) {
+    char name[TEXT_SIZE];
+    (void)snprintf(name, sizeof(name), RACED_PREFIX "%u", number);
+    const struct view key = arena_copy(&cluster->world->scratch, view_of_string(name));
+    const struct node *node = &cluster->nodes[__builtin_ctz(cluster_replicas(cluster, key))];
+    const struct object object = final_durable_object(cluster, node, key);
+    return object.collection != NULL ? parts_open_written(node, key, &object) : NULL;
+}
+
+void field_races_check(const struct field_races *races) {
+    struct orset *hashes[KEYS];
+    for (uint32_t i = 0; i < KEYS; i++) {
+        hashes[i] = open_hash(&races->run->cluster, i);
+    }
     for (uint32_t i = 0; i < races->request_count; i++) {
         const struct raced_request *request = &races->requests[i];
         char text[TEXT_SIZE];
         (void)snprintf(text, sizeof(text), "%u", request->field);
-        const char *problem =
-            problem_of(races, request, orset_find(hash, VALUE_FIELD, view_of_string(text)), hash->arena);
+        struct orset *hash = hashes[request->field % KEYS];
+        const struct cell cell = hash != NULL ? orset_find(hash, VALUE_FIELD, view_of_string(text)) : (struct cell){0};
+        const char *problem = problem_of(races, request, cell, &races->run->world.scratch);
         if (problem != NULL) {
-            (void)snprintf(text, sizeof(text), "G27 key " RACED_KEY ", field %u, request %u: %s", request->field, i,
-                           problem);
+            (void)snprintf(text, sizeof(text), "G27 raced field %u, request %u: %s", request->field, i, problem);
             separate_run_fail(races->run, text);
         }
     }

@@ -1,16 +1,15 @@
 /* Clients that race to set, expire and remove the same fields, with sloppy quorums. A request's number is its value
  * and gives its expiry time, and HGETEX and HGETDEL return the value that they have seen. Each field is used only
- * briefly, so the converged hash shows the outcomes of many races. */
+ * briefly, so the converged hashes show the outcomes of many races. */
 #ifndef GRAMME_SIM_FIELD_RACES_H
 #define GRAMME_SIM_FIELD_RACES_H
 
-#include "orset/orset.h"
 #include "sim/line_client.h"
 #include "sim/separate_run.h"
 
-#define RACED_KEY "raced"
+#define RACED_PREFIX "raced"
 
-enum { RACERS = 4 };
+enum { RACERS = 6 };
 
 struct racer {
     struct line_client client;
@@ -28,8 +27,8 @@ struct field_races {
 
 void field_races_start(struct field_races *races, struct separate_run *run, struct rng *rng);
 void field_races_stop(struct field_races *races);
-/* `hash` is what all replicas have. */
-void field_races_check(const struct field_races *races, struct orset *hash);
+/* The replicas must have converged. */
+void field_races_check(const struct field_races *races);
 void field_races_release(struct field_races *races);
 
 #endif

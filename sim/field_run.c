@@ -43,8 +43,8 @@ static void init_cluster(struct field_run *run) {
     plan_keyspaces(&plan, &run->rng, &table);
     struct keyspace *raced = &table.keyspaces[table.count++];
     *raced = table.keyspaces[0];
-    raced->prefix_bytes = sizeof(RACED_KEY) - 1;
-    memcpy(raced->prefix, RACED_KEY, raced->prefix_bytes);
+    raced->prefix_bytes = sizeof(RACED_PREFIX) - 1;
+    memcpy(raced->prefix, RACED_PREFIX, raced->prefix_bytes);
     raced->read_quorum = 1;
     raced->primary_read_quorum = raced->primary_write_quorum = 0;
     separate_run_init(&run->base, &plan, &table, &run->rng);
@@ -72,19 +72,11 @@ static void look_for_expired(void *self, struct node *node, bool is_hint, struct
     }
 }
 
-static void check_races(void *self, struct node *node, bool is_hint, struct view key, const struct object *object) {
-    struct field_run *run = self;
-    if (!is_hint && object->collection != NULL && view_equal(key, VIEW(RACED_KEY))) {
-        field_races_check(&run->races, parts_open_written(node, key, object));
-    }
-}
-
-static void each_object(struct field_run *run,
-                        void (*visit)(void *, struct node *, bool, struct view, const struct object *)) {
+static void look_at_disks(struct field_run *run) {
     struct cluster *cluster = &run->base.cluster;
     for (struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
         if (node_takes_part(node)) {
-            final_each_object(node, &run->base.world.scratch, visit, run);
+            final_each_object(node, &run->base.world.scratch, look_for_expired, run);
         }
     }
 }
@@ -95,11 +87,11 @@ static void settle(struct field_run *run) {
     do {
         separate_run_pass_s(&run->base, LOOK_S);
         run->problem = run->base.world.failed ? NULL : separate_run_divergence(&run->base);
-        each_object(run, look_for_expired);
+        look_at_disks(run);
         waited_s += LOOK_S;
     } while (run->problem != NULL && waited_s < RECLAIM_S_MAX && !run->base.world.failed);
     separate_run_fail(&run->base, run->problem);
-    each_object(run, check_races);
+    field_races_check(&run->races);
 }
 
 void field_run_seed(const struct run_options *options, struct run_result *ret_result) {

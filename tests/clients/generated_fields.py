@@ -9,7 +9,7 @@ ODD_TIMES = ["0", "0", "0", "-1", "x", "", "70368744177664", "922337203685477580
 
 
 class Fields(Draws):
-    """Servers differ in their errors, and Gramme has those of Redis 8.8. Others get only well-formed commands."""
+    """Servers differ in their errors, and Gramme has those of Redis 8.8. Others get fewer malformed commands."""
 
     def __init__(self, draw):
         super().__init__(draw, "hash")

@@ -226,6 +226,9 @@ ALLOWANCES = {
 REWORDED = {
     "ERR Unbalanced XREAD": "ERR Unbalanced 'xread'",
     "ERR could not decode requested zset member": "ERR member .* does not exist",
+    # The exception is HEXPIRE, whose errors are those of Redis 8.8. These map to the wording of 7.4.
+    **dict.fromkeys(("ERR unknown argument: ", "ERR wrong number of arguments", "ERR FIELDS requires"),
+                    "ERR The `numfields` parameter"),
 }
 
 
