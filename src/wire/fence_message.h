@@ -22,6 +22,7 @@ enum proof_aim {
     PROOF_PRUNES, /* an entry of its vector: all of it is covered, none of it borne, and its actor is not the prover's
                    */
     PROOF_STABLE, /* a collection part is unchanged, so it may forget (orset/upkeep.h); from PROTOCOL_WITH_TREES on */
+    PROOF_EQUAL,  /* all regions have the same hash, so its expired fields may go; from PROTOCOL_WITH_TREES on */
     PROOF_AIMS,
 };
 

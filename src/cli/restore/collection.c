@@ -185,7 +185,8 @@ static uint32_t renewed_version(const struct restore_collection *collection, con
                                 struct arena *arena, struct version *ret_version) {
     enum value_type kind = element_key_kind(entry->key);
     struct shown_element shown;
-    if (kind != collection->facts.kind || !cell_show(entry->cell, kind, element_key_name(entry->key), arena, &shown)) {
+    if (kind != collection->facts.kind || expiry_is_due(cell_expires_at(entry->cell), collection->now) ||
+        !cell_show(entry->cell, kind, element_key_name(entry->key), arena, &shown)) {
         return 0;
     }
     *ret_version = (struct version){.time = collection->renewed_at,
@@ -222,7 +223,8 @@ static struct view renumbered_bytes(struct restore_collection *collection, struc
     return stream_cursor_bytes_for_copy(collection->merged, element_key_name(key), copies, collection->key->copy_count);
 }
 
-/* Returns the step's visible elements, and adds them to the digest. */
+/* Returns the step's visible elements, and adds them to the digest. They include expired fields, so that a restore that
+ * is repeated later sends the same writes. */
 static struct piece take_elements(struct restore_collection *collection, const struct update *step) {
     struct arena *arena = &collection->scratch;
     struct piece_entry *entries = NULL;
@@ -230,9 +232,6 @@ static struct piece take_elements(struct restore_collection *collection, const s
     for (uint32_t i = 0; i < step->piece_count; i++) {
         for (uint64_t at = 0; at < step->pieces[i].count; at++) {
             const struct piece_entry *entry = &step->pieces[i].entries[at];
-            if (expiry_is_due(cell_expires_at(entry->cell), collection->now)) {
-                continue;
-            }
             struct version *versions = ARENA_ARRAY(arena, struct version, entry->cell.count);
             const struct cell cell = {versions, collection->renewed_at.value != 0
                                                     ? renewed_version(collection, entry, arena, versions)
@@ -284,12 +283,15 @@ struct element_counts {
     struct field_expiries field_expiries;
 };
 
-static void count_elements(struct element_counts *counts, struct piece elements) {
+static void count_elements(struct element_counts *counts, struct piece elements, struct wall_time now) {
     for (uint64_t i = 0; i < elements.count; i++) {
+        const struct wall_time expires_at = cell_expires_at(elements.entries[i].cell);
+        if (expiry_is_due(expires_at, now)) {
+            continue;
+        }
         struct view key = elements.entries[i].key;
         counts->header.counts[element_key_kind(key) - KIND_FIRST]++;
         counts->stream_entries += element_key_kind(key) == VALUE_ENTRY && stream_name_is_entry(element_key_name(key));
-        const struct wall_time expires_at = cell_expires_at(elements.entries[i].cell);
         struct field_expiries *bounds = &counts->field_expiries;
         counts->expiring_fields += expires_at.ms != 0 ? 1 : 0;
         bounds->first = expiry_sooner(bounds->first, expires_at);
@@ -329,7 +331,7 @@ static bool survey(struct restore_collection *collection) {
         if (status == STEP_DAMAGED) {
             return false;
         }
-        count_elements(&counts, take_elements(collection, &step));
+        count_elements(&counts, take_elements(collection, &step), collection->now);
         collection->steps++;
     } while (status != STEP_LAST);
     counts.header.state.registers = step.state.registers;
@@ -461,6 +463,7 @@ static struct orset *open_latest(struct restore_collection *collection) {
         (struct part_env){.limits = {NODE_BYTES, NODE_BYTES, NODE_BYTES}, .step_bytes = SIZE_MAX / 2};
     struct orset *set = part_open(&nothing, &collection->memory_env, &collection->scratch);
     (void)orset_merge(set, &collection->latest, (struct view){0});
+    (void)orset_prepare(set, collection->now);
     return set;
 }
 

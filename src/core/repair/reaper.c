@@ -153,6 +153,12 @@ static void end_proof(struct shard *shard, struct candidates *candidates) {
         candidates->number -= FENCE_MARGIN;
     }
     shard->reaper->proofs += candidates->count;
+    /* Reclaiming is an ordinary write, so it need not wait for an epoch, during which a busy hash would change. */
+    struct reader proven = reader_of(blob_view(&candidates->keys));
+    for (struct proof_key key;
+         candidates->aim == PROOF_EQUAL && candidates->count > 0 && proof_next_key(&proven, &key);) {
+        collection_work_add(shard, candidates->partition, key.key, WORK_RECLAIM);
+    }
 }
 
 /* ---- words ---- */
@@ -202,7 +208,8 @@ static bool is_as_meant(struct shard *shard, enum proof_aim aim, const struct pr
         return !is_own && object_may_prune(&copy->object, entry);
     }
     bool is_same = digest_equal(trees_entry(shard, key->key, copy->record.object_bytes), key->what);
-    return (is_same && (page_is(key->key) || due_is_reapable(shard, &copy->object))) || MUTANT(REAP_CHANGED);
+    return (is_same && (aim == PROOF_EQUAL || page_is(key->key) || due_is_reapable(shard, &copy->object))) ||
+           MUTANT(REAP_CHANGED);
 }
 
 /* The copy is there and is what is meant; PENDING when storage has to look first. */
@@ -306,7 +313,7 @@ static void let_go(struct shard *shard, const struct message_proof *message, con
     } else if (message->aim == PROOF_PRUNES) {
         bool is_done = replica_prune(shard, message->partition, key->key, copy, proof_entry(key->what));
         reaper->pruned += is_done ? 1 : 0;
-    } else if (replica_reap(shard, message->partition, key->key, copy)) {
+    } else if (message->aim == PROOF_REAPS && replica_reap(shard, message->partition, key->key, copy)) {
         reaper->reaped++;
         if (copy->was.is_key) {
             due_expired_key_purged(shard, message->partition, trees_place(shard, key->key));
@@ -509,6 +516,16 @@ static bool keeps_old_format(struct shard *shard, struct partition partition, st
     return is_unconverted || (object->is_split && old_pages_has_children(shard, partition, key));
 }
 
+/* The coordinator reads only its own region, and another region may have extended a TTL. */
+static void reclaim_fields(struct shard *shard, struct partition partition, struct view key, struct view object_bytes) {
+    struct member_index replicas[ALL_REPLICAS_MAX];
+    if (ring_all_replicas(shard->ring, partition, replicas) > ring_replica_count(shard->ring)) {
+        propose(shard, partition, key, PROOF_EQUAL, trees_entry(shard, key, object_bytes), (struct hybrid_time){0});
+    } else {
+        collection_work_add(shard, partition, key, WORK_RECLAIM);
+    }
+}
+
 static void take_record(struct shard *shard, struct partition partition, const struct storage_scanned *scanned) {
     struct record record;
     struct object object;
@@ -542,7 +559,7 @@ static void take_record(struct shard *shard, struct partition partition, const s
         return;
     }
     if (due_has_fields_to_reclaim(shard, &object)) {
-        collection_work_add(shard, partition, scanned->key, WORK_RECLAIM);
+        reclaim_fields(shard, partition, scanned->key, record.object_bytes);
         return;
     }
     if (!forgets && !due_should_prune(shard, scanned->hash, &object)) {
