@@ -122,19 +122,18 @@ static bool delete_library(struct view table, struct view name, struct buffer *r
     return was_found || refuse(problem, "ERR Library not found", VIEW(""), "");
 }
 
-static bool add_name(struct name_index *names, struct view name) {
-    size_t before = names->count;
-    (void)name_index_add(names, name);
-    return names->count > before;
-}
-
+/* A replaced library keeps its place, so that loading the same code again yields the same table. */
 static bool add_libraries(struct view table, struct view added, uint8_t kind, struct arena *arena,
                           struct buffer *result, struct buffer *problem) {
     struct name_index names = name_index_new(1, hash64(added, 0), arena);
     struct function_library library;
+    struct function_library *unwritten = ARENA_ARRAY(arena, struct function_library, 1);
     struct reader reader = reader_of(added);
     while (function_library_read(&reader, &library)) {
-        if (!add_name(&names, library.name)) {
+        uint32_t place = names.count;
+        unwritten = arena_grow(arena, unwritten, place, sizeof(library));
+        unwritten[place] = library;
+        if (name_index_add(&names, library.name) < place) {
             return refuse(problem, "ERR Library '", library.name, "' already exists");
         }
     }
@@ -142,15 +141,23 @@ static bool add_libraries(struct view table, struct view added, uint8_t kind, st
         return refuse(problem, "ERR internal error: the change of the functions is malformed", VIEW(""), "");
     }
     for (reader = reader_of(table); kind != FUNCTIONS_FLUSH && function_library_read(&reader, &library);) {
-        if (add_name(&names, library.name)) {
+        uint32_t place = name_index_find(&names, library.name);
+        if (place == names.count) {
             function_library_write(result, &library);
         } else if (kind == FUNCTIONS_LOAD) {
             return refuse(problem, "ERR Library '", library.name, "' already exists");
         } else if (kind == FUNCTIONS_APPEND) {
             return refuse(problem, "ERR Library ", library.name, " already exists");
+        } else {
+            function_library_write(result, &unwritten[place]);
+            unwritten[place].name.size = 0;
         }
     }
-    buffer_append_view(result, added);
+    for (uint32_t place = 0; place < names.count; place++) {
+        if (unwritten[place].name.size > 0) {
+            function_library_write(result, &unwritten[place]);
+        }
+    }
     return buffer_size(result) <= FUNCTION_TABLE_BYTES_MAX || refuse(problem, FUNCTION_TABLE_FULL, VIEW(""), "");
 }
 

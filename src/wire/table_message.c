@@ -96,3 +96,20 @@ bool message_decode_table_progress(struct view body, struct table_progress *ret_
     *ret_message = message;
     return true;
 }
+
+void message_encode_table_check(struct buffer *buffer, enum table_id id, const struct table_check *message) {
+    size_t frame = begin(buffer, id, MESSAGE_TABLE_CHECK);
+    write_u8(buffer, (uint8_t)message->step);
+    write_u64(buffer, message->mark);
+    write_varint(buffer, message->version);
+    frame_end(buffer, frame);
+}
+
+bool message_decode_table_check(struct view body, struct table_check *ret_message) {
+    struct reader reader = reader_of(body);
+    uint8_t step = read_u8(&reader);
+    ret_message->step = (enum table_check_step)step;
+    ret_message->mark = read_u64(&reader);
+    ret_message->version = read_varint(&reader);
+    return reader_finished(&reader) && step <= CHECK_DENIES;
+}

@@ -10,6 +10,7 @@ enum table_message_kind {
     MESSAGE_TABLE = 106,          /* a version that the receiver lacks */
     MESSAGE_TABLE_PROGRESS = 107, /* which version the sender has */
     MESSAGE_OF_TABLE = 195,       /* u8 table, u8 kind, then the body of that kind; from PROTOCOL_WITH_TABLES on */
+    MESSAGE_TABLE_CHECK = 196,    /* whether a version is the latest; only inside a MESSAGE_OF_TABLE */
 };
 
 enum { TABLE_MARKS = 16 };
@@ -32,6 +33,14 @@ struct table_progress {
     bool is_new;      /* the sender's store is new, so it may have forgotten later versions */
 };
 
+enum table_check_step { CHECK_ASKS, CHECK_CONFIRMS, CHECK_DENIES };
+
+struct table_check {
+    enum table_check_step step;
+    uint64_t mark; /* of the change that asks */
+    uint64_t version;
+};
+
 void table_record_encode(struct buffer *buffer, const struct table_record *record);
 /* Returns false if the bytes are malformed. The record points into them. */
 bool table_record_decode(struct view bytes, struct table_record *ret_record);
@@ -39,11 +48,13 @@ bool table_record_decode(struct view bytes, struct table_record *ret_record);
 /* Each appends one whole frame. */
 void message_encode_table(struct buffer *buffer, enum table_id id, const struct message_table *message);
 void message_encode_table_progress(struct buffer *buffer, enum table_id id, const struct table_progress *message);
+void message_encode_table_check(struct buffer *buffer, enum table_id id, const struct table_check *message);
 void message_encode_table_vote(struct buffer *buffer, enum table_id id, const struct consensus_word *word);
 
 /* Each returns false if the body is malformed. The first replaces a MESSAGE_OF_TABLE with the message inside it. */
 bool table_message_unwrap(uint8_t *kind, struct view *body, enum table_id *ret_id);
 bool message_decode_table(struct view body, struct message_table *ret_message);
+bool message_decode_table_check(struct view body, struct table_check *ret_message);
 bool message_decode_table_progress(struct view body, struct table_progress *ret_message);
 
 #endif

@@ -165,6 +165,8 @@ static void check_users(uint8_t kind, struct view body) {
     struct table_record record;
     enum table_id id;
     ENSURE(!table_message_unwrap(&kind, &body, &id) || id < TABLE_COUNT);
+    struct table_check check;
+    ENSURE(!message_decode_table_check(body, &check) || check.step <= CHECK_DENIES);
     if (kind == MESSAGE_TABLE && message_decode_table(body, &users)) {
         ENSURE(users.version > 0 && table_record_decode(users.record, &record) && record.voters.size > 0);
     }

@@ -222,6 +222,7 @@ static void receive_progress(struct cluster_table *table, const struct source *s
 void cluster_tables_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
     struct message_table message;
     struct table_progress progress;
+    struct table_check check;
     struct consensus_word word;
     enum table_id id;
     if (!table_message_unwrap(&kind, &body, &id)) {
@@ -232,6 +233,9 @@ void cluster_tables_receive(struct shard *shard, const struct source *source, ui
         receive_table(table, source->lane, &message);
     } else if (kind == MESSAGE_TABLE_PROGRESS && message_decode_table_progress(body, &progress)) {
         receive_progress(table, source, &progress);
+    } else if (kind == MESSAGE_TABLE_CHECK && shard_is_first(shard) && source->lane != NULL &&
+               message_decode_table_check(body, &check)) {
+        table_changes_receive_check(table, source->lane->peer->member, &check);
     } else if (shard_is_first(shard) && message_decode_consensus((uint8_t)(kind - CONSENSUS_OF_TABLE), body, &word)) {
         table_changes_receive(table, source, &word);
     }

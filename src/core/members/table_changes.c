@@ -8,6 +8,7 @@
 enum {
     PROTOCOL_WITH_FIRST_TABLE_BY_MAJORITY = 10,
     RENEWAL_MS_PER_RANK = 500, /* members propose new voters one after another, in case the first ones fail */
+    CHECK_MS = 300,
     TOKEN_TABLE_SHIFT = 48,
 };
 
@@ -234,6 +235,72 @@ static bool apply(struct cluster_table *table, const struct table_change *change
     return is_done;
 }
 
+static void begin_spreading(const struct cluster_table *table, struct table_change *change) {
+    change->state = CHANGE_SPREADING;
+    change->version = table->version;
+    change->electors = table->changes.paxos.machine.voters;
+    change->quorum = table->changes.paxos.machine.quorum;
+}
+
+/* Whether this node has certainly not voted for a successor of that version. */
+static bool vouches_for(const struct cluster_table *table, uint64_t version) {
+    const struct paxos_host *paxos = &table->changes.paxos;
+    bool may_have_forgotten = paxos->is_wiped || paxos->machine.abstain_below > version ||
+                              (version == 0 && table->shard->tables->is_store_new);
+    return table->version == version && !may_have_forgotten && !consensus_is_under_way(&paxos->machine);
+}
+
+/* The voters of the users may run a release that cannot answer a check. */
+static bool may_check(const struct cluster_table *table, const struct table_change *change, struct view record) {
+    struct table_record after;
+    return table->kind->protocol >= PROTOCOL_WITH_TABLES && !change->is_renewal && change->check_until.ns == 0 &&
+           vouches_for(table, table->version) && table_record_decode(record, &after) &&
+           view_equal(after.table, cluster_table_contents(table));
+}
+
+static void send_check(const struct cluster_table *table, struct member_index to, struct table_check check) {
+    struct buffer *output = lane_first_output(table->shard, to);
+    if (output != NULL) {
+        message_encode_table_check(output, table->kind->id, &check);
+    }
+}
+
+static void begin_check(const struct cluster_table *table, struct table_change *change) {
+    change->state = CHANGE_CHECKING;
+    change->check_until = instant_after_ms(shard_now(table->shard), CHECK_MS);
+    for (struct member_index voter = {0}; member_set_next(&table->changes.paxos.machine.voters, &voter);
+         voter.value++) {
+        if (!member_index_equal(voter, table->shard->self) && peer_first_is_reachable(table->shard, voter)) {
+            member_set_add(&change->unconfirmed, voter);
+            send_check(table, voter, (struct table_check){CHECK_ASKS, change->mark, table->version});
+        }
+    }
+}
+
+void table_changes_receive_check(struct cluster_table *table, struct member_index from,
+                                 const struct table_check *check) {
+    if (check->step == CHECK_ASKS) {
+        enum table_check_step step = vouches_for(table, check->version) ? CHECK_CONFIRMS : CHECK_DENIES;
+        send_check(table, from, (struct table_check){step, check->mark, check->version});
+        return;
+    }
+    for (uint32_t index = 0; index < TABLE_CHANGES_MAX; index++) {
+        struct table_change *change = &table->changes.slots[index];
+        if (change->state == CHANGE_CHECKING && change->mark == check->mark) {
+            member_set_remove(&change->unconfirmed, from);
+            change->state = check->step == CHECK_CONFIRMS ? CHANGE_CHECKING : CHANGE_WAITING;
+        }
+    }
+}
+
+static void continue_check(const struct cluster_table *table, struct table_change *change) {
+    if (member_set_count(&change->unconfirmed) == 0) {
+        begin_spreading(table, change);
+    } else if (shard_now(table->shard).ns >= change->check_until.ns) {
+        change->state = CHANGE_WAITING;
+    }
+}
+
 static void propose(struct cluster_table *table, struct table_change *change) {
     struct shard *shard = table->shard;
     struct buffer record;
@@ -244,6 +311,8 @@ static void propose(struct cluster_table *table, struct table_change *change) {
         struct result result = {.outcome = OUTCOME_REFUSED};
         result.detail = arena_copy(&shard->scratch, buffer_view(&problem));
         end(shard, change, &result);
+    } else if (may_check(table, change, buffer_view(&record))) {
+        begin_check(table, change);
     } else {
         change->state = CHANGE_PROPOSED;
         change->base = table->version;
@@ -295,10 +364,7 @@ static void check_own_proposal(struct cluster_table *table) {
         return;
     }
     if (has_mark(table, change->mark)) {
-        change->state = CHANGE_SPREADING;
-        change->version = table->version;
-        change->electors = table->changes.paxos.machine.voters;
-        change->quorum = table->changes.paxos.machine.quorum;
+        begin_spreading(table, change);
     } else if (change->is_offered && table->version - change->base > TABLE_MARKS) {
         change->until = (struct instant){0}; /* its mark may have been pushed out, so it ends in doubt */
     } else {
@@ -360,7 +426,7 @@ static bool all_reachable_have(const struct cluster_table *table, uint64_t versi
 
 static bool has_spread(const struct cluster_table *table, const struct table_change *change) {
     const struct consensus *machine = &table->changes.paxos.machine;
-    if (MUTANT(USERS_UNSPREAD)) {
+    if (change->version == 0 || MUTANT(USERS_UNSPREAD)) {
         return true;
     }
     return all_reachable_have(table, change->version) &&
@@ -379,6 +445,9 @@ static void expire(struct cluster_table *table, struct table_change *change) {
 static void end_changes(struct cluster_table *table) {
     for (uint32_t index = 0; index < TABLE_CHANGES_MAX; index++) {
         struct table_change *change = &table->changes.slots[index];
+        if (change->state == CHANGE_CHECKING) {
+            continue_check(table, change);
+        }
         if (change->state == CHANGE_SPREADING && has_spread(table, change)) {
             end_with(table->shard, change, OUTCOME_DONE, "");
         } else if (change->state != CHANGE_UNUSED && shard_now(table->shard).ns >= change->until.ns) {

@@ -7,6 +7,10 @@
  * A change is answered when every reachable member has stored it and uses it in all shards, and when so many voters
  * have it that no later choice is made without one of them.
  *
+ * Applications repeat their FUNCTION LOAD or CONFIG SET at every start. A change that would leave the table as it is
+ * therefore goes to CHECKING first, and asks the reachable voters, who are a quorum, whether a later version may exist.
+ * If none knows of one, it goes on to SPREADING and writes nothing. Otherwise it is proposed like any other.
+ *
  * Each version names the *voters* of the next one, so it does not matter when a node hears of a membership change. The
  * same contents are then chosen again with other voters, and the membership change waits for that. Version 0 names no
  * voters, so a majority of the membership log's voters chooses version 1. Every member is needed while a membership
@@ -25,7 +29,7 @@ struct cluster_table;
 
 enum { TABLE_CHANGES_MAX = 64 }; /* in progress at one node */
 
-enum table_change_state { CHANGE_UNUSED, CHANGE_WAITING, CHANGE_PROPOSED, CHANGE_SPREADING };
+enum table_change_state { CHANGE_UNUSED, CHANGE_WAITING, CHANGE_CHECKING, CHANGE_PROPOSED, CHANGE_SPREADING };
 
 struct table_change {
     enum table_change_state state;
@@ -35,8 +39,10 @@ struct table_change {
     struct origin origin;
     struct blob change;
     struct instant until;
-    bool is_offered; /* a voter may have accepted it, so it can no longer fail for certain */
-    uint64_t base;   /* the version that it was last applied to */
+    bool is_offered;               /* a voter may have accepted it, so it can no longer fail for certain */
+    uint64_t base;                 /* the version that it was last applied to */
+    struct instant check_until;    /* 0: it has not been CHECKING yet */
+    struct member_set unconfirmed; /* the voters that have not answered that check */
     /* While it is SPREADING: */
     uint64_t version;
     struct member_set electors; /* the voters that chose that version */
@@ -55,6 +61,8 @@ void table_changes_init(struct cluster_table *table, struct view promise, uint64
 /* Serves an OPERATION_TABLE. */
 void table_changes_begin(struct shard *shard, const struct operation *operation, const struct origin *origin);
 void table_changes_receive(struct cluster_table *table, const struct source *source, const struct consensus_word *word);
+void table_changes_receive_check(struct cluster_table *table, struct member_index from,
+                                 const struct table_check *check);
 void table_changes_on_durable(struct shard *shard, uint64_t token, bool is_durable);
 void table_changes_tick(struct cluster_table *table);
 /* The table has a later version. */

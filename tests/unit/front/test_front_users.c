@@ -2,6 +2,7 @@
 #include "front/threads.h"
 #include "front/session.h"
 #include "front_world.h"
+#include "wire/message.h"
 
 #define NO_KEY           "-NOPERM this user has no permissions to access one of the keys used as arguments\r\n"
 #define NO_CHANNEL       "-NOPERM this user has no permissions to access one of the channels used as arguments\r\n"
@@ -197,6 +198,10 @@ static void test_bad_rules(void **state) {
     ask(world, "ACL SETUSER a <none",
         "-ERR Error in ACL SETUSER modifier '<none': The password you are trying to remove from the user does not "
         "exist\r\n");
+    ask(world, "ACL SETUSER a (~b)",
+        "-ERR Error in ACL SETUSER modifier '(~b)': Selectors need release 0.3.0 on every member; upgrade all nodes "
+        "first\r\n");
+    world->protocol = PROTOCOL_WITH_TABLES;
     ask(world, "ACL SETUSER a \"(~b) +get)\"",
         "-ERR Error in ACL SETUSER modifier '(~b) +get)': A rule in a selector cannot end with ')'; write '[)]' "
         "instead\r\n");

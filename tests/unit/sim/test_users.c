@@ -348,7 +348,7 @@ static void one_node_is_a_majority_of_itself(void **state) {
     scene_free(scene);
 }
 
-/* ---- the table of functions ---- */
+/* ---- the other tables ---- */
 
 static uint32_t sevens;
 
@@ -380,6 +380,35 @@ static void a_coordinator_that_is_behind_fetches_the_library(void **state) {
     buffer_release(&table);
 }
 
+static void sets(struct scene *scene, uint32_t node, uint64_t token, struct view pair) {
+    struct operation operation = {
+        .kind = OPERATION_TABLE, .offset = TABLE_SETTINGS, .deadline_ms = 3000, .value = pair};
+    table_changes_begin(shard_of(scene, node, 0), &operation, &(struct origin){.token = token});
+}
+
+/* The last repetition begins at a node that does not know yet that another value has been chosen. */
+static void a_repeated_change_is_skipped_only_on_the_latest_table(void **state) {
+    (void)state;
+    struct scene *scene = scene_new(NODES);
+    const struct cluster_table *first = &shard_of(scene, 0, 0)->tables->of[TABLE_SETTINGS];
+    const struct cluster_table *last = &shard_of(scene, 2, 0)->tables->of[TABLE_SETTINGS];
+    for (uint32_t node = 0; node < NODES; node++) {
+        sets(scene, node, node, VIEW("\1k\1a"));
+        passes_until_answered(scene, node);
+        assert_true(answers[node] == OUTCOME_DONE && first->version == 1);
+    }
+    sets(scene, 0, 3, VIEW("\1k\1b"));
+    while (first->version == 1 && answers[3] == UNANSWERED) {
+        world_run(&scene->world, (struct instant){scene->world.now.ns + NS_PER_US});
+    }
+    assert_int_equal(last->version, 1);
+    sets(scene, 2, 4, VIEW("\1k\1a"));
+    passes_until_answered(scene, 4);
+    assert_int_equal(answers[4], OUTCOME_DONE);
+    assert_true(view_equal(cluster_table_contents(first), VIEW("\1k\1a")));
+    scene_free(scene);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_change_is_answered_when_every_shard_goes_by_it),
@@ -394,6 +423,7 @@ int main(void) {
         cmocka_unit_test(a_wiped_node_does_not_choose_the_first_table_twice),
         cmocka_unit_test(its_clients_until_then_are_sent_away),
         cmocka_unit_test(a_coordinator_that_is_behind_fetches_the_library),
+        cmocka_unit_test(a_repeated_change_is_skipped_only_on_the_latest_table),
         cmocka_unit_test(one_node_is_a_majority_of_itself),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
