@@ -157,7 +157,7 @@ static void test_info(void **state) {
         "# Server\r\nredis_version:7.4.0\r\ngramme_version:",
         "redis_mode:cluster\r\n",
         "# Clients\r\nconnected_clients:1\r\n",
-        "# Memory\r\nnumber_of_cached_scripts:0\r\nnumber_of_functions:0\r\nnumber_of_libraries:0\r\n",
+        "# Memory\r\nnumber_of_cached_scripts:0\r\nnumber_of_functions:0\r\nnumber_of_libraries:0\r\n"
         "gramme_maxmemory_used:0\r\nused_memory:123\r\n",
         "loading:0\r\n",
         "# Stats\r\ntotal_connections_received:1\r\ntotal_commands_processed:1\r\n",
@@ -169,10 +169,10 @@ static void test_info(void **state) {
         assert_true(view_has(all, wanted[i]));
     }
     ask(world, "INFO memory",
-        "$80\r\n# Memory\r\nnumber_of_cached_scripts:0\r\nnumber_of_functions:0\r\nnumber_of_libraries:0\r\n",
+        "$126\r\n# Memory\r\nnumber_of_cached_scripts:0\r\nnumber_of_functions:0\r\nnumber_of_libraries:0\r\n"
         "gramme_maxmemory_used:0\r\nused_memory:123\r\n\r\n");
     ask(world, "INFO replication MEMORY",
-        "$130\r\n# Memory\r\nnumber_of_cached_scripts:0\r\nnumber_of_functions:0\r\nnumber_of_libraries:0\r\n",
+        "$176\r\n# Memory\r\nnumber_of_cached_scripts:0\r\nnumber_of_functions:0\r\nnumber_of_libraries:0\r\n"
         "gramme_maxmemory_used:0\r\nused_memory:123\r\n\r\n# "
         "Replication\r\nrole:master\r\nconnected_slaves:0\r\n\r\n");
     ask(world, "INFO nothing", "$0\r\n\r\n");

@@ -45,8 +45,11 @@ static void pass_ms(struct scene *scene, uint64_t ms) {
     world_run(&scene->world, (struct instant){scene->world.now.ns + ms * NS_PER_MS});
 }
 
+static void (*own_answer)(struct shard *shard, const struct origin *origin, const struct result *result);
+
 static void start(struct scene *scene, uint32_t node) {
     node_start(&scene->cluster.nodes[node]);
+    own_answer = shard_of(scene, node, 0)->up.answer;
     shard_of(scene, node, 0)->up.answer = take_answer;
 }
 
@@ -368,6 +371,9 @@ static void a_coordinator_that_is_behind_fetches_the_library(void **state) {
     assert_true(script_register_library(scripts,
                                         VIEW("#!lua name=a\nredis.register_function('f', function() return 7 end)"),
                                         &(struct script_world){0}, &table, &table));
+    for (uint32_t node = 0; node < NODES; node++) {
+        shard_of(scene, node, 0)->up.answer = own_answer;
+    }
     function_index_build(front_functions(shard_of(scene, 0, 0)->front), 1, buffer_view(&table));
     assert_true(node_session_open(&scene->cluster.nodes[0], 0, &session));
     for (char call[] = "FCALL f 1 a\r\n"; call[10] <= 'l'; call[10]++) {
@@ -397,10 +403,15 @@ static void a_repeated_change_is_skipped_only_on_the_latest_table(void **state) 
         passes_until_answered(scene, node);
         assert_true(answers[node] == OUTCOME_DONE && first->version == 1);
     }
-    sets(scene, 0, 3, VIEW("\1k\1b"));
-    while (first->version == 1 && answers[3] == UNANSWERED) {
-        world_run(&scene->world, (struct instant){scene->world.now.ns + NS_PER_US});
+    struct table_record record;
+    struct buffer later = {0};
+    assert_true(table_record_decode(blob_view(&first->record), &record));
+    record.table = VIEW("\1k\1b");
+    table_record_encode(&later, &record);
+    for (uint32_t node = 0; node < 2; node++) {
+        cluster_table_adopt(&shard_of(scene, node, 0)->tables->of[TABLE_SETTINGS], 2, buffer_view(&later));
     }
+    buffer_release(&later);
     assert_int_equal(last->version, 1);
     sets(scene, 2, 4, VIEW("\1k\1a"));
     passes_until_answered(scene, 4);
