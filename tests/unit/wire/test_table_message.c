@@ -17,7 +17,7 @@ static void a_table_comes_back_with_its_voters(void **state) {
     (void)state;
     struct buffer bytes;
     struct buffer frames;
-    struct table_record record;
+    struct table_record record = {0};
     struct message_table read;
     buffer_init(&bytes);
     buffer_init(&frames);
@@ -38,7 +38,7 @@ static void a_table_comes_back_with_its_voters(void **state) {
 static void a_table_that_nobody_could_follow_is_none(void **state) {
     (void)state;
     static const size_t sizes[] = {0, 1, sizeof(ids) - 1};
-    struct table_record record;
+    struct table_record record = {0};
     for (size_t index = 0; index < sizeof(sizes) / sizeof(sizes[0]); index++) {
         struct buffer bytes;
         buffer_init(&bytes);
