@@ -267,8 +267,11 @@ static enum denial check_keys(const struct grant *grant, const struct command *c
     if (grant->selector->has_all_keys) {
         return DENIED_NOTHING;
     }
-    /* Neither names a key, but a flush deletes every key and MONITOR shows what is written to every key. */
-    if (command->run == run_flushall || (command->run == run_monitor && !grant_reads_all_keys(grant))) {
+    /* None of these names a key. But a flush deletes every key, a library runs with the rights of all its callers, and
+     * MONITOR shows what is written to every key. */
+    bool changes_libraries = command->group == GROUP_SCRIPTING && (command->flags & COMMAND_WRITE) != 0;
+    if (command->run == run_flushall || changes_libraries ||
+        (command->run == run_monitor && !grant_reads_all_keys(grant))) {
         *ret_key = VIEW("*");
         return DENIED_KEY;
     }

@@ -293,7 +293,8 @@ struct front {
     uint64_t users_version;
     struct view shared_settings; /* shared_settings.h */
     struct function_index functions;
-    struct list strangers; /* sessions that are nobody's yet, the oldest first */
+    struct instant loads_paid_at; /* when the time that FUNCTION LOAD has taken stops counting */
+    struct list strangers;        /* sessions that are nobody's yet, the oldest first */
     uint32_t stranger_count;
     struct list rights; /* of users who have sessions, ... */
     struct pool rights_pool;

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Function libraries as state of the cluster: through any node, under faults, across regions and in backups."""
 
+import contextlib
 import sys
 
 from harness import Cluster, encode, eventually, replies, run_tests
@@ -34,9 +35,22 @@ def expect(nodes, name, result):
     eventually(lambda: results(nodes, name) == {str(result)}, 60, f"{name} returns {result} everywhere")
 
 
+def awaits_old_member(node):
+    with contextlib.suppress(OSError), node.connect() as connection:
+        connection.send(encode("FUNCTION", "LOAD", library("f", "")))
+        return "0.2.0" in str(connection.read_reply(errors_raise=False))
+    return False
+
+
 def test_libraries_survive_faults_and_membership_changes():
     with Cluster(3, room=1, settings=SETTINGS) as cluster:
         first, second, third = cluster.nodes
+        third.kill()
+        first.kill()
+        first.start()
+        eventually(lambda: awaits_old_member(first), 60, "the first library waits for a member of unknown release")
+        third.start()
+        cluster.wait_ready()
         for version in range(6):
             load(cluster.nodes[version % 3], "f", f"return {version}")
             assert {found for found in results(cluster.nodes, "f") if found[0] not in "BN"} <= {str(version)}
@@ -65,6 +79,7 @@ def test_a_running_function_is_shown_replaced_and_killed():
                    "FUNCTION STATS shows the call")
         run(node, [["ACL", "SETUSER", "guest", "on", "nopass", "+@all", "~own"]])
         assert "secret" not in str(replies(node, [encode("AUTH", "guest", "x"), encode("FUNCTION", "STATS")]))
+        assert "NOPERM" in str(replies(node, [encode("AUTH", "guest", "x"), encode("FUNCTION", "FLUSH")]))
         load(node, "f", "return server.call('exists', 'k')")
         assert str(reply(node, "SCRIPT", "KILL")).startswith("NOTBUSY")
         eventually(lambda: reply(node, "FUNCTION", "KILL") == "OK", 60, "the function is killed")
@@ -89,8 +104,10 @@ def test_limits_and_backups_of_a_full_table():
         for name in "abcd":
             load(old.nodes[0], name, "return 1", padding)
         for top, error in ((padding, "limit of 4 MiB"), (padding * 2, "longer than 1 MiB"),
-                           ("while true do end", "timeout"), ("local s = ('x'):rep(2e7)", "at most 16 MiB")):
+                           ("local s = ('x'):rep(2e7)", "at most 16 MiB")):
             assert error in str(reply(old.nodes[0], "FUNCTION", "LOAD", library("e", "", top))), error
+        endless = str(replies(old.nodes[0], [encode("FUNCTION", "LOAD", library("e", "", "while true do end"))] * 20))
+        assert "timeout" in endless and "BUSY" in endless, endless
         collect(old, folder)
         load(new.nodes[0], "a", "return 2")
         assert kinds(restore(new, folder, code=1)["missing"]) == {"libraries"}

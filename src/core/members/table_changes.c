@@ -13,7 +13,7 @@ enum {
 };
 
 static const char needs_all[] =
-    "NOREPLICAS the first change of this kind needs every member while a node is new or runs release 0.2.0, or a "
+    "NOREPLICAS the first change of this kind needs every member while a node is new or may run release 0.2.0, or a "
     "membership change is settling, and some are unreachable; nothing was done";
 static const char too_many[] =
     "BUSY too many changes of this kind are in progress on this node; nothing was done. Retry shortly";
@@ -301,6 +301,12 @@ static void continue_check(const struct cluster_table *table, struct table_chang
     }
 }
 
+/* Version 1 of a newer table locks out older releases, and a member that has not connected may still run one. */
+static bool may_lock_out_member(const struct cluster_table *table) {
+    return table->version == 0 && table->kind->protocol >= PROTOCOL_WITH_TABLES && !table->shard->has_trees &&
+           !lanes_all_surely_speak(table->shard, table->kind->protocol);
+}
+
 static void propose(struct cluster_table *table, struct table_change *change) {
     struct shard *shard = table->shard;
     struct buffer record;
@@ -313,6 +319,8 @@ static void propose(struct cluster_table *table, struct table_change *change) {
         end(shard, change, &result);
     } else if (may_check(table, change, buffer_view(&record))) {
         begin_check(table, change);
+    } else if (may_lock_out_member(table)) {
+        end_with(shard, change, OUTCOME_REFUSED, needs_all);
     } else {
         change->state = CHANGE_PROPOSED;
         change->base = table->version;

@@ -18,6 +18,8 @@ enum {
     LOAD_MS_MAX = 250,
     /* A longer gap between two polls is most likely a pause of the process. */
     POLL_CHARGED_MS_MAX = 50,
+    /* Slow loads in a row, as in a pipeline, are refused once they are this far ahead of their share of the time. */
+    LOAD_DEBT_MS_MAX = 100,
 };
 
 /* The libraries of one command, which share the time limit. */
@@ -53,12 +55,21 @@ static bool add_library(struct loading *loading, struct view code) {
     struct front *front = call->front;
     struct buffer error = {0};
     front->scripts = front->scripts == NULL ? scripts_new() : front->scripts;
-    if (!has_time(loading, NULL)) {
+    uint64_t spent_before_ns = loading->spent_ns;
+    uint64_t now_ns = call->turn->now.ns;
+    uint64_t debt_ns = front->loads_paid_at.ns > now_ns ? front->loads_paid_at.ns - now_ns : 0;
+    if (loading->polled_ns == 0 && debt_ns > LOAD_DEBT_MS_MAX * NS_PER_MS) {
+        resp_write_error(&error,
+                         VIEW("BUSY this node has spent too long loading libraries; nothing was done. Retry shortly"));
+    } else if (!has_time(loading, NULL)) {
         resp_write_error(&error, VIEW("ERR FUNCTION LOAD timeout; load the libraries one at a time"));
     } else if (script_register_library(front->scripts, code, &world, &loading->change, &error) &&
                buffer_size(&loading->change) > 1 + FUNCTION_TABLE_BYTES_MAX) {
         resp_write_error(&error, VIEW(FUNCTION_TABLE_FULL));
     }
+    (void)has_time(loading, NULL);
+    /* The extra quarter is left for other clients. */
+    front->loads_paid_at.ns = now_ns + debt_ns + (loading->spent_ns - spent_before_ns) * 5 / 4;
     bool is_added = buffer_size(&error) == 0;
     if (!is_added) {
         call_error(call, view_slice(buffer_view(&error), 1, buffer_size(&error) - strlen("-\r\n")));
