@@ -45,8 +45,11 @@ static void pass_ms(struct scene *scene, uint64_t ms) {
     world_run(&scene->world, (struct instant){scene->world.now.ns + ms * NS_PER_MS});
 }
 
+static void (*own_answer)(struct shard *shard, const struct origin *origin, const struct result *result);
+
 static void start(struct scene *scene, uint32_t node) {
     node_start(&scene->cluster.nodes[node]);
+    own_answer = shard_of(scene, node, 0)->up.answer;
     shard_of(scene, node, 0)->up.answer = take_answer;
 }
 
@@ -348,7 +351,7 @@ static void one_node_is_a_majority_of_itself(void **state) {
     scene_free(scene);
 }
 
-/* ---- the table of functions ---- */
+/* ---- the other tables ---- */
 
 static uint32_t sevens;
 
@@ -368,6 +371,9 @@ static void a_coordinator_that_is_behind_fetches_the_library(void **state) {
     assert_true(script_register_library(scripts,
                                         VIEW("#!lua name=a\nredis.register_function('f', function() return 7 end)"),
                                         &(struct script_world){0}, &table, &table));
+    for (uint32_t node = 0; node < NODES; node++) {
+        shard_of(scene, node, 0)->up.answer = own_answer;
+    }
     function_index_build(front_functions(shard_of(scene, 0, 0)->front), 1, buffer_view(&table));
     assert_true(node_session_open(&scene->cluster.nodes[0], 0, &session));
     for (char call[] = "FCALL f 1 a\r\n"; call[10] <= 'l'; call[10]++) {
@@ -378,6 +384,40 @@ static void a_coordinator_that_is_behind_fetches_the_library(void **state) {
     scene_free(scene);
     scripts_free(scripts);
     buffer_release(&table);
+}
+
+static void sets(struct scene *scene, uint32_t node, uint64_t token, struct view pair) {
+    struct operation operation = {
+        .kind = OPERATION_TABLE, .offset = TABLE_SETTINGS, .deadline_ms = 3000, .value = pair};
+    table_changes_begin(shard_of(scene, node, 0), &operation, &(struct origin){.token = token});
+}
+
+/* The last repetition begins at a node that does not know yet that another value has been chosen. */
+static void a_repeated_change_is_skipped_only_on_the_latest_table(void **state) {
+    (void)state;
+    struct scene *scene = scene_new(NODES);
+    const struct cluster_table *first = &shard_of(scene, 0, 0)->tables->of[TABLE_SETTINGS];
+    const struct cluster_table *last = &shard_of(scene, 2, 0)->tables->of[TABLE_SETTINGS];
+    for (uint32_t node = 0; node < NODES; node++) {
+        sets(scene, node, node, VIEW("\1k\1a"));
+        passes_until_answered(scene, node);
+        assert_true(answers[node] == OUTCOME_DONE && first->version == 1);
+    }
+    struct table_record record;
+    struct buffer later = {0};
+    assert_true(table_record_decode(blob_view(&first->record), &record));
+    record.table = VIEW("\1k\1b");
+    table_record_encode(&later, &record);
+    for (uint32_t node = 0; node < 2; node++) {
+        cluster_table_adopt(&shard_of(scene, node, 0)->tables->of[TABLE_SETTINGS], 2, buffer_view(&later));
+    }
+    buffer_release(&later);
+    assert_int_equal(last->version, 1);
+    sets(scene, 2, 4, VIEW("\1k\1a"));
+    passes_until_answered(scene, 4);
+    assert_int_equal(answers[4], OUTCOME_DONE);
+    assert_true(view_equal(cluster_table_contents(first), VIEW("\1k\1a")));
+    scene_free(scene);
 }
 
 int main(void) {
@@ -394,6 +434,7 @@ int main(void) {
         cmocka_unit_test(a_wiped_node_does_not_choose_the_first_table_twice),
         cmocka_unit_test(its_clients_until_then_are_sent_away),
         cmocka_unit_test(a_coordinator_that_is_behind_fetches_the_library),
+        cmocka_unit_test(a_repeated_change_is_skipped_only_on_the_latest_table),
         cmocka_unit_test(one_node_is_a_majority_of_itself),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
