@@ -63,6 +63,7 @@ static void run_failover(struct event_run *run) {
     run->check.crash_ms = event_clients_now_ms(&run->clients);
     node_crash(node, 0);
     write_for(run, DEMAND_FAILOVER, rng_between(&run->rng, 10, 5000));
+    run->check.restart_ms = event_clients_now_ms(&run->clients);
     node_start(node);
     write_for(run, DEMAND_FAILOVER, 2000);
     pass_ms(run, RECOVERY_MS);

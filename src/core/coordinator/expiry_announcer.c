@@ -36,6 +36,7 @@ struct expiry_announcer {
     struct alarm alarm;
     struct instant last_tick;
     uint32_t ticks;
+    uint32_t reachable_members; /* at the last tick */
     uint32_t next_partition;
     uint32_t check_count;
     size_t checked_bytes;
@@ -304,8 +305,13 @@ void expiry_announcer_tick(struct shard *shard) {
     size_t discards = DISCARDS_PER_TICK;
     announcer->last_tick = shard_now(shard);
     announcer->ticks++;
+    const bool has_member_returned = lanes_reachable_members(shard) > announcer->reachable_members;
+    announcer->reachable_members = lanes_reachable_members(shard);
     for (struct partition partition = {0}; partition.value < ring_partition_count(shard->ring); partition.value++) {
         update_role(shard, partition, was_away);
+        if (has_member_returned) {
+            state_of(shard, partition)->in_touch.ms = shard_wall(shard).ms + SETTLING_MS;
+        }
         if (!state_of(shard, partition)->is_announcer) {
             discards -= expiry_queue_discard(shard, partition, UINT64_MAX, discards);
         }
@@ -325,6 +331,7 @@ static void start(struct shard *shard) {
     struct expiry_announcer *announcer =
         heap_take_zeroed(sizeof(*announcer) + partitions * sizeof(*announcer->partitions));
     announcer->alarm.kind = ALARM_EXPIRY;
+    announcer->reachable_members = lanes_reachable_members(shard);
     announcer->last_tick = shard_now(shard);
     shard->expiry_announcer = announcer;
     expiry_queue_start(shard);

@@ -212,8 +212,10 @@ static bool was_replaced_after_expiry(const struct shard *shard, struct partitio
     const uint64_t at_ms = end_ms(before);
     const bool was_in_touch = shard->expiry_queue->partitions[partition.value].in_touch.ms <= at_ms &&
                               shard_now(shard).ns < instant_after_ms(shard->last_heartbeat, SILENCE_MS).ns;
-    return object_is_absent(after) ||
-           (written_ms(after) >= at_ms && !was_renewed(before, after) && (was_in_touch || was_emptied(before, after)));
+    /* The timestamps of a node that has just restarted run ahead, and it may not have connected to this one yet. */
+    const bool may_run_ahead = written_ms(after) > shard_wall(shard).ms && !lanes_reach_all(shard);
+    return object_is_absent(after) || (written_ms(after) >= at_ms && !was_renewed(before, after) &&
+                                       ((was_in_touch && !may_run_ahead) || was_emptied(before, after)));
 }
 
 /* An expiry time that the write has set, or 0. */
