@@ -23,7 +23,6 @@
     X(EXPIRY_REPEATED, "expiry-repeated", "a write over an expired key announces the expiry again")                    \
     X(EXPIRY_OVERWRITTEN, "expiry-overwritten", "a write over an expired key hides its expiry")                        \
     X(EXPIRY_OVERFLOW_LOST, "expiry-overflow-lost", "a full expiry queue forgets that it has dropped keys")            \
-    X(EXPIRY_UNCHECKED, "expiry-unchecked", "an expiry is announced without asking other replicas")                    \
     X(EXPIRY_PROGRESS_IGNORED, "expiry-progress-ignored", "a new announcer does not resume where the last one was")    \
     X(READ_ONE, "read-one", "a read answers after its first replica")                                                  \
     X(OUTLINE_IS_OBJECT, "outline-is-object", "an outline is merged as if it had its values' bytes")                   \

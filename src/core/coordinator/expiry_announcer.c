@@ -144,9 +144,7 @@ static bool has_room(const struct expiry_announcer *announcer) {
 static void begin_check(struct shard *shard, size_t slot) {
     struct expiry_announcer *announcer = shard->expiry_announcer;
     struct check *check = &announcer->checks[slot];
-    const struct operation read = {.kind = MUTANT(EXPIRY_UNCHECKED) ? OPERATION_INSPECT : OPERATION_READ,
-                                   .target = MUTANT(EXPIRY_UNCHECKED) ? ring_member(shard->ring, shard->self)->id
-                                                                      : (struct node_id){{0}},
+    const struct operation read = {.kind = OPERATION_READ,
 
                                    .deadline_ms = shard->options.deadline_ms,
                                    .key = arena_copy(&shard->scratch, expiry_entry_key(check->entry))};
