@@ -30,7 +30,7 @@ class Subscriber:
 
     def events(self):
         """Pairs of event and key."""
-        return [(channel.split(":", 1)[1], key) for channel, key in self.messages[:] if channel.startswith("__keyevent")]
+        return [(channel.split(":", 1)[1], key) for channel, key in self.messages[:] if channel.startswith("__key")]
 
     def keys(self, event):
         return sorted(key for name, key in self.events() if name == event)

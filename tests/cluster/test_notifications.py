@@ -75,7 +75,8 @@ def test_every_subscriber_gets_each_event_once(cluster, prefix):
         plain = [stack.enter_context(Subscriber(node.port)) for node in cluster.nodes]
         shares = [stack.enter_context(Subscriber(node.port + SECOND_PORT)) for node in cluster.nodes]
         run(cluster.nodes[0], *[["SET", key, "v", "PX", 1 + at] for at, key in enumerate(keys[:100])])
-        run(cluster.nodes[3], *[words for key in keys[100:] for words in (["HSET", key, "f", 1], ["PEXPIRE", key, 200])])
+        run(cluster.nodes[3], *[words for key in keys[100:]
+                                for words in (["HSET", key, "f", 1], ["PEXPIRE", key, 200])])
         plain[0].await_keys("expired", keys)
         keys = sorted(keys + expire_more(cluster.nodes[2], prefix, *plain))
         for subscriber in plain:
@@ -135,7 +136,7 @@ def test_fields_expire(cluster, prefix):
         expire_more(node, prefix, subscriber)
         for key, expected in ((small, "hexpire hexpire hexpired hexpired del"),
                               (large, "hexpire hexpire hexpire hpersist hexpired hdel hexpired")):
-            assert [event for event, name in subscriber.events() if name == key] == expected.split(), subscriber.events()
+            assert [event for event, name in subscriber.events() if name == key] == expected.split(), key
 
 
 class SpringSessions:
@@ -175,7 +176,8 @@ def test_spring_session(cluster, prefix):
     node = cluster.nodes[1]
     set_events(node, "")
     sessions = SpringSessions(node, prefix)
-    with Subscriber(node.port, "__keyevent@0__:del", "__keyevent@0__:expired", prefix + "event:0:created:*") as listener:
+    with Subscriber(node.port, "__keyevent@0__:del", "__keyevent@0__:expired",
+                    prefix + "event:0:created:*") as listener:
         for session in ("active", "leaves", "anonymous"):
             sessions.save(session, 2, is_new=True)
         sessions.save("active", 1800)
@@ -235,7 +237,8 @@ def test_each_evicted_key_is_announced_once(cluster, prefix):
 @with_attempts
 def test_regions(_, prefix):
     settings = {"shards": 2, "partitions": 16, "deadline-ms": 10000, "keyspace home:": "home-region east"}
-    with RegionCluster({"east": 2, "west": 3}, replicas=2, settings=settings) as cluster, contextlib.ExitStack() as stack:
+    sizes = {"east": 2, "west": 3}
+    with RegionCluster(sizes, replicas=2, settings=settings) as cluster, contextlib.ExitStack() as stack:
         east = cluster.regions["east"][0]
         set_events(east, "EAm")
         subscribers = [stack.enter_context(Subscriber(node.port)) for node in cluster.nodes]
