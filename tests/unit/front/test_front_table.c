@@ -157,8 +157,8 @@ static void test_info(void **state) {
         "# Server\r\nredis_version:7.4.0\r\ngramme_version:",
         "redis_mode:cluster\r\n",
         "# Clients\r\nconnected_clients:1\r\n",
-        "# Memory\r\nnumber_of_cached_scripts:0\r\nnumber_of_functions:0\r\nnumber_of_libraries:0\r\n"
-        "gramme_maxmemory_used:0\r\nused_memory:123\r\n",
+        ("# Memory\r\nnumber_of_cached_scripts:0\r\nnumber_of_functions:0\r\nnumber_of_libraries:0\r\n"
+         "gramme_maxmemory_used:0\r\nused_memory:123\r\n"),
         "loading:0\r\n",
         "# Stats\r\ntotal_connections_received:1\r\ntotal_commands_processed:1\r\n",
         "role:master\r\n",
