@@ -105,6 +105,19 @@ static void restart_expectations(struct convergence *convergence, uint32_t index
     }
 }
 
+/* A key can converge during a read, which can then still miss the next write of another region. */
+static uint32_t regions_still_reading(const struct history *history, const struct key_record *key) {
+    uint32_t regions = 0;
+    for (size_t index = 0; key->recent_regions != 0 && index < history->count; index++) {
+        const struct op_record *operation = &history->operations[index];
+        if (operation->outcome == OP_PENDING && operation_only_reads(operation->name) &&
+            operation_is_on(history, operation, key)) {
+            regions |= operation->regions;
+        }
+    }
+    return regions;
+}
+
 static void close_windows(struct convergence *convergence) {
     struct history *history = convergence->history;
     struct world *world = convergence->cluster->world;
@@ -129,7 +142,8 @@ static void close_windows(struct convergence *convergence) {
             uint32_t closed = key->windows.open & CLOSED_HERE;
             world_trace(world, "the replicas of %s have converged", key->name);
             excuse_close(key, closed, world->now);
-            key->recent_regions = key->writing_regions = 0;
+            key->recent_regions &= regions_still_reading(history, key);
+            key->writing_regions = 0;
             restart_expectations(convergence, index, closed);
         }
     }

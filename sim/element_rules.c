@@ -253,11 +253,13 @@ bool rules_must_show(const struct key_facts *facts, const struct element_write_f
 }
 
 /* Of a string and an element that were written concurrently, the later timestamp decides the key's type. It also
- * decides between two writes of a marker, which is a string. */
+ * decides between a SET of a string and a concurrent SET or DEL. */
 static bool may_be_under_string(const struct key_facts *facts, const struct element_write_facts *write) {
+    const enum key_part part = facts->key->part;
+    const bool holds_string = (part == PART_MARKER || part == PART_SCENARIO) && facts->key->type == VALUE_STRING;
     for (const struct change *other = facts->key->log.changes; other < write->change; other++) {
         bool is_string = other->kind == CHANGE_RETYPE ||
-                         (facts->key->part == PART_MARKER && other->operation != write->change->operation);
+                         (holds_string && clears(other) && other->operation != write->change->operation);
         if (is_string && change_may_apply(facts->history, other) &&
             operation_of(facts, other)->clocks.latest_stamp_ms >= write->operation->clocks.slowest_ms) {
             return true;

@@ -128,6 +128,8 @@ static void seeds_that_found_bugs_in_regions_pass(void **state) {
         100154, /* each miss in a small, busy collection read thousands of tree nodes ahead */
         110209, /* the checker expected a long commit to end its failover */
         100247, /* a catch-up waited five minutes for an answer that was lost in a crash */
+        500537, /* the checker did not let a SET lose to a concurrent DEL with a later timestamp */
+        501280, /* the checker forgot the region of a read when the key converged during it */
     };
     (void)state;
     for (size_t i = 0; i < sizeof(found) / sizeof(found[0]); i++) {
