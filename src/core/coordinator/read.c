@@ -641,11 +641,16 @@ void read_on_answer(struct shard *shard, const struct source *source, struct vie
     }
     uint64_t latency_ns = shard_now(shard).ns - participant->asked.ns;
     enum take_outcome outcome = take_answer(shard, request, participant, &answer);
-    if (outcome == TAKE_AFTER_CATCH_UP && catch_ups_are_slow(shard, request->operation.key) &&
+    bool is_behind = outcome == TAKE_AFTER_CATCH_UP;
+    /* A replica that is out of memory or disk space discards what a catch-up fetches, so waiting would not help. */
+    bool stays_behind = is_behind && !request_writes_hint(shard, request) && !load_takes_put(shard);
+    if (is_behind && (stays_behind || catch_ups_are_slow(shard, request->operation.key)) &&
         shard->up.intercept_lagging(shard, request, peer->member)) {
         return;
     }
-    if (is_postponed(outcome)) {
+    if (stays_behind) {
+        participant->state = PARTICIPANT_FAILED;
+    } else if (is_postponed(outcome)) {
         replica_park_answer(shard, request->operation.key, source, body);
         return;
     }

@@ -205,6 +205,12 @@ static uint64_t relay_left_ms(const struct shard *shard, const struct relay *rel
     return relay->deadline.ns > now ? (relay->deadline.ns - now) / NS_PER_MS : 0;
 }
 
+/* A coordinator's deadline leaves out the margin that its answer needs, unless no more than that is left. */
+static uint32_t relay_left_before_ms(const struct shard *shard, const struct relay *relay, uint32_t margin_ms) {
+    uint64_t left_ms = relay_left_ms(shard, relay);
+    return (uint32_t)(left_ms > margin_ms ? left_ms - margin_ms : left_ms);
+}
+
 /* Each owner gets one: all but the last may decline. */
 static bool relay_has_tries_left(const struct relay *relay) {
     if (relay->is_pipelined) {
@@ -237,7 +243,7 @@ static bool relay_send(struct shard *shard, struct relay *relay) {
     struct operation operation = relay->operation;
     uint64_t left_ms = relay_left_ms(shard, relay);
     bool is_brief = !relay->by_mail && operation_is_write(&operation) && operation_may_repeat(&operation);
-    operation.deadline_ms = (uint32_t)(left_ms > relay->margin_ms ? left_ms - relay->margin_ms : left_ms);
+    operation.deadline_ms = relay_left_before_ms(shard, relay, relay->margin_ms);
     if (is_brief) { /* one that was forwarded to this node keeps the limit that its first sender relies on */
         uint64_t limit_ms = operation.stamp_ms != 0 ? operation.stamp_ms : left_ms - relay->distance_ms;
         operation.stamp_ms = (uint32_t)(limit_ms < try_ms(relay) ? limit_ms : try_ms(relay));
@@ -297,7 +303,7 @@ static void relay_give_up(struct shard *shard, struct relay *relay) {
 static void relay_end_here(struct shard *shard, struct relay *relay) {
     struct origin origin = relay->origin;
     struct operation operation = relay->operation;
-    operation.deadline_ms = (uint32_t)relay_left_ms(shard, relay);
+    operation.deadline_ms = relay_left_before_ms(shard, relay, relay->distance_ms);
     coordinator_begin(shard, &operation, &origin, relay->partition);
     relay_leave(shard, relay);
     router_send_ready(shard);
@@ -320,7 +326,7 @@ static void relay_stand_in(struct shard *shard, struct relay *relay) {
     struct operation operation = relay->operation;
     struct origin origin = {.kind = ORIGIN_RELAY, .token = relay->id};
     relay->stood_in = true;
-    operation.deadline_ms = (uint32_t)relay_left_ms(shard, relay);
+    operation.deadline_ms = relay_left_before_ms(shard, relay, relay->distance_ms);
     timers_schedule(&shard->timers, &relay->alarm.timer, instant_after_ms(relay->deadline, RELAY_GRACE_MS));
     coordinator_begin(shard, &operation, &origin, relay->partition);
 }

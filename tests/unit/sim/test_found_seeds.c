@@ -130,6 +130,7 @@ static void seeds_that_found_bugs_in_regions_pass(void **state) {
         100247, /* a catch-up waited five minutes for an answer that was lost in a crash */
         500537, /* the checker did not let a SET lose to a concurrent DEL with a later timestamp */
         501280, /* the checker forgot the region of a read when the key converged during it */
+        500057, /* a coordinator that was low on memory kept restarting a catch-up */
     };
     (void)state;
     for (size_t i = 0; i < sizeof(found) / sizeof(found[0]); i++) {
