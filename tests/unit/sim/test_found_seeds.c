@@ -131,6 +131,8 @@ static void seeds_that_found_bugs_in_regions_pass(void **state) {
         500537, /* the checker did not let a SET lose to a concurrent DEL with a later timestamp */
         501280, /* the checker forgot the region of a read when the key converged during it */
         500057, /* a coordinator that was low on memory kept restarting a catch-up */
+        502326, /* as 500537, for a read in a transaction */
+        502362, /* the checker did not expect a failed flush to arrive when a link healed */
     };
     (void)state;
     for (size_t i = 0; i < sizeof(found) / sizeof(found[0]); i++) {
