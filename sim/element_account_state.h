@@ -62,6 +62,7 @@ struct increment {
     struct dot dot;
     struct hybrid_time time;
     bool is_in_part;
+    struct dot_set seen;      /* the dots of the part that its coordinator had applied */
     struct dot moved_to;      /* of a counter: the total that it became when it moved into the part */
     bool may_be_dropped;      /* a counter that was hidden by a string when the others moved */
     struct instant stable_at; /* when it was first among the key's stable dots; 0: never */

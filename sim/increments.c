@@ -7,11 +7,13 @@
 static void note_increment(struct element_account *elements, struct element_key *key, const struct object *object,
                            const struct element_change *change) {
     const struct history *history = elements->account->history;
+    const struct contents seen = contents_of_header(object, &elements->account->world->scratch);
     const struct increment increment = {.id = (uint32_t)change->addend.whole,
                                         .field = field_of_name(change->name),
                                         .dot = change->dot,
                                         .time = object->context.greatest,
-                                        .is_in_part = object->collection != NULL};
+                                        .is_in_part = object->collection != NULL,
+                                        .seen = element_keep_dots(elements, seen.part_dots)};
     const bool is_known = increment.id != 0 && increment.id <= history->value_count;
     const struct op_record *writer = is_known ? &history->operations[history->writer_of[increment.id]] : NULL;
     if (!is_known || writer->name != OP_FIELD_ADD || &history->keys[writer->key] != key->described ||
@@ -123,6 +125,70 @@ static enum certainty counts(const struct element_account *elements, const struc
     return certainty;
 }
 
+static bool share_a_cause(const struct causes *one, const struct causes *other) {
+    for (uint32_t i = 0; i < one->count && i < CAUSES_MAX; i++) {
+        for (uint32_t j = 0; j < other->count && j < CAUSES_MAX; j++) {
+            if (one->operations[i] == other->operations[j]) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* The second round of a SET or DEL that removed the increment, which its first round had missed; or NULL. */
+static const struct reset_record *find_unread_removal(const struct element_key *key,
+                                                      const struct increment *increment) {
+    for (uint32_t i = 0; i < key->reset_count; i++) {
+        const struct reset_record *second = &key->resets[i];
+        for (const struct reset_record *first = key->resets; first < second; first++) {
+            if (first->field == ANY_ELEMENT && second->field == ANY_ELEMENT &&
+                first->write->node == second->write->node && share_a_cause(&first->causes, &second->causes) &&
+                has_seen(first, increment) != SURELY && has_seen(second, increment) == SURELY) {
+                return second;
+            }
+        }
+    }
+    return NULL;
+}
+
+/* A second round knows the dots of the totals that it removes, but not their amounts, so it leaves no resets. A
+ * concurrent increment of the same writer then carries the total forward (docs/limitations.md). */
+static bool may_be_carried(const struct element_key *key, const enum certainty *certainties, uint32_t index) {
+    const struct increment *increment = &key->increments[index];
+    const struct reset_record *removal = find_unread_removal(key, increment);
+    for (uint32_t i = index + 1; removal != NULL && i < key->increment_count; i++) {
+        const struct increment *later = &key->increments[i];
+        if (certainties[i] != NEVER && later->field == increment->field && later->dot.actor == increment->dot.actor &&
+            !dot_set_covers(later->seen, removal->write->part_dots)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether some of the increments that perhaps count add up to `rest`. */
+static bool may_add_up_to(const struct element_key *key, const enum certainty *certainties, uint64_t rest) {
+    uint64_t total = 0;
+    for (uint32_t i = 0; i < key->increment_count; i++) {
+        total += certainties[i] == PERHAPS ? key->increments[i].id : 0;
+    }
+    if (rest > total) {
+        return false;
+    }
+    bool *is_sum = calloc(rest + 1, sizeof(*is_sum));
+    ENSURE(is_sum != NULL);
+    is_sum[0] = true;
+    for (uint32_t i = 0; i < key->increment_count; i++) {
+        for (size_t at = rest; certainties[i] == PERHAPS && at >= key->increments[i].id; at--) {
+            is_sum[at] = is_sum[at] || is_sum[at - key->increments[i].id];
+        }
+    }
+    const bool is_possible = is_sum[rest];
+    free(is_sum);
+    return is_possible;
+}
+
 /* The sum must consist of the increments that surely count, and of some of those that perhaps do. */
 void increments_check_sum(const struct element_account *elements, const struct element_key *key, uint32_t field,
                           uint64_t sum) {
@@ -135,21 +201,14 @@ void increments_check_sum(const struct element_account *elements, const struct e
         least += certainties[i] == SURELY ? key->increments[i].id : 0;
         most += certainties[i] != NEVER ? key->increments[i].id : 0;
     }
-    bool is_possible = sum >= least && sum <= most;
-    if (is_possible && sum > least) {
-        const size_t rest = sum - least;
-        bool *is_sum = calloc(rest + 1, sizeof(*is_sum));
-        ENSURE(is_sum != NULL);
-        is_sum[0] = true;
-        for (uint32_t i = 0; i < key->increment_count; i++) {
-            for (size_t at = rest; certainties[i] == PERHAPS && at >= key->increments[i].id; at--) {
-                is_sum[at] = is_sum[at] || is_sum[at - key->increments[i].id];
-            }
-        }
-        is_possible = is_sum[rest];
-        free(is_sum);
+    if (sum >= least && may_add_up_to(key, certainties, sum - least)) {
+        return;
     }
-    if (!is_possible) {
+    for (uint32_t i = 0; i < key->increment_count; i++) {
+        certainties[i] = certainties[i] == NEVER && may_be_carried(key, certainties, i) ? PERHAPS : certainties[i];
+    }
+    const bool is_carried = sum >= least && may_add_up_to(key, certainties, sum - least);
+    if (!excuse_grant(elements->account->history, is_carried ? EXCUSE_UNREAD : EXCUSE_NONE, NULL)) {
         char what[200];
         snprintf(what, sizeof(what),
                  "field \"%s\" has %llu added, which is no sum of the increments that count: they come to %llu to %llu",
