@@ -128,6 +128,12 @@ static void seeds_that_found_bugs_in_regions_pass(void **state) {
         100154, /* each miss in a small, busy collection read thousands of tree nodes ahead */
         110209, /* the checker expected a long commit to end its failover */
         100247, /* a catch-up waited five minutes for an answer that was lost in a crash */
+        500537, /* the checker did not let a SET lose to a concurrent DEL with a later timestamp */
+        501280, /* the checker forgot the region of a read when the key converged during it */
+        500057, /* a coordinator that was low on memory kept restarting a catch-up */
+        502326, /* as 500537, for a read in a transaction */
+        502362, /* the checker did not expect a failed flush to arrive when a link healed */
+        502061, /* the checker expected the second round of a DEL to reset a total that it had not read */
     };
     (void)state;
     for (size_t i = 0; i < sizeof(found) / sizeof(found[0]); i++) {
