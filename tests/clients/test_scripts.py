@@ -86,7 +86,7 @@ SCRIPTS = [
     ("return unpack({1, 2, 3})", 0, []),
     ("return nothing", 0, []),
     ("nothing = 1", 0, []),
-    ("return tostring(os) .. 'x'", 0, []),
+    ("return tostring(debug) .. 'x'", 0, []),
     ("return {type(io), type(require)}", 0, []),
     ("this is not Lua", 0, []),
     ("error('mine')", 0, []),

@@ -96,6 +96,7 @@ def test_a_restarted_call_leaves_no_half_built_variable():
              "local cache")
         assert results([node], "f") == {"1"}
         assert reply(node, "EVAL", "local t = os.clock() while os.clock() == t do end return server == redis", 0) == 1
+        assert reply(node, "EVAL", "return {next(os), (next(os, next(os)))}", 0) == [b"clock"], "os has nothing else"
 
 
 def test_limits_and_backups_of_a_full_table():
