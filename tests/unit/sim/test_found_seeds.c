@@ -134,6 +134,7 @@ static void seeds_that_found_bugs_in_regions_pass(void **state) {
         502326, /* as 500537, for a read in a transaction */
         502362, /* the checker did not expect a failed flush to arrive when a link healed */
         502061, /* the checker expected the second round of a DEL to reset a total that it had not read */
+        504438, /* the checker took a sync to another region for a read repair */
     };
     (void)state;
     for (size_t i = 0; i < sizeof(found) / sizeof(found[0]); i++) {
