@@ -3,6 +3,9 @@
 The first region and the load keep to one half of the cores. The second region and the proxy that delays its traffic
 keep to the other half, because in production they have machines of their own. The cluster of one region gets the same
 half as the first region, and each cluster is paused while the other one is measured.
+
+Virtual cores can share a physical one, so work on the other half slows the first region down, whatever that work is.
+While latency is measured, a loop at the lowest priority therefore keeps the other half busy for both clusters.
 """
 
 import argparse
@@ -35,6 +38,7 @@ CORES = sorted(os.sched_getaffinity(0))
 NEAR, FAR = CORES[:max(len(CORES) // 2, 1)], CORES[len(CORES) // 2:]
 MIXES = ("set", "get", "mixed:0.5")
 POLL_S = 0.002
+WARM_UP_S = 3  # nodes compare their data after a pause
 
 
 class Cluster:
@@ -103,12 +107,23 @@ def result_of(load: "subprocess.Popen[bytes]") -> Any:
     return result
 
 
+@contextlib.contextmanager
+def far_cores_busy() -> Iterator[None]:
+    with contextlib.ExitStack() as running:
+        for core in set(FAR) - set(NEAR):
+            loop = running.enter_context(subprocess.Popen(["taskset", "--cpu-list", str(core), "chrt", "--idle", "0",
+                                                           "sh", "-c", "while kill -0 $PPID; do :; done"]))
+            running.callback(loop.kill)
+        yield
+
+
 def measure_latency(one: Cluster, two: Cluster) -> None:
     rounds: dict[tuple[str, Cluster], list[tuple[float, ...]]] = {}
     for _ in range(one.options.rounds):
         for cluster, other in (one, two), (two, one):
-            with other.paused():
+            with other.paused(), far_cores_busy():
                 cluster.settle()
+                result_of(cluster.start_steady_load("set", WARM_UP_S))
                 for mix in MIXES:
                     result = result_of(cluster.start_steady_load(mix, cluster.options.seconds))
                     rounds.setdefault((mix, cluster), []).append(
