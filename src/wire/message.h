@@ -119,7 +119,7 @@ struct message_hello {
     bool is_agreeing;           /* an entry of the log is being chosen, as far as the sender knows */
     struct floors flushed;      /* as the sender keeps them (members/flush.h) */
     struct witnessed remembered;  /* of the receiver's store (members/witness.h); store 0: nothing */
-    struct node_id to;            /* the node that is meant; zero: whoever it is */
+    struct node_id to;            /* the node that is meant; zero: any node */
     uint64_t tables[TABLE_COUNT]; /* the sender's versions; a later table of users follows */
     struct release release;       /* that the sender runs; inferred from `version` if the sender does not send it */
 };

@@ -126,7 +126,7 @@ static const struct hash_tree *tree_of(const struct shard *shard, struct partiti
     return has_role && !shard->has_failed_store ? trees_known(shard, partition) : NULL;
 }
 
-/* Only a mark can stand for a write that was evicted. */
+/* A routine sync covers no unshipped write, so it does not look for evicted ones. */
 static struct hybrid_time horizon_for(const struct shard *shard, enum sync_purpose purpose) {
     return purpose == FOR_ROUTINE ? (struct hybrid_time){0} : shard->horizons->greatest;
 }

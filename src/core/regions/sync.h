@@ -30,6 +30,11 @@ struct scan_result {
     uint64_t next_place;
 };
 
+/*      NONE --syncs_hand_off()--> WANTED --its sync starts--> RUNNING --it succeeds--> DONE
+ *                                   ^                            |                       |
+ *                                   +---------it fails-----------+---the root changes----+
+ *
+ * syncs_forget_handoffs() returns any state to NONE. */
 enum handoff_state { HANDOFF_NONE, HANDOFF_WANTED, HANDOFF_RUNNING, HANDOFF_DONE };
 
 struct sync_partition {
