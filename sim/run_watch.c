@@ -230,10 +230,9 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
     } else if (record->kind == TRACE_DAMAGED) {
         note_given_up(run, record->key);
     }
-    /* A sync to another region is not a read repair. It can follow a read that has swept expired elements. */
-    run->repairs += record->kind == TRACE_REPAIRED && ring_is_local(shard->shard->ring, record->peer) ? 1 : 0;
-    if (record->kind == TRACE_REPAIRED || record->kind == TRACE_HINTED || record->kind == TRACE_HINT_HOME ||
-        record->is_repair) {
+    run->repairs += record->kind == TRACE_REPAIRED ? 1 : 0;
+    if (record->kind == TRACE_REPAIRED || record->kind == TRACE_SYNCED || record->kind == TRACE_HINTED ||
+        record->kind == TRACE_HINT_HOME || record->is_repair) {
         history_find_key(&run->history, record->key)->mended = run->world.now;
     }
     if (record->kind == TRACE_STORED || record->kind == TRACE_STAMPED || record->kind == TRACE_EXPIRY_SET) {

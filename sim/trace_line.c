@@ -13,6 +13,7 @@ static const char *const kind_texts[] = {
     [TRACE_UNSTAMPED] = "withdraws",
     [TRACE_STORED] = "stores",
     [TRACE_REPAIRED] = "repairs",
+    [TRACE_SYNCED] = "syncs",
     [TRACE_UNREAD] = "writes unread",
     [TRACE_SECOND_ROUND] = "stamps again",
     [TRACE_LINK_UP] = "link up",

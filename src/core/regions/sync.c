@@ -341,7 +341,7 @@ static void ship(struct shard *shard, struct sync *sync, struct view key, struct
     struct message_put put = replica_put_message(shard, shard->ring, sync->partition, key, object);
     put.flags = sync->purpose == FOR_HANDOFF ? PUT_HANDOFF : 0;
     if (shard_traces_keys(shard)) {
-        shard_trace(shard, &(struct trace_record){.kind = TRACE_REPAIRED, .key = key, .peer = sync->target});
+        shard_trace(shard, &(struct trace_record){.kind = TRACE_SYNCED, .key = key, .peer = sync->target});
     }
     outbox_add_object(shard, sync->to, &put, sync->by_id.hash);
     sync->in_flight++;

@@ -11,6 +11,7 @@ enum trace_kind {
     TRACE_UNSTAMPED,         /* nobody has taken what was proposed: key, dot: the first; as if it had not been */
     TRACE_STORED,            /* a replica wrote an object it merged: key, object */
     TRACE_REPAIRED,          /* a read sent its merged object to a stale replica: key, peer */
+    TRACE_SYNCED,            /* a sync shipped an object to another region: key, peer */
     TRACE_UNREAD,            /* a write goes on though too few owners can be read: key */
     TRACE_LINGERS,           /* a large collection may be empty, and its root is still there: key */
     TRACE_SECOND_ROUND,      /* replicas named what they keep: the SET is stamped again */
