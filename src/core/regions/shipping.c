@@ -34,12 +34,12 @@ void shipping_adopt(struct shard *shard) {
             i != ring_home(shard->ring).value && ring_region_state(shard->ring, to->region) != REGION_EMPTY;
         if (is_active && !to->is_active) {
             unshipped_begin(shard, to);
-            syncs_begin(shard, to);
+            sync_schedule_begin(shard, to);
         } else if (!is_active && to->is_active) {
-            syncs_cancel(shard, to);
+            syncs_fail(shard, to, NULL);
             outbox_clear(shard, to);
         } else if (is_active) {
-            syncs_forget_handoffs(shard, to);
+            sync_schedule_forget_handoffs(shard, to);
         }
         to->is_active = is_active;
     }
@@ -70,7 +70,7 @@ void shipping_add(struct shard *shard, struct partition partition, struct view p
 
 bool shipping_hand_off(struct shard *shard, struct partition partition, struct region region) {
     struct destination *to = &shard->shipping->destinations[region.value];
-    return to->is_active && syncs_hand_off(shard, to, partition);
+    return to->is_active && sync_schedule_hand_off(shard, to, partition);
 }
 
 void shipping_tick(struct shard *shard, struct instant oldest_proposal, bool all_know_ring) {
@@ -82,7 +82,8 @@ void shipping_tick(struct shard *shard, struct instant oldest_proposal, bool all
         unshipped_tick(shard, to);
     }
     inbox_tick(shard);
-    syncs_tick(shard, all_know_ring);
+    syncs_tick(shard);
+    sync_schedule_tick(shard, all_know_ring);
     unshipped_report(shard, oldest_proposal);
 }
 
@@ -105,7 +106,7 @@ void shipping_peer_lost(struct shard *shard, struct member_index member) {
         inbox_peer_lost(shard, member);
     } else if (to->is_active) {
         outbox_peer_lost(shard, to, member);
-        syncs_peer_lost(shard, to, member);
+        sync_schedule_peer_lost(shard, to, member);
         catch_ups_peer_lost(shard, member);
     }
 }

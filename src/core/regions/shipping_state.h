@@ -4,7 +4,7 @@
 
 #include "regions/inbox.h"
 #include "regions/outbox.h"
-#include "regions/sync.h"
+#include "regions/sync_schedule.h"
 #include "regions/sync_target.h"
 #include "regions/unshipped.h"
 #include "shared/token.h"

@@ -3,7 +3,6 @@
 #include "base/mutant.h"
 #include "base/sort.h"
 #include "regions/shipping_state.h"
-#include "replica/hint_count.h"
 #include "replica/hint_record.h"
 #include "replica/replica.h"
 #include "replica/trees.h"
@@ -11,16 +10,11 @@
 #include "replica/horizons.h"
 
 enum {
-    RUNNING_MAX = 128,    /* for each destination; most of them wait for a round trip */
-    ROUTINE_PERIODS = 12, /* of `exchange-period-ms` */
-    RETRY_MS = 500,
     SILENCE_MS_MAX = 4000,
     ANSWER_MS_MAX = 30000,
     ON_ITS_WAY_MS = 2000,
     REMEMBERED_BYTES_MAX = 64 * 1024,
 };
-
-enum sync_purpose { FOR_MARK, FOR_ROUTINE, FOR_HANDOFF };
 
 /* In the states up to LISTING, the target owes an answer. */
 enum sync_state { COMPARING, LISTING, AWAITING_SCAN, SCANNING, SHIPPING, AWAITING_LEASE };
@@ -29,13 +23,8 @@ struct sync {
     struct map_node by_id;
     struct list_node node;
     struct destination *to;
-    struct partition partition;
+    struct sync_plan plan;
     enum sync_state state;
-    enum storage_family family;
-    enum sync_purpose purpose;
-    bool insists;
-    struct segment_set wanted;
-    struct region_replicas targets;
     uint32_t next_target;
     uint32_t targets_done;
     uint32_t fewest_copies; /* of any object that was shipped */
@@ -120,39 +109,45 @@ static bool has_entry(struct view sorted, uint64_t entry) {
 
 /* ---- one sync ---- */
 
-static const struct hash_tree *tree_of(const struct shard *shard, struct partition partition,
-                                       enum sync_purpose purpose) {
-    bool has_role = replica_role(shard, partition) == (purpose == FOR_HANDOFF ? ROLE_FORMER : ROLE_HOLDER);
+const struct hash_tree *sync_tree(const struct shard *shard, struct partition partition, enum sync_purpose purpose) {
+    bool has_role = replica_role(shard, partition) == (purpose == SYNC_FOR_HANDOFF ? ROLE_FORMER : ROLE_HOLDER);
     return has_role && !shard->has_failed_store ? trees_known(shard, partition) : NULL;
 }
 
 /* A routine sync covers no unshipped write, so it does not look for evicted ones. */
 static struct hybrid_time horizon_for(const struct shard *shard, enum sync_purpose purpose) {
-    return purpose == FOR_ROUTINE ? (struct hybrid_time){0} : shard->horizons->greatest;
+    return purpose == SYNC_FOR_ROUTINE ? (struct hybrid_time){0} : shard->horizons->greatest;
 }
 
-static bool can_scan(const struct shard *shard, enum storage_family family, struct partition partition,
-                     enum sync_purpose purpose) {
-    return family == STORAGE_HINTS ? replica_role(shard, partition) == ROLE_FALLBACK && !shard->has_failed_store
-                                   : tree_of(shard, partition, purpose) != NULL;
+bool sync_can_scan(const struct shard *shard, const struct sync_plan *plan) {
+    if (plan->family == STORAGE_HINTS) {
+        return replica_role(shard, plan->partition) == ROLE_FALLBACK && !shard->has_failed_store;
+    }
+    return sync_tree(shard, plan->partition, plan->purpose) != NULL;
+}
+
+bool sync_has_nothing_to_ship(const struct shard *shard, const struct sync_plan *plan) {
+    return plan->family == STORAGE_OBJECTS && horizon_for(shard, plan->purpose).value == 0 &&
+           digest_equal(sync_tree(shard, plan->partition, plan->purpose)->sum, (struct digest){0});
 }
 
 static bool ask(struct shard *shard, struct sync *sync, enum sync_question question) {
-    const struct hash_tree *tree = tree_of(shard, sync->partition, sync->purpose);
-    struct buffer *output = tree != NULL ? lane_output(shard, sync->target, sync->partition, 0) : NULL;
+    const struct hash_tree *tree = sync_tree(shard, sync->plan.partition, sync->plan.purpose);
+    struct buffer *output = tree != NULL ? lane_output(shard, sync->target, sync->plan.partition, 0) : NULL;
     sync->asked_at = shard_now(shard);
     if (output == NULL) {
         return false;
     }
     const struct message_sync message = {
         .id = sync->by_id.hash << QUESTION_BITS | ++sync->questions,
-        .partition = sync->partition,
+        .partition = sync->plan.partition,
         .question = question,
-        .flags = (uint8_t)((sync->purpose == FOR_ROUTINE ? SYNC_IS_ROUTINE : 0) | (sync->insists ? SYNC_INSISTS : 0)),
+        .flags = (uint8_t)((sync->plan.purpose == SYNC_FOR_ROUTINE ? SYNC_IS_ROUTINE : 0) |
+                           (sync->plan.insists ? SYNC_INSISTS : 0)),
         .root = tree->sum,
         .first_place = sync->place,
         .last_place = sync->last_place,
-        .horizon = horizon_for(shard, sync->purpose),
+        .horizon = horizon_for(shard, sync->plan.purpose),
     };
     message_encode_sync(output, &message);
     return true;
@@ -167,23 +162,7 @@ static void forget_listing(struct shard *shard, struct sync *sync) {
 /* With no copies, the sync has failed. */
 static void end(struct shard *shard, struct sync *sync, uint32_t copies) {
     struct syncs *syncs = &shard->shipping->syncs;
-    struct sync_partition *partition = &sync->to->schedule.partitions[sync->partition.value];
-    if (copies > 0 && sync->family == STORAGE_HINTS) {
-        unshipped_data_lost(shard, sync->to, sync->partition); /* for the hints that were delivered before the scan */
-    }
-    unshipped_settle(&sync->to->unshipped, sync->partition, copies > 0);
-    partition->is_running = false;
-    if (partition->handoff == HANDOFF_RUNNING) {
-        partition->handoff = copies > 0 ? HANDOFF_DONE : HANDOFF_WANTED;
-    }
-    partition->not_before = instant_after_ms(shard_now(shard), copies > 0 ? 0 : RETRY_MS);
-    if (copies > 0 && sync->purpose == FOR_ROUTINE) {
-        partition->is_routine_due = false;
-    } else if (copies > 0) {
-        sync->to->confirmed_at[copies] = shard_now(shard);
-    }
-    shard->shipping->syncs_done += copies > 0 ? 1 : 0;
-    sync->to->schedule.running--;
+    sync_schedule_on_end(shard, sync->to, &sync->plan, copies);
     map_remove(&syncs->by_id, &sync->by_id);
     list_remove(&sync->node);
     forget_listing(shard, sync);
@@ -198,38 +177,38 @@ static void fail(struct shard *shard, struct sync *sync) {
 }
 
 static bool needs_all_targets(const struct shard *shard, const struct sync *sync) {
-    return sync->purpose == FOR_HANDOFF ||
-           (sync->purpose == FOR_MARK && ring_region_state(shard->ring, sync->to->region) == REGION_FILLING);
+    return sync->plan.purpose == SYNC_FOR_HANDOFF ||
+           (sync->plan.purpose == SYNC_FOR_MARK && ring_region_state(shard->ring, sync->to->region) == REGION_FILLING);
 }
 
 static uint32_t targets_wanted(const struct shard *shard, const struct sync *sync) {
-    if (sync->purpose == FOR_ROUTINE) {
+    if (sync->plan.purpose == SYNC_FOR_ROUTINE) {
         return 1;
     }
     bool wants_all = needs_all_targets(shard, sync) || destination_is_recounting(sync->to);
-    return wants_all ? sync->targets.current : sync->targets.current / 2 + 1;
+    return wants_all ? sync->plan.targets.current : sync->plan.targets.current / 2 + 1;
 }
 
 /* A sync that needs all targets ends at the first one that it misses. If it went on, two senders could hold leases at
  * different targets, and both would ship the partition. */
 static void visit_next_target(struct shard *shard, struct sync *sync) {
     const bool needs_all = needs_all_targets(shard, sync);
-    while (sync->targets_done < targets_wanted(shard, sync) && sync->next_target < sync->targets.current &&
+    while (sync->targets_done < targets_wanted(shard, sync) && sync->next_target < sync->plan.targets.current &&
            (!needs_all || sync->targets_done == sync->next_target)) {
-        sync->target = sync->targets.members[sync->next_target++];
+        sync->target = sync->plan.targets.members[sync->next_target++];
         sync->state = COMPARING;
-        if (peer_is_reachable(shard, sync->target, sync->partition) && ask(shard, sync, SYNC_COMPARE)) {
+        if (peer_is_reachable(shard, sync->target, sync->plan.partition) && ask(shard, sync, SYNC_COMPARE)) {
             return;
         }
     }
-    uint32_t needed = needs_all ? sync->targets.current : 1;
+    uint32_t needed = needs_all ? sync->plan.targets.current : 1;
     uint32_t copies = sync->targets_done < sync->fewest_copies ? sync->targets_done : sync->fewest_copies;
-    sync->to->schedule.partitions[sync->partition.value].was_declined = sync->targets_done < needed;
+    sync->to->schedule.partitions[sync->plan.partition.value].was_declined = sync->targets_done < needed;
     end(shard, sync, copies < needed ? 0 : copies);
 }
 
 static void finish_target_if_shipped(struct shard *shard, struct sync *sync) {
-    if (sync->state == SHIPPING && sync->in_flight == 0 && sync->family == STORAGE_HINTS) {
+    if (sync->state == SHIPPING && sync->in_flight == 0 && sync->plan.family == STORAGE_HINTS) {
         end(shard, sync, sync->fewest_copies);
     } else if (sync->state == SHIPPING && sync->in_flight == 0) {
         (void)ask(shard, sync, SYNC_END_LEASE);
@@ -255,7 +234,7 @@ static void begin_range(struct shard *shard, struct sync *sync, bool is_at_end) 
         finish_target_if_shipped(shard, sync);
         return;
     }
-    uint32_t gap_max = trees_segments_per_scan(shard, sync->partition) + 1;
+    uint32_t gap_max = trees_segments_per_scan(shard, sync->plan.partition) + 1;
     uint32_t last = first;
     bool needs_list = false;
     for (uint32_t segment = first; segment < HASH_TREE_SEGMENTS && segment <= last + gap_max; segment++) {
@@ -275,14 +254,14 @@ static void begin_range(struct shard *shard, struct sync *sync, bool is_at_end) 
 }
 
 static void take_segments(struct shard *shard, struct sync *sync, struct view hashes) {
-    const struct hash_tree *tree = tree_of(shard, sync->partition, sync->purpose);
+    const struct hash_tree *tree = sync_tree(shard, sync->plan.partition, sync->plan.purpose);
     struct reader reader = reader_of(hashes);
     sync->differing = sync->occupied = (struct segment_set){0};
     for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
         uint64_t theirs = reader_left(&reader) > 0 ? read_u64(&reader) : 0;
         uint64_t own = tree->segments[segment].low;
-        bool may_have_news = own != 0 || horizon_for(shard, sync->purpose).value != 0;
-        if (may_have_news && own != theirs && segment_set_has(&sync->wanted, segment)) {
+        bool may_have_news = own != 0 || horizon_for(shard, sync->plan.purpose).value != 0;
+        if (may_have_news && own != theirs && segment_set_has(&sync->plan.wanted, segment)) {
             segment_set_add(&sync->differing, segment);
         }
         if (theirs != 0) {
@@ -309,7 +288,7 @@ void syncs_on_answer(struct shard *shard, struct member_index from, struct view 
         !member_index_equal(sync->target, from)) {
         return;
     }
-    bool is_comparing = sync->state == COMPARING && tree_of(shard, sync->partition, sync->purpose) != NULL;
+    bool is_comparing = sync->state == COMPARING && sync_tree(shard, sync->plan.partition, sync->plan.purpose) != NULL;
     shard->shipping->syncs.answered_at = shard_now(shard);
     if (is_comparing && (answer.verdict == SYNC_SAME || answer.verdict == SYNC_DECLINED)) {
         sync->targets_done += answer.verdict == SYNC_SAME ? 1 : 0;
@@ -338,8 +317,8 @@ static bool is_on_its_way(struct shard *shard, struct view bytes) {
 }
 
 static void ship(struct shard *shard, struct sync *sync, struct view key, struct view object) {
-    struct message_put put = replica_put_message(shard, shard->ring, sync->partition, key, object);
-    put.flags = sync->purpose == FOR_HANDOFF ? PUT_HANDOFF : 0;
+    struct message_put put = replica_put_message(shard, shard->ring, sync->plan.partition, key, object);
+    put.flags = sync->plan.purpose == SYNC_FOR_HANDOFF ? PUT_HANDOFF : 0;
     if (shard_traces_keys(shard)) {
         shard_trace(shard, &(struct trace_record){.kind = TRACE_SYNCED, .key = key, .peer = sync->target});
     }
@@ -365,7 +344,7 @@ static void ship_if_missing(struct shard *shard, struct sync *sync, const struct
     uint64_t entry = trees_entry(shard, scanned->key, object).low;
     bool is_there = has_entry(blob_view(&sync->entries), entry) ||
                     has_entry(view_of(sync->shipped.data, sync->shipped_sorted_bytes), entry);
-    if (!is_there && (sync->purpose != FOR_ROUTINE || !is_on_its_way(shard, object))) {
+    if (!is_there && (sync->plan.purpose != SYNC_FOR_ROUTINE || !is_on_its_way(shard, object))) {
         ship(shard, sync, scanned->key, object);
         if (buffer_size(&sync->shipped) < REMEMBERED_BYTES_MAX) {
             write_u64(&sync->shipped, entry);
@@ -383,7 +362,8 @@ static void ship_evictions_before(struct shard *shard, struct sync *sync, const 
         }
         bool is_missing =
             (scanned == NULL || place < scanned->hash) && segment_set_has(&sync->differing, hash_tree_segment(place));
-        struct view placeholder = is_missing ? missed_evictions_placeholder(shard, sync->partition, &listed) : VIEW("");
+        struct view placeholder =
+            is_missing ? missed_evictions_placeholder(shard, sync->plan.partition, &listed) : VIEW("");
         if (placeholder.size > 0) {
             ship(shard, sync, listed.key, placeholder);
         }
@@ -399,17 +379,17 @@ void syncs_on_scanned(struct shard *shard, uint64_t id, const struct scan_result
     if (sync == NULL) {
         return;
     }
-    for (uint32_t i = 0; i < result->count && can_scan(shard, sync->family, sync->partition, sync->purpose); i++) {
+    for (uint32_t i = 0; i < result->count && sync_can_scan(shard, &sync->plan); i++) {
         ship_evictions_before(shard, sync, &result->records[i]);
-        if (sync->family == STORAGE_HINTS) {
+        if (sync->plan.family == STORAGE_HINTS) {
             ship_hint(shard, sync, &result->records[i]);
         } else if (result->records[i].status == STORAGE_DAMAGED) {
-            trees_doubt(shard, sync->partition);
+            trees_doubt(shard, sync->plan.partition);
         } else {
             ship_if_missing(shard, sync, &result->records[i]);
         }
     }
-    if (!result->has_succeeded || !can_scan(shard, sync->family, sync->partition, sync->purpose)) {
+    if (!result->has_succeeded || !sync_can_scan(shard, &sync->plan)) {
         fail(shard, sync);
     } else if (result->is_end) {
         ship_evictions_before(shard, sync, NULL);
@@ -436,65 +416,13 @@ void syncs_on_shipped(struct shard *shard, uint64_t id, uint32_t copies) {
 
 /* ---- all syncs ---- */
 
-static bool reaches_any(const struct shard *shard, const struct region_replicas *targets, struct partition partition) {
-    bool reaches = false;
-    for (uint32_t i = 0; i < targets->current; i++) {
-        reaches = reaches || peer_is_reachable(shard, targets->members[i], partition);
-    }
-    return reaches;
-}
-
-static void start_if_due(struct shard *shard, struct destination *to, struct partition partition) {
+void sync_start(struct shard *shard, struct destination *to, const struct sync_plan *plan) {
     struct syncs *syncs = &shard->shipping->syncs;
-    struct sync_partition *state = &to->schedule.partitions[partition.value];
-    bool is_marked = to->unshipped.partitions[partition.value].waiting.since.ns != 0;
-    bool hands_off = state->handoff == HANDOFF_WANTED && replica_role(shard, partition) == ROLE_FORMER;
-    enum sync_purpose purpose = hands_off ? FOR_HANDOFF : is_marked ? FOR_MARK : FOR_ROUTINE;
-    if ((purpose == FOR_ROUTINE && !state->is_routine_due) || state->is_running ||
-        shard_now(shard).ns < state->not_before.ns) {
-        return;
-    }
-    enum storage_family family =
-        purpose != FOR_HANDOFF && hint_count_may_hold(shard, partition) ? STORAGE_HINTS : STORAGE_OBJECTS;
-    if (!can_scan(shard, family, partition, purpose) ||
-        (family == STORAGE_HINTS && (!is_marked || shard->hint_count->partitions[partition.value].held == 0))) {
-        return;
-    }
-    if (family == STORAGE_OBJECTS && purpose != FOR_HANDOFF && horizon_for(shard, purpose).value == 0 &&
-        digest_equal(tree_of(shard, partition, purpose)->sum, (struct digest){0})) {
-        (void)unshipped_take(&to->unshipped, partition);
-        unshipped_settle(&to->unshipped, partition, true);
-        state->is_routine_due = false;
-        return;
-    }
-    const struct region_replicas targets = ring_region_replicas(shard->ring, to->region, partition);
-    if (!reaches_any(shard, &targets, partition)) {
-        state->not_before = instant_after_ms(shard_now(shard), RETRY_MS);
-        return;
-    }
     struct sync *sync = pool_take(&syncs->pool);
-    *sync = (struct sync){
-        .to = to,
-        .partition = partition,
-        .purpose = purpose,
-        .insists = state->was_declined,
-        .targets = targets,
-        .family = family,
-        .last_place = UINT64_MAX,
-        .fewest_copies = LIMIT_REPLICAS,
-    };
-    memset(&sync->wanted, UINT8_MAX, sizeof(sync->wanted));
-    if (purpose == FOR_MARK) {
-        sync->wanted = unshipped_take(&to->unshipped, partition)->segments;
-    } else if (purpose == FOR_HANDOFF) {
-        state->handoff = HANDOFF_RUNNING;
-        state->handed_off = tree_of(shard, partition, purpose)->sum;
-    }
+    *sync = (struct sync){.to = to, .plan = *plan, .last_place = UINT64_MAX, .fewest_copies = LIMIT_REPLICAS};
     map_insert(&syncs->by_id, &sync->by_id, shard->next_request++);
     list_push_back(&syncs->all, &sync->node);
-    state->is_running = true;
-    to->schedule.running++;
-    if (family == STORAGE_HINTS) {
+    if (plan->family == STORAGE_HINTS) {
         sync->target = shard->self;
         await_scan(shard, sync);
     } else {
@@ -512,7 +440,7 @@ void syncs_continue(struct shard *shard) {
     if (sync == NULL) {
         return;
     }
-    if (storage->scan(storage->self, sync->family, sync->partition, sync->place, sync->last_place,
+    if (storage->scan(storage->self, sync->plan.family, sync->plan.partition, sync->place, sync->last_place,
                       shard->options.scan_records, SYNC_SCAN_BYTES,
                       scan_token(SCAN_SHIPPING, sync->by_id.hash)) == STORAGE_PENDING) {
         sync->state = SCANNING;
@@ -522,67 +450,28 @@ void syncs_continue(struct shard *shard) {
     }
 }
 
-static void plan_routine(struct shard *shard, struct destination *to, uint64_t periods) {
-    to->schedule.routine_at = instant_after_ms(shard_now(shard), periods * shard->options.exchange_period_ms);
-}
-
-void syncs_begin(struct shard *shard, struct destination *to) {
-    struct sync_schedule *schedule = &to->schedule;
-    uint32_t count = ring_partition_count(shard->ring);
-    if (schedule->partitions == NULL) {
-        schedule->partitions = ARENA_ARRAY(&shard->permanent, struct sync_partition, count);
-    }
-    memset(schedule->partitions, 0, count * sizeof(*schedule->partitions));
-    /* Neighbours start at different partitions, so that they share a backlog instead of waiting for each other. */
-    schedule->next_partition = (uint32_t)rng_below(&shard->rng, count);
-    plan_routine(shard, to, ROUTINE_PERIODS);
-}
-
-static void start_syncs(struct shard *shard, struct destination *to) {
-    struct sync_schedule *schedule = &to->schedule;
-    uint32_t count = ring_partition_count(shard->ring);
-    if (shard_now(shard).ns >= schedule->routine_at.ns) {
-        plan_routine(shard, to, ROUTINE_PERIODS);
-        for (struct partition partition = {0}; partition.value < count; partition.value++) {
-            schedule->partitions[partition.value].is_routine_due =
-                replica_role(shard, partition) == ROLE_HOLDER && lanes_is_primary(shard, partition);
-        }
-    }
-    for (uint32_t step = 0; step < count && schedule->running < RUNNING_MAX; step++) {
-        schedule->next_partition = (schedule->next_partition + 1) % count;
-        start_if_due(shard, to, (struct partition){(uint16_t)schedule->next_partition});
-    }
-}
-
 /* An answer can queue behind those of the other syncs. */
 static bool is_unanswered(const struct shard *shard, const struct sync *sync) {
     bool is_silent = has_elapsed(shard, shard->shipping->syncs.answered_at, SILENCE_MS_MAX);
     return sync->state <= LISTING && has_elapsed(shard, sync->asked_at, is_silent ? SILENCE_MS_MAX : ANSWER_MS_MAX);
 }
 
-void syncs_tick(struct shard *shard, bool all_know_ring) {
+void syncs_tick(struct shard *shard) {
     struct list *all = &shard->shipping->syncs.all;
     for (struct sync *sync = sync_of(list_first(all)), *next; sync != NULL; sync = next) {
         next = sync_of(list_next(all, &sync->node));
         if (is_unanswered(shard, sync)) {
             fail(shard, sync);
-        } else if (sync->state == AWAITING_LEASE && has_elapsed(shard, sync->asked_at, RETRY_MS)) {
+        } else if (sync->state == AWAITING_LEASE && has_elapsed(shard, sync->asked_at, SYNC_RETRY_MS)) {
             sync->next_target--;
             visit_next_target(shard, sync);
         } else if (sync->state > LISTING && has_elapsed(shard, sync->asked_at, SYNC_LEASE_MS / 3)) {
             (void)ask(shard, sync, SYNC_KEEP_LEASE);
         }
     }
-    for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
-        /* A new replica refuses writes until it knows the ring, and they would have to cross again. */
-        if (all_know_ring || ring_region_state(shard->ring, to->region) != REGION_FILLING) {
-            start_syncs(shard, to);
-        }
-    }
 }
 
-/* `target` may be NULL for all of them. */
-static void fail_syncs(struct shard *shard, const struct destination *to, const struct member_index *target) {
+void syncs_fail(struct shard *shard, const struct destination *to, const struct member_index *target) {
     struct list *all = &shard->shipping->syncs.all;
     for (struct sync *sync = sync_of(list_first(all)), *next; sync != NULL; sync = next) {
         next = sync_of(list_next(all, &sync->node));
@@ -590,36 +479,4 @@ static void fail_syncs(struct shard *shard, const struct destination *to, const 
             fail(shard, sync);
         }
     }
-}
-
-void syncs_cancel(struct shard *shard, struct destination *to) {
-    fail_syncs(shard, to, NULL);
-}
-
-bool syncs_hand_off(struct shard *shard, struct destination *to, struct partition partition) {
-    struct sync_partition *state = &to->schedule.partitions[partition.value];
-    const struct hash_tree *tree = tree_of(shard, partition, FOR_HANDOFF);
-    /* After a restart, a partition that was already deleted must not be taken for one whose keys were all evicted. */
-    bool has_nothing = tree != NULL && digest_equal(tree->sum, (struct digest){0}) &&
-                       unshipped_since(&to->unshipped, partition).ns <= UNSHIPPED_SINCE_UNKNOWN;
-    if (has_nothing || (state->handoff == HANDOFF_DONE && tree != NULL && digest_equal(tree->sum, state->handed_off))) {
-        return true;
-    }
-    state->handoff = state->handoff == HANDOFF_RUNNING ? HANDOFF_RUNNING : HANDOFF_WANTED;
-    return false;
-}
-
-void syncs_forget_handoffs(const struct shard *shard, struct destination *to) {
-    for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
-        to->schedule.partitions[i].handoff = HANDOFF_NONE;
-    }
-}
-
-/* The member may come back without writes that it has confirmed, so the next routine syncs come sooner. */
-void syncs_peer_lost(struct shard *shard, struct destination *to, struct member_index member) {
-    struct instant planned = to->schedule.routine_at;
-    fail_syncs(shard, to, &member);
-    syncs_forget_handoffs(shard, to);
-    plan_routine(shard, to, 1);
-    to->schedule.routine_at = earliest(planned, to->schedule.routine_at);
 }

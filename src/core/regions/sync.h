@@ -19,8 +19,10 @@
 #define GRAMME_CORE_REGIONS_SYNC_H
 
 #include "regions/shipping_types.h"
+#include "regions/unshipped.h"
 
 struct destination;
+struct hash_tree;
 
 struct scan_result {
     bool has_succeeded;
@@ -30,28 +32,17 @@ struct scan_result {
     uint64_t next_place;
 };
 
-/*      NONE --syncs_hand_off()--> WANTED --its sync starts--> RUNNING --it succeeds--> DONE
- *                                   ^                            |                       |
- *                                   +---------it fails-----------+---the root changes----+
- *
- * syncs_forget_handoffs() returns any state to NONE. */
-enum handoff_state { HANDOFF_NONE, HANDOFF_WANTED, HANDOFF_RUNNING, HANDOFF_DONE };
+enum { SYNC_RETRY_MS = 500 };
 
-struct sync_partition {
-    struct instant not_before;
-    enum handoff_state handoff;
-    struct digest handed_off; /* the partition's root when its handoff sync began */
-    bool is_running;
-    bool is_routine_due;
-    bool was_declined;
-};
+enum sync_purpose { SYNC_FOR_MARK, SYNC_FOR_ROUTINE, SYNC_FOR_HANDOFF };
 
-/* Of one destination. */
-struct sync_schedule {
-    struct sync_partition *partitions;
-    uint32_t next_partition;
-    uint32_t running;
-    struct instant routine_at;
+struct sync_plan {
+    struct partition partition;
+    enum sync_purpose purpose;
+    enum storage_family family;
+    bool insists; /* too many targets declined the previous sync */
+    struct segment_set wanted;
+    struct region_replicas targets;
 };
 
 struct syncs {
@@ -65,19 +56,22 @@ struct syncs {
 
 void syncs_init(struct syncs *syncs);
 void syncs_release(struct syncs *syncs);
-void syncs_begin(struct shard *shard, struct destination *to);
-void syncs_cancel(struct shard *shard, struct destination *to);
 
-/* See shipping_hand_off(). */
-bool syncs_hand_off(struct shard *shard, struct destination *to, struct partition partition);
-/* The region's replicas have changed, or one of them may have lost what it has confirmed. */
-void syncs_forget_handoffs(const struct shard *shard, struct destination *to);
-void syncs_tick(struct shard *shard, bool all_know_ring);
+/* Returns NULL if this shard cannot sync the partition's objects for that purpose at the moment. */
+const struct hash_tree *sync_tree(const struct shard *shard, struct partition partition, enum sync_purpose purpose);
+bool sync_can_scan(const struct shard *shard, const struct sync_plan *plan);
+/* True if the partition has no object, and the sync need not look for evicted writes. Requires sync_can_scan(). */
+bool sync_has_nothing_to_ship(const struct shard *shard, const struct sync_plan *plan);
+/* sync_schedule_on_end() follows, possibly before this function returns. */
+void sync_start(struct shard *shard, struct destination *to, const struct sync_plan *plan);
+
+/* Ends the syncs that are at `target`, or with NULL all syncs of the destination. */
+void syncs_fail(struct shard *shard, const struct destination *to, const struct member_index *target);
+void syncs_tick(struct shard *shard);
 void syncs_continue(struct shard *shard);
 void syncs_on_answer(struct shard *shard, struct member_index from, struct view body);
 void syncs_on_scanned(struct shard *shard, uint64_t id, const struct scan_result *result);
 /* One object has reached that many replicas. */
 void syncs_on_shipped(struct shard *shard, uint64_t id, uint32_t copies);
-void syncs_peer_lost(struct shard *shard, struct destination *to, struct member_index member);
 
 #endif
