@@ -122,6 +122,22 @@ def test_a_damaged_or_missing_tree_node_is_refilled_alone():
         assert dict(zip(found[::2], found[1::2])) == fields
 
 
+def reads_correctly(node, unread):
+    """Removes each key that the node returns from `unread`. Any read can be the one that finds a damaged block, after
+    which the node closes its connections and restarts within the same process."""
+    assert node.is_running()
+    try:
+        with node.connect(20) as connection:
+            while unread:
+                assert connection.command("GET", key(unread[-1])) == value(unread[-1]) * 20, (node.index, unread[-1])
+                unread.pop()
+    except ReplyError as error:
+        assert str(error).split()[0] in ("IOERR", "NOQUORUM", "NOREPLICAS", "LOADING"), error
+    except ConnectionError:
+        eventually(lambda: "the node restarts to salvage" in node.log_text(), 10, "damage explains the lost connection")
+    return not unread
+
+
 def test_flipped_bytes_in_its_files_are_served_to_nobody():
     with Cluster(3, settings={"exchange-period-ms": PERIOD_S * 1000}) as cluster:
         nodes = cluster.nodes
@@ -143,25 +159,11 @@ def test_flipped_bytes_in_its_files_are_served_to_nobody():
                 file.seek(at)
                 file.write(bytes([byte[0] ^ 0x10]))
         nodes[2].start()
-        for _ in range(2):  # it may find the damage a moment later, and begin once more
-            eventually(lambda: not nodes[2].is_running() or nodes[2].is_ready(), 60, "it serves, or has ended")
-            time.sleep(1)
-        served = refused = 0
-        for node in nodes:
-            if not node.is_running():
-                continue  # it may rather end than serve
-            with node.connect(20) as connection:
-                for number in range(0, count, 50):
-                    try:
-                        assert connection.command("GET", key(number)) == value(number) * 20, (node.index, number)
-                        served += 1
-                    except ReplyError as error:
-                        refused += 1
-                        assert str(error).split()[0] in ("IOERR", "NOQUORUM", "NOREPLICAS", "LOADING"), error
-        with nodes[0].connect(20) as connection:
-            assert connection.command("SET", "goes", "on") == "OK"
-        print(f"     {served} right, {refused} refused, none wrong; the node "
-              f"{'serves' if nodes[2].is_running() else 'ended'}")
+        eventually(nodes[2].is_ready, 60, "the damaged node serves")
+        for node in reversed(nodes):
+            unread = list(range(0, count, 50))
+            eventually(lambda: reads_correctly(node, unread), 120, f"node {node.index} returns every key")
+        eventually(lambda: replies(nodes[0], [encode("SET", "goes", "on")]) == ["OK"], 60, "a write succeeds")
 
 
 if __name__ == "__main__":
