@@ -19,11 +19,13 @@ const write = (client, key, value) => (key % 2 ? client.set(`k:${key}`, value) :
 
 // Each read races with a write of its key.
 async function race(reader, writers, round) {
+    let written = 0;
     for (const key of KEYS) {
         const writer = writers[(key + round) % writers.length];
         await Promise.allSettled([write(writer, key, `${round}a`), read(reader, key)]);
-        await Promise.allSettled([read(reader, key), write(writer, key, `${round}b`)]);
+        await Promise.allSettled([read(reader, key), write(writer, key, `${round}b`).then(() => written++)]);
     }
+    assert(written > 0);
 }
 
 // Only a pass that the cache answers in full counts.
@@ -46,10 +48,11 @@ async function expectCurrentCache(reader, witness) {
 }
 
 async function expectOwnWrites(client) {
+    const values = new Set();
     for (const key of KEYS) {
-        const value = await write(client, key, "own").then(() => read(client, key)).catch(() => "own");
-        assert.strictEqual(value, "own");
+        await write(client, key, "own").then(() => read(client, key)).then((value) => values.add(value), ignore);
     }
+    assert.deepStrictEqual([...values], ["own"]);
 }
 
 async function main() {

@@ -114,6 +114,8 @@ class RegionCluster(Cluster):
         for node in self.nodes:
             self.write_config(node, {**lines, **self.peer_settings(node)})
         self.start()
+        eventually(lambda: all(node.info("cluster")["gramme_members_reachable"] == str(count) for node in self.nodes),
+                   60, "the regions are connected")
 
     def command(self, *words):
         self.proxy.stdin.write(json.dumps(words) + "\n")

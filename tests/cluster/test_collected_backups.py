@@ -24,7 +24,8 @@ def run(node, commands):
         def has_finished():
             if not str(found[index]).startswith(("BUSY", "INDOUBT", "NOQUORUM", "NOREPLICAS")):
                 return True
-            found[index] = replies(node, [encode(*command)], 120)[0]
+            select = [earlier for earlier in commands[:index] if earlier[0] == "SELECT"][-1:]
+            found[index] = replies(node, [encode(*words) for words in (*select, command)], 120)[-1]
             return False
         if isinstance(found[index], ReplyError):
             eventually(has_finished, 60, f"{command[:2]} finishes")

@@ -121,6 +121,8 @@ def test_ttls_merge_after_a_network_partition(cluster):
     say(left, "GRAMME.KEYSPACE", "SET", "split", "read-quorum", 1, "write-quorum", 1)
     names = ["deleted", "set", "incremented", "extended"]
     say(left, "HSET", "split", *[word for name in names for word in (name, 1)])
+    eventually(lambda: [copy.get("elements") for copy in left.explain(["split"])[0] if copy["role"] == b"owner"] ==
+               [len(names)] * 3, 60, "all replicas have the hash")
     wait_healthy(left)
     cluster.links.cut([0, 1], [2])
     eventually(lambda: [node.info("cluster")["gramme_members_reachable"] for node in cluster.nodes] == list("221"), 60,

@@ -53,7 +53,8 @@ def test_libraries_survive_faults_and_membership_changes():
         cluster.wait_ready()
         for version in range(6):
             load(cluster.nodes[version % 3], "f", f"return {version}")
-            assert {found for found in results(cluster.nodes, "f") if found[0] not in "BN"} <= {str(version)}
+            assert {found for found in results(cluster.nodes, "f")
+                    if not found.startswith(("BUSY", "NOQUORUM", "NOREPLICAS"))} == {str(version)}
         third.kill()
         load(first, "f", "return 10")
         second.kill()

@@ -199,7 +199,8 @@ def test_expiry_outlives_a_node(cluster, prefix):
     keys = names(prefix, 400)
     set_events(node, "")
     start_ms = int(time.time() * 1000) + 2000
-    run(node, *[["SET", key, "v", "PXAT", start_ms + (0 if at < 200 else 10 * at)] for at, key in enumerate(keys)])
+    times = [start_ms if at < 200 else start_ms + 5000 + 10 * at for at in range(len(keys))]
+    run(node, *[["SET", key, "v", "PXAT", time_ms] for key, time_ms in zip(keys, times)])
     set_events(node, "Ex")
     with Subscriber(node.port) as subscriber:
         victim.kill()

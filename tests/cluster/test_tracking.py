@@ -4,6 +4,7 @@
 import functools
 import itertools
 import sys
+import time
 
 from harness import Cluster, ReplyError, Resp, encode, eventually, read_reply, run_tests_on
 from regions import PASSING, RegionCluster, ask
@@ -14,6 +15,10 @@ MODES = ((), ("BCAST",))
 
 class Flushed(Exception):
     """The whole cache was invalidated."""
+
+
+class BrokenGuarantee(Exception):
+    """A failure that a busy machine cannot explain, so the test is not repeated."""
 
 
 class Push(list):
@@ -71,14 +76,15 @@ def undisturbed(test):
     """On a busy machine, nodes lose contact, which flushes caches, and slow replicas cause extra invalidations."""
     @functools.wraps(test)
     def repeated(*arguments):
-        for _ in range(5):
+        for attempt in range(5):
             try:
                 return test(*arguments)
             except (Flushed, AssertionError) as error:
                 print("repeating after", repr(error))
             except ReplyError as error:
-                if not str(error).startswith(PASSING + ("INDOUBT",)):
+                if not str(error).startswith(PASSING + ("INDOUBT", "ERR The client ID")):
                     raise
+            time.sleep(attempt)
         return test(*arguments)
     return repeated
 
@@ -96,6 +102,7 @@ def run(client, commands, key):
 def check_invalidation(cluster, mode, before, read, change):
     (key,) = new_keys(1)
     with cluster.nodes[1].connect() as writer:
+        began = time.monotonic()
         run(writer, before, key)
         eventually(lambda: is_replicated(cluster, key), 30, "the replicas agree")
         with Client(cluster.nodes[0], *mode) as client:
@@ -103,6 +110,7 @@ def check_invalidation(cluster, mode, before, read, change):
             client.invalidated.clear()  # BCAST may report a write from just before it began
             run(client, read + ";PING", key)
             assert key not in client.invalidated, (mode, read)
+            assert change != "PING" or time.monotonic() - began < 0.9, "the key may have expired before the read"
             run(writer, change, key)
             client.expect(key)
 
@@ -140,7 +148,8 @@ def test_own_writes_invalidate_before_the_next_reply(cluster):
         with Client(cluster.nodes[0], *mode) as client:
             (key,) = new_keys(1)
             run(client, f"TYPE KEY;{write};ECHO next", key)
-            assert key in client.invalidated, (mode, write)
+            if key not in client.invalidated:
+                raise BrokenGuarantee(mode, write)
 
 
 @undisturbed
@@ -215,7 +224,8 @@ def test_broadcasts_hide_keys_that_the_user_may_not_access(cluster):
         for key in ("secret:1", "open:1"):
             ask(cluster.nodes[0], "SET", key, 1)
         client.command("PING")
-        assert "secret:1" not in client.expect("open:1")
+        if "secret:1" in client.expect("open:1"):
+            raise BrokenGuarantee("the user saw the name of a forbidden key")
 
 
 @undisturbed
