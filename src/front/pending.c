@@ -786,14 +786,6 @@ bool answer_object(struct answer *answer, struct object *ret_object) {
     return false;
 }
 
-void answer_as_applied(struct answer *answer) {
-    struct object object;
-    if (answer->result->outcome == OUTCOME_DONE && decode_object(answer->result->object, answer->arena, &object)) {
-        const struct wall_time end = {object_life(&object).expires_at_ms};
-        answer->wall.ms = expiry_is_due(end, answer->wall) ? end.ms - 1 : answer->wall.ms;
-    }
-}
-
 bool answer_shown(struct answer *answer, const struct value **ret_value) {
     struct object object;
     if (!answer_object(answer, &object)) {

@@ -180,9 +180,6 @@ const struct value *answer_count_shown(struct answer *answer);
 bool answer_all_good(struct answer *answer);
 /* For finish(): the object of the result; false, with an error written, when it cannot be read. */
 bool answer_object(struct answer *answer, struct object *ret_object);
-/* For an operation that is DONE only if its key existed. If the old value has expired since, this sets the answer's
- * time back to when it was alive. */
-void answer_as_applied(struct answer *answer);
 /* What is shown of it, or NULL: of a collection a value of its kind without bytes. False as above. */
 bool answer_shown(struct answer *answer, const struct value **ret_value);
 /* The same for a command on strings: false, with the error written, when it is a collection. */

@@ -45,6 +45,53 @@ static struct result object_result(enum outcome outcome, const struct object *ob
     return result;
 }
 
+/* An expiry time that is due by every clock if it is due now, and otherwise by none. */
+static struct wall_time frozen(struct wall_time at, struct wall_time now) {
+    return at.ms == 0 ? at : (struct wall_time){expiry_is_due(at, now) ? 1 : FIELD_EXPIRY_MS_MAX};
+}
+
+static bool has_expiries(const struct object *object) {
+    const struct collection_part *part = object->collection;
+    bool has_any = part != NULL && (part->expires_at.ms != 0 || part_fields_end(part).ms != 0);
+    for (uint32_t i = 0; i < object->value_count && !has_any; i++) {
+        has_any = object->values[i].expiry.at.ms != 0;
+    }
+    return has_any;
+}
+
+static struct object with_frozen_expiries(const struct object *object, const struct apply_env *env) {
+    const struct expiry of_elements = object_hour(object);
+    struct object copy = *object;
+    struct value *values = ARENA_ARRAY(env->arena, struct value, object->value_count);
+    for (uint32_t i = 0; i < object->value_count; i++) {
+        values[i] = value_in_time(&object->values[i], of_elements);
+        values[i].expiry.at = frozen(values[i].expiry.at, env->now);
+    }
+    copy.values = values;
+    if (object->collection != NULL) {
+        struct collection_part *part = ARENA_ARRAY(env->arena, struct collection_part, 1);
+        *part = *object->collection;
+        part->expires_at = frozen(part->expires_at, env->now);
+        part->field_expiries.first = frozen(part->field_expiries.first, env->now);
+        part->field_expiries.last = frozen(part->field_expiries.last, env->now);
+        copy.collection = part;
+    }
+    return copy;
+}
+
+/* The client's node builds the reply later, and by its own clock. It must still see the old value that the write saw,
+ * or an INCR from 7 to 8 could reply 1. */
+static struct result write_result(enum outcome outcome, const struct object *object, const struct operation *operation,
+                                  const struct apply_env *env) {
+    const bool is_persist = operation->kind == OPERATION_EXPIRE && operation->expires_at_ms == 0;
+    if (!(is_persist || has(operation, OPERATION_RETURN_OLD)) || !has_expiries(object)) {
+        return object_result(outcome, object, env);
+    }
+    const struct object old = with_frozen_expiries(object, env);
+    object_encode(env->reply, &old);
+    return (struct result){.outcome = outcome, .object = buffer_view(env->reply)};
+}
+
 /* ---- conditions ---- */
 
 /* A key without an expiry time counts as expiring later than any other. */
@@ -181,7 +228,7 @@ static struct result evaluate_put(const struct object *object, const struct oper
     effect->value = new_value(operation, shown, bytes);
     effect->past = past_of(operation, object, env);
     effect->replaces_all = replaces_all(operation, env);
-    return has(operation, OPERATION_EDIT) ? replied(env) : object_result(OUTCOME_DONE, object, env);
+    return has(operation, OPERATION_EDIT) ? replied(env) : write_result(OUTCOME_DONE, object, operation, env);
 }
 
 static struct result evaluate_write(const struct object *object, const struct operation *operation,
@@ -190,7 +237,7 @@ static struct result evaluate_write(const struct object *object, const struct op
     bool looks = operation->kind == OPERATION_EXPIRE || has(operation, CONDITIONS | OPERATION_READS);
     const struct value *shown = looks ? object_shown(object, env->now, env->arena) : NULL;
     if (!conditions_hold(operation, object, shown, env->now)) {
-        return object_result(OUTCOME_UNCHANGED, object, env);
+        return write_result(OUTCOME_UNCHANGED, object, operation, env);
     }
     const char *error = string_error(operation, shown);
     if (error != NULL) {
@@ -205,7 +252,7 @@ static struct result evaluate_write(const struct object *object, const struct op
     } else {
         return evaluate_put(object, operation, shown, env, effect);
     }
-    return object_result(OUTCOME_DONE, object, env);
+    return write_result(OUTCOME_DONE, object, operation, env);
 }
 
 /* Unlike a DEL, this also removes a key that has expired. */

@@ -201,7 +201,7 @@ static void finish_persist(struct answer *answer) {
     }
 }
 
-static const struct pending_kind persist_kind = {.gather = answer_as_applied, .finish = finish_persist};
+static const struct pending_kind persist_kind = {.finish = finish_persist};
 
 void run_persist(struct call *call) {
     call_submit(call, &persist_kind, 0, &(struct operation){.kind = OPERATION_EXPIRE, .key = call->arguments[1]});

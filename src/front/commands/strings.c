@@ -33,7 +33,6 @@ static void finish_strlen(struct answer *answer) {
 }
 
 static const struct pending_kind get_kind = {.finish = finish_value};
-static const struct pending_kind get_and_change_kind = {.gather = answer_as_applied, .finish = finish_value};
 static const struct pending_kind strlen_kind = {.finish = finish_strlen};
 
 void run_get(struct call *call) {
@@ -208,7 +207,7 @@ static void delete_telling_old(struct call *call) {
         .flags = OPERATION_PLAIN | OPERATION_TOMBSTONE | OPERATION_IF_PRESENT | OPERATION_RETURN_OLD,
         .key = call->arguments[1],
     };
-    call_submit(call, &get_and_change_kind, 0, &operation);
+    call_submit(call, &get_kind, 0, &operation);
 }
 
 void run_getdel(struct call *call) {
@@ -260,7 +259,7 @@ void run_getex(struct call *call) {
     if (options.expiry != 0 && operation.expires_at_ms <= call->turn->wall.ms) {
         delete_telling_old(call);
     } else {
-        call_submit(call, operation.kind == OPERATION_READ ? &get_kind : &get_and_change_kind, 0, &operation);
+        call_submit(call, &get_kind, 0, &operation);
     }
 }
 
