@@ -278,7 +278,7 @@ static void shard_open_front(struct shard *shard) {
         .ask_password = port_ask_password,
         .draw = port_draw,
         .placement = cluster_view_placement,
-        .tracking = tracking_port(shard),
+        .tracking = tracking_port(),
         .publish = publish_spread,
         .show = publish_show,
         .kill_scripts = port_kill_scripts,

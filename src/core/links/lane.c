@@ -379,6 +379,15 @@ void lanes_dial_now(struct shard *shard, struct member_index member) {
     }
 }
 
+struct partition lanes_path(const struct shard *shard) {
+    for (struct partition partition = {0}; partition.value < ring_partition_count(shard->ring); partition.value++) {
+        if (shard_of_partition(shard, partition) == shard->options.shard_index) {
+            return partition;
+        }
+    }
+    return (struct partition){0};
+}
+
 void peer_want_lanes(struct shard *shard, struct peer *peer) {
     struct node_id own = ring_member(shard->ring, shard->self)->id;
     if (node_id_compare(peer->id, own) <= 0) {
@@ -386,11 +395,17 @@ void peer_want_lanes(struct shard *shard, struct peer *peer) {
     }
     uint32_t theirs = peer_shards(shard, peer);
     bool wanted[LIMIT_SHARDS] = {false};
+    bool has_partitions[LIMIT_SHARDS] = {false};
     for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
         struct partition partition = {(uint16_t)index};
         if (shard_of_partition(shard, partition) == shard->options.shard_index) {
             wanted[partition_shard(partition, theirs)] = true;
         }
+        has_partitions[partition_shard(partition, theirs)] = true;
+    }
+    wanted[partition_shard(lanes_path(shard), theirs)] = true;
+    for (uint32_t index = 0; shard_is_first(shard) && index < theirs; index++) {
+        wanted[index] = wanted[index] || !has_partitions[index];
     }
     for (uint16_t index = 0; index < LIMIT_SHARDS; index++) {
         for (int is_bulk = 0; is_bulk < 2; is_bulk++) {

@@ -233,7 +233,10 @@ struct lane *lane_get(struct shard *shard, struct peer *peer, bool is_bulk, uint
 /* Some shard of the peer is heard by this one. */
 bool peer_is_heard(const struct shard *shard, const struct peer *peer);
 void peer_observe_clocks(struct shard *shard, struct peer *peer, struct wall_time wall, struct instant now);
-/* Dials, at the node with the lesser id, every shard of the peer that shares a partition with this shard. */
+/* A partition for which this shard has a lane to every peer. */
+struct partition lanes_path(const struct shard *shard);
+/* Dials, at the node with the lesser id, every shard of the peer that shares a partition with this shard. A shard
+ * without partitions still serves clients, so it is connected to the other node's first shard. */
 void peer_want_lanes(struct shard *shard, struct peer *peer);
 
 /* How long an answer took: moves an estimate of the 95th percentile. */

@@ -10,17 +10,6 @@ enum { MESSAGE_BYTES = 32 * 1024, UNSENT_BYTES_MAX = 64 * 1024 * 1024 };
 
 /* ---- sending ---- */
 
-/* A peer channel is named by a partition. A shard that has none has no channels either. */
-static bool find_own_partition(const struct shard *shard, struct partition *ret_partition) {
-    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
-        ret_partition->value = (uint16_t)index;
-        if (shard_of_partition(shard, *ret_partition) == shard->options.shard_index) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool send_by(struct shard *shard, struct member_index member, struct partition partition,
                     const struct message_events *message) {
     struct buffer *output =
@@ -72,11 +61,7 @@ static void deliver(struct shard *shard, const struct message_events *message) {
 }
 
 static void spread(struct shard *shard, const struct message_events *message) {
-    struct partition way = {0};
-    if (message->scope >= SCOPE_REGION && !find_own_partition(shard, &way)) {
-        message_encode_events(mail_output(shard, 0), message);
-        return;
-    }
+    const struct partition way = lanes_path(shard);
     const uint8_t regions = message->scope == SCOPE_CLUSTER ? ring_region_count(shard->ring) : 0;
     for (struct region region = {0}; region.value < regions; region.value++) {
         if (region.value != ring_home(shard->ring).value) {
@@ -135,16 +120,14 @@ void notifications_publish_at_coordinator(struct shard *shard, struct partition 
 /* A region that is being added or removed coordinates no keys, so the first region that does serves its subscribers. */
 static void send_to_idle_regions(struct shard *shard, const struct message_events *message) {
     const struct region home = ring_home(shard->ring);
-    struct partition way = {0};
     for (struct region region = {0}; region.value < home.value; region.value++) {
         if (ring_region_state(shard->ring, region) == REGION_SERVING) {
             return;
         }
     }
     for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
-        if (region.value != home.value && ring_region_state(shard->ring, region) != REGION_SERVING &&
-            find_own_partition(shard, &way)) {
-            send_to_region(shard, region, way, *message);
+        if (region.value != home.value && ring_region_state(shard->ring, region) != REGION_SERVING) {
+            send_to_region(shard, region, lanes_path(shard), *message);
         }
     }
 }

@@ -1,5 +1,6 @@
 #include "tracking/tracking.h"
 
+#include "links/lane.h"
 #include "tracking/changes.h"
 #include "tracking/streams.h"
 #include "tracking/transport.h"
@@ -16,7 +17,7 @@ static struct shard *started(struct shard *shard) {
     if (shard->tracking == NULL) {
         shard->tracking = ARENA_ARRAY(&shard->permanent, struct tracking, 1);
         *shard->tracking = (struct tracking){.alarm.kind = ALARM_TRACKING, .flushes_seen = shard->floor.rises};
-        (void)transport_find_path(shard, &shard->tracking->path);
+        shard->tracking->path = lanes_path(shard);
         tracking_streams_init(shard);
         tracking_changes_init(&shard->tracking->changes);
         watchers_init(shard);
@@ -74,7 +75,7 @@ static void port_sync(void *self, uint64_t token) {
     transport_wake_at(shard, shard_now(shard));
 }
 
-const struct tracking_port *tracking_port(const struct shard *shard) {
+const struct tracking_port *tracking_port(void) {
     static const struct tracking_port port = {
         .watch = port_watch,
         .unwatch = port_unwatch,
@@ -84,8 +85,7 @@ const struct tracking_port *tracking_port(const struct shard *shard) {
         .redirect = port_redirect,
         .sync = port_sync,
     };
-    struct partition path;
-    return transport_find_path(shard, &path) ? &port : NULL;
+    return &port;
 }
 
 /* ---- messages ---- */

@@ -11,8 +11,7 @@
 
 #include "shared/shard_state.h"
 
-/* NULL for a shard without partitions, which has no connections to other nodes. */
-const struct tracking_port *tracking_port(const struct shard *shard);
+const struct tracking_port *tracking_port(void);
 /* A shard that is being freed sends nothing for the sessions that it closes. */
 void tracking_stop(struct shard *shard);
 void tracking_release(struct shard *shard);

@@ -4,15 +4,6 @@
 
 enum { OUTPUT_BYTES_MAX = 32 * 1024 * 1024 };
 
-bool transport_find_path(const struct shard *shard, struct partition *ret_path) {
-    for (ret_path->value = 0; ret_path->value < ring_partition_count(shard->ring); ret_path->value++) {
-        if (shard_of_partition(shard, *ret_path) == shard->options.shard_index) {
-            return true;
-        }
-    }
-    return false;
-}
-
 bool transport_reaches(const struct shard *shard, struct shard_address address) {
     struct member_index member;
     if (!transport_find_member(shard, address, &member) ||

@@ -24,8 +24,6 @@ static inline bool transport_find_member(const struct shard *shard, struct shard
     return ring_find_numbered(shard->ring, address.value / LIMIT_SHARDS, ret_member);
 }
 
-/* A shard is connected only to those shards of a peer with which it shares a partition. False if it has none. */
-bool transport_find_path(const struct shard *shard, struct partition *ret_path);
 /* The address may be anything. */
 bool transport_reaches(const struct shard *shard, struct shard_address address);
 /* The key's reachable replicas, which may include this node. */

@@ -156,7 +156,7 @@ static bool find_target(struct call *call, struct cache_client *client, int64_t 
 static void turn_on(struct call *call, struct tracking_options *options) {
     struct front *front = call->front;
     if (front->port.tracking == NULL) {
-        (void)refuse(call, "ERR CLIENT TRACKING needs a partition for every thread of this node; lower `shards`");
+        (void)refuse(call, "ERR CLIENT TRACKING is not available on this connection");
         return;
     }
     if (!front->port.all_speak(front->port.self, PROTOCOL_WITH_TRACKING)) {
