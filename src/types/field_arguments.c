@@ -130,7 +130,9 @@ static bool read_options(struct parser *parser) {
         return fail(parser->call, "ERR missing FIELDS argument");
     }
     const uint32_t conditions = parser->arguments->options & TTL_CONDITIONS;
-    return (conditions & (conditions - 1)) == 0 || fail(parser->call, "ERR Multiple condition flags specified");
+    const bool is_hexpire = parser->allowed_options == TTL_CONDITIONS;
+    return (conditions & (conditions - 1)) == 0 ||
+           fail(parser->call, is_hexpire ? "ERR Multiple condition flags specified" : "ERR syntax error");
 }
 
 bool field_arguments_read_hexpire(struct type_call *call, uint32_t time_form, struct field_arguments *ret_arguments) {
@@ -146,7 +148,8 @@ bool field_arguments_read_hgetex(struct type_call *call, struct field_arguments 
 
 bool field_arguments_read_hsetex(struct type_call *call, struct field_arguments *ret_arguments) {
     *ret_arguments = (struct field_arguments){0};
-    return read_options(&(struct parser){call, 2, FIELD_EXPIRES | FIELD_KEEPTTL | FIELD_CONDITIONS, 2, ret_arguments});
+    const uint32_t allowed = FIELD_EXPIRES | FIELD_KEEPTTL | FIELD_CONDITIONS | FIELD_NX | FIELD_XX;
+    return read_options(&(struct parser){call, 2, allowed, 2, ret_arguments});
 }
 
 bool field_arguments_read(struct type_call *call, struct field_arguments *ret_arguments) {

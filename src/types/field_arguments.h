@@ -9,7 +9,7 @@
 enum time_form { TIME_IN_MS = 1 << 0, TIME_IS_ABSOLUTE = 1 << 1 };
 
 enum field_option {
-    FIELD_NX = 1 << 0,
+    FIELD_NX = 1 << 0, /* in HSETEX, NX and XX are conditions on the key, as in Valkey */
     FIELD_XX = 1 << 1,
     FIELD_GT = 1 << 2,
     FIELD_LT = 1 << 3,

@@ -159,6 +159,9 @@ static void type_hgetdel(struct type_call *call) {
 
 /* It looks up every field, so that a hash on disk is read in one go. */
 static bool may_set(const struct collection *hash, const struct field_arguments *arguments) {
+    if (has(arguments, hash->count > 0 ? FIELD_NX : FIELD_XX)) {
+        return false;
+    }
     size_t found = 0;
     for (size_t i = 0; i < arguments->count && has(arguments, FIELD_FNX | FIELD_FXX); i++) {
         found += collection_contains(hash, arguments->fields[2 * i]) ? 1 : 0;

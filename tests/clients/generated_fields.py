@@ -48,9 +48,11 @@ class Fields(Draws):
 
 
 def field_ttls(draw):
+    of = Fields(draw)
+    if draw.reference.has(valkey=(9, 1)):
+        return {"HSETEX": lambda: [of.key(), *of.arranged(of.listed(True), [["NX"], ["XX"]], [["FNX"], ["FXX"]])]}
     if not draw.reference.has(redis=(7, 4)):
         return {}
-    of = Fields(draw)
     older = FORMS["hash"](draw)
     forms = {name: older[name] for name in ("HSET", "HDEL", "HINCRBY", "HGETALL", "HLEN")}
     forms.update({name: lambda unit=unit: of.expiring(unit) for unit, name in UNITS.items()})

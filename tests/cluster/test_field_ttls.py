@@ -55,6 +55,9 @@ def test_replies(cluster):
         ("OBJECT ENCODING h", b"listpackex"), ("HGETEX h PERSIST FIELDS 2 a x", [b"7", None]),
         ("HTTL h FIELDS 1 a", [-1]), ("HGETDEL h FIELDS 2 a a", [b"7", None]), ("HEXPIRE h 0 FIELDS 1 b", [2]),
         ("HSCAN h 0 NOVALUES", [b"0", [b"c"]]), ("HGETEX h EXAT 1 FIELDS 1 c", [b"3"]), ("EXISTS h", 0),
+        ("HSETEX h XX FIELDS 1 a 1", 0), ("HSETEX h NX FXX FIELDS 1 a 1", 0), ("HSETEX h nx FIELDS 1 a 1", 1),
+        ("HSETEX h NX FIELDS 1 b 1", 0), ("HSETEX h XX FNX EX 9000 FIELDS 1 b 1", 1), ("HDEL h a b", 2),
+        ("HSETEX h NX XX FIELDS 1 a 1", "ERR syntax error"),
         ("HEXPIRE h -1 FIELDS 1 a", "ERR invalid expire time, must be >= 0"),
         ("HPEXPIREAT h 70368744177664 FIELDS 1 a", "ERR invalid expire time in 'hpexpireat' command"),
         ("HSETEX h FIELDS 2 a 1", "ERR wrong number of arguments"), ("HGETEX h x 1 a", "ERR unknown argument: x"),
@@ -91,7 +94,8 @@ def test_reads_and_copies_leave_out_expired_fields(cluster):
 
 def test_a_hash_ends_with_its_last_field(cluster):
     node = cluster.nodes[0]
-    writes = {"HINCRBY ended a 1": 1, "HSETNX ended a 1": 1, "SADD ended a": 1, "INCR ended": 1, "SETNX ended 1": 1}
+    writes = {"HINCRBY ended a 1": 1, "HSETNX ended a 1": 1, "SADD ended a": 1, "INCR ended": 1, "SETNX ended 1": 1,
+              "HSETEX ended NX FIELDS 1 a 1": 1}
     for line, reply in writes.items():
         run(node, [["DEL", "ended"], ["HSET", "ended", "a", 40, "b", 2], ["EXPIRE", "ended", 9000]])
         expire(node, "ended", "a", "b")
