@@ -57,7 +57,7 @@ struct script_flags {
     uint8_t bits;
 };
 
-/* The values are stored (function_table.h). Only the first has an effect. */
+/* The values are stored (function_table.h). Only the first two have an effect. */
 enum script_flag {
     SCRIPT_NO_WRITES = 1 << 0,
     SCRIPT_ALLOW_OOM = 1 << 1,

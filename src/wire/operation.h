@@ -71,6 +71,9 @@ enum operation_flag {
     OPERATION_MAY_FALL_BACK = 1 << 24,
     /* INSPECT: `value` asks for tree nodes (coordinator/node_reads.h). From PROTOCOL_WITH_TREES on. */
     OPERATION_OF_NODES = 1 << 25,
+    /* With SCRIPT or HOLD: the script has the flag allow-oom, so `maxmemory` does not stop its writes. Only an INSPECT
+     * has OF_NODES, so the two share a bit. From PROTOCOL_WITH_EVICTION on. */
+    OPERATION_ALLOWS_OOM = OPERATION_OF_NODES,
     /* PUT: moves the counters of the key's elements into its collection part (upgrade/conversion.h). With ON_KEYS it
      * is a transaction of its own. It is sent only as a change in a SETTLE, from PROTOCOL_WITH_TREES on. */
     OPERATION_CONVERTS = 1 << 26,

@@ -40,6 +40,18 @@ def await_budget(node):
     eventually(holds, 60, "the budget holds")
 
 
+def check_allow_oom(full_node):
+    body = "for _, key in ipairs(KEYS) do redis.call('rpush', key, 'v') end return 1"
+    library = ("#!lua name=oom\nredis.register_function{function_name='push', flags={'allow-oom'}, "
+               f"callback=function(KEYS) {body} end}}")
+    eventually(lambda: ask(full_node, "FUNCTION", "LOAD", "REPLACE", library) == b"oom", 60, "the library is loaded")
+    for keys in ["{more}a"], ["{more}b", "{more}c"], ["{more}d", "other slot"]:
+        assert str(ask(full_node, "EVAL", f"#!lua\n{body}", len(keys), *keys)).startswith("BUSY the node is full")
+        assert ask(full_node, "EVAL", f"#!lua flags=allow-oom\n{body}", len(keys), *keys) == 1
+        assert ask(full_node, "FCALL", "push", len(keys), *keys) == 1
+        assert all(ask(full_node, "LLEN", key) == 2 for key in keys)
+
+
 def test_eviction_goes_on_with_a_node_down_and_nothing_old_returns():
     keyspace = f"cache: maxmemory {BUDGET} maxmemory-policy allkeys-lru"
     with Cluster(3, settings={**SETTINGS, "keyspace": keyspace}) as cluster:
@@ -77,6 +89,7 @@ def test_a_full_store_refuses_writes_until_it_gets_a_policy():
         eventually(lambda: node.info()["gramme_cache_scanning"] == "0", 60, "the keys are counted")
         refusal = str(ask(node, "SET", "more", "v"))
         assert refusal.startswith("BUSY the node is full") and "maxmemory" in refusal, refusal
+        check_allow_oom(node)
         assert ask(node, "DEL", 0) == 1
         for words in (("maxmemory", "1xb"), ("maxmemory-policy", "lru"), ("maxmemory", "2mb", "slowlog-max-len", 5)):
             assert str(ask(node, "CONFIG", "SET", *words)).startswith("ERR CONFIG SET failed"), words

@@ -27,7 +27,7 @@ const char *commit_growth_error(const struct shard *shard, const struct request 
     if (shard->load.disk_is_full) {
         return DISK_FULL_DETAIL;
     }
-    if (cache_index_is_full(shard, request->operation.key)) {
+    if (cache_index_is_full(shard, request->operation.key) && !request_has(request, OPERATION_ALLOWS_OOM)) {
         return BUDGET_FULL_DETAIL;
     }
     return shard->load.memory_is_short ? MEMORY_SHORT_DETAIL : NULL;

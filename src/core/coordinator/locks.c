@@ -92,7 +92,7 @@ static enum write_obstacle obstacle_of(const struct shard *shard, const struct r
     if (!participants_suffice_to_write(shard, request)) {
         return OBSTACLE_QUORUM;
     }
-    if (cache_index_is_full(shard, request->operation.key)) {
+    if (cache_index_is_full(shard, request->operation.key) && !request_has(request, OPERATION_ALLOWS_OOM)) {
         return OBSTACLE_BUDGET;
     }
     return shard->load.disk_is_full ? OBSTACLE_DISK : shard->load.memory_is_short ? OBSTACLE_MEMORY : OBSTACLE_NONE;

@@ -84,7 +84,7 @@ static void ask(struct shard *shard, struct transaction_key *key, bool may_wait)
     transaction->awaited++;
     const struct operation operation = {
         .kind = OPERATION_PUT,
-        .flags = OPERATION_HOLD | (key->transaction->operation.flags & OPERATION_MAY_SKIP_READ),
+        .flags = OPERATION_HOLD | (transaction->operation.flags & (OPERATION_MAY_SKIP_READ | OPERATION_ALLOWS_OOM)),
         .read_quorum = read_quorum,
         .primary_read_quorum = read_quorum,
         .write_quorum = transaction->operation.write_quorum,

@@ -107,6 +107,19 @@ static struct view text_of(const struct call *call) {
     return calls_by_name(call) ? texts_find(&call->front->texts, call->arguments[1]) : call->arguments[1];
 }
 
+static bool declares(const struct call *call, struct view text, enum script_flag flag) {
+    if (calls_function(call)) {
+        const struct function_entry *function = function_of(call);
+        return function != NULL && (function->flags & flag) != 0;
+    }
+    struct script_flags flags;
+    struct buffer ignored_error;
+    buffer_init(&ignored_error);
+    bool is_valid = script_read_flags(text, &flags, &ignored_error);
+    buffer_release(&ignored_error);
+    return is_valid && (flags.bits & flag) != 0;
+}
+
 /* Some libraries pass the name of the command as an argument. */
 bool script_counts_listeners(const struct call *call) {
     struct front *front = call->front;
@@ -133,6 +146,7 @@ static void eval(struct call *call, struct view text, bool is_read_only) {
     bool has_several =
         message.key_count > 1 || (message.key_count == 0 && port->all_speak(port->self, PROTOCOL_WITH_GROUPS));
     bool runs_here = joint_runs_here(call->front, message.keys, message.key_count) || script_counts_listeners(call);
+    bool allows_oom = declares(call, text, SCRIPT_ALLOW_OOM) && port->all_speak(port->self, PROTOCOL_WITH_EVICTION);
     message.keys = plain_keys(call, message.key_count);
     message.reporting = report_wanted(call->front);
     monitors_show_early(call);
@@ -143,7 +157,7 @@ static void eval(struct call *call, struct view text, bool is_read_only) {
                 &(struct operation){
                     .kind = OPERATION_PUT,
                     .flags = OPERATION_SCRIPT | (has_several || runs_here ? OPERATION_ON_KEYS : 0) |
-                             (runs_here ? OPERATION_IN_STEPS : 0),
+                             (runs_here ? OPERATION_IN_STEPS : 0) | (allows_oom ? OPERATION_ALLOWS_OOM : 0),
                     .key = message.key_count > 0 ? call->arguments[3] : none,
                     .value = buffer_view(encoded),
                 });
@@ -198,16 +212,7 @@ void run_fcall(struct call *call) {
 }
 
 bool script_declares_no_writes(const struct call *call) {
-    if (calls_function(call)) {
-        const struct function_entry *function = function_of(call);
-        return function != NULL && (function->flags & SCRIPT_NO_WRITES) != 0;
-    }
-    struct script_flags flags;
-    struct buffer ignored_error;
-    buffer_init(&ignored_error);
-    bool is_valid = script_read_flags(text_of(call), &flags, &ignored_error);
-    buffer_release(&ignored_error);
-    return is_valid && (flags.bits & SCRIPT_NO_WRITES) != 0;
+    return declares(call, text_of(call), SCRIPT_NO_WRITES);
 }
 
 /* ---- in a batch ---- */
