@@ -9,6 +9,8 @@ static bool watched_read(struct reader *reader, struct watched_key *ret_key) {
     }
     ret_key->key = read_sized(reader);
     ret_key->print = read_u64(reader);
+    ret_key->since_ms = read_varint(reader);
+    ret_key->first_expiry_ms = read_varint(reader);
     return true;
 }
 
@@ -24,6 +26,8 @@ void watched_add(struct session *session, const struct watched_key *keys, size_t
         if (name_index_add(&known, keys[i].key) == session->watched_count) {
             write_sized(&session->watched, keys[i].key);
             write_u64(&session->watched, keys[i].print);
+            write_varint(&session->watched, keys[i].since_ms);
+            write_varint(&session->watched, keys[i].first_expiry_ms);
             session->watched_count++;
         }
     }

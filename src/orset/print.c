@@ -42,9 +42,6 @@ uint64_t object_print(const struct object *object, struct wall_time now) {
     if (object_live_collection(object, now, &collection)) {
         /* A dead value hides no elements, and any write to the collection may drop it. */
         uint64_t of_part = part_print(object->collection);
-        /* The header shows only whether the first and the last of the fields have expired. */
-        of_part += expiry_is_due(object->collection->field_expiries.first, now) ? 1 : 0;
-        of_part += expiry_is_due(object->collection->field_expiries.last, now) ? 1 : 0;
         return hash64(view_of(&of_part, sizeof(of_part)), has_live ? print : 0) | 1;
     }
     return has_live ? print : 0;

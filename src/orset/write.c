@@ -280,6 +280,7 @@ static void reclaim_fields(struct orset_write *write) {
             expiries_report_damage(set, fields[i]);
         }
         (void)orset_remove(write, VALUE_FIELD, fields[i].name);
+        write->repeats++;
     }
     if (count == 0 || !expiry_is_due(set->header.field_expiries.first, expired_by)) {
         set->header.jobs[ORSET_JOB_RECLAIM] = (struct view){0};

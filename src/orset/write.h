@@ -22,7 +22,7 @@ struct orset_write {
     struct key_range *touched;
     uint32_t touched_count;
     struct orset_state before;
-    uint64_t repeats;     /* dots that left a member or a score as it was */
+    uint64_t repeats;     /* dots that left a member or a score as it was, or reclaimed an expired field */
     bool repeats_persist; /* it has removed a TTL that was not there */
 };
 

@@ -5,10 +5,30 @@
 /* Beside the protocol. */
 enum { READ_ONLY = 0x80, HAS_MORE = 0x40, HAS_RIGHTS = 0x20, REPORTING_BITS = 0x18, REPORTING_SHIFT = 3 };
 
+/* Beside the kind. */
+enum { WATCHES_FIELDS = 0x80 };
+
 static void write_views(struct buffer *buffer, const struct view *views, size_t count) {
     write_varint(buffer, count);
     for (size_t i = 0; i < count; i++) {
         write_sized(buffer, views[i]);
+    }
+}
+
+static void write_more(struct buffer *buffer, const struct script_message *message) {
+    bool watches_fields = false;
+    for (size_t i = 0; i < message->watched_count; i++) {
+        watches_fields = watches_fields || message->watched[i].since_ms != 0;
+    }
+    write_u8(buffer, (uint8_t)((uint8_t)message->kind | (watches_fields ? WATCHES_FIELDS : 0)));
+    write_varint(buffer, message->watched_count);
+    for (size_t i = 0; i < message->watched_count; i++) {
+        write_sized(buffer, message->watched[i].key);
+        write_u64(buffer, message->watched[i].print);
+        if (watches_fields) {
+            write_varint(buffer, message->watched[i].since_ms);
+            write_varint(buffer, message->watched[i].first_expiry_ms);
+        }
     }
 }
 
@@ -22,12 +42,7 @@ void script_message_encode(struct buffer *buffer, const struct script_message *m
     write_views(buffer, message->keys, message->key_count);
     write_views(buffer, message->arguments, message->argument_count);
     if (has_more) {
-        write_u8(buffer, (uint8_t)message->kind);
-        write_varint(buffer, message->watched_count);
-        for (size_t i = 0; i < message->watched_count; i++) {
-            write_sized(buffer, message->watched[i].key);
-            write_u64(buffer, message->watched[i].print);
-        }
+        write_more(buffer, message);
     }
     if (message->kind == SCRIPT_FUNCTION) {
         write_varint(buffer, message->functions_version);
@@ -54,6 +69,8 @@ static const struct view *read_views(struct reader *reader, struct arena *arena,
 static void read_more(struct reader *reader, struct arena *arena, struct script_message *message) {
     uint8_t kind = read_u8(reader);
     uint64_t count = read_varint(reader);
+    const bool watches_fields = (kind & WATCHES_FIELDS) != 0;
+    kind &= (uint8_t)~WATCHES_FIELDS;
     message->kind = (enum script_kind)kind;
     if (reader->failed || kind > SCRIPT_FUNCTION || count > reader_left(reader)) {
         reader->failed = true;
@@ -63,6 +80,8 @@ static void read_more(struct reader *reader, struct arena *arena, struct script_
     for (uint64_t i = 0; i < count; i++) {
         watched[i].key = read_sized(reader);
         watched[i].print = read_u64(reader);
+        watched[i].since_ms = watches_fields ? read_varint(reader) : 0;
+        watched[i].first_expiry_ms = watches_fields ? read_varint(reader) : 0;
     }
     message->watched = watched;
     message->watched_count = (size_t)count;

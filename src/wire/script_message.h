@@ -10,6 +10,9 @@
 struct watched_key {
     struct view key; /* its stored name (ring/database.h) */
     uint64_t print;
+    /* Only for a hash with fields that have yet to expire, and so from PROTOCOL_WITH_TREES on; otherwise 0: */
+    uint64_t since_ms;        /* when it was watched */
+    uint64_t first_expiry_ms; /* of the fields that it stored then */
 };
 
 enum script_kind {

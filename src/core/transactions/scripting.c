@@ -7,6 +7,7 @@
 #include "links/lane.h"
 #include "queries/publish.h"
 #include "replica/collections.h"
+#include "replica/due.h"
 #include "script/script.h"
 #include "shared/shard_state.h"
 #include "transactions/function_lookup.h"
@@ -744,12 +745,39 @@ static void prepend_accesses(struct scripting *scripting) {
 
 /* ---- one run ---- */
 
+/* Reclaiming removes the earliest expiries, and takes only those that are long past. */
+static bool may_have_reclaimed_since(const struct watched_key *watched, const struct collection_part *part,
+                                     struct wall_time now) {
+    const struct wall_time first = part != NULL ? part->field_expiries.first : (struct wall_time){0};
+    return first.ms != watched->first_expiry_ms && !expiry_is_due(first, (struct wall_time){watched->since_ms}) &&
+           now.ms > watched->since_ms + DUE_MARGIN_MS - CLOCK_SKEW_LIMIT_MS;
+}
+
+/* The expiry of a field is not a write, so it does not change the print. Also returns true if the run has ended. */
+static bool has_field_expired(struct scripting *scripting, struct scripting_key *key,
+                              const struct watched_key *watched) {
+    const struct scripting_job *job = &scripting->run.job;
+    for (uint32_t attempts = 0;; attempts++) {
+        const struct wall_time next = part_next_field_expiry(&key->copy.object, (struct wall_time){watched->since_ms},
+                                                             key->copy.trees, workspace_arena(&scripting->workspace));
+        if (key->copy.trees->failed == NULL) {
+            return expiry_is_due(next, job->wall) ||
+                   may_have_reclaimed_since(watched, key->copy.object.collection, job->wall);
+        }
+        job->host->want_nodes(job->self, key, attempts);
+        if (!wait_for_host(scripting)) {
+            return true;
+        }
+    }
+}
+
 static bool is_as_watched(struct scripting *scripting) {
     const struct scripting_job *job = &scripting->run.job;
     for (size_t i = 0; i < job->message->watched_count && poll_host(scripting); i++) {
         const struct watched_key *watched = &job->message->watched[i];
-        const struct scripting_key *key = lock_key(scripting, watched->key);
-        if (key == NULL || object_print(&key->copy.object, job->wall) != watched->print) {
+        struct scripting_key *key = lock_key(scripting, watched->key);
+        if (key == NULL || object_print(&key->copy.object, job->wall) != watched->print ||
+            (watched->since_ms != 0 && has_field_expired(scripting, key, watched))) {
             return false;
         }
     }

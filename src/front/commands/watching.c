@@ -20,8 +20,13 @@ static void gather_watch(struct answer *answer) {
                                   "once it has been converted; upgrade all nodes, or retry shortly"));
         return;
     }
-    uint64_t print = object_print(&object, answer->wall);
-    (void)answer_keep(answer, view_of(&print, sizeof(print)));
+    struct watched_key watched = {.print = object_print(&object, answer->wall)};
+    if (watched.print != 0 && object.collection != NULL &&
+        object.collection->field_expiries.last.ms > answer->wall.ms) {
+        watched.since_ms = answer->wall.ms;
+        watched.first_expiry_ms = object.collection->field_expiries.first.ms;
+    }
+    (void)answer_keep(answer, view_of(&watched, sizeof(watched)));
 }
 
 static void finish_watch(struct answer *answer) {
@@ -32,8 +37,8 @@ static void finish_watch(struct answer *answer) {
     }
     struct watched_key *watched = ARENA_ARRAY(answer->arena, struct watched_key, pending->parts);
     for (uint32_t i = 0; i < pending->parts; i++) {
+        memcpy(&watched[i], pending_part(pending, i)->bytes.data, sizeof(watched[i]));
         watched[i].key = read_sized(&keys);
-        memcpy(&watched[i].print, pending_part(pending, i)->bytes.data, sizeof(watched[i].print));
     }
     watched_add(pending->session, watched, pending->parts, answer->arena);
     resp_write_raw(answer->reply, VIEW("+OK\r\n"));

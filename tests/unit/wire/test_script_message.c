@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-enum { WORDS = 3, MESSAGES = 5 };
+enum { WORDS = 3, MESSAGES = 6 };
 
 struct fixture {
     struct arena arena;
@@ -25,13 +25,14 @@ static int setup(void **state) {
     const struct view *words = fixture.words;
     fixture = (struct fixture){
         .words = {VIEW("first"), VIEW(""), VIEW("third")},
-        .watched = {{VIEW("k"), UINT64_MAX}, {VIEW("j"), 0}},
+        .watched = {{VIEW("k"), UINT64_MAX, 0, 0}, {VIEW("j"), 0, 2000, 1000}},
         .messages =
             {
                 {.text = VIEW("return 1"), .protocol = 2},
                 {.text = VIEW("x"), .keys = words, .key_count = 3, .protocol = 3, .database = 15, .is_read_only = true},
                 {.text = VIEW(""), .arguments = words, .argument_count = 2, .protocol = 2, .kind = SCRIPT_BATCH},
                 {.text = VIEW("x"), .protocol = 3, .watched = fixture.watched, .watched_count = 2},
+                {.text = VIEW("x"), .protocol = 3, .watched = fixture.watched, .watched_count = 1},
                 {.text = VIEW("x"), .protocol = 3, .rights = VIEW("on ~a resetchannels -@all +get")},
             },
     };
@@ -84,6 +85,8 @@ static void messages_come_back(void **state) {
         for (size_t at = 0; at < read.watched_count; at++) {
             assert_true(view_equal(read.watched[at].key, message->watched[at].key));
             assert_int_equal(read.watched[at].print, message->watched[at].print);
+            assert_int_equal(read.watched[at].since_ms, message->watched[at].since_ms);
+            assert_int_equal(read.watched[at].first_expiry_ms, message->watched[at].first_expiry_ms);
         }
     }
 }
