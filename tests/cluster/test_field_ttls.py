@@ -30,7 +30,7 @@ def expire(node, key, *names):
 def contents(node, key, database=0):
     names = sorted(run(node, [["SELECT", database], ["HKEYS", key]])[1])
     _, values, times = run(node, [["SELECT", database], ["HMGET", key, *names], ["HPEXPIRETIME", key, *fields(*names)]])
-    return {name.decode(): (value.decode(), at_ms) for name, value, at_ms in zip(names, values, times)}
+    return {name.decode(): (value and value.decode(), at_ms) for name, value, at_ms in zip(names, values, times)}
 
 
 def fill(node, key, count, value="v"):

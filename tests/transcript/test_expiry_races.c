@@ -1,7 +1,7 @@
 /* Commands that are under way while a key or a field expires. */
 #include "core_group.h"
 
-#include "core/shared/shard_state.h"
+#include "shared/shard_state.h"
 
 static void a_write_replies_with_the_old_value_that_it_saw(void **state) {
     (void)state;
@@ -10,8 +10,8 @@ static void a_write_replies_with_the_old_value_that_it_saw(void **state) {
     } cases[] = {
         {"SET k 70", "INCR k", ":71", ":1"},           {"INCRBY k 70", "DECRBY k 2", ":68", ":-2"},
         {"SET k 70", "APPEND k x", ":3", ":1"},        {"SET k 70", "SETRANGE k 0 x", ":2", ":1"},
-        {"SET k 70", "SET k x GET", "70", "(nil)"},    {"SET k 70", "SET k x NX GET", "70", "nil"},
-        {"SET k 70", "GETSET k x", "70", "(nil)"},     {"SET k 70", "GETDEL k", "70", "nil"},
+        {"SET k 70", "SET k x GET", "70", "(nil)"},    {"SET k 70", "SET k x NX GET", "70", "(nil)"},
+        {"SET k 70", "GETSET k x", "70", "(nil)"},     {"SET k 70", "GETDEL k", "70", "(nil)"},
         {"SET k 70", "GETEX k EX 100", "70", "(nil)"}, {"SET k 70", "PERSIST k", ":1", ":0"},
         {"SADD k a", "PERSIST k", ":1", ":0"},
     };
