@@ -139,6 +139,24 @@ def test_fields_expire(cluster, prefix):
             assert [event for event, name in subscriber.events() if name == key] == expected.split(), key
 
 
+@with_attempts
+def test_a_field_that_is_replaced_just_after_its_expiry(cluster, prefix):
+    """Most of the writes come before the announcer's next tick. A field that is replaced in time raises nothing."""
+    node = cluster.nodes[0]
+    keys = names(prefix, 8)
+    set_events(node, "")
+    set_events(node, "EA")
+    with Subscriber(cluster.nodes[1].port) as subscriber:
+        for number, key in enumerate(keys):
+            run(node, ["HSETEX", key, "EX", 1000, "FIELDS", 1, "stays", 1], ["HSET", key, "stays", 2])
+            for write in ["HSET", key, "f", 2], ["DEL", key] if number % 2 else ["HINCRBY", key, "f", 1]:
+                run(node, ["HSETEX", key, "PX", 10, "FIELDS", 1, "f", 1])
+                time.sleep(0.015)
+                run(node, write)
+        expire_more(node, prefix, subscriber)
+        assert subscriber.keys("hexpired") == sorted(keys * 2), subscriber.keys("hexpired")
+
+
 class SpringSessions:
     """The commands of Spring Session's RedisIndexedSessionRepository."""
 

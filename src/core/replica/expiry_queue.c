@@ -136,7 +136,8 @@ static void set_entry(struct shard *shard, const struct lookup *found, uint64_t 
     *entry = (struct expiry_entry){.earliest = {.due = {position}},
                                    .record_bytes = (uint32_t)record_bytes,
                                    .key_bytes = (uint32_t)found->key.size,
-                                   .partition = found->partition};
+                                   .partition = found->partition,
+                                   .is_exact = at_ms > found->taken_ms + 1};
     if (found->key.size > 0) {
         memcpy(entry->key, found->key.data, found->key.size);
     }
@@ -208,14 +209,29 @@ static bool was_emptied(const struct object *before, const struct object *after)
 /* A renewal or a delete that was made in time may arrive after the expiry. Its timestamp shows that, unless this
  * replica has been out of touch and gets it only together with later writes. */
 static bool was_replaced_after_expiry(const struct shard *shard, struct partition partition,
-                                      const struct object *before, const struct object *after) {
-    const uint64_t at_ms = end_ms(before);
+                                      const struct object *before, const struct object *after, uint64_t at_ms) {
     const bool was_in_touch = shard->expiry_queue->partitions[partition.value].in_touch.ms <= at_ms &&
                               shard_now(shard).ns < instant_after_ms(shard->last_heartbeat, SILENCE_MS).ns;
     /* The timestamps of a node that has just restarted run ahead, and it may not have connected to this one yet. */
     const bool may_run_ahead = written_ms(after) > shard_wall(shard).ms && !lanes_reach_all(shard);
     return object_is_absent(after) || (written_ms(after) >= at_ms && !was_renewed(before, after) &&
                                        ((was_in_touch && !may_run_ahead) || was_emptied(before, after)));
+}
+
+/* Whether the write has replaced an expired field whose check is pending, and would now find nothing. */
+static bool replaces_expired_field(struct shard *shard, const struct lookup *found, const struct object *before,
+                                   const struct object *after) {
+    const struct field_expiries old = field_expiries_of(before);
+    if (found->entry == NULL) {
+        return false;
+    }
+    const struct wall_time at = {expiry_position_ms(found->entry->earliest.due.ns)};
+    const bool is_of_field =
+        at.ms == old.first.ms || (found->entry->is_exact && at.ms > old.first.ms && at.ms <= old.last.ms);
+    return is_of_field && expiry_is_due(at, shard_wall(shard)) &&
+           !expiry_is_due((struct wall_time){end_ms(before)}, at) &&
+           !expiry_is_due((struct wall_time){next_expiry_ms(shard, after, found->announced_ms, NULL)}, at) &&
+           was_replaced_after_expiry(shard, found->partition, before, after, at.ms);
 }
 
 /* An expiry time that the write has set, or 0. */
@@ -242,9 +258,11 @@ void expiry_queue_changed(struct shard *shard, struct partition partition, struc
     const bool was_pending = old_ms > (MUTANT(EXPIRY_REPEATED) ? 0 : found.announced_ms);
     uint64_t from_ms = found.announced_ms;
     if (was_pending && end_ms(&after) != old_ms && old_ms <= shard_wall(shard).ms &&
-        was_replaced_after_expiry(shard, partition, before, &after) && !MUTANT(EXPIRY_OVERWRITTEN)) {
+        was_replaced_after_expiry(shard, partition, before, &after, old_ms) && !MUTANT(EXPIRY_OVERWRITTEN)) {
         announce_end(shard, key, before);
         from_ms = old_ms;
+    } else if (replaces_expired_field(shard, &found, before, &after)) {
+        notifications_publish_in_region(shard, KEY_EVENT_HEXPIRED, key);
     }
     /* A key can arrive after its expiry: with a short TTL, from another region, or while this replica catches up. No
      * other replica has announced it if it was written or has expired since this one took over. */

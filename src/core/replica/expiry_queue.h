@@ -45,6 +45,7 @@ struct expiry_entry {
     uint32_t record_bytes;
     uint32_t key_bytes;
     struct partition partition;
+    bool is_exact; /* otherwise its time may be too early, because a tree of expiries was not read */
     uint8_t key[];
 };
 
