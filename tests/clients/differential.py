@@ -312,6 +312,8 @@ class RecentGenerator(Generator):
         self.varies_arity = reference.has(redis=(8, 8), valkey=(9, 0))  # earlier ones word these errors differently
         self.forms = {make: forms for make in RECENT if (forms := make(self))}
         self.kinds = self.random.choices(list(self.forms), k=2)
+        if reference.name == "valkey" and any("HSETEX" in self.forms[kind] for kind in self.kinds):
+            self.varies_arity = False  # Gramme has Redis' errors for a malformed HSETEX
         if sort_patterns in self.kinds:  # Redis' SORT fails if an earlier command has left a range error in errno
             self.kinds = [sort_patterns]
             self.varies_arity = False  # an extra element could be " 1", which only Redis 7 sorts as a number
