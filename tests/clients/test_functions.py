@@ -54,6 +54,16 @@ def test_dumps_and_files_carry_libraries_both_ways():
         assert "leaving out the functions" in gramme("export", path, address(node), "--replace", "--rdb-version", 9)
 
 
+def test_an_import_keeps_a_library_whose_replacement_is_refused():
+    with Redis() as redis, start_gramme() as cluster:
+        node = cluster.nodes[0]
+        for name in "ab":
+            ask(node, "FUNCTION", "LOAD", library(name, name))
+        redis("FUNCTION", "LOAD", library("a", "b", 2))
+        assert "kept the previous version" in gramme("import", redis.url, address(node), code=1)
+        assert ask(node, "FCALL", "a", 0) == ask(node, "FCALL", "b", 0) == 1
+
+
 def test_an_import_follows_changes_of_libraries():
     for mode in ("--quick", "--scan"):
         with Redis("--notify-keyspace-events", "EA") as redis, start_gramme() as cluster:

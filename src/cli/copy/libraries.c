@@ -64,16 +64,26 @@ static void delete_outdated(struct copier *copier, const struct libraries *sourc
     }
 }
 
-static void copy_library(struct copier *copier, struct pass *pass, struct view name, struct view code) {
+static const struct resp_reply *load(struct copier *copier, struct view code) {
+    return remote_ask(copier->target, NULL, 0, WORDS(VIEW("FUNCTION"), VIEW("LOAD"), VIEW("REPLACE"), code));
+}
+
+/* If Gramme refuses `code`, the deleted `old_code` is loaded again, so that its callers keep working. */
+static void copy_library(struct copier *copier, struct pass *pass, struct view name, struct view code,
+                         struct view old_code) {
     if (pass->mode == MODE_COMPARE) {
         job_print(copier->job, "the library %s is missing or different in Gramme", quote(name).text);
         pass->different++;
         return;
     }
-    const struct resp_reply *reply =
-        remote_ask(copier->target, NULL, 0, WORDS(VIEW("FUNCTION"), VIEW("LOAD"), VIEW("REPLACE"), code));
+    const struct resp_reply *reply = load(copier, code);
     if (reply_has_code(reply, "ERR")) {
         copier_skip(copier, pass, "the library %s: Gramme answered %s", quote(name).text, quote(reply->text).text);
+        if (old_code.size > 0) {
+            bool is_kept = view_equal(load(copier, old_code)->text, name);
+            job_print(copier->job, "%s the previous version of the library %s",
+                      is_kept ? "kept" : "warning: could not keep", quote(name).text);
+        }
     } else if (remote_expect(copier->target, reply, "FUNCTION LOAD")) {
         job_print(copier->job, "loaded the library %s", quote(name).text);
     }
@@ -97,7 +107,7 @@ void libraries_copy(struct copier *copier, struct pass *pass, struct view list, 
     for (uint32_t i = 0; i < source.names.count && pass->mode != MODE_CHECK && job_ok(copier->job); i++) {
         const struct view name = source.names.names[i];
         if (!view_equal(code_of(&source, name), code_of(&target, name))) {
-            copy_library(copier, pass, name, code_of(&source, name));
+            copy_library(copier, pass, name, code_of(&source, name), code_of(&target, name));
         }
     }
     buffer_release(&present);
