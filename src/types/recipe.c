@@ -4,6 +4,7 @@
 #include "types/sorted_set.h"
 #include "types/stream_groups.h"
 #include "wire/transfer_message.h"
+#include "types/sort.h"
 
 /* ---- encoding ---- */
 
@@ -79,16 +80,16 @@ bool recipe_works_on_slices(const struct recipe *recipe) {
     return works_on_slices;
 }
 
-static bool is_zrangestore(const struct recipe *recipe) {
-    return recipe->kind == RECIPE_COMMAND && view_equal(recipe->arguments[0], VIEW("zrangestore"));
+static bool is_command(const struct recipe *recipe, struct view name) {
+    return recipe->kind == RECIPE_COMMAND && view_equal(recipe->arguments[0], name);
 }
 
 bool recipe_copies(const struct recipe *recipe) {
-    return recipe->kind == RECIPE_COPY || is_zrangestore(recipe);
+    return recipe->kind == RECIPE_COPY || is_command(recipe, VIEW("zrangestore"));
 }
 
 void recipe_write_selection(const struct recipe *recipe, struct buffer *selection) {
-    if (is_zrangestore(recipe)) {
+    if (is_command(recipe, VIEW("zrangestore"))) {
         type_arguments_encode(selection, recipe->arguments, recipe->argument_count, recipe->protocol);
     }
 }
@@ -104,7 +105,19 @@ struct span recipe_selected_span(struct view selection, struct element_source *s
     return span;
 }
 
-struct recipe_size recipe_least_size(const struct recipe *recipe, const uint64_t *counts) {
+/* Returns 0 if the options are wrong. The command reports that when it runs. */
+static uint64_t sort_result_count(const struct recipe *recipe, uint64_t source_count, struct arena *arena) {
+    enum { FIRST_OPTION = 3 };
+    struct buffer errors = {0};
+    struct type_call call = {
+        .arguments = recipe->arguments, .count = recipe->argument_count, .arena = arena, .reply = &errors};
+    struct sorting sorting;
+    bool is_valid = sorting_read(&call, FIRST_OPTION, true, &sorting);
+    buffer_release(&errors);
+    return is_valid ? span_count(sorting_span(&sorting, (uint32_t)source_count)) : 0;
+}
+
+struct recipe_size recipe_least_size(const struct recipe *recipe, const uint64_t *counts, struct arena *arena) {
     bool works_on_slices;
     enum listing listing = listing_of(recipe, &works_on_slices);
     struct recipe_size size = {0};
@@ -115,6 +128,9 @@ struct recipe_size recipe_least_size(const struct recipe *recipe, const uint64_t
         } else if (i == 0 || (listing == LISTS_SMALLEST && counts[i] < size.reads)) {
             size.reads = counts[i];
         }
+    }
+    if (is_command(recipe, VIEW("sort"))) {
+        size.results = sort_result_count(recipe, size.reads, arena);
     }
     return size;
 }

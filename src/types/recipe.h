@@ -41,13 +41,16 @@ void recipe_write_selection(const struct recipe *recipe, struct buffer *selectio
 /* The ranks in ORDER_BY_SCORE that a selection names. Its bytes may come from anywhere. */
 struct span recipe_selected_span(struct view selection, struct element_source *source, struct arena *arena);
 
+/* The commit of one key takes one step. More elements would keep its shard from other clients for too long. */
+enum { RECIPE_ONE_STEP_ELEMENTS_MAX = 131072 };
+
 struct recipe_size {
     uint64_t reads;
     uint64_t results;
 };
 
 /* How many elements it reads and yields at least, if its sources have that many. */
-struct recipe_size recipe_least_size(const struct recipe *recipe, const uint64_t *counts);
+struct recipe_size recipe_least_size(const struct recipe *recipe, const uint64_t *counts, struct arena *arena);
 
 /* Runs a COMMAND on the call's sources, and writes its reply. If it stores something, this appends the elements to the
  * list and returns their kind. Otherwise it returns VALUE_TOMBSTONE, and `call->has_failed` says whether it failed. */

@@ -29,6 +29,7 @@ static const char *const phrases[] = {
     "a collection of this size can't be used", /* how 0.2.0 words the error above */
     "the key's history is too long",
     "pattern is too complex",
+    "SORT with patterns and STORE can read",
 };
 
 static bool contains(struct view text, struct view phrase) {

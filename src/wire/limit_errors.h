@@ -32,6 +32,9 @@
 #define LIMIT_ERROR_TRANSFER_KEYS                                                                                      \
     "ERR the command combines more than 4096 keys into a large collection; nothing was written. Use fewer keys at a "  \
     "time"
+#define LIMIT_ERROR_SORT_PATTERNS                                                                                      \
+    "ERR SORT with patterns and STORE can read 131072 keys and store as many elements; nothing was written. Leave "    \
+    "out STORE and push the result"
 #define LIMIT_ERROR_ONE_STEP                                                                                           \
     "ERR collection is too large for this command in a script or transaction; nothing was written. Run the command "   \
     "on its own"

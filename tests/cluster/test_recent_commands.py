@@ -111,6 +111,7 @@ def test_sort_reads_more_keys_than_it_has_in_flight(cluster):
             reply = run(connection, "SORT", "many", "BY", "weight:*", "GET", "weight:*")
             assert reply == [str(-n) for n in reversed(numbers)]
         assert "needs more memory" in alone(connection, "SORT", "many", *["GET", "x" * 60000 + "*"] * 10)
+        assert "131072 keys" in alone(connection, "SORT", "many", *["GET", "w*"] * 200, "STORE", "too-many")
 
 
 def test_a_user_must_be_able_to_read_all_that_a_pattern_can_name(cluster):

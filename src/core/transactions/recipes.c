@@ -32,7 +32,7 @@ static struct recipe_size open_sources(struct following *following, const struct
     }
     following->call.sources = objects;
     following->call.stored_sources = stored;
-    return recipe_least_size(following->recipe, counts);
+    return recipe_least_size(following->recipe, counts, env->arena);
 }
 
 static bool has_all_nodes(const struct following *following) {

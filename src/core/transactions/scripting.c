@@ -25,8 +25,6 @@
 #include "wire/script_message.h"
 #include "wire/transfer_message.h"
 
-/* The commit of one key takes one step. More elements would keep its shard from other clients for too long. */
-enum { ONE_STEP_ELEMENTS_MAX = 131072 };
 enum { KEPT_BUFFER_BYTES = 64 * 1024 };
 
 /* ---- ending early ---- */
@@ -225,7 +223,7 @@ static struct recipe_budget one_step_budget(const struct shard *shard) {
     size_t cost_max = budget->command_bytes / element_cost(ELEMENTS_COMBINED, 1, 0) * ELEMENT_COST_BYTES;
     return (struct recipe_budget){
         .cost_max = LIMIT_RESTORED_BYTES + (cost_max < budget->reply_bytes ? cost_max : budget->reply_bytes),
-        .written_max = affordable < ONE_STEP_ELEMENTS_MAX ? affordable : ONE_STEP_ELEMENTS_MAX,
+        .written_max = affordable < RECIPE_ONE_STEP_ELEMENTS_MAX ? affordable : RECIPE_ONE_STEP_ELEMENTS_MAX,
     };
 }
 
@@ -304,7 +302,7 @@ static struct result run_recipe(struct scripting *scripting, const struct operat
     bool is_readable = recipe.source_count == 0 ||
                        transfer_sources_seem_readable(shard, &recipe, part_count(sources[0]->object.collection));
     bool may_transfer = is_alone && transfer_is_possible(shard, operation->key);
-    const struct recipe_budget small = {2 * shard->options.tree_step_bytes, ONE_STEP_ELEMENTS_MAX};
+    const struct recipe_budget small = {2 * shard->options.tree_step_bytes, RECIPE_ONE_STEP_ELEMENTS_MAX};
     const struct recipe_budget budget = may_transfer && is_readable ? small : one_step_budget(shard);
     const struct apply_env env = env_of(scripting, key, &scripting->run.rng);
     struct recipe_result result;

@@ -167,7 +167,13 @@ static void take_elements(struct answer *answer) {
         refuse(answer, VIEW(LIMIT_ERROR_ELEMENTS));
         return;
     }
-    pending_gather_parts(answer->front, pending, (uint32_t)(1 + weights + selected * sort->options.get_pattern_count));
+    /* With STORE, the transaction locks every key that it reads, and writes the result in one step. */
+    const size_t reads = weights + selected * sort->options.get_pattern_count;
+    if (sort->stores && (reads > RECIPE_ONE_STEP_ELEMENTS_MAX || results > RECIPE_ONE_STEP_ELEMENTS_MAX)) {
+        refuse(answer, VIEW(LIMIT_ERROR_SORT_PATTERNS));
+        return;
+    }
+    pending_gather_parts(answer->front, pending, (uint32_t)(1 + reads));
 }
 
 struct weighted {
