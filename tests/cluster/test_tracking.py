@@ -209,6 +209,7 @@ def test_bad_options_are_refused(cluster):
     cases = {f"ON REDIRECT {number}": "does not exist" for number in (0, -1, 99999, 2 ** 43 + 99999, 2 ** 63 - 1)}
     cases.update({"ON PREFIX a": "requires BCAST", "ON BCAST OPTIN": "not compatible", "ON OPTIN OPTOUT": "both",
                   "ON BCAST PREFIX a PREFIX ab": "overlaps", "ON BCAST " + many: "too many", "ON REDIRECT": "syntax"})
+    cases["ON BCAST " + " ".join(f"PREFIX {number:060000}" for number in range(5))] = "256 KiB"
     with cluster.nodes[0].connect() as client:
         for options, text in cases.items():
             client.send(encode("CLIENT", "TRACKING", *options.split()))
@@ -218,7 +219,7 @@ def test_bad_options_are_refused(cluster):
 
 @undisturbed
 def test_broadcasts_hide_keys_that_the_user_may_not_access(cluster):
-    ask(cluster.nodes[0], "ACL", "SETUSER", "reader", "on", "nopass", "+@all", "~open:*")
+    ask(cluster.nodes[0], "ACL", "SETUSER", "reader", "on", "nopass", "+@all", "~open:*", "%W~secret:*")
     with Client(cluster.nodes[0], "BCAST") as client:
         client.command("AUTH", "reader", "")
         for key in ("secret:1", "open:1"):

@@ -3,7 +3,11 @@
 #include "front/tracking/accesses.h"
 #include "front/tracking/cache_clients.h"
 
-enum { CLIENT_PREFIXES_MAX = 1024, PREFIX_BYTES_MAX = 8 * 1024 * 1024 };
+enum {
+    CLIENT_PREFIXES_MAX = 1024,
+    COMMAND_PREFIX_BYTES_MAX = 256 * 1024, /* each new prefix is compared with all the others in one step */
+    PREFIX_BYTES_MAX = 8 * 1024 * 1024,
+};
 
 struct tracking_options {
     bool is_bcast;
@@ -102,12 +106,17 @@ static bool overlaps(struct call *call, struct view prefix, const struct view *o
 static bool prefixes_fit(struct call *call, const struct tracking_options *options, size_t old_count) {
     const struct prefix_table *table = &call->front->caches->prefixes;
     size_t bytes = table->blobs.bytes_in_use;
+    size_t given_bytes = 0;
     if (old_count + options->prefix_count > CLIENT_PREFIXES_MAX) {
         return refuse(call, "ERR too many prefixes: the limit is 1024 per connection; use shorter ones");
     }
     for (size_t i = 0; i < options->prefix_count; i++) {
         if (options->prefixes[i].size > LIMIT_KEY_BYTES) {
             return refuse(call, "ERR the prefix is longer than 65536 bytes");
+        }
+        given_bytes += options->prefixes[i].size;
+        if (given_bytes > COMMAND_PREFIX_BYTES_MAX) {
+            return refuse(call, "ERR the prefixes of one command exceed 256 KiB; use shorter ones");
         }
         if (prefix_table_find(table, options->prefixes[i]) == NULL) {
             bytes += options->prefixes[i].size;

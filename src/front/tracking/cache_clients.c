@@ -73,7 +73,7 @@ static void remove_prefixes(struct front *front, struct cache_client *client) {
 }
 
 static bool may_know_key(const struct session *session, struct view name) {
-    return !session->is_restricted || (session->user != NULL && rights_have_key(session->user, 0, name));
+    return !session->is_restricted || (session->user != NULL && rights_have_key(session->user, USER_READS, name));
 }
 
 void front_broadcast(struct front *front, struct view key, uint64_t writer) {
