@@ -14,6 +14,7 @@
 #include "ring/page.h"
 #include "wire/limit_errors.h"
 #include "wire/message.h"
+#include "base/redis_version.h"
 
 /* ---- replies at once ---- */
 
@@ -56,6 +57,11 @@ void call_expire_error(struct call *call) {
     char name[COMMAND_NAME_BYTES];
     size_t size = command_full_name(call->command, name);
     CALL_ERROR_OF(call, VIEW("ERR invalid expire time in '"), view_of(name, size), VIEW("' command"));
+}
+
+struct view front_redis_version(const struct front *front) {
+    bool is_upgraded = front->port.all_speak(front->port.self, PROTOCOL_WITH_REDIS_7_4);
+    return is_upgraded ? VIEW(REDIS_VERSION) : VIEW(REDIS_VERSION_DURING_UPGRADE);
 }
 
 bool call_awaits_upgrade(struct call *call) {
@@ -413,6 +419,9 @@ static bool is_moved(struct call *call) {
         if (front->port.moved(front->port.self, call->arguments[key], front->options.moved_port_offset, text)) {
             call_error(call, buffer_view(text));
             return true;
+        }
+        if (command_sorts(call->command)) {
+            break; /* SORT goes to its source, which may have no replica in common with its destination */
         }
     }
     return false;

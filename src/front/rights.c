@@ -109,8 +109,7 @@ static const char *word_problem(const struct command_index *commands, struct vie
         view_equal_ignoring_case(view_slice(word, 1, word.size - 1), VIEW("@all"))) {
         return NULL;
     }
-    const char *problem = read_rule(commands, word, &read);
-    return problem == NULL && view_find(read.first_argument, '|') < read.first_argument.size ? unknown_name : problem;
+    return read_rule(commands, word, &read);
 }
 
 const char *command_rule_problem(const struct command_index *commands, struct view rule) {

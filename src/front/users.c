@@ -1,6 +1,7 @@
 #include "front/users.h"
 
 #include "front/denials.h"
+#include "front/commands/functions.h"
 
 enum { RIGHTS_PER_SLAB = 16 };
 
@@ -317,6 +318,12 @@ static void refuse_queued(struct call *call, enum denial denial) {
                                  : VIEW("no permission to access one of the channels used as arguments"));
 }
 
+/* Releases without functions let users with restricted keys run these commands, which do nothing without a library. */
+static bool deletes_no_library(const struct call *call) {
+    return call->front->functions.version == 0 &&
+           (call->command->run == run_function_flush || call->command->run == run_function_delete);
+}
+
 bool call_is_allowed(struct call *call) {
     const struct session *session = call->session;
     struct view object = {0};
@@ -328,7 +335,7 @@ bool call_is_allowed(struct call *call) {
         return false;
     }
     enum denial denial = rights_check(session->user, call->command, call->arguments, call->count, &object);
-    if (denial == DENIED_NOTHING) {
+    if (denial == DENIED_NOTHING || (denial == DENIED_KEY && deletes_no_library(call))) {
         return true;
     }
     denials_add(call, denial, object);

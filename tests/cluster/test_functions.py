@@ -49,6 +49,9 @@ def test_libraries_survive_faults_and_membership_changes():
         first.kill()
         first.start()
         eventually(lambda: awaits_old_member(first), 60, "the first library waits for a member of unknown release")
+        second.kill()
+        assert reply(first, "FUNCTION", "FLUSH") == "OK"
+        second.start()
         third.start()
         cluster.wait_ready()
         for version in range(6):

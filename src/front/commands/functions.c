@@ -165,9 +165,10 @@ void run_function_restore(struct call *call) {
 
 /* ---- deleting ---- */
 
-/* Frameworks clean up when they start, which must also work during an upgrade. */
+/* Frameworks clean up when they start. Until the first library is loaded, that needs neither a majority nor a finished
+ * upgrade, as in the releases without functions. */
 static bool may_have_libraries(const struct front *front) {
-    return front->functions.version > 0 || front->port.all_speak(front->port.self, PROTOCOL_WITH_TABLES);
+    return front->functions.version > 0;
 }
 
 void run_function_delete(struct call *call) {

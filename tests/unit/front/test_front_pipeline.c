@@ -594,6 +594,10 @@ static void test_moved(void **state) {
     ask(world, "GET k", "$-1\r\n");
     ask(world, "MSET a 1 -b 2", "-MOVED 7 10.0.0.2:7102\r\n");
     ask(world, "MSET a 1 b -2", "+OK\r\n");
+    ask(world, "SORT -k STORE d", "-MOVED 7 10.0.0.2:7102\r\n");
+    ask(world, "MULTI", "+OK\r\n");
+    ask(world, "SORT k STORE -d", "+QUEUED\r\n");
+    ask(world, "DISCARD", "+OK\r\n");
     ask(world, "OBJECT ENCODING -k", "-MOVED 7 10.0.0.2:7102\r\n");
     ask(world, "PING", "+PONG\r\n");
     ask(world, "MULTI", "+OK\r\n");

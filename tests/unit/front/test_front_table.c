@@ -7,6 +7,7 @@
 #include "front/text.h"
 #include "types/commands.h"
 #include "wire/resp_reader.h"
+#include "wire/message.h"
 
 /* Every one that runs says what it costs. */
 static void check_note(const struct command *command) {
@@ -151,6 +152,7 @@ static void test_command_list_and_keys(void **state) {
 
 static void test_info(void **state) {
     struct world *world = *state;
+    world->protocol = PROTOCOL_WITH_REDIS_7_4;
     world_send(world, "INFO\r\n");
     struct view all = world_take(world);
     static const char *const wanted[] = {

@@ -187,6 +187,16 @@ static void test_who_needs_no_password(void **state) {
     assert_true(session_wants_close(named));
 }
 
+static void test_rules_of_older_releases_keep_working(void **state) {
+    struct world *world = *state;
+    ask(world, "ACL SETUSER app on >p ~app:* +function +echo|a|b", "+OK\r\n");
+    ask(world, "AUTH app p", "+OK\r\n");
+    ask(world, "ECHO a|b", "$3\r\na|b\r\n");
+    ask(world, "FUNCTION FLUSH", "+OK\r\n");
+    ask(world, "FUNCTION DELETE f", "-ERR Library not found\r\n");
+    ask(world, "FUNCTION LOAD code", NO_KEY);
+}
+
 static void test_bad_rules(void **state) {
     struct world *world = *state;
     ask(world, "ACL SETUSER a +nosuch",
@@ -276,6 +286,7 @@ int main(void) {
         WORLD_TEST(test_transactions),
         WORLD_TEST(test_whom_a_change_ends),
         WORLD_TEST(test_who_needs_no_password),
+        WORLD_TEST(test_rules_of_older_releases_keep_working),
         WORLD_TEST(test_bad_rules),
         WORLD_TEST(test_what_is_told),
         WORLD_TEST(test_the_log_of_refusals),
