@@ -78,7 +78,17 @@ void timers_release(struct timers *timers) {
     timers_init(timers);
 }
 
+void timers_stop(struct timers *timers) {
+    for (; timers->size > 0; timers->size--) {
+        at(timers, timers->size).timer->position = 0;
+    }
+    timers->is_stopped = true;
+}
+
 void timers_schedule(struct timers *timers, struct timer *timer, struct instant due) {
+    if (timers->is_stopped) {
+        return;
+    }
     struct timer_place place = {due, timers->next_sequence++, timer};
     timer->due = due;
     if (timer->position != 0) {

@@ -18,10 +18,14 @@ struct timers {
     size_t size;
     size_t capacity;
     uint64_t next_sequence;
+    bool is_stopped;
 };
 
 void timers_init(struct timers *timers);
 void timers_release(struct timers *timers);
+/* Cancels all timers and ignores new ones. Any change of the heap writes to other timers, so call this before freeing
+ * structures whose timers may still be scheduled. */
+void timers_stop(struct timers *timers);
 void timers_schedule(struct timers *timers, struct timer *timer, struct instant due); /* moves it if scheduled */
 void timers_cancel(struct timers *timers, struct timer *timer);                       /* harmless if not scheduled */
 static inline bool timer_is_scheduled(const struct timer *timer) {

@@ -687,7 +687,8 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
 }
 
 void shard_free(struct shard *shard) {
-    transactions_release(shard); /* first, because suspended scripts run to their end */
+    timers_stop(&shard->timers);
+    transactions_release(shard); /* before the other modules, because suspended scripts run to their end */
     tracking_stop(shard);
     front_free(shard->front);
     tracking_release(shard);

@@ -101,8 +101,26 @@ static void test_against_a_search(void **state) {
     timers_release(&timers);
 }
 
+static void test_a_stopped_heap_touches_no_timer(void **state) {
+    (void)state;
+    struct timers timers;
+    struct timer first = {0};
+    struct timer freed = {0};
+    timers_init(&timers);
+    timers_schedule(&timers, &first, (struct instant){1});
+    timers_schedule(&timers, &freed, (struct instant){2});
+    timers_stop(&timers);
+    freed.position = SIZE_MAX;
+    timers_cancel(&timers, &first);
+    timers_schedule(&timers, &first, (struct instant){1});
+    assert_true(freed.position == SIZE_MAX);
+    assert_null(timers_expire(&timers, (struct instant){2}));
+    timers_release(&timers);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_stopped_heap_touches_no_timer),
         cmocka_unit_test(test_order_and_ties),
         cmocka_unit_test(test_against_a_search),
     };
