@@ -18,6 +18,7 @@ enum {
     SLOWEST_BYTES_PER_MS = 16,
     RETRY_MS = 200,
     RETRIES_MAX = 16,
+    RESERVE_DIVISOR = 4,
     FETCHING_MAX = 256, /* a header is small, so the window does not limit the elements that it stands for */
 };
 
@@ -124,12 +125,22 @@ static struct entry *add_entry(struct shard *shard, struct destination *to, stru
     return entry;
 }
 
+/* Both queues of writes share one budget, and each can exceed it by one write. A part is reserved for awaited writes,
+ * so that a backlog of the others does not make them fail. */
+static bool has_room(const struct shard *shard, const struct outbox *outbox, const struct outbox_queue *queue) {
+    const size_t budget = shard->load.budget.outbox_bytes;
+    const size_t reserve = budget / RESERVE_DIVISOR;
+    const bool is_within_budget = outbox->queues[OUTBOX_AWAITED].bytes + outbox->queues[OUTBOX_WRITES].bytes < budget;
+    return queue == &outbox->queues[OUTBOX_AWAITED] ? is_within_budget || queue->bytes < reserve
+                                                    : is_within_budget && queue->bytes < budget - reserve;
+}
+
 void outbox_add_write(struct shard *shard, struct destination *to, struct partition partition, struct view puts,
                       struct instant since) {
     struct outbox *outbox = &to->outbox;
     struct outbox_queue *queue = &outbox->queues[class_of_write(puts)];
     struct member_index receiver;
-    if (queue->bytes >= shard->load.budget.outbox_bytes || !choose_receiver(shard, to, partition, &receiver)) {
+    if (!has_room(shard, outbox, queue) || !choose_receiver(shard, to, partition, &receiver)) {
         unshipped_mark_puts(shard, to, puts, since);
         return;
     }
