@@ -207,29 +207,13 @@ static bool may_wait(const struct region_run *run, const struct op_record *opera
            operation->name == OP_KEYSPACE || operation->name == OP_WAIT;
 }
 
-/* A broken link can deliver the first round of a flush long after that flush has failed. */
-static bool has_awaited_flush(const struct region_run *run, uint32_t region, struct instant since) {
-    for (const struct node *node = run->cluster->nodes; node < run->cluster->nodes + run->cluster->node_count; node++) {
-        if (node->is_up && node->region == region) {
-            const struct shard *shard = node->shards[0].shard;
-            const uint64_t elapsed_ns = run->world->now.ns - since.ns;
-            if (shard->flush->asked > 0 && shard->flush->asked_until.ns + elapsed_ns >= shard_now(shard).ns) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 void locality_on_answer(struct region_run *run, struct client *client) {
     struct op_record *operation = &run->history->operations[client->operation];
-    const uint32_t region = run->cluster->nodes[operation->node].region;
     /* Increments in any database wait for the second round of a flush, and later commands on their keys behind them. */
     const bool meets_flush =
-        instant_after_ms(run->locality.flushed, 2 * (uint64_t)FLUSH_ASKED_MS).ns >= client->sent.ns ||
-        has_awaited_flush(run, region, client->sent);
+        instant_after_ms(run->locality.flushed, 2 * (uint64_t)FLUSH_ASKED_MS).ns >= client->sent.ns;
     if (run->world->now.ns >= client->sent.ns + 2 * run->plan.delay_ns && !may_wait(run, operation) &&
-        is_healthy(run, region, client->sent) &&
+        is_healthy(run, run->cluster->nodes[operation->node].region, client->sent) &&
         !excuse_grant(run->history, meets_flush ? EXCUSE_FLUSH : EXCUSE_NONE, operation)) {
         account_report(run->elements->account, "a request in a healthy region took as long as a round trip to another",
                        "regions", run->history->keys[operation->key].name, (struct dot){0}, operation->value_id);

@@ -9,6 +9,9 @@ void message_encode_question(struct buffer *buffer, enum question_message_kind k
     write_varint(buffer, message->attempt);
     write_u64(buffer, message->time.value);
     write_sized(buffer, message->payload);
+    if (message->deadline.ns != 0) {
+        write_varint(buffer, message->deadline.ns);
+    }
     frame_end(buffer, begun);
 }
 
@@ -19,6 +22,7 @@ bool message_decode_question(struct view body, struct message_question *ret_mess
     message.attempt = read_varint(&reader);
     message.time.value = read_u64(&reader);
     message.payload = read_sized(&reader);
+    message.deadline.ns = reader_left(&reader) > 0 ? read_varint(&reader) : 0;
     if (!reader_finished(&reader) || question >= QUESTIONS) {
         return false;
     }

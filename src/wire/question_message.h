@@ -26,6 +26,7 @@ struct message_question {
     uint64_t attempt; /* of the one that asks */
     struct hybrid_time time;
     struct view payload;
+    struct instant deadline; /* on the asker's clock; 0: none. Only between regions */
 };
 
 void message_encode_question(struct buffer *buffer, enum question_message_kind kind,

@@ -62,7 +62,8 @@ static void part_begin(struct shard *shard, const struct source *source, const s
 
 void everyone_ask(struct shard *shard, enum question question, struct hybrid_time time, struct view payload) {
     struct everyone *everyone = shard->everyone;
-    struct message_question message = {question, everyone->attempt, time, payload};
+    struct message_question message = {
+        .question = question, .attempt = everyone->attempt, .time = time, .payload = payload};
     uint32_t members = (uint32_t)ring_member_count(shard->ring);
     everyone->asking = question;
     everyone->time = time;
@@ -73,7 +74,9 @@ void everyone_ask(struct shard *shard, enum question question, struct hybrid_tim
         bool is_other = !member_index_equal(member, shard->self) && ring_is_awaited(shard->ring, member);
         struct buffer *output = is_other ? lane_first_output(shard, member) : NULL;
         if (output != NULL) {
-            message_encode_question(output, MESSAGE_QUESTION, &message);
+            struct message_question sent = message;
+            sent.deadline.ns = ring_is_local(shard->ring, member) ? 0 : everyone->ends.ns;
+            message_encode_question(output, MESSAGE_QUESTION, &sent);
         }
     }
     part_begin(shard, &(struct source){.shard = shard->options.shard_index}, &message);
@@ -207,9 +210,18 @@ void everyone_settle(struct shard *shard, enum question question, struct everyon
 
 /* ---- words ---- */
 
+/* A link that heals can deliver a round of a flush that has long failed. Increments and transactions would then wait
+ * for a next round that never comes. */
+static bool is_of_failed_flush(const struct shard *shard, const struct source *source,
+                               const struct message_question *message) {
+    return (message->question == QUESTION_FLUSH_ASK || message->question == QUESTION_FLUSH_HOLD) &&
+           source->lane != NULL && message->deadline.ns != 0 &&
+           peer_age_ns(shard, source->lane->peer, message->deadline) > 0;
+}
+
 void everyone_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
     struct message_question message;
-    if (!message_decode_question(body, &message)) {
+    if (!message_decode_question(body, &message) || is_of_failed_flush(shard, source, &message)) {
         return;
     }
     bool is_mail = source->lane == NULL;

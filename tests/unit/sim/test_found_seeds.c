@@ -132,7 +132,7 @@ static void seeds_that_found_bugs_in_regions_pass(void **state) {
         501280, /* the checker forgot the region of a read when the key converged during it */
         500057, /* a coordinator that was low on memory kept restarting a catch-up */
         502326, /* as 500537, for a read in a transaction */
-        502362, /* the checker did not expect a failed flush to arrive when a link healed */
+        502362, /* a failed flush arrived when a link healed, and held up increments */
         502061, /* the checker expected the second round of a DEL to reset a total that it had not read */
         504438, /* the checker took a sync to another region for a read repair */
     };
