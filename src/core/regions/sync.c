@@ -460,7 +460,11 @@ void syncs_tick(struct shard *shard) {
     struct list *all = &shard->shipping->syncs.all;
     for (struct sync *sync = sync_of(list_first(all)), *next; sync != NULL; sync = next) {
         next = sync_of(list_next(all, &sync->node));
-        if (is_unanswered(shard, sync)) {
+        if (is_unanswered(shard, sync) && sync->state == COMPARING) {
+            /* Starting again would meet the same target first, so one stalled disk would block the whole region. */
+            (void)ask(shard, sync, SYNC_END_LEASE);
+            visit_next_target(shard, sync);
+        } else if (is_unanswered(shard, sync)) {
             fail(shard, sync);
         } else if (sync->state == AWAITING_LEASE && has_elapsed(shard, sync->asked_at, SYNC_RETRY_MS)) {
             sync->next_target--;
