@@ -434,11 +434,12 @@ static void keep_earliest(struct instant *earliest, struct instant instant) {
 
 /* WAIT does not cover a write in doubt, but the client may repeat it and find a part of the work done. */
 static void add_write(struct write_span *span, const struct pending *pending, const struct result *result) {
-    keep_earliest(&span->state_since, result->has_no_op ? (struct instant){SINCE_EVER_NS} : pending->begun);
+    keep_earliest(&span->state_since, pending->begun);
     if (result->outcome != OUTCOME_INDOUBT) {
         keep_earliest(&span->since, pending->begun);
         span->regions |= result->regions;
         span->sole_holders |= result->sole_holders;
+        key_filter_add(&span->no_ops, result->no_ops);
     }
 }
 

@@ -29,7 +29,7 @@ enum thread_question {
     THREAD_DENIALS,     /* what users were refused (denials.h) */
     THREAD_DENIALS_RESET,
     THREAD_KILL_SCRIPTS, /* u8 1 if there were any; from PROTOCOL_WITH_LONG_SCRIPTS on */
-    THREAD_SHIPPING,     /* u8 1 for a recount; the shard answers, not its front (regions/shipping_report.h) */
+    THREAD_SHIPPING,     /* a shipping_poll; the shard answers, not its front (regions/shipping_report.h) */
     THREAD_KILL_FUNCTIONS,
     THREAD_LONG_FUNCTION,  /* commands/functions.h */
     THREAD_LIBRARY_WANTED, /* likewise */

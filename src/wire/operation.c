@@ -123,12 +123,12 @@ uint64_t sole_holder_bit(struct node_id node) {
 }
 
 void result_encode(struct buffer *buffer, const struct result *result) {
-    const bool has_regions = result->regions != 0 || result->has_no_op || result->sole_holders != 0;
+    const bool has_regions = result->regions != 0 || !key_filter_is_empty(result->no_ops) || result->sole_holders != 0;
     write_u8(buffer, (uint8_t)((uint8_t)result->outcome | (has_regions ? HAS_REGIONS : 0) |
                                (result->has_written ? HAS_WRITTEN : 0)));
     if (has_regions) {
         write_u8(buffer, result->regions);
-        write_u8(buffer, result->has_no_op ? 1 : 0);
+        key_filter_write(buffer, result->no_ops);
         write_varint(buffer, result->sole_holders);
     }
     write_sized(buffer, result->object);
@@ -142,7 +142,7 @@ bool result_decode(struct reader *reader, struct result *ret_result) {
     if ((outcome & HAS_REGIONS) != 0) {
         outcome -= HAS_REGIONS;
         result.regions = read_u8(reader);
-        result.has_no_op = read_u8(reader) != 0;
+        result.no_ops = key_filter_read(reader);
         result.sole_holders = read_varint(reader);
     }
     result.has_written = (outcome & HAS_WRITTEN) != 0;

@@ -5,6 +5,7 @@
 
 #include "base/codec.h"
 #include "wire/key_event.h"
+#include "wire/key_filter.h"
 
 enum operation_kind {
     OPERATION_READ = 1,    /* R replicas, merged */
@@ -147,7 +148,7 @@ struct result {
     uint8_t regions;  /* a bit for each region that has coordinated a part of it; 0: only that of the answering node */
     bool has_written; /* for an operation with a `client`: it has certainly changed its key */
     /* Only in a cluster with regions (coordinator/no_ops.h): */
-    bool has_no_op;
+    struct key_filter no_ops;
     uint64_t sole_holders; /* the nodes that may have the only copy of what was read, by sole_holder_bit() */
     struct view object;    /* encoded. LIST: the answer. READ, EXPIRE: merged; PUT with a condition or RETURN_OLD: the
                               object before. Empty: absent. EDIT: what it tells */

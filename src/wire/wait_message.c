@@ -1,5 +1,23 @@
 #include "wire/wait_message.h"
 
+void shipping_poll_encode(struct buffer *buffer, const struct shipping_poll *poll) {
+    write_u8(buffer, poll->wants_full_recount ? 1 : 0);
+    if (!key_filter_is_empty(poll->recounted_keys)) {
+        key_filter_write(buffer, poll->recounted_keys);
+        write_u8(buffer, poll->needs_all_replicas ? 1 : 0);
+    }
+}
+
+bool shipping_poll_decode(struct view bytes, struct shipping_poll *ret_poll) {
+    struct reader reader = reader_of(bytes);
+    *ret_poll = (struct shipping_poll){.wants_full_recount = read_u8(&reader) != 0};
+    if (reader_left(&reader) > 0) {
+        ret_poll->recounted_keys = key_filter_read(&reader);
+        ret_poll->needs_all_replicas = read_u8(&reader) != 0;
+    }
+    return reader_finished(&reader);
+}
+
 void shipping_report_encode(struct buffer *buffer, const struct shipping_report *report) {
     write_bytes(buffer, view_of(report->node.bytes, sizeof(report->node.bytes)));
     write_u64(buffer, report->process);

@@ -14,6 +14,7 @@ struct write_span {
     struct instant state_since; /* when the first write began whose effect they may rely on; no later than `since` */
     uint8_t regions;            /* that have coordinated them, as in `struct result` */
     uint64_t sole_holders;      /* likewise */
+    struct key_filter no_ops;
 };
 
 /* The value of an OPERATION_WAIT. It never leaves the node, so it is not encoded.
@@ -32,6 +33,16 @@ struct wait_answer {
     uint8_t remote_copies;
     uint8_t lost_regions; /* those of the writes that were declared lost, so that waiting is in vain */
 };
+
+/* What a poll asks each shard to recount (regions/shipping_report.h). */
+struct shipping_poll {
+    bool wants_full_recount;
+    struct key_filter recounted_keys;
+    bool needs_all_replicas; /* otherwise those keys are synced to a majority in each region */
+};
+
+void shipping_poll_encode(struct buffer *buffer, const struct shipping_poll *poll);
+bool shipping_poll_decode(struct view bytes, struct shipping_poll *ret_poll);
 
 /* What one shard has shipped to one region. All instants are on the reporting node's clock. */
 struct shipped_to_region {

@@ -346,6 +346,10 @@ static void check_script_report(struct view bytes) {
 static void check_operation(struct view body) {
     struct message_operation message;
     check_script_report(body);
+    struct shipping_poll poll;
+    if (shipping_poll_decode(body, &poll)) {
+        ENSURE(!key_filter_is_empty(poll.recounted_keys) || poll.recounted_keys.segments == 0);
+    }
     struct shipping_report report;
     if (shipping_report_decode(body, &report)) {
         ENSURE(report.region_count <= LIMIT_REGIONS);

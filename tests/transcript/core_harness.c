@@ -267,9 +267,9 @@ static void use_defaults(struct rig_options *options) {
 }
 
 static void make_ring(struct rig *rig) {
-    static const char *const regions[] = {"east", "west"};
+    static const char *const regions[] = {"east", "west", "south"};
     membership_init(&rig->birth);
-    for (uint32_t i = 0; rig->options.has_regions && i < 2; i++) {
+    for (uint32_t i = 0; i < rig->options.regions; i++) {
         struct membership_event event = {.lamport = 1,
                                          .issuer.bytes = {'A'},
                                          .kind = MEMBERSHIP_REGION,
@@ -284,9 +284,9 @@ static void make_ring(struct rig *rig) {
         event.issuer = rig->ids[i];
         event.member.id = rig->ids[i];
         (void)snprintf(event.member.zone, sizeof(event.member.zone), "zone%u", i);
-        if (rig->options.has_regions) {
+        if (rig->options.regions > 0) {
             (void)snprintf(event.member.zone, sizeof(event.member.zone), "%s/zone%u",
-                           regions[2 * i / rig->options.members], i);
+                           regions[rig->options.regions * i / rig->options.members], i);
         }
         (void)snprintf(event.member.client_address, sizeof(event.member.client_address), "10.0.0.%u:7000", i + 1);
         (void)snprintf(event.member.peer_address, sizeof(event.member.peer_address), "10.0.0.%u:17000", i + 1);
@@ -307,7 +307,7 @@ static void start_shard(struct rig *rig, struct shard_options options) {
 }
 
 static void make_shard(struct rig *rig) {
-    const uint64_t run = rig->options.has_regions ? PEER_RUN + rig->options.self : 7; /* WAIT compares incarnations */
+    const uint64_t run = rig->options.regions > 0 ? PEER_RUN + rig->options.self : 7; /* WAIT compares incarnations */
     struct shard_options options = {
         .ring = rig->ring,
         .log = &rig->birth,

@@ -66,7 +66,7 @@ struct rig_options {
     enum durability durability;
     enum eviction_policy policy;
     uint64_t max_bytes;
-    bool has_regions; /* "east" has the first half of the members, and "west" the second */
+    uint32_t regions; /* "east", "west" and "south" have equal shares of the members, in this order */
     struct region_options region_options;
     bool was_unclean;
     bool is_refilling;     /* its store is new */

@@ -1,5 +1,5 @@
 /* What may go wrong while the ring changes, each once found by an adversary. */
-#include "core_harness.h"
+#include "core_group.h"
 
 #include "members/advance.h"
 #include "members/roster.h"
@@ -485,6 +485,50 @@ static void a_wiped_founder_is_not_informed_by_being_alone(void **state) {
     rig_free(rig);
 }
 
+/* ---- regions of one node each ---- */
+
+static void a_leaving_region_keeps_its_data_until_a_full_disk_has_stored_it(void **state) {
+    (void)state;
+    struct group *group = group_new((struct rig_options){.members = 2, .regions = 2, .replicas = 1});
+    struct rig *east = group_rig(group, 'A');
+    struct rig *west = group_rig(group, 'B');
+    west->shard->load.disk_is_full = true;
+    expect(group, 'A', "SET k v", "OK");
+    group_run(group, 1000);
+    for (uint32_t i = 0; i < group->count; i++) {
+        adopts_move(group->rigs[i], &(struct chain){0}, leave(east, 'A'), MEMBERSHIP_DONE);
+        group_run(group, 0);
+    }
+    west->disk.is_behind = true; /* not even its reserve takes a write */
+    all_have_drained(east);
+    pass_ms(west, 500);
+    group_run(group, 3000);
+    disk_has(west, "k", "absent");
+    disk_has(east, "k", "a1=v");
+    west->disk.is_behind = false;
+    group_run(group, 3000);
+    expect(group, 'B', "GET k", "v");
+    disk_has(east, "k", "absent");
+    group_free(group);
+}
+
+static void a_region_passes_on_the_writes_of_one_that_is_gone(void **state) {
+    (void)state;
+    struct group *group = group_new((struct rig_options){.members = 3, .regions = 3, .replicas = 1});
+    group_run(group, 1000);
+    group_disconnect(group, 'C', "B");
+    expect(group, 'C', "SET k v", "OK");
+    group_run(group, 100);
+    group_disconnect(group, 'C', "A");
+    for (uint32_t i = 0; i < 2; i++) {
+        adopts_move(group->rigs[i], &(struct chain){0}, leave(group->rigs[i], 'C'), MEMBERSHIP_SETTLED);
+    }
+    expect(group, 'A', "SETNX k v", ":0");
+    expect(group, 'A', "WAIT 1 0", ":1");
+    expect(group, 'B', "GET k", "v");
+    group_free(group);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_wiped_node_is_not_informed_by_learning_of_a_move_that_is_over),
@@ -501,6 +545,8 @@ int main(void) {
         cmocka_unit_test(without_a_log_all_partitions_are_searched_for_hints),
         cmocka_unit_test(an_owner_to_come_is_nobody_to_be_filled_by),
         cmocka_unit_test(a_wiped_founder_is_not_informed_by_being_alone),
+        cmocka_unit_test(a_leaving_region_keeps_its_data_until_a_full_disk_has_stored_it),
+        cmocka_unit_test(a_region_passes_on_the_writes_of_one_that_is_gone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

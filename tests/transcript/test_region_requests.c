@@ -5,7 +5,7 @@
 #include "wire/region_message.h"
 
 static struct group *two_regions(struct region_options options) {
-    struct group *group = group_new((struct rig_options){.members = 6, .has_regions = true, .region_options = options});
+    struct group *group = group_new((struct rig_options){.members = 6, .regions = 2, .region_options = options});
     group_run(group, RELINK_MS + 1);
     return group;
 }
@@ -166,9 +166,7 @@ static void wait_counts_the_copies_of_what_a_repeated_write_found(void **state) 
     for (size_t i = 0; i < sizeof(repeated) / sizeof(repeated[0]); i++) {
         struct group *group = two_regions((struct region_options){0});
         (void)group_ask(group, 'A', "%s", repeated[i][0]);
-        expect(group, 'A', "SETNX old 1", ":1");
-        expect(group, 'A', "SETNX old 1", ":0");
-        expect(group, 'A', "WAIT 4 0", ":4"); /* counts the copies of everything from before the start */
+        expect(group, 'A', "WAIT 4 0", ":4");
         group->stalled_disk = 'F';
         (void)group_ask(group, 'A', "%s", repeated[i][1]);
         expect(group, 'A', "WAIT 3 0", ":3");
@@ -179,6 +177,58 @@ static void wait_counts_the_copies_of_what_a_repeated_write_found(void **state) 
         expect(group, 'B', "WAIT 4 0", ":4");
         group_free(group);
     }
+}
+
+/* Each region has one node. C has shipped its write to A, but cannot reach B. */
+static void wait_ships_what_a_repeated_write_found_from_a_third_region(void **state) {
+    (void)state;
+    for (size_t i = 0; i < sizeof(repeated) / sizeof(repeated[0]); i++) {
+        struct group *group = group_new((struct rig_options){.members = 3, .regions = 3, .replicas = 1});
+        group_run(group, 1000);
+        (void)group_ask(group, 'C', "%s", repeated[i][0]);
+        group_run(group, 100);
+        group_disconnect(group, 'C', "B");
+        (void)group_ask(group, 'C', "%s", repeated[i][1]);
+        group_run(group, 100);
+        expect(group, 'A', repeated[i][1], repeated[i][2]);
+        expect(group, 'A', "WAIT 2 0", ":2");
+        expect(group, 'B', repeated[i][1], repeated[i][2]);
+        group_free(group);
+    }
+}
+
+static void wait_does_not_count_a_replica_that_missed_a_write_of_its_own_region(void **state) {
+    (void)state;
+    struct group *group = two_regions((struct region_options){0});
+    expect(group, 'A', "WAIT 4 0", ":4");
+    group->held_for = 'F';
+    expect(group, 'D', "SET k v", "OK");
+    group_run(group, 100);
+    group_lose(group, 'F');
+    group->held_for = 0;
+    expect(group, 'A', "SETNX k v", ":0");
+    expect(group, 'A', "WAIT 2 0", ":2");
+    expect(group, 'A', "WAIT 4 1000", ":3");
+    expect(group, 'F', "GET k", "v"); /* repairs its copy */
+    expect(group, 'A', "WAIT 4 0", ":4");
+    group_free(group);
+}
+
+static void wait_recounts_a_repeated_write_again_when_a_node_fails(void **state) {
+    (void)state;
+    struct group *group = two_regions((struct region_options){0});
+    expect(group, 'D', "SET k v", "OK");
+    group_run(group, 100);
+    expect(group, 'B', "SETNX k v", ":0");
+    group->holds[MESSAGE_SYNC] = true;
+    rig_forget(group_rig(group, 'B'));
+    client(group_rig(group, 'B'), "WAIT 4 0");
+    group_run(group, 300);
+    assert_null(last_reply(group_rig(group, 'B'), 0));
+    group_disconnect(group, 'A', "BCDEF");
+    group->holds[MESSAGE_SYNC] = false;
+    assert_string_equal(group_reply(group, 'B', 0), ":4");
+    group_free(group);
 }
 
 static void wait_needs_the_only_node_that_has_what_a_repeated_write_found(void **state) {
@@ -318,6 +368,9 @@ int main(void) {
         cmocka_unit_test(a_write_to_all_regions_is_in_doubt_with_too_few_remote_copies),
         cmocka_unit_test(a_request_can_ask_for_all_regions),
         cmocka_unit_test(wait_counts_the_copies_of_what_a_repeated_write_found),
+        cmocka_unit_test(wait_ships_what_a_repeated_write_found_from_a_third_region),
+        cmocka_unit_test(wait_does_not_count_a_replica_that_missed_a_write_of_its_own_region),
+        cmocka_unit_test(wait_recounts_a_repeated_write_again_when_a_node_fails),
         cmocka_unit_test(wait_needs_the_only_node_that_has_what_a_repeated_write_found),
         cmocka_unit_test(wait_covers_a_write_in_doubt_that_only_other_replicas_stored),
         cmocka_unit_test(a_repeated_write_to_all_regions_waits_for_what_it_found),

@@ -4,6 +4,7 @@
 #include "coordinator/batch.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/locks.h"
+#include "coordinator/no_ops.h"
 #include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
@@ -224,7 +225,7 @@ static struct result result_of_no_op(const struct shard *shard, const struct req
     if (request->write.receipts.put == 0 && write_scope_is_unreachable(shard, &request->operation)) {
         return (struct result){.outcome = OUTCOME_NOREPLICAS};
     }
-    result.has_no_op = true;
+    result.no_ops = no_op_filter_of(shard, request->operation.key);
     result.sole_holders = request->read.sole_holder;
     return result;
 }
@@ -253,7 +254,7 @@ static void answer(struct shard *shard, const struct request *request, struct re
         result.detail = VIEW(WRITE_SCOPE_REFUSAL);
     }
     if ((is_success(result.outcome) && request->write.receipts.put != 0) ||
-        (result.has_no_op && write_scope_is_all_regions(shard, &request->operation))) {
+        (!key_filter_is_empty(result.no_ops) && write_scope_is_all_regions(shard, &request->operation))) {
         write_scope_hold(shard, request, &result);
         return;
     }

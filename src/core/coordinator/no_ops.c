@@ -1,5 +1,6 @@
 #include "coordinator/no_ops.h"
 
+#include "replica/trees.h"
 #include "types/type_call.h"
 
 static bool is_on_type(const struct operation *operation) {
@@ -23,4 +24,9 @@ bool operation_was_no_op(const struct shard *shard, const struct operation *oper
     return shipping_is_on(shard) && operation_writes_key(operation) && !object_is_absent(object) &&
            result->outcome != OUTCOME_REFUSED &&
            !(is_on_type(operation) && view_starts_with(result->object, VIEW("-"))) && !operation_is_pop(operation);
+}
+
+struct key_filter no_op_filter_of(const struct shard *shard, struct view key) {
+    return (struct key_filter){key_filter_bit(ring_partition_of_key(shard->ring, key).value),
+                               key_filter_bit(hash_tree_segment(trees_place(shard, key)))};
 }

@@ -2,7 +2,7 @@
  * reply relies on earlier writes, which other regions may lack. This matters only in a cluster with regions:
  *
  * - With `write-scope all-regions`, the coordinator ships the key's copy in place of a write (write_scope.h).
- * - Otherwise nothing is shipped, and the result tells WAIT to cover earlier writes of any age. If the read found them
+ * - Otherwise nothing is shipped, and the result tells WAIT which keys to recount. If the read found those writes
  *   on fewer than W nodes, the result also names the coordinator as their *sole holder* (queries/remote_copies.h). */
 #ifndef GRAMME_CORE_COORDINATOR_NO_OPS_H
 #define GRAMME_CORE_COORDINATOR_NO_OPS_H
@@ -15,5 +15,6 @@ bool operation_is_pop(const struct operation *operation);
 /* Whether an operation that has left `object` unchanged is a no-op. Reads, errors and pops are not. */
 bool operation_was_no_op(const struct shard *shard, const struct operation *operation, const struct object *object,
                          const struct result *result);
+struct key_filter no_op_filter_of(const struct shard *shard, struct view key);
 
 #endif

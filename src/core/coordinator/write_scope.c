@@ -142,7 +142,7 @@ void write_scope_hold(struct shard *shard, const struct request *request, const 
         .receipts = request->write.receipts,
         .reply = {result->outcome, blob_copy(&shard->blobs, result->object), blob_copy(&shard->blobs, result->context)},
     };
-    const bool expects_receipts = !result->has_no_op || ship_copy(shard, request, &held->receipts);
+    const bool expects_receipts = key_filter_is_empty(result->no_ops) || ship_copy(shard, request, &held->receipts);
     const uint64_t limit_ms = expects_receipts ? hold_limit_ms(shard, request, held->is_pop) : 0;
     load_began(shard, held->reply.object.size);
     map_insert(&shard->scoped_replies->by_put, &held->node, held->receipts.put >> WIRE_ID_SHIFT);

@@ -573,7 +573,7 @@ static void answer_question(struct shard *shard, const struct share_ask *ask, co
     buffer_init(&answer);
     bool is_known = rule_of(ask->text) != NULL;
     if (is_known && ask->text.data[0] == THREAD_SHIPPING) {
-        shipping_report_write(shard, ask->text.size > 1 && ask->text.data[1] != 0, &answer);
+        shipping_report_write(shard, view_slice(ask->text, 1, ask->text.size - 1), &answer);
     } else if (is_known) {
         is_known = front_asked(shard->front, ask->text, shard_now(shard), shard_wall(shard), &shard->scratch, &answer);
     }

@@ -16,7 +16,8 @@ struct wait_progress {
     uint64_t first_poll;
     uint8_t copies[LIMIT_REGIONS]; /* by coordinating region */
     bool wants_recount;
-    struct instant barriers[]; /* by member; 0: it has not answered yet */
+    uint64_t recounting_processes[LIMIT_REGIONS]; /* of the poll that carried the keys of the no-ops; 0: none */
+    struct instant barriers[];                    /* by member; 0: it has not answered yet */
 };
 
 struct waiter {
@@ -155,6 +156,29 @@ static bool covers_writes(const struct shard *shard, const struct poll *poll, co
            (is_local && poll->neighbour_lost_at.ns < question->writes.since.ns);
 }
 
+static bool recounts_no_ops(const struct waiter *waiter) {
+    return !key_filter_is_empty(waiter->question.writes.no_ops) && waiter->question.remote_copies > 1;
+}
+
+/* Returns whether the processes that have answered were asked to recount the waiter's no-ops. Nobody inherits such a
+ * recount, so it begins again, with new barriers, when a node fails or returns. */
+static bool follow_recount(const struct shard *shard, const struct poll *poll, const struct waiter *waiter) {
+    struct wait_progress *progress = progress_of(waiter);
+    uint64_t *processes = &progress->recounting_processes[poll->region.value];
+    if (*processes == poll->processes) {
+        return true;
+    }
+    const bool has_begun =
+        key_filter_includes(shard->remote_copies->poll_recounts[poll->region.value], waiter->question.writes.no_ops);
+    *processes = has_begun ? poll->processes : 0;
+    for (size_t member = 0; member < waiter->barrier_count; member++) {
+        if (poll->nodes[member].count > 0) {
+            progress->barriers[member] = poll->nodes[member].now;
+        }
+    }
+    return has_begun;
+}
+
 /* Returns a bit for each region to which a node has not shipped up to its barrier. A reboot can set a clock back. */
 static unsigned find_regions_behind(const struct poll *poll, const struct waiter *waiter) {
     unsigned behind = 0;
@@ -192,6 +216,9 @@ static void count_copies(const struct shard *shard, const struct poll *poll, con
         total += copies;
         possible += replicas;
     }
+    if (total > 1 && !key_filter_is_empty(waiter->question.writes.no_ops) && !recounts_no_ops(waiter)) {
+        total = 1;
+    }
     progress->wants_recount |= total < waiter->question.remote_copies && possible >= waiter->question.remote_copies;
     if (total > progress->copies[poll->region.value]) {
         progress->copies[poll->region.value] = (uint8_t)total;
@@ -207,7 +234,9 @@ void remote_copies_on_poll(struct shard *shard, uint64_t token, const struct res
     }
     for (struct waiter *waiter = NULL; (waiter = next_waiter(shard, waiter)) != NULL;) {
         if (wrote_in(waiter, token) && number >= progress_of(waiter)->first_poll &&
-            waiter->barrier_count == ring_member_count(shard->ring) && covers_writes(shard, &poll, &waiter->question)) {
+            waiter->barrier_count == ring_member_count(shard->ring) &&
+            (!recounts_no_ops(waiter) || follow_recount(shard, &poll, waiter)) &&
+            covers_writes(shard, &poll, &waiter->question)) {
             count_copies(shard, &poll, waiter);
         }
         if (copies_of(waiter) >= waiter->question.remote_copies) {
@@ -276,21 +305,50 @@ static void schedule_poll(struct shard *shard, const struct waiter *waiter) {
     }
 }
 
+static uint32_t copies_in_majorities(const struct ring *ring, struct region from) {
+    uint32_t copies = 0;
+    for (struct region to = {0}; to.value < ring_region_count(ring); to.value++) {
+        if (to.value != from.value && ring_region_state(ring, to) == REGION_SERVING) {
+            copies += ring_region_replicas(ring, to, (struct partition){0}).current / 2 + 1;
+        }
+    }
+    return copies;
+}
+
+static void begin_poll(struct shard *shard, struct region region) {
+    struct remote_copies *state = shard->remote_copies;
+    struct shipping_poll poll = {0};
+    struct buffer question;
+    for (struct waiter *waiter = NULL; (waiter = next_waiter(shard, waiter)) != NULL;) {
+        const struct wait_progress *progress = progress_of(waiter);
+        poll.wants_full_recount |= progress->wants_recount;
+        if (wrote_in(waiter, region.value) && recounts_no_ops(waiter) &&
+            progress->recounting_processes[region.value] == 0) {
+            key_filter_add(&poll.recounted_keys, waiter->question.writes.no_ops);
+            poll.needs_all_replicas |= waiter->question.remote_copies > copies_in_majorities(shard->ring, region);
+        }
+    }
+    state->open_poll[region.value] = ++state->polls;
+    state->poll_began[region.value] = shard_now(shard);
+    state->poll_recounts[region.value] = poll.recounted_keys;
+    buffer_init(&question);
+    write_u8(&question, THREAD_SHIPPING);
+    shipping_poll_encode(&question, &poll);
+    census_ask_region(shard, region, buffer_view(&question),
+                      &(struct origin){.kind = ORIGIN_REMOTE_COPIES, .token = region.value});
+    buffer_release(&question);
+}
+
 static void begin_polls(struct shard *shard) {
     struct remote_copies *state = shard->remote_copies;
-    uint8_t question[] = {THREAD_SHIPPING, 0};
     unsigned regions = 0;
     for (struct waiter *waiter = NULL; (waiter = next_waiter(shard, waiter)) != NULL;) {
         regions |= waiter->question.writes.regions;
-        question[1] = progress_of(waiter)->wants_recount ? 1 : question[1];
         schedule_poll(shard, waiter);
     }
     for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
         if ((regions >> region.value & 1) != 0 && state->open_poll[region.value] == 0) {
-            state->open_poll[region.value] = ++state->polls;
-            state->poll_began[region.value] = shard_now(shard);
-            census_ask_region(shard, region, view_of(question, sizeof(question)),
-                              &(struct origin){.kind = ORIGIN_REMOTE_COPIES, .token = region.value});
+            begin_poll(shard, region);
         }
     }
 }

@@ -7,7 +7,10 @@
  * Invariant: another region is counted only if, in one poll,
  * - no shard has anything unshipped from before its barrier, or has passed a mark on since the poll began;
  * - every shard hears exactly the processes that have answered, so it has inherited the backlog of all others; and
- * - one of the W nodes that stored each write has answered, and so has the sole holder of what a no-op has read. */
+ * - one of the W nodes that stored each write has answered, and so has the sole holder of what a no-op has read.
+ *
+ * What a no-op has read was either written in its region, or came from another one, which has a copy. That proves only
+ * one remote copy. For more, the poll that sets the barriers also makes the shards recount the no-op's keys. */
 #ifndef GRAMME_CORE_QUERIES_REMOTE_COPIES_H
 #define GRAMME_CORE_QUERIES_REMOTE_COPIES_H
 
@@ -23,6 +26,7 @@ struct remote_copies {
     uint64_t polls;
     uint64_t open_poll[LIMIT_REGIONS]; /* its number, or 0 */
     struct instant poll_began[LIMIT_REGIONS];
+    struct key_filter poll_recounts[LIMIT_REGIONS];
     /* When the last member of a region with that index left, or was declared dead. 0: never. */
     struct instant removed_at[LIMIT_REGIONS];
     struct instant lost_at[LIMIT_REGIONS];

@@ -21,6 +21,16 @@ static void turn_on(struct shard *shard) {
     sync_target_init(shard);
 }
 
+/* A region that is gone may have shipped a write to this one and not to the others. */
+static void forget_destination(struct shard *shard, struct destination *gone) {
+    syncs_fail(shard, gone, NULL);
+    outbox_clear(shard, gone);
+    gone->is_active = false;
+    for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
+        unshipped_mark_all(shard, to, shard_now(shard));
+    }
+}
+
 void shipping_adopt(struct shard *shard) {
     if (ring_region_count(shard->ring) == 1) {
         return;
@@ -36,8 +46,7 @@ void shipping_adopt(struct shard *shard) {
             unshipped_begin(shard, to);
             sync_schedule_begin(shard, to);
         } else if (!is_active && to->is_active) {
-            syncs_fail(shard, to, NULL);
-            outbox_clear(shard, to);
+            forget_destination(shard, to);
         } else if (is_active) {
             sync_schedule_forget_handoffs(shard, to);
         }

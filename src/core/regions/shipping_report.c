@@ -21,11 +21,16 @@ static uint64_t heard_neighbours(const struct shard *shard) {
     return processes;
 }
 
+static bool is_in_full_recount(const struct destination *to) {
+    return to->unshipped.oldest.ns != 0 && to->unshipped.oldest.ns <= to->full_recount_began.ns &&
+           to->recounted_until.ns < to->full_recount_began.ns;
+}
+
 /* A neighbour that was lost may have known of a write with only one remote copy. */
 static struct shipped_to_region report_on(const struct shard *shard, struct destination *to) {
     struct shipped_to_region report = {.unshipped_since = shipping_progress_to(shard, to->region).unshipped_since};
-    if (!destination_is_recounting(to)) {
-        to->recounted_until = to->recount_began;
+    if (!is_in_full_recount(to)) {
+        to->recounted_until = to->full_recount_began;
     }
     report.confirmed_at[0] = to->confirmed_at[0];
     if (!to->is_active) {
@@ -50,21 +55,22 @@ static uint32_t reachable_replicas(const struct shard *shard, struct region regi
 }
 
 static void recount_if_useful(struct shard *shard, struct destination *to, const struct shipped_to_region *report) {
-    if (destination_is_recounting(to) ||
-        (to->recount_began.ns != 0 && !has_elapsed(shard, to->recount_began, RECOUNT_PERIOD_MS))) {
+    if (is_in_full_recount(to) ||
+        (to->full_recount_began.ns != 0 && !has_elapsed(shard, to->full_recount_began, RECOUNT_PERIOD_MS))) {
         return;
     }
     for (uint32_t copies = reachable_replicas(shard, to->region); copies > 1; copies--) {
         if (report->confirmed_at[copies - 1].ns != 0) {
-            to->recount_began = shard_now(shard);
+            to->recount_began = to->full_recount_began = shard_now(shard);
             unshipped_mark_all(shard, to, shard_now(shard));
             return;
         }
     }
 }
 
-void shipping_report_write(struct shard *shard, bool wants_recount, struct buffer *answer) {
-    if (!shipping_is_on(shard)) {
+void shipping_report_write(struct shard *shard, struct view question, struct buffer *answer) {
+    struct shipping_poll poll;
+    if (!shipping_is_on(shard) || !shipping_poll_decode(question, &poll)) {
         return;
     }
     struct shipping_report report = {
@@ -79,8 +85,12 @@ void shipping_report_write(struct shard *shard, bool wants_recount, struct buffe
     for (size_t i = 0; i < report.region_count; i++) {
         struct destination *to = &shard->shipping->destinations[i];
         outbox_hurry(shard, &to->outbox);
+        if (!key_filter_is_empty(poll.recounted_keys) && to->is_active) {
+            to->recount_began = poll.needs_all_replicas ? shard_now(shard) : to->recount_began;
+            unshipped_mark_keys(shard, to, poll.recounted_keys, shard_now(shard));
+        }
         report.to[i] = report_on(shard, to);
-        if (wants_recount && to->is_active) {
+        if (poll.wants_full_recount && to->is_active) {
             recount_if_useful(shard, to, &report.to[i]);
         }
     }

@@ -17,13 +17,13 @@ struct destination {
     struct unshipped unshipped;
     struct sync_schedule schedule;
     struct instant confirmed_at[LIMIT_REPLICAS + 1]; /* when a write was last confirmed with that many copies */
-    struct instant recount_began;                    /* shipping_report.h */
+    struct instant recount_began;                    /* the latest one at all replicas (shipping_report.h) */
+    struct instant full_recount_began;
     struct instant recounted_until;
 };
 
 static inline bool destination_is_recounting(const struct destination *to) {
-    return to->unshipped.oldest.ns != 0 && to->unshipped.oldest.ns <= to->recount_began.ns &&
-           to->recounted_until.ns < to->recount_began.ns;
+    return to->unshipped.oldest.ns != 0 && to->unshipped.oldest.ns <= to->recount_began.ns;
 }
 
 struct shipping {

@@ -30,6 +30,12 @@ static struct unshipped_mark *mark(struct unshipped *unshipped, struct partition
     return waiting;
 }
 
+static void add_segments(struct segment_set *set, const struct segment_set *more) {
+    for (size_t i = 0; i < sizeof(set->bits); i++) {
+        set->bits[i] |= more->bits[i];
+    }
+}
+
 static void mark_whole(struct unshipped *unshipped, struct partition partition, struct instant since) {
     memset(&mark(unshipped, partition, since)->segments, UINT8_MAX, sizeof(struct segment_set));
 }
@@ -57,10 +63,23 @@ void unshipped_begin(struct shard *shard, struct destination *to) {
 }
 
 void unshipped_mark_all(struct shard *shard, struct destination *to, struct instant since) {
+    unshipped_mark_keys(shard, to, (struct key_filter){UINT64_MAX, UINT64_MAX}, since);
+}
+
+void unshipped_mark_keys(struct shard *shard, struct destination *to, struct key_filter keys, struct instant since) {
+    struct segment_set segments = {0};
+    for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
+        if ((keys.segments & key_filter_bit(segment)) != 0) {
+            segment_set_add(&segments, segment);
+        }
+    }
     for (struct partition partition = {0}; partition.value < ring_partition_count(shard->ring); partition.value++) {
+        if ((keys.partitions & key_filter_bit(partition.value)) == 0) {
+            continue;
+        }
         enum replica_role role = replica_role(shard, partition);
         if (role == ROLE_HOLDER || role == ROLE_FORMER) {
-            mark_whole(&to->unshipped, partition, since);
+            add_segments(&mark(&to->unshipped, partition, since)->segments, &segments);
         } else if (role == ROLE_FALLBACK && hint_count_may_hold(shard, partition)) {
             (void)mark(&to->unshipped, partition, since); /* without segments, because there may be no hints */
         }
@@ -80,9 +99,7 @@ void unshipped_settle(struct unshipped *unshipped, struct partition partition, b
     if (!is_shipped) {
         marks->waiting.since = earliest(marks->waiting.since, marks->syncing.since);
         marks->waiting.bytes += marks->syncing.bytes;
-        for (size_t i = 0; i < sizeof(marks->waiting.segments.bits); i++) {
-            marks->waiting.segments.bits[i] |= marks->syncing.segments.bits[i];
-        }
+        add_segments(&marks->waiting.segments, &marks->syncing.segments);
     }
     marks->syncing = (struct unshipped_mark){0};
 }

@@ -58,6 +58,7 @@ struct unshipped {
 /* Marks all that this shard stores. */
 void unshipped_begin(struct shard *shard, struct destination *to);
 void unshipped_mark_all(struct shard *shard, struct destination *to, struct instant since);
+void unshipped_mark_keys(struct shard *shard, struct destination *to, struct key_filter keys, struct instant since);
 void unshipped_mark_puts(struct shard *shard, struct destination *to, struct view puts, struct instant since);
 void unshipped_inherit(struct shard *shard, struct member_index neighbour);
 /* Makes the other replicas ship what they have stored in the partition since then. */

@@ -1,5 +1,6 @@
 #include "transactions/no_op_keys.h"
 
+#include "coordinator/no_ops.h"
 #include "coordinator/router.h"
 #include "coordinator/write_scope.h"
 #include "regions/shipping_types.h"
@@ -11,7 +12,9 @@ bool no_op_keys_find(struct shard *shard, struct transaction *transaction) {
     const struct scripting_key *key = transaction_run_scripting(transaction)->run.first_key;
     for (; shipping_is_on(shard) && key != NULL; key = key->next) {
         const struct operation write = {.kind = OPERATION_PUT, .key = key->key};
-        transaction->has_no_op |= key->has_no_op;
+        if (key->has_no_op) {
+            key_filter_add(&transaction->no_ops, no_op_filter_of(shard, key->key));
+        }
         if (!key->has_no_op || !write_scope_is_all_regions(shard, &write)) {
             continue;
         }

@@ -123,7 +123,7 @@ struct transaction {
     bool has_written;
     bool is_in_doubt;
     uint8_t regions; /* in which it has locked or written keys, as in `struct result` */
-    bool has_no_op;
+    struct key_filter no_ops;
     uint64_t sole_holders;
     struct list_node *unconfirmed; /* the first key that may await other regions, or NULL */
     enum outcome failure;          /* DONE: none */

@@ -191,8 +191,8 @@ static void free_and_answer(struct shard *shard, struct transaction *transaction
     const struct result result = {
         .outcome = transaction->failure,
         .regions = transaction->regions,
-        .has_no_op = transaction->has_no_op,
-        .sole_holders = transaction->has_no_op ? transaction->sole_holders : 0,
+        .no_ops = transaction->no_ops,
+        .sole_holders = key_filter_is_empty(transaction->no_ops) ? 0 : transaction->sole_holders,
         .object = transaction->failure == OUTCOME_DONE ? blob_view(&reply) : (struct view){0},
         .detail = blob_view(&detail),
     };

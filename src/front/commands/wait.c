@@ -84,6 +84,7 @@ static void wait_for_regions(struct call *call, const struct blocking *blocking,
     wait->question.writes.regions = span->regions;
     wait->question.writes.state_since = span->state_since.ns != 0 ? span->state_since : call->turn->now;
     wait->question.writes.sole_holders = span->sole_holders;
+    wait->question.writes.no_ops = span->no_ops;
     wait->question.losses_known_until.ns = writes->lost_regions == 0 ? writes->loss_reported_at.ns : 0;
     wait->question.remote_copies = copies < UINT8_MAX ? (uint32_t)copies : UINT8_MAX;
     wait->question.write_quorum = write_quorum;
