@@ -1,5 +1,8 @@
 #include "core_group.h"
 
+#include "replica/replica.h"
+#include "wire/eviction_message.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -42,6 +45,21 @@ void group_wipe(struct group *group, char member) {
     group->rigs[options.self] = rig;
     rig_free(old);
     group_lose(group, member);
+}
+
+void group_evict_silently(struct group *group, const char *members) {
+    for (; *members != '\0'; members++) {
+        struct rig *rig = group_rig(group, *members);
+        struct partition partition = rig_partition(rig, "k");
+        struct copy copy;
+        step_begin(rig);
+        assert_int_equal(replica_load(rig->shard, partition, rig_key_name(rig, "k"), &copy), STORAGE_FOUND);
+        assert_false(lifetime_is_pinned(copy.object.lifetime));
+        (void)replica_evict(rig->shard, partition, rig_key_name(rig, "k"), &copy, (struct hybrid_time){0},
+                            DURABILITY_NONE, NULL);
+        step_end(rig);
+    }
+    group->holds[MESSAGE_EVICTED] = true;
 }
 
 /* ---- connections ---- */

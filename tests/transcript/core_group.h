@@ -34,6 +34,8 @@ void group_disconnect(struct group *group, char member, const char *others);
 void group_connect(struct group *group, char member, const char *others);
 /* Replaces the member with a process that has an empty disk. */
 void group_wipe(struct group *group, char member);
+/* The members evict k, and their notices are lost. */
+void group_evict_silently(struct group *group, const char *members);
 
 /* Runs until that client of the member has a reply, and returns the reply. */
 const char *group_reply(struct group *group, char member, int client);

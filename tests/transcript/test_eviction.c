@@ -23,22 +23,6 @@ static bool has(struct group *group, char member, const char *key) {
            object_is_key(&copy.object);
 }
 
-/* The members evict k, and their notices are lost. */
-static void evict_silently(struct group *group, const char *members) {
-    for (; *members != '\0'; members++) {
-        struct rig *rig = group_rig(group, *members);
-        struct partition partition = rig_partition(rig, "k");
-        struct copy copy;
-        step_begin(rig);
-        assert_int_equal(replica_load(rig->shard, partition, rig_key_name(rig, "k"), &copy), STORAGE_FOUND);
-        assert_false(lifetime_is_pinned(copy.object.lifetime));
-        (void)replica_evict(rig->shard, partition, rig_key_name(rig, "k"), &copy, (struct hybrid_time){0},
-                            DURABILITY_NONE, NULL);
-        step_end(rig);
-    }
-    group->holds[MESSAGE_EVICTED] = true;
-}
-
 /* A runs the command while the other member gets no messages. */
 static void without(struct group *group, char member, const char *command, const char *reply) {
     group->held_for = member;
@@ -55,7 +39,7 @@ static void an_older_value_does_not_return(void **state) {
         struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
         expect(group, 'A', "SET k old", "OK");
         without(group, 'C', "SET k new", "OK");
-        evict_silently(group, "AB");
+        group_evict_silently(group, "AB");
         group->held_for = 'B';
         expect(group, *reader, "EXISTS k", ":0");
         assert_false(has(group, *reader, "k"));
@@ -67,7 +51,7 @@ static void a_new_collection_does_not_merge_with_an_evicted_one(void **state) {
     (void)state;
     struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
     expect(group, 'A', "SADD k a b c", ":3");
-    evict_silently(group, "AB");
+    group_evict_silently(group, "AB");
     without(group, 'C', "SADD k d", ":1");
     expect(group, 'C', "SCARD k", ":0");
     group_free(group);
@@ -77,7 +61,7 @@ static void a_delta_does_not_bring_back_a_part(void **state) {
     (void)state;
     struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
     expect(group, 'A', "SADD k a b c", ":3");
-    evict_silently(group, "C");
+    group_evict_silently(group, "C");
     group->held_for = 'C';
     expect(group, 'A', "SADD k d", ":1");
     group->held_for = 0;
@@ -90,7 +74,7 @@ static void a_delete_that_finds_nothing_completes_the_eviction(void **state) {
     (void)state;
     struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
     expect(group, 'A', "SET k old", "OK");
-    evict_silently(group, "A");
+    group_evict_silently(group, "A");
     without(group, 'C', "DEL k", ":0");
     group->held_for = 'A';
     expect(group, 'C', "EXISTS k", ":0");
@@ -101,7 +85,7 @@ static void a_set_survives_the_eviction_of_what_it_replaces(void **state) {
     (void)state;
     struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
     expect(group, 'A', "SET k old", "OK");
-    evict_silently(group, "BC");
+    group_evict_silently(group, "BC");
     expect(group, 'A', "SET k newer", "OK");
     expect(group, 'B', "STRLEN k", ":5");
     group_free(group);
@@ -111,10 +95,10 @@ static void a_set_is_not_written_again_once_its_coordinator_has_evicted_it(void 
     (void)state;
     struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
     expect(group, 'A', "SET k old", "OK");
-    evict_silently(group, "BC");
+    group_evict_silently(group, "BC");
     rig_forget(group_rig(group, 'A'));
     client(group_rig(group, 'A'), "SET k new");
-    evict_silently(group, "A");
+    group_evict_silently(group, "A");
     assert_string_equal(group_reply(group, 'A', 0), "OK");
     expect(group, 'B', "EXISTS k", ":0");
     group_free(group);
@@ -135,7 +119,7 @@ static void a_pinned_key_drops_the_value_of_an_evicted_copy(void **state) {
     (void)state;
     struct group *group = cache_new(EVICT_VOLATILE_LRU, ROOMY);
     expect(group, 'A', "SET k 100 EX 100", "OK");
-    evict_silently(group, "AB");
+    group_evict_silently(group, "AB");
     without(group, 'C', "INCR k", ":1");
     without(group, 'B', "INCR k", ":2");
     group_free(group);
@@ -237,7 +221,7 @@ static void a_former_cache_keeps_a_key_that_one_replica_lacks(void **state) {
     (void)state;
     struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
     expect(group, 'A', "SET k v", "OK");
-    evict_silently(group, "C");
+    group_evict_silently(group, "C");
     expect(group, 'A', "CONFIG SET maxmemory-policy noeviction", "OK");
     group->held_for = 'B';
     expect(group, 'C', "EXISTS k", ":1");
