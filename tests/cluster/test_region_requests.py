@@ -60,6 +60,7 @@ def test_counted_and_scoped_writes_are_in_the_other_region_when_the_link_fails(c
         return ["SET", a, 1], ["EVAL", INCREMENT_ALL, 2, b, c], ["MULTI"], ["INCR", d], ["MSET", e, 1, f, 1], ["EXEC"]
 
     assert run(east, *writes(*keys[:6]), ["WAIT", 4, 0])[-1] == 4
+    assert run(west, ["SETNX", "w:a", 2], ["WAIT", 4, 0]) == [0, 4]
     assert run(west, ["SET", "home:waited", 1], ["WAIT", 3, 0])[-1] >= 3
     assert run(east, *writes(*keys[6:]))[-1] == [1, "OK"]
     no_ops = [["SETNX", "all:a", 2],
