@@ -71,7 +71,7 @@ static void send_receipt(struct shard *shard, const struct delivery *delivery) {
 }
 
 static void finish(struct shard *shard, struct delivery *delivery) {
-    struct inbox *inbox = &shard->shipping->inbox;
+    struct inbox *inbox = shard->shipping->inbox;
     map_remove(&inbox->by_id, &delivery->by_id);
     list_remove(&delivery->node);
     send_receipt(shard, delivery);
@@ -100,7 +100,7 @@ static void note_answer(struct delivery *delivery, struct put_progress *put, str
 
 void inbox_on_put_answer(struct shard *shard, struct member_index from, uint64_t request, enum answer_status status) {
     struct map_node *node =
-        map_first(&shard->shipping->inbox.by_id, (request ^ SHIPPING_WIRE_ID_BIT) / SHIPMENT_PUTS_MAX);
+        map_first(&shard->shipping->inbox->by_id, (request ^ SHIPPING_WIRE_ID_BIT) / SHIPMENT_PUTS_MAX);
     struct delivery *delivery = node == NULL ? NULL : CONTAINER_OF(node, struct delivery, by_id);
     if (delivery != NULL && request % SHIPMENT_PUTS_MAX < delivery->put_count) {
         note_answer(delivery, &puts_of(delivery)[request % SHIPMENT_PUTS_MAX], from, status);
@@ -112,7 +112,7 @@ void inbox_on_put_answer(struct shard *shard, struct member_index from, uint64_t
 
 /* The next tick sends the receipts that are complete. */
 void inbox_peer_lost(struct shard *shard, struct member_index member) {
-    struct list *all = &shard->shipping->inbox.all;
+    struct list *all = &shard->shipping->inbox->all;
     for (struct list_node *node = list_first(all); node != NULL; node = list_next(all, node)) {
         struct delivery *delivery = CONTAINER_OF(node, struct delivery, node);
         for (uint32_t i = 0; i < delivery->put_count; i++) {
@@ -122,7 +122,7 @@ void inbox_peer_lost(struct shard *shard, struct member_index member) {
 }
 
 void inbox_tick(struct shard *shard) {
-    struct list *all = &shard->shipping->inbox.all;
+    struct list *all = &shard->shipping->inbox->all;
     for (struct list_node *node = list_first(all); node != NULL;) {
         struct delivery *delivery = CONTAINER_OF(node, struct delivery, node);
         node = list_next(all, node);
@@ -137,7 +137,7 @@ void inbox_tick(struct shard *shard) {
 
 /* Gives the PUTs ids of this shard, and leaves them in the inbox's `group`. Returns their partition. */
 static struct partition renumber(struct shard *shard, struct delivery *delivery, struct view group) {
-    struct buffer *renumbered = &shard->shipping->inbox.group;
+    struct buffer *renumbered = &shard->shipping->inbox->group;
     struct message_put put = {0};
     buffer_clear(renumbered);
     for (struct reader puts = reader_of(group); group_next_put(&puts, &put); delivery->put_count++) {
@@ -171,7 +171,7 @@ static void deliver_group(struct shard *shard, struct delivery *delivery, struct
     }
     const struct region_replicas replicas = ring_region_replicas(shard->ring, ring_home(shard->ring), partition);
     bool is_single = delivery->put_count == first_put + 1;
-    struct view body = buffer_view(&shard->shipping->inbox.group);
+    struct view body = buffer_view(&shard->shipping->inbox->group);
     body = is_single ? view_slice(body, sizeof(uint32_t), body.size - sizeof(uint32_t)) : body;
     for (uint32_t place = 0; place < replicas.count; place++) {
         struct member_index replica = replicas.members[place];
@@ -193,7 +193,7 @@ static void deliver_group(struct shard *shard, struct delivery *delivery, struct
 }
 
 void inbox_receive(struct shard *shard, const struct source *source, struct view body) {
-    struct inbox *inbox = &shard->shipping->inbox;
+    struct inbox *inbox = shard->shipping->inbox;
     struct message_shipment shipment;
     struct view group;
     if (!message_decode_shipment(body, &shard->shipping->compressor, &inbox->unpacked, &shipment)) {

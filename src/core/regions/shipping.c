@@ -1,5 +1,6 @@
 #include "regions/shipping.h"
 
+#include "regions/inbox.h"
 #include "regions/shipping_state.h"
 #include "replica/catch_ups.h"
 
@@ -16,7 +17,9 @@ static void turn_on(struct shard *shard) {
         shipping->destinations[i].region.value = (uint8_t)i;
         outbox_init(&shipping->destinations[i].outbox);
     }
-    inbox_init(&shipping->inbox);
+    shipping->inbox = ARENA_ARRAY(&shard->permanent, struct inbox, 1);
+    *shipping->inbox = (struct inbox){0};
+    inbox_init(shipping->inbox);
     syncs_init(&shipping->syncs);
     sync_target_init(shard);
 }
@@ -62,7 +65,7 @@ void shipping_release(struct shard *shard) {
     for (size_t i = 0; i < LIMIT_REGIONS; i++) {
         outbox_release(&shipping->destinations[i].outbox);
     }
-    inbox_release(&shipping->inbox);
+    inbox_release(shipping->inbox);
     syncs_release(&shipping->syncs);
     sync_target_release(&shipping->target);
     compressor_release(&shipping->compressor);

@@ -2,7 +2,6 @@
 #ifndef GRAMME_CORE_REGIONS_SHIPPING_STATE_H
 #define GRAMME_CORE_REGIONS_SHIPPING_STATE_H
 
-#include "regions/inbox.h"
 #include "regions/outbox.h"
 #include "regions/sync_schedule.h"
 #include "regions/sync_target.h"
@@ -28,7 +27,7 @@ static inline bool destination_is_recounting(const struct destination *to) {
 
 struct shipping {
     struct destination destinations[LIMIT_REGIONS];
-    struct inbox inbox;
+    struct inbox *inbox; /* opaque, because the sending modules have no use for it */
     struct syncs syncs;
     struct sync_target target;
     struct compressor compressor;
