@@ -79,6 +79,10 @@ static bool lose_region(struct region_run *run) {
         return true;
     }
     if (run->changes.lost == 0) {
+        /* The checkers know which writes a region has coordinated, but not which it took over from a removed one. */
+        if (run->changes.removed_at.ns != 0 && !shipping_check_has_shipped(run, run->changes.removed_at)) {
+            return false;
+        }
         destroy(run, (uint32_t)__builtin_ctz(run->changes.leaving));
     }
     const bool is_declared_dead = (cluster_serving_regions(run->cluster) & run->changes.lost) == 0;
@@ -109,6 +113,7 @@ void region_changes_tick(struct region_run *run) {
         : step == REGION_FAULT_REMOVE ? remove_region(run)
                                       : lose_region(run)) {
         changes->pending ^= 1U << step;
+        changes->removed_at = step == REGION_FAULT_REMOVE ? run->world->now : changes->removed_at;
         changes->leaving = 0;
         run->nemesis->steward.has_other_work = changes->pending != 0;
     }

@@ -12,6 +12,7 @@ struct region_changes {
     uint32_t leaving; /* the set of regions that the current step removes */
     uint32_t lost;
     struct instant next_try;
+    struct instant removed_at; /* 0: no region has been removed */
 };
 
 void region_changes_start(struct region_run *run, uint64_t time_ns);
