@@ -3,7 +3,7 @@
 #define GRAMME_CORE_REGIONS_SHIPPING_STATE_H
 
 #include "regions/outbox.h"
-#include "regions/sync_schedule.h"
+#include "regions/sync.h"
 #include "regions/sync_target.h"
 #include "regions/unshipped.h"
 #include "shared/token.h"

@@ -159,10 +159,30 @@ static void forget_listing(struct shard *shard, struct sync *sync) {
     sync->next_evictable = reader_of(VIEW(""));
 }
 
+static void record_outcome(struct shard *shard, struct destination *to, const struct sync_plan *plan, uint32_t copies) {
+    struct sync_partition *partition = &to->schedule.partitions[plan->partition.value];
+    if (copies > 0 && plan->family == STORAGE_HINTS) {
+        unshipped_data_lost(shard, to, plan->partition); /* for the hints that were delivered before the scan */
+    }
+    unshipped_settle(&to->unshipped, plan->partition, copies > 0);
+    partition->is_running = false;
+    if (partition->handoff == HANDOFF_RUNNING) {
+        partition->handoff = copies > 0 ? HANDOFF_DONE : HANDOFF_WANTED;
+    }
+    partition->not_before = instant_after_ms(shard_now(shard), copies > 0 ? 0 : SYNC_RETRY_MS);
+    if (copies > 0 && plan->purpose == SYNC_FOR_ROUTINE) {
+        partition->is_routine_due = false;
+    } else if (copies > 0) {
+        to->confirmed_at[copies] = shard_now(shard);
+    }
+    shard->shipping->syncs_done += copies > 0 ? 1 : 0;
+    to->schedule.running--;
+}
+
 /* With no copies, the sync has failed. */
 static void end(struct shard *shard, struct sync *sync, uint32_t copies) {
     struct syncs *syncs = &shard->shipping->syncs;
-    sync_schedule_on_end(shard, sync->to, &sync->plan, copies);
+    record_outcome(shard, sync->to, &sync->plan, copies);
     map_remove(&syncs->by_id, &sync->by_id);
     list_remove(&sync->node);
     forget_listing(shard, sync);

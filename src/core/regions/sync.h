@@ -45,6 +45,30 @@ struct sync_plan {
     struct region_replicas targets;
 };
 
+/*      NONE ---it is requested--> WANTED --its sync starts--> RUNNING --it succeeds--> DONE
+ *                                   ^                            |                       |
+ *                                   +---------it fails-----------+---the root changes----+
+ *
+ * sync_schedule_forget_handoffs() returns any state to NONE. */
+enum handoff_state { HANDOFF_NONE, HANDOFF_WANTED, HANDOFF_RUNNING, HANDOFF_DONE };
+
+struct sync_partition {
+    struct instant not_before;
+    enum handoff_state handoff;
+    struct digest handed_off; /* the partition's root when its handoff sync began */
+    bool is_running;
+    bool is_routine_due;
+    bool was_declined;
+};
+
+/* Of one destination. */
+struct sync_schedule {
+    struct sync_partition *partitions;
+    uint32_t next_partition;
+    uint32_t running;
+    struct instant routine_at;
+};
+
 struct syncs {
     struct map by_id;
     struct list all; /* oldest first */
@@ -62,7 +86,7 @@ const struct hash_tree *sync_tree(const struct shard *shard, struct partition pa
 bool sync_can_scan(const struct shard *shard, const struct sync_plan *plan);
 /* True if the partition has no object, and the sync need not look for evicted writes. Requires sync_can_scan(). */
 bool sync_has_nothing_to_ship(const struct shard *shard, const struct sync_plan *plan);
-/* sync_schedule_on_end() follows, possibly before this function returns. */
+/* The sync records its outcome in the destination's schedule, possibly before this function returns. */
 void sync_start(struct shard *shard, struct destination *to, const struct sync_plan *plan);
 
 /* Ends the syncs that are at `target`, or with NULL all syncs of the destination. */

@@ -76,26 +76,6 @@ static void start_if_due(struct shard *shard, struct destination *to, struct par
     }
 }
 
-void sync_schedule_on_end(struct shard *shard, struct destination *to, const struct sync_plan *plan, uint32_t copies) {
-    struct sync_partition *partition = &to->schedule.partitions[plan->partition.value];
-    if (copies > 0 && plan->family == STORAGE_HINTS) {
-        unshipped_data_lost(shard, to, plan->partition); /* for the hints that were delivered before the scan */
-    }
-    unshipped_settle(&to->unshipped, plan->partition, copies > 0);
-    partition->is_running = false;
-    if (partition->handoff == HANDOFF_RUNNING) {
-        partition->handoff = copies > 0 ? HANDOFF_DONE : HANDOFF_WANTED;
-    }
-    partition->not_before = instant_after_ms(shard_now(shard), copies > 0 ? 0 : SYNC_RETRY_MS);
-    if (copies > 0 && plan->purpose == SYNC_FOR_ROUTINE) {
-        partition->is_routine_due = false;
-    } else if (copies > 0) {
-        to->confirmed_at[copies] = shard_now(shard);
-    }
-    shard->shipping->syncs_done += copies > 0 ? 1 : 0;
-    to->schedule.running--;
-}
-
 static void plan_routine(struct shard *shard, struct destination *to, uint64_t periods) {
     to->schedule.routine_at = instant_after_ms(shard_now(shard), periods * shard->options.exchange_period_ms);
 }
