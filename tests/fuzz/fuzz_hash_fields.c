@@ -29,7 +29,9 @@ static void write_changes(struct store *store, struct orset *set, struct element
     struct orset_write write =
         orset_write_begin(set, (struct dot){1, written != NULL ? written->last + 1 : 1}, set->now);
     struct buffer bytes = {0};
-    orset_source_write(&write, hybrid_time_of_wall(set->now), changes);
+    /* An expiry in this millisecond has advanced the collection's clock, and a coordinator would write after it. */
+    const struct hybrid_time next = {set->header.state.registers.greatest.value + 1};
+    orset_source_write(&write, hybrid_time_max(hybrid_time_of_wall(set->now), next), changes);
     struct update delta = orset_write_end(&write);
     check_listing(set);
     if (store_commit(store, set)) {
