@@ -263,6 +263,7 @@ def test_a_write_in_another_region(_):
     with RegionCluster({"east": 1, "west": 1}, replicas=1, round_trip_ms=10) as regions:
         for mode in MODES:
             check_invalidation(regions, mode, "PING", "GET KEY", "SET KEY 1")
+        check_not_invalidated(regions, ("NOLOOP",), "GET KEY;GRAMME.PUT KEY 1 SCOPE all-regions")
 
 
 @undisturbed

@@ -16,6 +16,7 @@ struct scoped_reply {
     struct partition partition;
     uint32_t write_quorum;
     bool is_pop;
+    bool has_written;
     struct write_receipts receipts;
     struct request_reply reply;
 };
@@ -139,6 +140,7 @@ void write_scope_hold(struct shard *shard, const struct request *request, const 
         .partition = request->partition,
         .write_quorum = write_quorum_of(shard, operation),
         .is_pop = operation_is_pop(operation),
+        .has_written = result->has_written,
         .receipts = request->write.receipts,
         .reply = {result->outcome, blob_copy(&shard->blobs, result->object), blob_copy(&shard->blobs, result->context)},
     };
@@ -172,8 +174,10 @@ void write_scope_on_alarm(struct shard *shard, struct alarm *alarm) {
     map_remove(&shard->scoped_replies->by_put, &held->node);
     load_ended(shard, reply->object.size);
     if (held->is_pop || judge(shard, held) == QUORUM_SUCCEEDED) {
-        const struct result result = {
-            .outcome = reply->outcome, .object = blob_view(&reply->object), .context = blob_view(&reply->context)};
+        const struct result result = {.outcome = reply->outcome,
+                                      .object = blob_view(&reply->object),
+                                      .context = blob_view(&reply->context),
+                                      .has_written = held->has_written};
         origin_answer(shard, &held->origin, &result);
     } else {
         shard->coordinator->in_doubt++;
