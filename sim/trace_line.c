@@ -38,6 +38,7 @@ static const char *const kind_texts[] = {
     [TRACE_FORGOTTEN] = "forgets writers of",
     [TRACE_REAPED] = "reaps",
     [TRACE_ROLLED_BACK] = "hears that it was rolled back from",
+    [TRACE_STORE_FAILED] = "finds that its store has failed",
     [TRACE_CLOCK_OFF] = "clock off",
     [TRACE_SUSPECTED] = "suspects",
     [TRACE_DIED] = "holds for dead",

@@ -350,9 +350,8 @@ struct view replica_written(const struct shard *shard, struct partition partitio
  * everything. */
 static void note_refusal(struct shard *shard, enum storage_status status) {
     struct storage *storage = &shard->options.storage;
-    if (status == STORAGE_ERROR) {
-        bool has_failed = storage->barrier(storage->self, DURABILITY_NONE, 0) == STORAGE_ERROR;
-        shard->has_failed_store = shard->has_failed_store || has_failed;
+    if (status == STORAGE_ERROR && storage->barrier(storage->self, DURABILITY_NONE, 0) == STORAGE_ERROR) {
+        shard_note_failed_store(shard);
     }
 }
 

@@ -208,6 +208,21 @@ static bool is_change_of_another(struct shard *shard, const struct message_put *
            !MUTANT(CHANGE_OF_ANOTHER);
 }
 
+/* A proposal that arrives twice must not be rejected, or its coordinator would apply the command again. The second
+ * merge can rewrite this replica's tree nodes, so only the state that replicas share shows whether it is new. */
+static bool rejects_proposal(struct shard *shard, const struct message_put *put, const struct copy *copy,
+                             const struct collection_merge *merge) {
+    if (!merge->is_changed || !has_other_base(shard, put, copy)) {
+        return false;
+    }
+    struct buffer merged = {0};
+    object_encode(&merged, &merge->object);
+    const bool is_new =
+        !view_equal(object_bytes_shared(buffer_view(&merged)), object_bytes_shared(copy->record.object_bytes));
+    buffer_release(&merged);
+    return is_new;
+}
+
 /* `is_admitted`: there is room for the group that it belongs to. */
 static void put_store(struct shard *shard, const struct source *source, const struct message_put *put,
                       struct copy *copy, const struct object *incoming, const struct collection_merge *merge,
@@ -348,7 +363,7 @@ static void take_put(struct shard *shard, const struct source *source, const str
         replica_park_put(shard, awaited, source, sent);
     } else if (status == STORAGE_DAMAGED || status == STORAGE_ERROR) {
         turn_down(shard, source, &put, ANSWER_FAILED);
-    } else if (has_part ? is_old_delta || (merge.is_changed && has_other_base(shard, &put, &copy))
+    } else if (has_part ? is_old_delta || rejects_proposal(shard, &put, &copy, &merge)
                         : is_change_of_another(shard, &put, &copy, &incoming)) {
         answer_put(shard, source, put.request, ANSWER_OTHER, false, (struct view){0});
     } else if (has_part) {
@@ -483,7 +498,9 @@ void replica_answer_durably(struct shard *shard, const struct source *source, st
 
 struct waiting_write *replica_on_storage_written(struct shard *shard, uint64_t token, enum storage_status status) {
     struct waiting_write *waiting = (struct waiting_write *)(uintptr_t)token;
-    shard->has_failed_store = shard->has_failed_store || status == STORAGE_ERROR; /* it takes nothing any more */
+    if (status == STORAGE_ERROR) {
+        shard_note_failed_store(shard);
+    }
     progress_disk_moved(shard);
     if (waiting->tree_writes != NULL && status == STORAGE_FOUND) {
         --*waiting->tree_writes;

@@ -254,6 +254,13 @@ void shard_step_begin(struct shard *shard, struct moment moment);
 void shard_trace(struct shard *shard, const struct trace_record *record);
 void shard_trace_peer(struct shard *shard, enum trace_kind kind, struct member_index peer, const char *text);
 
+static inline void shard_note_failed_store(struct shard *shard) {
+    if (!shard->has_failed_store) {
+        shard->has_failed_store = true;
+        shard_trace_peer(shard, TRACE_STORE_FAILED, shard->self, NULL);
+    }
+}
+
 static inline void shard_trace_redo(struct shard *shard, enum trace_kind kind, uint64_t run, uint64_t number) {
     if (shard_traces_keys(shard)) {
         shard_trace(shard, &(struct trace_record){.kind = kind, .dot = {run, number}, .peer = shard->self});
