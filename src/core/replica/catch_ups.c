@@ -33,7 +33,8 @@ struct job {
     struct list_node expected;
     struct alarm alarm;
     enum job_state state;
-    enum catch_up_urgency urgency;
+    enum catch_up_urgency urgency; /* with which it started */
+    bool has_client;               /* a client may begin to wait for it later */
     bool is_abandoned;
     bool ends_handoff;
     bool is_slow;
@@ -233,11 +234,12 @@ void catch_ups_begin(struct shard *shard, struct partition partition, struct vie
             job->target = blob_copy(&shard->blobs, dot_set_bytes(merge->target.context, &shard->scratch));
         }
     }
-    if (job != NULL && urgency == CATCH_UP_FOR_HANDOFF) {
-        job->ends_handoff = true;
+    if (job == NULL) {
+        return;
     }
-    if (job != NULL && job->state == JOB_QUEUED &&
-        (urgency == CATCH_UP_FOR_CLIENT || job->queue->running < job->queue->running_max)) {
+    job->ends_handoff = job->ends_handoff || urgency == CATCH_UP_FOR_HANDOFF;
+    job->has_client = job->has_client || urgency == CATCH_UP_FOR_CLIENT;
+    if (job->state == JOB_QUEUED && (urgency == CATCH_UP_FOR_CLIENT || job->queue->running < job->queue->running_max)) {
         list_remove(&job->queued);
         job->urgency = urgency;
         start(shard, job);
@@ -389,7 +391,7 @@ static bool is_key_being_fetched(const struct shard *shard, const struct job *wa
     for (struct job *job = first_job_of_key(shard, key); job != NULL;
          job = next_job_of_key(map_next(&job->by_key), key)) {
         if ((job->state == JOB_ASKING || job->state == JOB_MERGING) &&
-            (waiting->urgency != CATCH_UP_FOR_CLIENT || ring_is_local(shard->ring, job->from)) &&
+            (!waiting->has_client || ring_is_local(shard->ring, job->from)) &&
             peer_is_reachable(shard, job->from, job->partition)) {
             return true;
         }
