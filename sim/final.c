@@ -289,6 +289,24 @@ static bool purge_may_wait(struct cluster *cluster, const struct account *accoun
     return (is_bare_tombstone(object) && is_ahead_of_clocks(cluster, object)) || fences_may_wait(cluster, account);
 }
 
+/* A flush that was never acknowledged is lost if every node that knew of it has crashed before storing it. */
+static struct hybrid_time surviving_flush(const struct cluster *cluster, const struct account *account,
+                                          struct view key) {
+    struct hybrid_time floor = account_answered_flush(account, key, cluster->world->now);
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        for (uint32_t shard = 0; node->is_up && shard < node->shard_count; shard++) {
+            const struct floors known = shard_flush_floor(node->shards[shard].shard);
+            floor = hybrid_time_max(floor, floors_of_key(&known, key));
+        }
+    }
+    return floor;
+}
+
+static bool awaits_flush(const struct cluster *cluster, const struct account *account, struct view key,
+                         const struct object *object) {
+    return !object_is_absent(object) && object->context.greatest.value <= surviving_flush(cluster, account, key).value;
+}
+
 static void check_key(struct cluster *cluster, const struct key_record *key, struct element_account *elements,
                       char *violation, size_t violation_bytes) {
     struct account *account = elements->account;
@@ -313,7 +331,7 @@ static void check_key(struct cluster *cluster, const struct key_record *key, str
         explain(violation, violation_bytes, world, "G5", key->name, "its object does not decode");
         return;
     }
-    if (!object_is_absent(&object) && account_is_flushed(account, name, &object)) {
+    if (awaits_flush(cluster, account, name, &object)) {
         explain(violation, violation_bytes, world, "G6", key->name, "what was flushed still takes space");
     }
     enum excuse excuse = purge_may_wait(cluster, account, &object) ? EXCUSE_PURGE_WAITS : EXCUSE_NONE;
@@ -340,7 +358,7 @@ struct contents final_contents_of(struct cluster *cluster, const struct account 
     const struct view name = view_of_string(key->name);
     const struct member_index *list = ring_preference(cluster->ring, ring_partition_of_key(cluster->ring, name));
     const struct node *node = cluster_node_of_member(cluster, list[0]);
-    const struct hybrid_time floor = floors_of_key(&account->floor, name);
+    const struct hybrid_time floor = surviving_flush(cluster, account, name);
     struct object object = final_durable_object(cluster, node, name);
     struct contents contents;
     object = floor.value == 0 ? object : object_above(&object, floor, &cluster->world->scratch);
@@ -521,7 +539,7 @@ bool final_is_tidy(struct cluster *cluster, const struct account *account) {
             final_durable_object(cluster, &cluster->nodes[__builtin_ctz(cluster_replicas(cluster, name))], name);
         const bool awaits_purge = is_bare_tombstone(&object) || has_ended_actor(cluster, &object);
         if (!is_agreed[i] || (history->keys[i].windows.open & EXCUSE_BIT(IN_DOUBT)) != 0 ||
-            (!object_is_absent(&object) && account_is_flushed(account, name, &object)) ||
+            awaits_flush(cluster, account, name, &object) ||
             (awaits_purge && (do_clocks_agree || !purge_may_wait(cluster, account, &object)))) {
             return false;
         }
