@@ -212,10 +212,10 @@ enum excuse rules_excuse_presence(const struct key_facts *facts, const struct el
 
 /* ---- what must be there ---- */
 
-/* A later change took the expiry away before it could apply to the write: by clearing the key before the write, or by
- * setting another expiry while no clock had reached the deadline. */
-static bool is_cancelled(const struct key_facts *facts, const struct change *expiry,
-                         const struct element_write_facts *write, const struct op_record *read) {
+/* Returns NULL, or the operation that took the expiry away before it could apply to the write: by clearing the key
+ * before the write, or by setting another expiry while no clock had reached the deadline. */
+static const struct op_record *canceller_of(const struct key_facts *facts, const struct change *expiry,
+                                            const struct element_write_facts *write, const struct op_record *read) {
     const struct element_log *log = &facts->key->log;
     uint64_t landed_ns = excuse_lands_by(facts->key, operation_of(facts, expiry)).ns;
     for (const struct change *other = expiry; other < log->changes + log->change_count; other++) {
@@ -225,10 +225,10 @@ static bool is_cancelled(const struct key_facts *facts, const struct change *exp
         bool cancels = clears(other) ? is_before_write : other->kind == CHANGE_EXPIRE && is_in_time;
         if (cancels && is_certain(facts, other) && later->start.ns > landed_ns &&
             blindness_of(facts, later) == EXCUSE_NONE && blindness_of(facts, write->operation) == EXCUSE_NONE) {
-            return true;
+            return later;
         }
     }
-    return false;
+    return NULL;
 }
 
 /* An expiry spares only an element that was written after its deadline, and with a later timestamp than its own. */
@@ -239,7 +239,7 @@ static bool may_expire(const struct key_facts *facts, const struct change *expir
     bool may_cover = excuse_lands_by(facts->key, operation).ns >= write->operation->start.ns ||
                      expiry->deadline_ms > written_ms || operation->clocks.latest_stamp_ms >= written_ms;
     return expiry->deadline_ms != 0 && expiry->deadline_ms <= read->clocks.fastest_ms &&
-           operation->start.ns <= read->end.ns && may_cover && !is_cancelled(facts, expiry, write, read);
+           operation->start.ns <= read->end.ns && may_cover;
 }
 
 bool rules_must_show(const struct key_facts *facts, const struct element_write_facts *write,
@@ -247,7 +247,8 @@ bool rules_must_show(const struct key_facts *facts, const struct element_write_f
     bool must = is_certain(facts, write->change) && write->operation->end.ns < read->start.ns &&
                 write->removable_ns > read->end.ns && write->replaced_ns >= read->start.ns;
     for (size_t index = facts->expiry_count; must && index-- > 0;) {
-        must = !may_expire(facts, facts->expiries[index], write, read);
+        must = !may_expire(facts, facts->expiries[index], write, read) ||
+               canceller_of(facts, facts->expiries[index], write, read) != NULL;
     }
     return must;
 }
@@ -268,6 +269,33 @@ static bool may_be_under_string(const struct key_facts *facts, const struct elem
     return false;
 }
 
+/* The windows of blind writes close only when the key's replicas have converged. */
+static bool has_converged_between(const struct key_record *key, struct instant from, struct instant to) {
+    for (size_t index = 0; index < key->windows.count; index++) {
+        const struct excuse_window *window = &key->windows.items[index];
+        if ((EXCUSES_OF_BLIND_WRITES >> window->kind & 1) != 0 && window->to.ns > from.ns && window->to.ns < to.ns) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* An addition that has missed a longer TTL finds the key expired after the old deadline, and starts it again. */
+static enum excuse excuse_missed_renewal(const struct key_facts *facts, const struct change *expiry,
+                                         const struct element_write_facts *write, const struct op_record *read) {
+    const struct op_record *renewal =
+        may_expire(facts, expiry, write, read) ? canceller_of(facts, expiry, write, read) : NULL;
+    enum excuse excuse = EXCUSE_NONE;
+    for (size_t index = 0; renewal != NULL && excuse == EXCUSE_NONE && index < facts->write_count; index++) {
+        const struct op_record *addition = facts->writes[index].operation;
+        if (write->operation->start.ns < renewal->start.ns && addition->clocks.fastest_ms >= expiry->deadline_ms &&
+            addition->start.ns <= read->end.ns && !has_converged_between(facts->key, renewal->end, addition->start)) {
+            excuse = blindness_of(facts, addition);
+        }
+    }
+    return excuse;
+}
+
 enum excuse rules_excuse_absence(const struct key_facts *facts, const struct element_write_facts *write,
                                  const struct op_record *read) {
     if (write->first_remover != NULL && write->first_remover->start.ns <= read->end.ns) {
@@ -276,6 +304,9 @@ enum excuse rules_excuse_absence(const struct key_facts *facts, const struct ele
     enum excuse excuse = first_of(window_of(facts, read, EXCUSES_OF_READS), write->source_excuse);
     if (excuse == EXCUSE_NONE && may_be_under_string(facts, write)) {
         excuse = blindness_of(facts, write->operation);
+    }
+    for (size_t index = 0; excuse == EXCUSE_NONE && index < facts->expiry_count; index++) {
+        excuse = excuse_missed_renewal(facts, facts->expiries[index], write, read);
     }
     return excuse;
 }

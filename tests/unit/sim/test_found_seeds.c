@@ -135,6 +135,11 @@ static void seeds_that_found_bugs_in_regions_pass(void **state) {
         502362, /* a failed flush arrived when a link healed, and held up increments */
         502061, /* the checker expected the second round of a DEL to reset a total that it had not read */
         504438, /* the checker took a sync to another region for a read repair */
+        900272, /* a client waited for a local catch-up that was queued behind one from another region */
+        900086, /* the checker did not notice that a coordinator's disk had failed during a BLPOP */
+        901501, /* the checker expected a flush in doubt to survive the crash of the only node that knew of it */
+        901765, /* an addition without a read quorum missed a PERSIST */
+        902790, /* a replica rejected the duplicate of a proposal that it had stored */
     };
     (void)state;
     for (size_t i = 0; i < sizeof(found) / sizeof(found[0]); i++) {
