@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Links between nodes that can be cut: a proxy for each ordered pair of nodes, in a process of its own. Node i's
-configuration names the proxy (i, j) as the peer address of member j, which a ring does not mind.
+"""Links between nodes that can be cut: a proxy for each ordered pair of nodes, in a process of its own. Node i has a
+`peer-route` to member j through the proxy (i, j). Changing j's address would not do: gossip spreads the real one.
 
 A cut holds bytes back instead of dropping them, as TCP does over a network that loses everything: after healing they
 arrive, late. Directions are cut one by one, whoever dialled: one-way partitions and bridges are sets of pairs.
@@ -10,12 +10,11 @@ As a program: LISTEN-PORT TARGET-PORT FROM TO ... in groups of four, and on stan
 """
 
 import selectors
-import signal
 import socket
 import subprocess
 import sys
 
-from harness import Cluster, eventually, free_ports
+from harness import Cluster, free_ports
 
 CHUNK = 1 << 16
 
@@ -169,20 +168,11 @@ class LinkedCluster(Cluster):
         super().__init__(nodes, start=False, settings=settings)
         self.links = Links(self)
         for node in self.nodes:
-            node.rewrite_config(*((f"{self.host}:{other.peer_port}\n",
-                                   f"{self.host}:{self.links.ports[node.index, other.index]}\n")
-                                  for other in self.nodes if other is not node))
-        # A dial that fails is made again when gossip may have told the real address, past the proxy. So the first ones
-        # wait in the proxy's backlog until all nodes listen.
-        self.links.heal()
-        self.links.process.send_signal(signal.SIGSTOP)
-        try:
-            for node in self.nodes:
-                node.start()
-            eventually(lambda: all('for="peers"' in node.log_text() for node in self.nodes), 60, "all nodes listen")
-        finally:
-            self.links.process.send_signal(signal.SIGCONT)
-        self.wait_ready()
+            self.write_config(node, {
+                f"peer-route {self.host}:{other.peer_port}": f"{self.host}:{self.links.ports[node.index, other.index]}"
+                for other in self.nodes if other is not node})
+        self.links.heal()  # returns once the proxies listen
+        self.start()
 
     def close(self):
         super().close()

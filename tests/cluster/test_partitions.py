@@ -68,6 +68,8 @@ def test_one_killed_and_two_cut_off_and_all_come_back():
         time.sleep(4)
         cluster.links.cut([0, 1], [3, 4])
         time.sleep(8)
+        reachable = figures([cluster.nodes[index] for index in load.nodes], "gramme_members_reachable")
+        assert max(reachable) <= 2, f"nodes have dialled around the network partition: {reachable}"
         cluster.links.heal()
         cluster.nodes[2].start()
         cluster.wait_ready()
