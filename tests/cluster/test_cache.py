@@ -32,12 +32,13 @@ def await_in_sync(cluster):
         eventually(lambda node=node: node.info()["gramme_uninformed_partitions"] == "0", 120, "in sync")
 
 
-def await_budget(node):
-    def holds():
-        info = node.info()
-        return info["gramme_cache_scanning"] == "0" and 0 < int(info["gramme_cache_used_bytes"]) <= BUDGET
+def counted_bytes(node):
+    info = node.info()
+    return int(info["gramme_cache_used_bytes"]) if info["gramme_cache_scanning"] == "0" else 0
 
-    eventually(holds, 60, "the budget holds")
+
+def await_budget(node):
+    eventually(lambda: 0 < counted_bytes(node) <= BUDGET, 60, "the budget holds")
 
 
 def check_allow_oom(full_node):
@@ -46,7 +47,8 @@ def check_allow_oom(full_node):
                f"callback=function(KEYS) {body} end}}")
     eventually(lambda: ask(full_node, "FUNCTION", "LOAD", "REPLACE", library) == b"oom", 60, "the library is loaded")
     for keys in ["{more}a"], ["{more}b", "{more}c"], ["{more}d", "other slot"]:
-        assert str(ask(full_node, "EVAL", f"#!lua\n{body}", len(keys), *keys)).startswith("BUSY the node is full")
+        refusal = str(ask(full_node, "EVAL", f"#!lua\n{body}", len(keys), *keys))
+        assert refusal.startswith("BUSY the node is full"), (keys, refusal)
         assert ask(full_node, "EVAL", f"#!lua flags=allow-oom\n{body}", len(keys), *keys) == 1
         assert ask(full_node, "FCALL", "push", len(keys), *keys) == 1
         assert all(ask(full_node, "LLEN", key) == 2 for key in keys)
@@ -86,7 +88,9 @@ def test_a_full_store_refuses_writes_until_it_gets_a_policy():
             write(node, [words for key in range(number, number + 10) for words in
                          (("RPUSH", key, *[VALUE] * 5), ("EXPIRE", key, 9999))])
         change(other, "CONFIG", "SET", "maxmemory", "1mb")
-        eventually(lambda: node.info()["gramme_cache_scanning"] == "0", 60, "the keys are counted")
+        # A key's coordinator decides, and that can be any node.
+        eventually(lambda: all(counted_bytes(each) > 300 * 5 * len(VALUE) for each in cluster.nodes), 60,
+                   "the keys are counted")
         refusal = str(ask(node, "SET", "more", "v"))
         assert refusal.startswith("BUSY the node is full") and "maxmemory" in refusal, refusal
         check_allow_oom(node)
