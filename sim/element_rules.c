@@ -184,6 +184,21 @@ static enum excuse excuse_override(const struct key_facts *facts, const struct c
     return first_of(excuse, excuse_blind_clear(facts, operation, read));
 }
 
+/* Unlike DEL, XTRIM removes only the entries that it finds. It can see a removal in doubt that a later read misses. */
+static enum excuse excuse_trim_after_doubt(const struct key_facts *facts, const struct change *write,
+                                           const struct op_record *trim, const struct op_record *read) {
+    const struct element_log *log = &facts->key->log;
+    for (const struct change *other = log->changes; other < log->changes + log->change_count; other++) {
+        const struct op_record *removal = operation_of(facts, other);
+        if (removes(facts, other, write) && removal->outcome == OP_IN_DOUBT && removal->start.ns <= trim->end.ns &&
+            operation_end(removal).ns >= operation_of(facts, write)->start.ns &&
+            excuse_lands_by(facts->key, removal).ns >= read->start.ns) {
+            return EXCUSE_IN_DOUBT;
+        }
+    }
+    return EXCUSE_NONE;
+}
+
 enum excuse rules_excuse_presence(const struct key_facts *facts, const struct element_write_facts *write,
                                   const struct op_record *read) {
     const struct element_log *log = &facts->key->log;
@@ -198,6 +213,9 @@ enum excuse rules_excuse_presence(const struct key_facts *facts, const struct el
         const struct op_record *later = operation_of(facts, other);
         if (replaces(facts, other, write->change) && later->end.ns < read->start.ns) {
             excuse = excuse_miss(facts, write, later);
+            if (excuse == EXCUSE_NONE && facts->key->type == VALUE_ENTRY && other->kind == CHANGE_CLEAR) {
+                excuse = excuse_trim_after_doubt(facts, write->change, later, read);
+            }
             if (excuse == EXCUSE_NONE) {
                 return EXCUSE_NONE;
             }

@@ -140,6 +140,7 @@ static void seeds_that_found_bugs_in_regions_pass(void **state) {
         901501, /* the checker expected a flush in doubt to survive the crash of the only node that knew of it */
         901765, /* an addition without a read quorum missed a PERSIST */
         902790, /* a replica rejected the duplicate of a proposal that it had stored */
+        910153, /* XTRIM saw an XDEL in doubt that a later read missed */
     };
     (void)state;
     for (size_t i = 0; i < sizeof(found) / sizeof(found[0]); i++) {
