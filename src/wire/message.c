@@ -320,15 +320,17 @@ bool message_decode_result(struct view body, struct message_result *ret_message)
     return true;
 }
 
-void message_encode_still_working(struct buffer *buffer, uint64_t request) {
+void message_encode_still_working(struct buffer *buffer, uint64_t request, uint32_t extra_ms) {
     size_t frame = frame_begin(buffer, MESSAGE_STILL_WORKING);
     write_varint(buffer, request);
+    write_u32(buffer, extra_ms);
     frame_end(buffer, frame);
 }
 
-bool message_decode_still_working(struct view body, uint64_t *ret_request) {
+bool message_decode_still_working(struct view body, uint64_t *ret_request, uint32_t *ret_extra_ms) {
     struct reader reader = reader_of(body);
     *ret_request = read_varint(&reader);
+    *ret_extra_ms = read_u32(&reader);
     return reader_finished(&reader);
 }
 

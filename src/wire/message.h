@@ -86,7 +86,7 @@ enum message_kind {
     MESSAGE_RESULT = 9,
     MESSAGE_LEAVING = 10,       /* no body: its sender takes no new requests (links/leaving.h) */
     MESSAGE_GROUP = 11,         /* bodies of PUTs, each behind its size in four bytes: they are taken in one step */
-    MESSAGE_STILL_WORKING = 12, /* the id of an OPERATION whose sender should wait for another deadline */
+    MESSAGE_STILL_WORKING = 12, /* the sender of an OPERATION should wait for another deadline, or longer */
     MESSAGE_COMPARE = 13,       /* wire/compare_message.h */
     MESSAGE_COMPARED = 14,
     MESSAGE_PROBE = 20, /* wire/detector_message.h */
@@ -219,7 +219,7 @@ void message_encode_read(struct buffer *buffer, const struct message_read *messa
 void message_encode_read_answer(struct buffer *buffer, const struct message_read_answer *message);
 void message_encode_operation(struct buffer *buffer, const struct message_operation *message);
 void message_encode_result(struct buffer *buffer, const struct message_result *message);
-void message_encode_still_working(struct buffer *buffer, uint64_t request);
+void message_encode_still_working(struct buffer *buffer, uint64_t request, uint32_t extra_ms);
 
 /* The body of a put alone, as a node gives it to itself. */
 void message_add_put(struct buffer *buffer, const struct message_put *message);
@@ -233,7 +233,7 @@ bool message_decode_read(struct view body, struct message_read *ret_message);
 bool message_decode_read_answer(struct view body, struct message_read_answer *ret_message);
 bool message_decode_operation(struct view body, struct message_operation *ret_message);
 bool message_decode_result(struct view body, struct message_result *ret_message);
-bool message_decode_still_working(struct view body, uint64_t *ret_request);
+bool message_decode_still_working(struct view body, uint64_t *ret_request, uint32_t *ret_extra_ms);
 
 enum hello_status { HELLO_MORE, HELLO_READY, HELLO_CORRUPT };
 

@@ -401,7 +401,7 @@ static void check_request(uint8_t kind, struct view body) {
         check_operation(body);
         break;
     case MESSAGE_STILL_WORKING:
-        (void)message_decode_still_working(body, &result.request);
+        (void)message_decode_still_working(body, &result.request, &(uint32_t){0});
         break;
     case MESSAGE_RESULT:
         if (message_decode_result(body, &result)) {

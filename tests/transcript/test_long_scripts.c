@@ -5,6 +5,7 @@
 #include "shared/shard_state.h"
 #include "transactions/transactions.h"
 #include "wire/limit_errors.h"
+#include "transactions/atomic_batch.h"
 
 #include <string.h>
 
@@ -59,6 +60,26 @@ static void a_forwarded_script_outlasts_its_deadline(void **state) {
     expect(group, 'C', "GET i", "v");
     expect(group, 'C', "GET other", "w");
     assert_int_equal(restarts(group), 0);
+    assert_nothing_is_left(group);
+    group_free(group);
+}
+
+/* A forwards the script to B, and C holds the lock of j. C takes over a deadline to answer, as in a long replay. */
+static void the_commit_of_a_long_script_gets_more_time(void **state) {
+    (void)state;
+    struct group *group = three_nodes(0);
+    struct rig *holder = group_rig(group, 'C');
+    group->holds[MESSAGE_PUT] = true;
+    group->holds[MESSAGE_GROUP] = true;
+    client(group_rig(group, 'A'), "EVAL redis.call('set',ARGV[1],'v')" SPIN(3e7) "return'done' 1 i j");
+    for (int ms = 0; ms < 20000 && holder->shard->atomic_batches->written == 0; ms++) {
+        group_run(group, 1);
+    }
+    group_run(group, 1400);
+    assert_int_equal(holder->shard->atomic_batches->map.size, 1);
+    memset(group->holds, 0, sizeof(group->holds));
+    assert_string_equal(group_reply(group, 'A', 0), "done");
+    expect(group, 'B', "GET j", "v");
     assert_nothing_is_left(group);
     group_free(group);
 }
@@ -140,6 +161,7 @@ static void a_shard_can_end_with_a_suspended_script(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_forwarded_script_outlasts_its_deadline),
+        cmocka_unit_test(the_commit_of_a_long_script_gets_more_time),
         cmocka_unit_test(a_script_past_the_time_limit_writes_nothing),
         cmocka_unit_test(others_are_answered_until_the_script_is_killed),
         cmocka_unit_test(a_lost_lock_restarts_a_suspended_script),

@@ -699,15 +699,20 @@ void router_on_result(struct shard *shard, const struct source *source, struct v
     }
 }
 
-void router_send_still_working(struct shard *shard, const struct origin *origin) {
+void router_ask_for_time(struct shard *shard, const struct origin *origin, uint32_t extra_ms) {
     struct buffer *output = origin->kind == ORIGIN_MESSAGE ? source_output(shard, &origin->source, 0) : NULL;
     if (output != NULL) {
-        message_encode_still_working(output, origin->token);
+        message_encode_still_working(output, origin->token, extra_ms);
     }
 }
 
-static void relay_renew(struct shard *shard, struct relay *relay) {
-    struct instant renewed = instant_after_ms(shard_now(shard), relay->operation.deadline_ms + relay->distance_ms);
+void router_send_still_working(struct shard *shard, const struct origin *origin) {
+    router_ask_for_time(shard, origin, 0);
+}
+
+static void relay_renew(struct shard *shard, struct relay *relay, uint64_t extra_ms) {
+    struct instant renewed =
+        instant_after_ms(shard_now(shard), extra_ms + relay->operation.deadline_ms + relay->distance_ms);
     if (renewed.ns > relay->deadline.ns) {
         relay->deadline = renewed;
         timers_schedule(&shard->timers, &relay->alarm.timer, renewed);
@@ -717,17 +722,18 @@ static void relay_renew(struct shard *shard, struct relay *relay) {
 /* The writes that wait in line here have not been sent, so they can wait longer too, unless another node sent them. */
 void router_on_still_working(struct shard *shard, const struct source *source, struct view body) {
     uint64_t id;
-    struct relay *relay = message_decode_still_working(body, &id) ? relay_find(shard, id) : NULL;
+    uint32_t extra_ms;
+    struct relay *relay = message_decode_still_working(body, &id, &extra_ms) ? relay_find(shard, id) : NULL;
     if (relay == NULL || relay->by_mail != (source->lane == NULL) ||
         (!relay->by_mail && operation_may_repeat(&relay->operation))) {
         return;
     }
-    relay_renew(shard, relay);
-    router_send_still_working(shard, &relay->origin);
+    relay_renew(shard, relay, extra_ms);
+    router_ask_for_time(shard, &relay->origin, extra_ms);
     for (struct list_node *node = list_first(&relay->waiting); node != NULL; node = list_next(&relay->waiting, node)) {
         struct relay *waiting = CONTAINER_OF(node, struct relay, waits);
         if (waiting->operation.stamp_ms == 0) {
-            relay_renew(shard, waiting);
+            relay_renew(shard, waiting, 0);
         }
     }
 }

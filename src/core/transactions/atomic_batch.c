@@ -466,6 +466,9 @@ static void take_keys(struct shard *shard, const struct operation *settle, const
             request->origin = (struct origin){.kind = ORIGIN_ATOMIC_BATCH, .token = id};
             request_set_ring(request, survey->oldest_ring);
             request_set_deadline(shard, request, settle->deadline_ms, settle->stamp_ms);
+            if (settle->deadline_ms > request->operation.deadline_ms) { /* a long commit's replicas need longer too */
+                request->operation.deadline_ms = settle->deadline_ms;
+            }
         } else if (request != NULL) {
             unlock(shard, request, &part, false);
         }

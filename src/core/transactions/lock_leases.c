@@ -10,6 +10,9 @@ enum {
     /* A transaction that keeps losing its locks would otherwise never be answered. */
     EXTENDED_ATTEMPTS_MAX = 8,
     PERIODS_PER_LEASE = 4,
+    /* The lock holder and then the replicas repeat the run's work, and they may be slower or busier. */
+    COMMIT_TIME_PER_RUN_TIME = 8,
+    COMMIT_EXTRA_MS_MAX = 60 * 1000,
     /* What is sent in one millisecond, in keys. A message costs as much as several, and a key that is skipped less. */
     COST_PER_STEP = 2048,
     COST_OF_MESSAGE = 8,
@@ -153,6 +156,24 @@ void transaction_note_work(struct shard *shard, struct transaction *transaction,
     }
 }
 
+bool lock_leases_reserve_commit_time(struct shard *shard, struct transaction *transaction) {
+    struct lock_leases *leases = &transaction->leases;
+    const uint32_t period_ms = lock_leases_period_ms(shard, transaction);
+    uint64_t extra_ms = COMMIT_TIME_PER_RUN_TIME * leases->run_ns / NS_PER_MS;
+    if (leases->commit_until.ns != 0 || extra_ms < period_ms / 4 || !may_extend(shard, transaction)) {
+        return false;
+    }
+    extra_ms = extra_ms < COMMIT_EXTRA_MS_MAX ? extra_ms : COMMIT_EXTRA_MS_MAX;
+    leases->commit_until = instant_after_ms(shard_now(shard), period_ms + extra_ms);
+    router_ask_for_time(shard, &transaction->origin, (uint32_t)extra_ms);
+    return transaction->origin.kind == ORIGIN_MESSAGE;
+}
+
+struct instant lock_leases_commit_deadline(const struct transaction *transaction) {
+    const struct instant reserved = transaction->leases.commit_until;
+    return reserved.ns > transaction->until.ns ? reserved : transaction->until;
+}
+
 void lock_leases_stop(struct shard *shard, struct transaction *transaction) {
     transaction->leases.next = NULL;
     timers_cancel(&shard->timers, &transaction->leases.alarm.timer);
@@ -163,6 +184,8 @@ void lock_leases_reset(struct transaction *transaction) {
     leases->extended_attempts += leases->is_long ? 1 : 0;
     leases->is_long = false;
     leases->until = (struct instant){0};
+    leases->commit_until = (struct instant){0};
+    leases->run_ns = 0;
     leases->work = 0;
 }
 

@@ -461,7 +461,8 @@ static void send_merges(struct shard *shard, struct redo *redo) {
 static void extend_after_progress(struct shard *shard, struct redo *redo) {
     if (redo->waiter.kind != ORIGIN_NOBODY && redo->unwritten + MERGE_WINDOW <= redo->unwritten_at_extension) {
         redo->unwritten_at_extension = redo->unwritten;
-        redo->until = instant_after_ms(shard_now(shard), redo->client.deadline_ms);
+        const struct instant extended = instant_after_ms(shard_now(shard), redo->client.deadline_ms);
+        redo->until = extended.ns > redo->until.ns ? extended : redo->until;
         router_send_still_working(shard, &redo->client.origin);
     }
 }

@@ -14,6 +14,7 @@
 #include "transactions/redo.h"
 #include "transactions/transfer.h"
 #include "wire/limit_errors.h"
+#include "transactions/lock_leases.h"
 
 /* Without a record, a SETTLE is valid for less time than a paused holder counts as reachable (links/lane.h). After
  * that time another node may lock the key. */
@@ -89,6 +90,10 @@ static void send_settle(struct shard *shard, struct transaction_key *first, stru
     uint32_t valid_ms = SETTLE_MS + (uint32_t)((shard_clock(shard).ns - shard_now(shard).ns) / NS_PER_MS);
     bool expires_early = writes && !is_decided(transaction) && valid_ms < operation.deadline_ms;
     operation.stamp_ms = expires_early ? valid_ms : operation.deadline_ms;
+    if (writes) {
+        operation.deadline_ms +=
+            (uint32_t)((lock_leases_commit_deadline(transaction).ns - transaction->until.ns) / NS_PER_MS);
+    }
     first->state = writes ? KEY_SETTLING : KEY_FREE;
     transaction->awaited += writes ? 1 : 0;
     router_route(shard, &operation,
@@ -417,7 +422,7 @@ static enum commit_state advance_recorded(struct shard *shard, struct transactio
         struct redo *redo = commit->redo;
         const struct origin origin = await_record(transaction, STAGE_MERGING);
         commit->redo = NULL;
-        redo_finish(shard, redo, &origin, transaction->until,
+        redo_finish(shard, redo, &origin, lock_leases_commit_deadline(transaction),
                     (struct redo_client){transaction->origin, transaction->operation.deadline_ms});
     }
     return COMMIT_UNDER_WAY;
@@ -475,7 +480,7 @@ void transaction_commit_begin(struct shard *shard, struct transaction *transacti
     if (transaction_commit_has_record(transaction)) {
         const struct origin origin = await_record(transaction, STAGE_STORING);
         commit->next = list_first(&transaction->keys);
-        redo_store(shard, commit->redo, &origin, transaction->until);
+        redo_store(shard, commit->redo, &origin, lock_leases_commit_deadline(transaction));
     } else {
         (void)send_next_round(shard, transaction);
     }

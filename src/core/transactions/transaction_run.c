@@ -242,7 +242,9 @@ enum run_state transaction_run_resume(struct shard *shard, struct transaction *t
     struct scripting *scripting = &runner->scripting;
     if (runner->state == RUNNER_SUSPENDED) {
         scripting->run.read_bytes = transaction->read_bytes + run->node_bytes;
-        transaction->leases.work += (uint32_t)(runner_resume(runner, slice_end_ns) / WORK_UNIT_NS);
+        const uint64_t run_ns = runner_resume(runner, slice_end_ns);
+        transaction->leases.run_ns += run_ns;
+        transaction->leases.work += (uint32_t)(run_ns / WORK_UNIT_NS);
     }
     if (runner->state == RUNNER_SUSPENDED) {
         send_requests(shard, run);

@@ -381,7 +381,8 @@ static void run(struct shard *shard, struct transaction *transaction, uint64_t s
         end_with(shard, transaction, OUTCOME_REFUSED, buffer_view(&transaction_run_scripting(transaction)->refusal));
     } else if (state == RUN_MET_FLUSH) {
         rest_and_restart(shard, transaction);
-    } else if (state == RUN_FINISHED && lock_leases_are_being_renewed(transaction)) {
+    } else if (state == RUN_FINISHED &&
+               (lock_leases_are_being_renewed(transaction) || lock_leases_reserve_commit_time(shard, transaction))) {
         sleep_for(shard, transaction, 1);
     } else if (state == RUN_FINISHED) {
         finish_run(shard, transaction);
