@@ -1,9 +1,7 @@
-/* Reads a range: what the journal has of it, collected and sorted first, and the tables' records between. Where both
- * have a key the journal counts, deletions too. */
+/* Reads a range of keys by merging the memtables with the tables. If both have a key, the memtable's entry wins, even
+ * if it is a deletion. */
 #include "rocksdb/damage.h"
 #include "rocksdb/internal.h"
-
-#include <stdlib.h>
 
 struct found {
     struct leaf_entry entry;
@@ -21,34 +19,58 @@ static void collect(void *self, const struct leaf_entry *entry) {
     buffer_append(&collection->found, &found, sizeof(found));
 }
 
-static int compare(const void *left, const void *right) {
-    const struct found *a = left;
-    const struct found *b = right;
+/* A binary min-heap. Most scans stop after one page, so sorting all entries of the range would be wasted. */
+struct heap {
+    struct found *entries;
+    size_t count;
+};
+
+/* Of two entries for one key, the newer comes first. */
+static bool precedes(const struct found *a, const struct found *b) {
     int order = view_compare(a->entry.key, b->entry.key);
-    return order != 0 ? order : a->volume > b->volume ? -1 : a->volume < b->volume;
+    return order != 0 ? order < 0 : a->volume > b->volume;
 }
 
-/* Sorted, each key once. The entries lie in the journal: the reader looks. */
-static const struct found *collect_journal(const struct rocksdb_leaf *leaf, enum leaf_family family, struct view from,
-                                           struct view to, struct collection *collection, size_t *ret_count) {
+static void sift_down(struct heap *heap, size_t place) {
+    const struct found moving = heap->entries[place];
+    for (size_t child; (child = 2 * place + 1) < heap->count; place = child) {
+        child += child + 1 < heap->count && precedes(&heap->entries[child + 1], &heap->entries[child]) ? 1 : 0;
+        if (!precedes(&heap->entries[child], &moving)) {
+            break;
+        }
+        heap->entries[place] = heap->entries[child];
+    }
+    heap->entries[place] = moving;
+}
+
+static bool starts_with_key(const struct heap *heap, struct view key) {
+    return heap->count > 0 && view_equal(heap->entries[0].entry.key, key);
+}
+
+/* Removes all entries of the smallest key, and returns the newest. */
+static struct leaf_entry take_first(struct heap *heap) {
+    const struct leaf_entry first = heap->entries[0].entry;
+    do {
+        heap->entries[0] = heap->entries[--heap->count];
+        sift_down(heap, 0);
+    } while (starts_with_key(heap, first.key));
+    return first;
+}
+
+/* The entries point into the journal, so they are valid only while the caller is one of its readers. */
+static struct heap collect_journal(const struct rocksdb_leaf *leaf, enum leaf_family family, struct view from,
+                                   struct view to, struct collection *collection) {
     for (const struct journal_volume *volume = journal_newest(&leaf->journal); volume != NULL;
          volume = journal_older(volume)) {
         collection->volume = volume->number;
         generation_each(&volume->generation, family, from, to, collect, collection);
     }
-    struct found *found = (void *)(uintptr_t)buffer_view(&collection->found).data;
-    size_t count = buffer_size(&collection->found) / sizeof(*found);
-    size_t kept = 0;
-    if (count > 1) {
-        qsort(found, count, sizeof(*found), compare);
+    struct heap heap = {(void *)(uintptr_t)buffer_view(&collection->found).data,
+                        buffer_size(&collection->found) / sizeof(struct found)};
+    for (size_t place = heap.count / 2; place-- > 0;) {
+        sift_down(&heap, place);
     }
-    for (size_t i = 0; i < count; i++) {
-        if (kept == 0 || !view_equal(found[i].entry.key, found[kept - 1].entry.key)) {
-            found[kept++] = found[i];
-        }
-    }
-    *ret_count = kept;
-    return found;
+    return heap;
 }
 
 /* How the last key begins. */
@@ -65,9 +87,7 @@ static void reach(struct reached *reached, struct view key) {
 }
 
 struct merge {
-    const struct found *found;
-    size_t count;
-    size_t next;
+    struct heap journal;
     bool (*visit)(void *self, struct view key, struct view value);
     void *self;
 };
@@ -75,17 +95,17 @@ struct merge {
 /* What the journal has before the key, or all that is left; false when the visitor has enough. */
 static bool visit_before(struct merge *merge, const struct view *key) {
     bool goes_on = true;
-    while (goes_on && merge->next < merge->count &&
-           (key == NULL || view_compare(merge->found[merge->next].entry.key, *key) < 0)) {
-        const struct leaf_entry *entry = &merge->found[merge->next++].entry;
-        goes_on = entry->is_delete || merge->visit(merge->self, entry->key, entry->value);
+    while (goes_on && merge->journal.count > 0 &&
+           (key == NULL || view_compare(merge->journal.entries[0].entry.key, *key) < 0)) {
+        const struct leaf_entry entry = take_first(&merge->journal);
+        goes_on = entry.is_delete || merge->visit(merge->self, entry.key, entry.value);
     }
     return goes_on;
 }
 
 static bool visit_record(struct merge *merge, struct view key, struct view value) {
     bool goes_on = visit_before(merge, &key);
-    bool is_hidden = merge->next < merge->count && view_equal(merge->found[merge->next].entry.key, key);
+    bool is_hidden = starts_with_key(&merge->journal, key);
     return goes_on && (is_hidden || merge->visit(merge->self, key, value));
 }
 
@@ -139,7 +159,7 @@ enum leaf_status rocksdb_leaf_scan(struct rocksdb_leaf *leaf, enum leaf_family f
     buffer_init(&collection.found);
     journal_reader_join(&leaf->journal, &reader);
     journal_look(&leaf->journal, &reader);
-    merge.found = collect_journal(leaf, family, from, to, &collection, &merge.count);
+    merge.journal = collect_journal(leaf, family, from, to, &collection);
     enum leaf_status status = scan_tables(leaf, family, from, to, &merge);
     journal_reader_leave(&leaf->journal, &reader);
     buffer_release(&collection.found);

@@ -258,9 +258,9 @@ static void scan(struct shard *shard, struct listing_request *request, struct pa
     /* Up to the next place that a cursor can name: that is hardly ever more than nothing. */
     request->last_place = is_enough(request) ? request->place | lower_bits(shard) : UINT64_MAX;
     request->scans_left -= request->scans_left > 0 ? 1 : 0;
-    enum storage_status status = storage->scan(storage->self, STORAGE_OBJECTS, partition, request->place,
-                                               request->last_place, request->is_share ? records : LISTING_SCAN_RECORDS,
-                                               LISTING_SCAN_BYTES, scan_token(SCAN_LISTING, request->id));
+    enum storage_status status =
+        storage->scan(storage->self, STORAGE_OBJECTS, partition, request->place, request->last_place, records,
+                      LISTING_SCAN_BYTES, scan_token(SCAN_LISTING, request->id));
     if (status != STORAGE_PENDING) {
         refuse(shard, request, STORE_FAILED_DETAIL);
     }

@@ -38,7 +38,7 @@ enum {
     LISTING_SHARD_BITS = 6,
     LISTING_SCANS_MOST = 512, /* storage's, for one answer */
     LISTING_SCAN_RECORDS = 64,
-    LISTING_SCAN_RECORDS_MOST = 1024, /* of a share, when so many are asked for */
+    LISTING_SCAN_RECORDS_MOST = 1024, /* in one scan, if the client asks for that many */
     LISTING_SCAN_BYTES = 256 * 1024,
     LISTING_BYTES_MOST = 256 * 1024, /* of keys in one answer; the last scan may go beyond */
     LISTING_LATE_MS = 500,
