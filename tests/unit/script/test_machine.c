@@ -65,9 +65,17 @@ static const struct {
     {"return {loadstring('return ' .. ('('):rep(1000))}", "*0"},
 };
 
+/* An endless script uses all of its polls, and each error that it catches is slow under AddressSanitizer. */
+static int polls_for(const char *reply, int if_endless) {
+    return strncmp(reply, OVERDUE, strlen(OVERDUE)) == 0 ? if_endless : RIG_POLLS_MAX;
+}
+
 static void test_limits(void **state) {
+    struct script_rig *rig = *state;
     for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++) {
-        assert_string_equal(rig_run(*state, limits[i].text), limits[i].reply);
+        rig->polls_max = polls_for(limits[i].reply, 1000);
+        assert_string_equal(rig_run(rig, limits[i].text), limits[i].reply);
+        rig->polls_max = RIG_POLLS_MAX;
         /* The next script has a state of its own. */
         assert_string_equal(rig_run(*state, "local n = 0 for i = 1, 1e5 do n = n + 1 end return n"), ":100000");
     }
@@ -98,7 +106,7 @@ static void test_scripts_on_fibers_end_as_they_do_alone(void **state) {
         };
         both[0].rig->fiber = fiber_new(run_suspended, &both[0]);
         both[1].rig->fiber = fiber_new(run_suspended, &both[1]);
-        both[0].rig->polls_max = strncmp(limits[i].reply, OVERDUE, strlen(OVERDUE)) == 0 ? 200 : RIG_POLLS_MAX;
+        both[0].rig->polls_max = polls_for(limits[i].reply, 200);
         for (bool has_ended[] = {false, false}; !has_ended[0] || !has_ended[1];) {
             has_ended[0] = has_ended[0] || fiber_resume(both[0].rig->fiber);
             has_ended[1] = has_ended[1] || fiber_resume(both[1].rig->fiber);
