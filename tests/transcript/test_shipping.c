@@ -3,6 +3,7 @@
 
 #include "regions/shipping_state.h"
 #include "replica/due.h"
+#include "replica/label.h"
 
 static struct group *two_nodes(struct rig_options options) {
     options.members = options.regions = 2;
@@ -51,6 +52,23 @@ static void both_queues_share_the_budget(void **state) {
     assert_in_range(queues[OUTBOX_AWAITED].bytes + queues[OUTBOX_WRITES].bytes, OUTBOX_BYTES,
                     OUTBOX_BYTES + 2 * WRITE_BYTES_MAX);
     group_free(group);
+}
+
+/* Like a node that has just started, B knows the current epoch, but not which one has passed. */
+static void a_shipment_from_an_old_epoch_is_refused_after_a_start(void **state) {
+    (void)state;
+    for (uint64_t epochs_later = 0; epochs_later <= 2; epochs_later += 2) {
+        struct group *group = two_nodes((struct rig_options){0});
+        struct label *label = group_rig(group, 'B')->shard->label;
+        group->holds[MESSAGE_SHIPMENT] = true;
+        expect(group, 'A', "SET k v", "OK");
+        group_run(group, 50);
+        label->heard += epochs_later;
+        label->passed = 0;
+        group_deliver(group, 'B', MESSAGE_SHIPMENT);
+        expect(group, 'B', "EXISTS k", epochs_later == 0 ? ":1" : ":0");
+        group_free(group);
+    }
 }
 
 /* ---- evictions ---- */
@@ -170,6 +188,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_write_to_all_regions_passes_a_backlog),
         cmocka_unit_test(both_queues_share_the_budget),
+        cmocka_unit_test(a_shipment_from_an_old_epoch_is_refused_after_a_start),
         cmocka_unit_test(a_late_placeholder_evicts_only_while_the_keyspace_is_a_cache),
         cmocka_unit_test(a_late_placeholder_spares_a_key_that_was_pinned_meanwhile),
         cmocka_unit_test(an_expired_field_is_reclaimed_in_both_regions),

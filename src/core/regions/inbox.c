@@ -162,16 +162,28 @@ static void await_replica(struct delivery *delivery, uint32_t first_put, struct 
     }
 }
 
+/* A write can wait in an outbox or on a link until after its key's purge, and would then bring back a deleted value.
+ * The receiver checks for all replicas, because one that has just started would accept any epoch. */
+static bool may_predate_purge(const struct shard *shard, struct view group) {
+    struct message_put put;
+    for (struct reader puts = reader_of(group); group_next_put(&puts, &put);) {
+        if (put.fence < label_oldest_safe(shard)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A replica that is only in the other placement of a move gets the write too, but does not count. */
 static void deliver_group(struct shard *shard, struct delivery *delivery, struct view group) {
     uint32_t first_put = delivery->put_count;
     struct partition partition = renumber(shard, delivery, group);
-    if (partition.value >= ring_partition_count(shard->ring)) {
+    struct view body = buffer_view(&shard->shipping->inbox->group);
+    if (partition.value >= ring_partition_count(shard->ring) || may_predate_purge(shard, body)) {
         return;
     }
     const struct region_replicas replicas = ring_region_replicas(shard->ring, ring_home(shard->ring), partition);
     bool is_single = delivery->put_count == first_put + 1;
-    struct view body = buffer_view(&shard->shipping->inbox->group);
     body = is_single ? view_slice(body, sizeof(uint32_t), body.size - sizeof(uint32_t)) : body;
     for (uint32_t place = 0; place < replicas.count; place++) {
         struct member_index replica = replicas.members[place];

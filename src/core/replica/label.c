@@ -86,6 +86,12 @@ bool label_refuses(const struct shard *shard, uint64_t number, bool is_hint) {
     return number < shard->label->passed || (is_hint && (number < shard->label->hint_floor || !label_is_learnt(shard)));
 }
 
+uint64_t label_oldest_safe(const struct shard *shard) {
+    const struct label *label = shard->label;
+    /* An epoch begins only when the previous one has passed, so a larger gap means that `passed` is out of date. */
+    return label->passed + 1 < label->heard ? label->heard : label->passed;
+}
+
 void label_figures(const struct shard *shard, const struct figure_list *list) {
     figure_most(list, VIEW("gramme_fence_heard"), shard->label->heard);
     figure_least(list, VIEW("gramme_fence_passed"), shard->label->passed);

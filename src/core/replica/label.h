@@ -45,6 +45,9 @@ uint64_t label_of(const struct shard *shard, struct partition partition, uint64_
 /* What came under that label is from before a fence that has passed; as a hint: from before one that this shard
  * drained. */
 bool label_refuses(const struct shard *shard, uint64_t number, bool is_hint);
+/* Data from an earlier epoch may be older than a purge. Unlike label_refuses(), this also holds just after a start,
+ * when the shard has not been told which epoch has passed. */
+uint64_t label_oldest_safe(const struct shard *shard);
 
 /* For people and for monitoring. */
 void label_figures(const struct shard *shard, const struct figure_list *list);
