@@ -10,8 +10,11 @@
 /* Whoever asks one that may not is told so, and goes on to the next owner. */
 static bool may_coordinate(struct cluster *cluster, struct node_id id, struct partition partition) {
     const struct node *node = cluster_node_of(cluster, id);
-    return node != NULL && node->is_up &&
-           router_may_stamp(node->shards[partition_shard(partition, node->shard_count)].shard);
+    if (node == NULL || !node->is_up) {
+        return false;
+    }
+    const struct shard *shard = node->shards[partition_shard(partition, node->shard_count)].shard;
+    return router_may_read(shard) && router_may_stamp(shard);
 }
 
 /* The first owner that the shard has in reach. False: none. */
