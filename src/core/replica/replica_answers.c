@@ -142,6 +142,9 @@ static bool evicts_outside_cache(const struct shard *shard, struct view key, con
 /* The planted bug of sending the put instead of the stamped object: this replica makes a dot of its own for it. */
 static struct object stamp_here(struct shard *shard, const struct copy *copy, const struct object *incoming) {
     const struct value *value = object_latest(incoming);
+    if (value == NULL) {
+        return *incoming;
+    }
     struct stamp stamp = {.dot = {rng_next(&shard->rng) | 1, 1}, .time = value->time, .mark = incoming->mark};
     struct value again = *value;
     return object_put(&copy->object, &copy->object.context, &stamp, &again, CONFLICT_SIBLINGS, &shard->scratch);
