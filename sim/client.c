@@ -32,7 +32,9 @@ void client_violate_unless(struct workload *workload, enum excuse excuse, const 
 /* ---- connections ---- */
 
 static void client_schedule_next(struct client *client, uint64_t delay_ns) {
-    if (!client->stopped) {
+    if (client->stopped) {
+        transaction_abandon_watch(client);
+    } else {
         world_schedule(client->workload->world, &client->next, delay_ns + 1);
     }
 }
@@ -875,6 +877,7 @@ void workload_stop(struct workload *workload) {
     for (uint32_t index = 0; index < workload->client_count; index++) {
         workload->clients[index].stopped = true;
         world_cancel(workload->world, &workload->clients[index].next);
+        transaction_abandon_watch(&workload->clients[index]);
     }
 }
 

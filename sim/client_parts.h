@@ -26,6 +26,8 @@ void client_check_count(struct client *client, struct op_record *operation, uint
 
 /* client_transactions.c: the next operation of a client that transacts. */
 void transaction_begin(struct client *client);
+/* If the client is between WATCH and MULTI, records that its transaction wrote nothing. */
+void transaction_abandon_watch(struct client *client);
 /* What was watched has been read: the second half comes next. */
 bool transaction_goes_on(struct client *client, struct op_record *operation, const struct resp_reply *reply);
 void transaction_take_answer(struct client *client, struct op_record *operation, const struct resp_reply *reply);

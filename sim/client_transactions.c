@@ -146,6 +146,13 @@ static void ask_unlock(struct client *client) {
                (struct view[]){VIEW("EVAL"), view_of_string(unlock_script), VIEW("1"), client_name_of(lock), name}, 5);
 }
 
+void transaction_abandon_watch(struct client *client) {
+    if (client->is_watching) {
+        client->is_watching = false;
+        history_end(client->workload->history, client->operation, OP_FAILED, client->workload->world->now);
+    }
+}
+
 void transaction_begin(struct client *client) {
     struct history *history = client->workload->history;
     uint32_t usual = client->workload->usual_key_count;
@@ -154,10 +161,7 @@ void transaction_begin(struct client *client) {
         ask_for_one_more(client);
         return;
     }
-    if (client->is_watching) {
-        client->is_watching = false;
-        history_end(history, client->operation, OP_FAILED, client->workload->world->now);
-    }
+    transaction_abandon_watch(client);
     if (client->lock != 0) {
         ask_unlock(client);
     } else if (history->keys[key].part == PART_PAIR) {

@@ -243,6 +243,10 @@ static void heal(struct run *run, struct run_result *result) {
     if (!run->world.failed && !workload_is_idle(&run->workload)) {
         fail(run, result, "G19: an operation is not over five seconds after its deadline");
     }
+    for (uint32_t key = 0; !run->world.failed && key < run->history.key_count; key++) {
+        /* A pending write would keep the key's excuses open until the end of the run. */
+        ENSURE(run->history.keys[key].writes_pending == 0);
+    }
 }
 
 static void read_at_the_end(struct run *run, struct run_result *result, uint32_t node, uint32_t key, bool is_typed) {

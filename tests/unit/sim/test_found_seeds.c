@@ -143,6 +143,7 @@ static void seeds_that_found_bugs_in_regions_pass(void **state) {
         910153, /* XTRIM saw an XDEL in doubt that a later read missed */
         912727, /* the checker missed that a new node declines to coordinate until it has met a majority */
         912997, /* a delayed shipment was passed on to a new replica, and brought back a deleted value */
+        920624, /* the checker kept waiting for a client that had stopped between WATCH and MULTI */
     };
     (void)state;
     for (size_t i = 0; i < sizeof(found) / sizeof(found[0]); i++) {
