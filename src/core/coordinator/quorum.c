@@ -103,16 +103,22 @@ void quorum_count_copy(struct quorum *quorum, const struct participant *particip
     }
 }
 
-bool quorum_has_read(const struct quorum *quorum) {
+static uint32_t primary_copies_missing(const struct quorum *quorum) {
     uint32_t primary_copies = MUTANT(FALLBACK_IS_OWNER) ? quorum->copies : quorum->primary_copies;
-    return quorum->copies >= quorum->read_quorum && primary_copies >= quorum->primary_read_quorum;
+    return greatest(quorum->primary_read_quorum, primary_copies) - primary_copies;
+}
+
+bool quorum_has_read(const struct quorum *quorum) {
+    return quorum->copies >= quorum->read_quorum && primary_copies_missing(quorum) == 0;
 }
 
 uint32_t quorum_copies_wanted(const struct quorum *quorum, bool asks_all) {
     if (MUTANT(READ_ONE)) {
         return 1;
     }
-    return asks_all ? greatest(count_available(quorum), quorum->read_quorum) : quorum->read_quorum;
+    /* A copy from a fallback, or from a replica that is catching up, leaves a strict quorum as short as before. */
+    uint32_t wanted = greatest(quorum->read_quorum, quorum->copies + primary_copies_missing(quorum));
+    return asks_all ? greatest(count_available(quorum), wanted) : wanted;
 }
 
 bool quorum_read_is_over(const struct quorum *quorum, bool asks_all, bool awaits_fallbacks) {

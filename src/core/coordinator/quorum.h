@@ -99,7 +99,7 @@ static inline bool participant_is_missing(const struct participant *participant)
 void quorum_count_copy(struct quorum *quorum, const struct participant *participant, bool is_in_sync);
 /* Whether R and PR are met. */
 bool quorum_has_read(const struct quorum *quorum);
-/* How many copies a read wants: R, or with `asks_all` one from every replica that is not missing. */
+/* How many copies a read wants: enough for R and PR, or with `asks_all` one from every replica that is not missing. */
 uint32_t quorum_copies_wanted(const struct quorum *quorum, bool asks_all);
 /* Whether the read has the copies that it wants, or every replica has answered. With `awaits_fallbacks` it also waits
  * for the fallbacks that were asked, because a recent write may exist only as their hints. */

@@ -232,6 +232,17 @@ static void only_replicas_that_are_in_sync_count_towards_pr(void **state) {
     assert_true(quorum_has_read(&quorum));
 }
 
+static void a_strict_read_wants_another_copy_for_one_that_is_not_in_sync(void **state) {
+    struct quorum quorum = quorum_of(3, 2, 2, 2);
+    (void)state;
+    count_copy(&quorum, 0, true);
+    assert_int_equal(quorum_copies_wanted(&quorum, false), 2);
+    count_copy(&quorum, 1, false);
+    assert_int_equal(quorum_copies_wanted(&quorum, false), 3);
+    count_copy(&quorum, 2, true);
+    assert_true(quorum_read_is_over(&quorum, false, true));
+}
+
 static void a_read_of_all_replicas_does_not_wait_for_missing_ones(void **state) {
     struct quorum quorum = quorum_of(3, 2, 2, SLOPPY);
     (void)state;
@@ -288,6 +299,7 @@ int main(void) {
         cmocka_unit_test(a_write_awaits_enough_replicas_for_w_and_for_the_reports),
         cmocka_unit_test(a_proposal_is_withdrawn_only_if_no_replica_can_have_it),
         cmocka_unit_test(only_replicas_that_are_in_sync_count_towards_pr),
+        cmocka_unit_test(a_strict_read_wants_another_copy_for_one_that_is_not_in_sync),
         cmocka_unit_test(a_read_of_all_replicas_does_not_wait_for_missing_ones),
         cmocka_unit_test(a_read_waits_for_a_fallback_until_it_is_overdue),
         cmocka_unit_test(a_read_is_over_when_every_replica_has_answered),
