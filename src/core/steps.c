@@ -362,6 +362,7 @@ static void receive_of_members(struct shard *shard, const struct source *source,
     case MESSAGE_CONSENSUS_ACCEPT:
     case MESSAGE_CONSENSUS_ACCEPTED:
     case MESSAGE_CONSENSUS_REFUSED:
+    case MESSAGE_CONSENSUS_ABSTAINS:
     case MESSAGE_CONSENSUS_BEHIND:
         council_receive(shard, source, kind, body);
         break;
@@ -370,6 +371,7 @@ static void receive_of_members(struct shard *shard, const struct source *source,
     case MESSAGE_CONSENSUS_ACCEPT + CONSENSUS_OF_TABLE:
     case MESSAGE_CONSENSUS_ACCEPTED + CONSENSUS_OF_TABLE:
     case MESSAGE_CONSENSUS_REFUSED + CONSENSUS_OF_TABLE:
+    case MESSAGE_CONSENSUS_ABSTAINS + CONSENSUS_OF_TABLE:
     case MESSAGE_CONSENSUS_BEHIND + CONSENSUS_OF_TABLE:
     case MESSAGE_TABLE:
     case MESSAGE_TABLE_PROGRESS:

@@ -45,7 +45,7 @@ static bool is_sane(uint64_t version, struct ballot promised, struct ballot acce
 }
 
 bool message_decode_consensus(uint8_t kind, struct view body, struct consensus_word *ret_word) {
-    if (kind < MESSAGE_CONSENSUS_PREPARE || kind > MESSAGE_CONSENSUS_BEHIND) {
+    if (kind < MESSAGE_CONSENSUS_ABSTAINS || kind > MESSAGE_CONSENSUS_BEHIND) {
         return false;
     }
     struct reader reader = reader_of(body);

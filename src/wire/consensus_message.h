@@ -1,9 +1,10 @@
 /* Words of the agreement on the next entry of a chain (members/consensus.h): bytes and back, little-endian with
- * varints. One struct for six kinds; each says of which version it speaks: that of the sender, the number of entries
+ * varints. One struct for seven kinds; each says of which version it speaks: that of the sender, the number of entries
  * that it knows. Each kind has two numbers of frames: the membership log's are those of the
  * enum, a cluster table has them CONSENSUS_OF_TABLE further on.
  *
  *      kind       ballot                  accepted              entry
+ *      ABSTAINS   of the request
  *      PREPARE    asked for
  *      PROMISE    the one promised        accepted before it    that entry
  *      ACCEPT     of the proposal                               the proposal
@@ -17,6 +18,7 @@
 #include "base/codec.h"
 
 enum consensus_kind {
+    MESSAGE_CONSENSUS_ABSTAINS = 69, /* the sender may have lost a vote on this entry, so it does not vote */
     MESSAGE_CONSENSUS_PREPARE = 70,  /* promise to refuse lesser ballots, and tell what you accepted */
     MESSAGE_CONSENSUS_PROMISE = 71,  /* done, and it is durable */
     MESSAGE_CONSENSUS_ACCEPT = 72,   /* let this be the entry, unless you promised a greater ballot */

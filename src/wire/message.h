@@ -63,6 +63,7 @@ enum {
     PROTOCOL_WITH_TREES = 10,          /* objects with a collection part, and wire/catch_up_message.h */
     PROTOCOL_WITH_READ_BATCHES = 10,   /* wire/compare_message.h */
     PROTOCOL_WITH_EVICTION = 10,       /* budgets of keyspaces, lifetimes of objects, wire/eviction_message.h */
+    PROTOCOL_WITH_ABSTENTIONS = 10,    /* MESSAGE_CONSENSUS_ABSTAINS */
     PROTOCOL_WITH_TABLES = 10,         /* MESSAGE_OF_TABLE, and calls of functions */
     PROTOCOL_WITH_REGIONS = 10,
     PROTOCOL_WITH_MOVE_WAITS = 10, /* OPERATION_FOR_MOVE; a blocked client waits on past a key of another type */

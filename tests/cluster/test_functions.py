@@ -9,6 +9,7 @@ from members import grow, shrink
 from regions import RegionCluster
 from test_backup import Folder
 from test_collected_backups import collect, kinds, restore, run
+from test_replacing import wipe
 
 SETTINGS = {"shards": 2, "partitions": 16, "deadline-ms": 10000, "busy-reply-threshold": 0}
 
@@ -72,6 +73,48 @@ def test_libraries_survive_faults_and_membership_changes():
         second.kill()
         load(fourth, "f", "return 11")
         expect([third, fourth], "f", 11)
+
+
+def change_library_and_users(cluster, version):
+    node = cluster.nodes[version % 3]
+    eventually(lambda: reply(node, "FUNCTION", "LOAD", "REPLACE", library("f", f"return {version}")) == b"f", 60,
+               "the library is replaced")
+    eventually(lambda: reply(node, "ACL", "SETUSER", f"user{version}") == "OK", 60, "a user is added")
+    expect(cluster.nodes, "f", version)
+    assert len(reply(node, "ACL", "USERS")) == 1 + version
+
+
+def test_libraries_and_users_can_change_after_a_majority_lost_their_disks():
+    with Cluster(3, settings=SETTINGS) as cluster:
+        change_library_and_users(cluster, 1)
+        for node in cluster.nodes[1:]:
+            wipe(node)
+        for node in cluster.nodes[1:]:
+            node.start()
+        cluster.wait_ready()
+        change_library_and_users(cluster, 2)
+
+
+def has_library_and_user(node):
+    with contextlib.suppress(OSError, AssertionError):  # the node may not accept clients yet
+        return "user1" in str(reply(node, "ACL", "USERS")) and "library_name" in str(reply(node, "FUNCTION", "LIST"))
+    return False
+
+
+def test_libraries_and_users_can_change_after_every_disk_was_replaced():
+    """One node is down at all times, so no new disk gets to vote before the last old one is gone."""
+    with Cluster(3, settings=SETTINGS) as cluster:
+        first, second, third = cluster.nodes
+        change_library_and_users(cluster, 1)
+        wipe(first)
+        wipe(second)
+        first.start()
+        eventually(lambda: has_library_and_user(first), 60, "the first node has copied the tables")
+        wipe(third)
+        second.start()
+        third.start()
+        cluster.wait_ready()
+        change_library_and_users(cluster, 2)
 
 
 def test_a_running_function_is_shown_replaced_and_killed():

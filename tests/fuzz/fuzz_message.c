@@ -503,7 +503,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     }
     struct view body = view_of(data + 1, size - 1);
     uint8_t kind = data[0];
-    if (kind >= MESSAGE_CONSENSUS_PREPARE && kind <= MESSAGE_CONSENSUS_BEHIND) {
+    if (kind >= MESSAGE_CONSENSUS_ABSTAINS && kind <= MESSAGE_CONSENSUS_BEHIND) {
         check_consensus(kind, body);
     } else if (kind == MESSAGE_OF_TABLE || kind == MESSAGE_TABLE || kind == MESSAGE_TABLE_PROGRESS) {
         check_users(kind, body);

@@ -309,7 +309,7 @@ void cluster_tables_on_handshake(struct shard *shard, const uint64_t versions[TA
     for (int id = 0; id < TABLE_COUNT; id++) {
         struct cluster_table *table = &shard->tables->of[id];
         table->announced_version = versions[id] > table->announced_version ? versions[id] : table->announced_version;
-        if (is_new_run && table->version == 0 && shard_is_first(shard)) {
+        if (is_new_run && shard_is_first(shard)) {
             consensus_start_over(&table->changes.paxos.machine); /* the member may have lost its votes with its disk */
         }
     }

@@ -63,6 +63,13 @@ static void refuse(struct consensus *consensus, struct member_index to) {
     answer(consensus, to, &word);
 }
 
+static void abstain(struct consensus *consensus, struct member_index to, struct ballot ballot) {
+    struct consensus_word word = {.kind = MESSAGE_CONSENSUS_ABSTAINS, .version = consensus->version, .ballot = ballot};
+    if (consensus_abstains_openly(consensus)) {
+        answer(consensus, to, &word);
+    }
+}
+
 static void pay(struct consensus *consensus) {
     struct consensus_acceptor *acceptor = &consensus->acceptor;
     if (!acceptor->owes || acceptor->durable < acceptor->number) {
@@ -118,8 +125,11 @@ static void promise(struct consensus *consensus, struct member_index from, struc
 
 static void acceptor_receive(struct consensus *consensus, struct member_index from, const struct consensus_word *word) {
     struct consensus_acceptor *acceptor = &consensus->acceptor;
-    if (!member_set_has(&consensus->voters, consensus->self) || consensus->version < consensus->abstain_below ||
-        acceptor->is_broken) {
+    if (!member_set_has(&consensus->voters, consensus->self) || acceptor->is_broken) {
+        return;
+    }
+    if (consensus->version < consensus->abstain_below) {
+        abstain(consensus, from, word->ballot);
         return;
     }
     ENSURE(acceptor->version == consensus->version);
@@ -172,6 +182,7 @@ static void ask_voters(struct consensus *consensus, enum consensus_kind kind) {
     word.entry = kind == MESSAGE_CONSENSUS_ACCEPT ? proposed(consensus) : word.entry;
     member_set_clear(&proposer->agreed);
     member_set_clear(&proposer->refused);
+    member_set_clear(&proposer->abstained);
     proposer->until.ns = consensus->now.ns + doubled_ns(consensus, CONSENSUS_TRY_MS);
     struct member_index voter = {0};
     for (; member_set_next(&consensus->voters, &voter); voter.value++) {
@@ -199,15 +210,25 @@ static void on_promise(struct consensus *consensus, const struct consensus_word 
         proposer->adopted = word->accepted;
         blob_replace(consensus, &proposer->entry, word->entry);
     }
-    if (member_set_count(&proposer->agreed) >= consensus->quorum) {
-        proposer->phase = CONSENSUS_ACCEPTING;
-        ask_voters(consensus, MESSAGE_CONSENSUS_ACCEPT);
-    }
 }
 
-static void on_accepted(struct consensus *consensus) {
+static bool have_all_answered(const struct consensus *consensus) {
+    const struct consensus_proposer *proposer = &consensus->proposer;
+    return !consensus->has_unknown_voters &&
+           member_set_count(&proposer->agreed) + member_set_count(&proposer->abstained) == consensus->voter_count;
+}
+
+static bool has_quorum(const struct consensus *consensus) {
+    const uint32_t agreed = member_set_count(&consensus->proposer.agreed);
+    return agreed >= consensus->quorum || (agreed > 0 && have_all_answered(consensus));
+}
+
+static void end_phase(struct consensus *consensus) {
     struct consensus_proposer *proposer = &consensus->proposer;
-    if (member_set_count(&proposer->agreed) >= consensus->quorum) {
+    if (proposer->phase == CONSENSUS_PREPARING) {
+        proposer->phase = CONSENSUS_ACCEPTING;
+        ask_voters(consensus, MESSAGE_CONSENSUS_ACCEPT);
+    } else {
         proposer->phase = CONSENSUS_CHOSEN;
         consensus->port.chosen(consensus->port.self, consensus->version, proposed(consensus));
     }
@@ -234,14 +255,17 @@ static void proposer_receive(struct consensus *consensus, struct member_index fr
     }
     enum consensus_kind wanted =
         proposer->phase == CONSENSUS_PREPARING ? MESSAGE_CONSENSUS_PROMISE : MESSAGE_CONSENSUS_ACCEPTED;
-    if (order != 0 || word->kind != wanted || member_set_has(&proposer->agreed, from)) {
+    bool abstains = word->kind == MESSAGE_CONSENSUS_ABSTAINS;
+    bool has_answered = member_set_has(&proposer->agreed, from) || member_set_has(&proposer->abstained, from);
+    if (order != 0 || (word->kind != wanted && !abstains) || has_answered) {
         return;
     }
-    member_set_add(&proposer->agreed, from);
-    if (wanted == MESSAGE_CONSENSUS_PROMISE) {
+    member_set_add(abstains ? &proposer->abstained : &proposer->agreed, from);
+    if (word->kind == MESSAGE_CONSENSUS_PROMISE) {
         on_promise(consensus, word);
-    } else {
-        on_accepted(consensus);
+    }
+    if (has_quorum(consensus)) {
+        end_phase(consensus);
     }
 }
 
@@ -313,12 +337,36 @@ void consensus_abstain_below(struct consensus *consensus, uint64_t version) {
     consensus->abstain_below = version > consensus->abstain_below ? version : consensus->abstain_below;
 }
 
+void consensus_abstain_openly(struct consensus *consensus, uint64_t version) {
+    consensus_abstain_below(consensus, version + 1);
+    consensus->lost_entry = version + 1;
+}
+
+bool consensus_abstains_openly(const struct consensus *consensus) {
+    const struct consensus_acceptor *acceptor = &consensus->acceptor;
+    bool has_later_vote = acceptor->version > consensus->version && acceptor->promised.counter != 0;
+    return consensus->lost_entry == consensus->version + 1 && consensus->abstain_below == consensus->lost_entry &&
+           !has_later_vote;
+}
+
+void consensus_resume(struct consensus *consensus) {
+    ENSURE(consensus_abstains_openly(consensus));
+    consensus->acceptor.version = consensus->version; /* a stored abstention names the next version */
+    consensus->abstain_below = consensus->version;
+}
+
+bool consensus_all_abstain(const struct consensus *consensus) {
+    return consensus->proposer.phase == CONSENSUS_PREPARING && have_all_answered(consensus) &&
+           member_set_count(&consensus->proposer.agreed) == 0;
+}
+
 void consensus_abstain_no_more(struct consensus *consensus) {
     consensus->abstain_below = consensus->acceptor.version;
 }
 
 void consensus_forget(struct consensus *consensus, struct member_index peer) {
     member_set_remove(&consensus->proposer.agreed, peer);
+    member_set_remove(&consensus->proposer.abstained, peer);
 }
 
 bool consensus_is_under_way(const struct consensus *consensus) {
@@ -414,6 +462,7 @@ void consensus_receive(struct consensus *consensus, struct member_index from, co
     case MESSAGE_CONSENSUS_PROMISE:
     case MESSAGE_CONSENSUS_ACCEPTED:
     case MESSAGE_CONSENSUS_REFUSED:
+    case MESSAGE_CONSENSUS_ABSTAINS:
         proposer_receive(consensus, from, word);
         break;
     case MESSAGE_CONSENSUS_BEHIND:

@@ -23,6 +23,9 @@
  * of the greatest ballot that was accepted among its promises, and the proposer's own only if there is none. No two
  * proposals have the same ballot. Time steers when to try again, and nothing else: a late tick costs a round.
  *
+ * A voter that has lost its votes answers ABSTAINS. If too few are left for a majority, all the remaining voters
+ * together form the quorum. It overlaps every other quorum that still has a member who remembers its vote.
+ *
  * Duels: who is refused by so many that no majority is left rests for a random time from a window that doubles, and who
  * rests and sees another at it waits for that one first. */
 #ifndef GRAMME_CORE_MEMBERS_CONSENSUS_H
@@ -68,6 +71,7 @@ struct consensus_proposer {
     struct blob entry;        /* accepted under that one */
     struct member_set agreed; /* that promised, then that accepted */
     struct member_set refused;
+    struct member_set abstained;
     uint32_t tries;
     struct instant until; /* the end of a rest or of patience */
 };
@@ -97,9 +101,11 @@ struct consensus {
     uint64_t version;
     struct member_set voters;
     uint32_t voter_count;
-    uint32_t quorum; /* of the voters choose */
+    bool has_unknown_voters; /* set by the owner: `voters` is incomplete, because this node has an old ring */
+    uint32_t quorum;         /* of the voters choose */
     uint64_t abstain_below;
-    uint64_t counter; /* the greatest seen in this version */
+    uint64_t lost_entry; /* ABSTAINS is sent for the entry with this number (`version` + 1); 0: none */
+    uint64_t counter;    /* the greatest seen in this version */
     struct consensus_proposer proposer;
     struct consensus_acceptor acceptor;
 };
@@ -120,6 +126,15 @@ void consensus_release(struct consensus *consensus);
 
 /* As an acceptor, this node takes no part below that version: its store was wiped and may have forgotten promises. */
 void consensus_abstain_below(struct consensus *consensus, uint64_t version);
+
+/* Like consensus_abstain_below(version + 1), but proposers of that version are told, so that they need not wait for
+ * this node. Every member must have reported, after the votes were lost, that it knows no later version. */
+void consensus_abstain_openly(struct consensus *consensus, uint64_t version);
+bool consensus_abstains_openly(const struct consensus *consensus);
+/* Ends an open abstention. */
+void consensus_resume(struct consensus *consensus);
+/* Every voter has answered the current proposal with ABSTAINS. */
+bool consensus_all_abstain(const struct consensus *consensus);
 
 /* It has forgotten none that still counts: everybody said so, and has dropped what it said before. */
 void consensus_abstain_no_more(struct consensus *consensus);

@@ -114,7 +114,7 @@ void council_log_is_to_be_kept(struct shard *shard) {
 
 static void try_rejoin(struct shard *shard) {
     struct council *council = shard->council;
-    bool is_in_progress = council->is_being_chosen && council->greatest == roster_version(shard);
+    bool is_in_progress = council->is_being_chosen && council->greatest >= roster_version(shard);
     if (!cluster_tables_await_first_version(shard) &&
         paxos_host_try_rejoin(&council->paxos, council->greatest, is_in_progress)) {
         paxos_host_store_abstention(&council->paxos, council->paxos.machine.abstain_below);
@@ -157,6 +157,7 @@ void council_beat(struct shard *shard) {
         return;
     }
     try_rejoin(shard); /* members may have been excused */
+    paxos_host_try_resume(&council->paxos);
     consensus_tick(&council->paxos.machine, shard_now(shard));
     paxos_host_finish_writes(&council->paxos);
     if (council->is_proposing && shard_now(shard).ns >= council->until.ns) {

@@ -15,7 +15,8 @@ static void note_offer(struct paxos_host *host) {
 static void send_message(void *self, struct member_index to, const struct consensus_word *word) {
     struct paxos_host *host = self;
     struct buffer *output = lane_first_output(host->shard, to);
-    if (output == NULL) {
+    if (output == NULL ||
+        (word->kind == MESSAGE_CONSENSUS_ABSTAINS && peer_of(host->shard, to)->version < PROTOCOL_WITH_ABSTENTIONS)) {
         return;
     }
     if (word->kind == MESSAGE_CONSENSUS_ACCEPT) {
@@ -90,6 +91,9 @@ void paxos_host_init(struct paxos_host *host, struct shard *shard, const struct 
     bool has_promise = consensus_state_read(promise, &stored);
     *host = (struct paxos_host){.shard = shard, .subject = subject};
     consensus_init(&host->machine, port, &shard->blobs, &options, has_promise ? &stored : NULL, shard_now(shard));
+    if (has_promise && stored.promised.counter == 0 && stored.version > 0) { /* from paxos_host_store_abstention() */
+        consensus_abstain_openly(&host->machine, stored.version - 1);
+    }
 }
 
 void paxos_host_release(struct paxos_host *host) {
@@ -148,11 +152,32 @@ bool paxos_host_try_rejoin(struct paxos_host *host, uint64_t latest, bool is_in_
     }
     host->is_wiped = false;
     if (is_in_progress && !consensus_needs_all(&host->machine)) {
-        consensus_abstain_below(&host->machine, latest + 1);
+        consensus_abstain_openly(&host->machine, latest);
     } else {
         consensus_abstain_no_more(&host->machine);
     }
     return true;
+}
+
+static bool is_voter_with_lowest_id(const struct paxos_host *host) {
+    const struct consensus *machine = &host->machine;
+    for (struct member_index voter = {0}; member_set_next(&machine->voters, &voter); voter.value++) {
+        if (node_id_compare(ring_member(host->shard->ring, voter)->id, machine->id) < 0) {
+            return false;
+        }
+    }
+    return member_set_has(&machine->voters, machine->self);
+}
+
+/* If all voters abstain, only one may resume, or a majority could choose without the one that chooses alone. An
+ * unreachable member may know an entry that a dead voter chose alone, so every member must have reported. */
+void paxos_host_try_resume(struct paxos_host *host) {
+    struct consensus *machine = &host->machine;
+    if (!host->is_wiped && consensus_abstains_openly(machine) &&
+        (consensus_needs_all(machine) || (consensus_all_abstain(machine) && is_voter_with_lowest_id(host))) &&
+        all_have_reported(host)) {
+        consensus_resume(machine);
+    }
 }
 
 void paxos_host_store_abstention(struct paxos_host *host, uint64_t version) {

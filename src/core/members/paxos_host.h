@@ -9,6 +9,9 @@
  *                     |                                                                        ^
  *                     +---- no entry is in progress, or every choice needs all voters ---------+
  *
+ * While it abstains from one entry, the voter tells proposers so. The entry is then chosen even if a majority was
+ * wiped.
+ *
  * The owner proposes, withdraws and ticks on `machine` itself, and calls paxos_host_finish_writes() afterwards. */
 #ifndef GRAMME_CORE_MEMBERS_PAXOS_HOST_H
 #define GRAMME_CORE_MEMBERS_PAXOS_HOST_H
@@ -64,6 +67,9 @@ void paxos_host_finish_writes(struct paxos_host *host);
 /* Lets a wiped voter vote again if all members have reported, and returns whether that happened in this call. `latest`
  * is the greatest version that they reported. `is_in_progress` says that the entry after it may have votes. */
 bool paxos_host_try_rejoin(struct paxos_host *host, uint64_t latest, bool is_in_progress);
+/* Ends an abstention from one entry if every choice needs all voters, because the others were declared dead, or if all
+ * voters abstain. */
+void paxos_host_try_resume(struct paxos_host *host);
 /* Replaces the stored promise with a record that makes the next process abstain below `version`. */
 void paxos_host_store_abstention(struct paxos_host *host, uint64_t version);
 

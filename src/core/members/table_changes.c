@@ -54,8 +54,10 @@ static void on_peer_behind(struct paxos_host *host, struct member_index peer, ui
     cluster_table_offer(hosted_by(host), peer);
 }
 
+/* A wiped node must first adopt the newest reported version, because it may have voted on the next one. */
 static bool has_reported(const struct paxos_host *host, struct member_index member) {
-    return cluster_table_progress_of(hosted_by(host), member) != NULL;
+    const struct table_progress *progress = cluster_table_progress_of(hosted_by(host), member);
+    return progress != NULL && progress->version <= hosted_by(host)->version;
 }
 
 static struct paxos_subject subject_of(enum table_id id) {
@@ -82,10 +84,11 @@ static bool first_change_needs_all(const struct shard *shard) {
 /* Version 0 has the voters of the membership log; a later version names its own. If a majority of those was declared
  * dead, all the remaining ones form the quorum. */
 static uint32_t find_voters(const struct cluster_table *table, struct member_index voters[LIMIT_MEMBERS],
-                            uint32_t *ret_quorum) {
+                            uint32_t *ret_quorum, bool *ret_has_unknown) {
     const struct shard *shard = table->shard;
     struct table_record record;
     uint32_t count = 0;
+    *ret_has_unknown = false;
     if (table->version == 0) {
         bool is_unanimous = first_change_needs_all(shard);
         for (size_t index = 0; index < ring_member_count(shard->ring); index++) {
@@ -114,6 +117,7 @@ static uint32_t find_voters(const struct cluster_table *table, struct member_ind
     }
     uint32_t majority = MUTANT(USERS_BY_ONE) ? 1 : named / 2 + 1;
     *ret_quorum = majority <= named - dead || dead == named ? majority : named - dead;
+    *ret_has_unknown = count + dead < named;
     return count;
 }
 
@@ -122,7 +126,7 @@ void table_changes_update_voters(struct cluster_table *table) {
     struct member_index voters[LIMIT_MEMBERS];
     struct member_set wanted;
     uint32_t quorum;
-    uint32_t count = find_voters(table, voters, &quorum);
+    uint32_t count = find_voters(table, voters, &quorum, &machine->has_unknown_voters);
     member_set_clear(&wanted);
     for (uint32_t index = 0; index < count; index++) {
         member_set_add(&wanted, voters[index]);
@@ -384,7 +388,7 @@ static void check_own_proposal(struct cluster_table *table) {
 static void advance(struct cluster_table *table) {
     struct member_index voters[LIMIT_MEMBERS];
     uint32_t quorum;
-    uint32_t count = find_voters(table, voters, &quorum);
+    uint32_t count = find_voters(table, voters, &quorum, &table->changes.paxos.machine.has_unknown_voters);
     paxos_host_advance(&table->changes.paxos, table->version, voters, count);
     table_changes_update_voters(table);
 }
@@ -531,12 +535,10 @@ static void renew(struct cluster_table *table) {
 }
 
 void table_changes_tick(struct cluster_table *table) {
+    paxos_host_try_resume(&table->changes.paxos);
     consensus_tick(&table->changes.paxos.machine, shard_now(table->shard));
     /* Members do not report whether a change is in progress, so a wiped voter must assume that one is. */
     (void)paxos_host_try_rejoin(&table->changes.paxos, table->version, true);
-    if (!table->changes.paxos.is_wiped && consensus_needs_all(&table->changes.paxos.machine)) {
-        consensus_abstain_no_more(&table->changes.paxos.machine); /* the other voters were declared dead */
-    }
     renew(table);
     table_changes_continue(table);
 }
@@ -547,7 +549,7 @@ void table_changes_init(struct cluster_table *table, struct view promise, uint64
     paxos_host_init(paxos, table->shard, &table->changes.subject, promise);
     paxos->is_wiped = abstains_below == CONSENSUS_VERSION_MOST;
     advance(table);
-    if (!paxos->is_wiped) {
-        consensus_abstain_below(&paxos->machine, abstains_below);
+    if (!paxos->is_wiped && abstains_below > paxos->machine.acceptor.version) {
+        consensus_abstain_openly(&paxos->machine, abstains_below - 1);
     }
 }

@@ -168,7 +168,9 @@ static void start(struct world *world, uint32_t node) {
     kept.state.entry = view_of_bytes(&kept.entry);
     blobs_init(&actor->blobs);
     consensus_init(&actor->consensus, port, &actor->blobs, &options, kept.is_some ? &kept.state : NULL, now(world));
-    consensus_abstain_below(&actor->consensus, actor->abstain_below);
+    if (actor->abstain_below > 0) {
+        consensus_abstain_openly(&actor->consensus, actor->abstain_below - 1);
+    }
     actor->is_up = true;
     actor->disk_fails = false;
     actor->awake_ms = 0;

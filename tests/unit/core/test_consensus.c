@@ -235,6 +235,54 @@ static void who_may_have_forgotten_votes_abstains(void **state) {
     one_end();
 }
 
+static void a_wiped_voter_abstains_openly_only_from_the_latest_entry(void **state) {
+    (void)state;
+    one_begin(5, 3, NULL);
+    consensus_abstain_openly(&one.consensus, 6);
+    hear(1, word_of(MESSAGE_CONSENSUS_PREPARE, 5, ballot_of(20, 1)));
+    assert_int_equal(one.sent_count, 0);
+    consensus_advance(&one.consensus, 6, everyone, 3);
+    hear(1, word_of(MESSAGE_CONSENSUS_PREPARE, 6, ballot_of(20, 1)));
+    assert_int_equal(last_sent()->kind, MESSAGE_CONSENSUS_ABSTAINS);
+    assert_int_equal(one.number, 0);
+    one_end();
+}
+
+static void a_voter_can_resume_after_a_stored_abstention(void **state) {
+    (void)state;
+    one_begin(5, 3, &(struct consensus_state){.version = 6});
+    consensus_abstain_openly(&one.consensus, 5);
+    assert_true(consensus_propose(&one.consensus, VIEW("entry"), (struct instant){0}));
+    hear(1, word_of(MESSAGE_CONSENSUS_ABSTAINS, 5, last_sent()->ballot));
+    assert_false(consensus_all_abstain(&one.consensus));
+    hear(2, word_of(MESSAGE_CONSENSUS_ABSTAINS, 5, last_sent()->ballot));
+    assert_true(consensus_all_abstain(&one.consensus));
+    consensus_resume(&one.consensus);
+    hear(1, word_of(MESSAGE_CONSENSUS_PREPARE, 5, ballot_of(20, 1)));
+    consensus_kept(&one.consensus, one.number, true);
+    assert_int_equal(last_sent()->kind, MESSAGE_CONSENSUS_PROMISE);
+    assert_int_equal(one.state.version, 5);
+    one_end();
+}
+
+static void fewer_than_a_majority_suffice_only_if_all_others_abstain(void **state) {
+    (void)state;
+    for (int has_unknown_voters = 0; has_unknown_voters < 2; has_unknown_voters++) {
+        one_begin(5, 3, NULL);
+        one.consensus.has_unknown_voters = has_unknown_voters;
+        assert_true(consensus_propose(&one.consensus, VIEW("entry"), (struct instant){0}));
+        const struct ballot ballot = last_sent()->ballot;
+        consensus_kept(&one.consensus, one.number, true);
+        hear(1, word_of(MESSAGE_CONSENSUS_ABSTAINS, 5, ballot));
+        hear(1, word_of(MESSAGE_CONSENSUS_ABSTAINS, 5, ballot));
+        hear(2, word_of(MESSAGE_CONSENSUS_ABSTAINS, 5, ballot_of(1, 1)));
+        assert_int_equal(last_sent()->kind, MESSAGE_CONSENSUS_PREPARE);
+        hear(2, word_of(MESSAGE_CONSENSUS_ABSTAINS, 5, ballot));
+        assert_int_equal(last_sent()->kind, has_unknown_voters ? MESSAGE_CONSENSUS_PREPARE : MESSAGE_CONSENSUS_ACCEPT);
+        one_end();
+    }
+}
+
 static void words_of_other_versions_find_who_is_behind(void **state) {
     (void)state;
     one_begin(5, 3, NULL);
@@ -401,6 +449,40 @@ static void one_entry_follows_each_version(void **state) {
                   (unsigned long long)worst_ms);
 }
 
+static bool all_have_stored_one_chain(void) {
+    bool agree = true;
+    for (const struct actor *actor = world.actors; actor < world.actors + world.node_count; actor++) {
+        agree = agree && actor->chain == world.actors[0].chain && actor->disk_chain == actor->chain;
+    }
+    return agree;
+}
+
+/* The other half is no majority, but it has a member of every majority, so no chosen entry may be forgotten. */
+static void entries_are_chosen_after_half_of_the_voters_were_wiped(void **state) {
+    (void)state;
+    uint32_t wipes = 0;
+    for (uint64_t seed = 1; seed <= 1000; seed++) {
+        const uint32_t wipes_before = wipes;
+        world_begin(&world, seed, 4 + 2 * (uint32_t)(seed % 2));
+        world.loss = (uint32_t)rng_below(&world.chance, 200000);
+        world.delay_ms = rng_below(&world.chance, 200);
+        for (uint64_t step = 0; step < 400; step++) {
+            faults(step);
+            if (wipes == wipes_before && step > seed % 100 && all_have_stored_one_chain()) {
+                for (uint32_t node = 0; node < world.node_count / 2; node++) {
+                    world_wipe(&world, node, 100);
+                }
+                wipes++;
+            }
+            world_step(&world);
+        }
+        (void)heal();
+        assert_int_equal(world.conflicts + world.leaks, 0);
+        world_end(&world);
+    }
+    assert_true(wipes > 500);
+}
+
 /* The checks can fire: with a disk that says durable and is not, two entries follow one version. */
 static void a_lying_disk_is_noticed(void **state) {
     (void)state;
@@ -429,6 +511,10 @@ int main(void) {
         cmocka_unit_test(who_may_have_forgotten_votes_abstains),
         cmocka_unit_test(words_of_other_versions_find_who_is_behind),
         cmocka_unit_test(an_entry_of_64_kib_and_a_withdrawal),
+        cmocka_unit_test(a_wiped_voter_abstains_openly_only_from_the_latest_entry),
+        cmocka_unit_test(fewer_than_a_majority_suffice_only_if_all_others_abstain),
+        cmocka_unit_test(entries_are_chosen_after_half_of_the_voters_were_wiped),
+        cmocka_unit_test(a_voter_can_resume_after_a_stored_abstention),
         cmocka_unit_test(duels_are_short),
         cmocka_unit_test(one_entry_follows_each_version),
         cmocka_unit_test(a_lying_disk_is_noticed),

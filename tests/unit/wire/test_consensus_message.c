@@ -21,7 +21,7 @@ static void words_come_back(void **state) {
     (void)state;
     struct buffer frames;
     buffer_init(&frames);
-    for (int kind = MESSAGE_CONSENSUS_PREPARE; kind <= MESSAGE_CONSENSUS_BEHIND; kind++) {
+    for (int kind = MESSAGE_CONSENSUS_ABSTAINS; kind <= MESSAGE_CONSENSUS_BEHIND; kind++) {
         struct consensus_word word = example(kind);
         struct consensus_word read;
         buffer_clear(&frames);
@@ -80,7 +80,7 @@ static void words_of_nonsense_are_refused(void **state) {
     word.entry = view_of(much, CONSENSUS_ENTRY_BYTES_MOST + 1);
     assert_false(survives(&word));
     struct consensus_word read;
-    assert_false(message_decode_consensus(MESSAGE_CONSENSUS_PREPARE - 1, VIEW("\1"), &read));
+    assert_false(message_decode_consensus(MESSAGE_CONSENSUS_ABSTAINS - 1, VIEW("\1"), &read));
     assert_false(message_decode_consensus(MESSAGE_CONSENSUS_BEHIND + 1, VIEW("\1"), &read));
 }
 
