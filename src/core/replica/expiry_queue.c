@@ -13,7 +13,8 @@
 #include <string.h>
 
 enum {
-    INDEX_BYTES_PER_ENTRY = 96, /* its share of the map and of two heaps, which grow by doubling */
+    INDEX_BYTES_PER_ENTRY = 96,         /* its share of the map and of two heaps, which grow by doubling */
+    OVERDUE_EXCESS_BYTES = 1024 * 1024, /* by which entries that cannot be pushed out may exceed the budget */
     REFILL_LEAD_MS = 10 * 60000,
     SCAN_BYTES = 1024 * 1024,
     SCAN_RETRY_MS = 1000,
@@ -102,7 +103,9 @@ void expiry_queue_put_back(struct shard *shard, struct expiry_entry *entry) {
     const struct instant position = entry->earliest.due;
     end_check(entry);
     timers_schedule(&queue->partitions[entry->partition.value].entries, &entry->earliest, position);
-    timers_schedule(&queue->latest, &entry->latest, (struct instant){UINT64_MAX - position.ns});
+    if (position.ns > queue->partitions[entry->partition.value].taken) {
+        timers_schedule(&queue->latest, &entry->latest, (struct instant){UINT64_MAX - position.ns});
+    }
 }
 
 static void drop_latest(struct shard *shard) {
@@ -117,7 +120,8 @@ static void drop_latest(struct shard *shard) {
     }
 }
 
-/* Replaces the key's entry; 0 only removes it. No scan would find an expiry up to `taken`, so that is always queued. */
+/* Replaces the key's entry; 0 only removes it. No scan would find an expiry up to `taken`, so its entry pushes out
+ * the others and is never pushed out itself. */
 static void set_entry(struct shard *shard, const struct lookup *found, uint64_t at_ms, size_t record_bytes) {
     struct expiry_queue *queue = shard->expiry_queue;
     const uint64_t position =
@@ -129,6 +133,10 @@ static void set_entry(struct shard *shard, const struct lookup *found, uint64_t 
         expiry_queue_remove(shard, found->entry);
     }
     if (at_ms == 0 || (position > queue->limit && at_ms > found->taken_ms)) {
+        return;
+    }
+    if (at_ms <= found->taken_ms && queue->bytes > shard->load.budget.expiry_queue_bytes + OVERDUE_EXCESS_BYTES) {
+        shard->notifications->dropped++;
         return;
     }
     const struct blob memory = blob_take(&queue->memory, sizeof(struct expiry_entry) + found->key.size);

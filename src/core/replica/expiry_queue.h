@@ -40,7 +40,7 @@ static inline uint64_t expiry_position_after(struct wall_time time) {
 struct expiry_entry {
     struct map_node node;
     struct timer earliest;       /* QUEUED: in its partition's heap. `due` is the position in either state */
-    struct timer latest;         /* QUEUED: in the queue's heap, in reverse order */
+    struct timer latest;         /* QUEUED after `taken`: in the queue's heap, in reverse order */
     struct expiry_entry **check; /* CHECKING: the announcer's pointer to it, which is cleared if the entry goes */
     uint32_t record_bytes;
     uint32_t key_bytes;
