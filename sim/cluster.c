@@ -124,11 +124,24 @@ struct node *cluster_node_of_member(struct cluster *cluster, struct member_index
     return cluster_node_of(cluster, ring_member(cluster->ring, member)->id);
 }
 
-void cluster_note_ring(struct cluster *cluster, struct ring *ring) {
-    if (ring_version(ring) > ring_version(cluster->ring)) {
-        ring_free(cluster->ring);
-        cluster->ring = ring_retain(ring);
+static void forget_former_ring(struct cluster *cluster) {
+    if (cluster->former_ring != NULL) {
+        ring_free(cluster->former_ring);
+        cluster->former_ring = NULL;
     }
+}
+
+void cluster_note_ring(struct cluster *cluster, struct ring *ring) {
+    if (ring_version(ring) <= ring_version(cluster->ring)) {
+        return;
+    }
+    if (ring_phase(ring) == RING_REST) {
+        forget_former_ring(cluster);
+    } else if (cluster->former_ring == NULL) {
+        cluster->former_ring = ring_retain(cluster->ring);
+    }
+    ring_free(cluster->ring);
+    cluster->ring = ring_retain(ring);
 }
 
 uint32_t cluster_serving_regions(const struct cluster *cluster) {
@@ -143,13 +156,23 @@ uint32_t cluster_serving_regions(const struct cluster *cluster) {
     return serving;
 }
 
-uint32_t cluster_replicas(struct cluster *cluster, struct view key) {
+static uint32_t replicas_in(struct cluster *cluster, const struct ring *ring, uint32_t regions, struct view key) {
     struct member_index members[ALL_REPLICAS_MAX];
     uint32_t nodes = 0;
-    for (uint32_t i = ring_all_replicas(cluster->ring, ring_partition_of_key(cluster->ring, key), members); i-- > 0;) {
-        nodes |= 1U << cluster_node_of_member(cluster, members[i])->index;
+    for (uint32_t i = ring_all_replicas(ring, ring_partition_of_key(ring, key), members); i-- > 0;) {
+        const struct node *node = cluster_node_of(cluster, ring_member(ring, members[i])->id);
+        nodes |= node != NULL && (regions >> node->region & 1) != 0 ? 1U << node->index : 0;
     }
     return nodes;
+}
+
+uint32_t cluster_replicas(struct cluster *cluster, struct view key) {
+    return replicas_in(cluster, cluster->ring, UINT32_MAX, key);
+}
+
+uint32_t cluster_leaving_replicas(struct cluster *cluster, struct view key) {
+    const struct ring *ring = cluster->former_ring;
+    return ring != NULL ? replicas_in(cluster, ring, ~cluster_serving_regions(cluster), key) : 0;
 }
 
 uint32_t cluster_copies_min(const struct cluster *cluster) {
@@ -186,5 +209,6 @@ void cluster_release(struct cluster *cluster) {
     pool_release(&cluster->handle_pool);
     pool_release(&cluster->operation_pool);
     membership_release(&cluster->birth);
+    forget_former_ring(cluster);
     ring_free(cluster->ring);
 }

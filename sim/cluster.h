@@ -125,9 +125,10 @@ struct cluster {
     struct world *world;
     struct cluster_options options;
     struct network network;
-    struct membership birth; /* the members that the configuration of each node names */
-    uint32_t places;         /* given out: addresses are not used again */
-    struct ring *ring;       /* of the latest version that any shard has adopted */
+    struct membership birth;  /* the members that the configuration of each node names */
+    uint32_t places;          /* given out: addresses are not used again */
+    struct ring *ring;        /* of the latest version that any shard has adopted */
+    struct ring *former_ring; /* the last one before the current membership change; NULL at rest */
     struct keyspace_table keyspaces;
     struct token_secrets secrets;
     struct rng rng;
@@ -176,6 +177,8 @@ const char *node_zone_prefix(const struct node *node);
 uint32_t cluster_serving_regions(const struct cluster *cluster);
 /* The replicas that reads ask in any region, by the latest ring; a bit for each node. */
 uint32_t cluster_replicas(struct cluster *cluster, struct view key);
+/* The replicas in a region that is being removed. The latest ring lacks them, but they have yet to hand off the key. */
+uint32_t cluster_leaving_replicas(struct cluster *cluster, struct view key);
 /* How many nodes hold an acknowledged write at least. W may be 3, but the operator may lower N to 2. */
 uint32_t cluster_copies_min(const struct cluster *cluster);
 

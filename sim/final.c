@@ -124,6 +124,10 @@ bool final_replicas_agree(struct cluster *cluster, struct node *node, struct vie
     return agree;
 }
 
+static bool counts_as_replica(struct cluster *cluster, const struct node *node, struct view key) {
+    return is_owner(cluster, node, key) || (cluster_leaving_replicas(cluster, key) >> node->index & 1) != 0;
+}
+
 static bool is_in(uint32_t regions, const struct node *node) {
     return regions == 0 || (regions >> node->region & 1) != 0;
 }
@@ -142,7 +146,7 @@ struct durable_copies final_durable_copies(struct cluster *cluster, uint32_t reg
         bool is_hint = durable_object(cluster, node, LEAF_HINTS, key, &object) &&
                        account_is_covered(account, key, value_id, &object);
         copies.all += is_own || is_hint ? 1 : 0;
-        copies.owners += is_own && is_owner(cluster, node, key) ? 1 : 0;
+        copies.owners += is_own && counts_as_replica(cluster, node, key) ? 1 : 0;
     }
     return copies;
 }
@@ -165,7 +169,7 @@ struct durable_copies final_durable_copies_of_dot(struct cluster *cluster, uint3
         }
         bool is_own = has_dot_durably(cluster, node, LEAF_OBJECTS, key, dot);
         copies.all += is_own || has_dot_durably(cluster, node, LEAF_HINTS, key, dot) ? 1 : 0;
-        copies.owners += is_own && is_owner(cluster, node, key) ? 1 : 0;
+        copies.owners += is_own && counts_as_replica(cluster, node, key) ? 1 : 0;
     }
     return copies;
 }

@@ -416,6 +416,7 @@ static void converge(struct run *run, struct run_result *result) {
     if (!run->world.failed) {
         account_check_pairs(&run->account);
     }
+    run->has_converged = true;
     uint64_t repairs_before = run->repairs;
     uint64_t let_go_before = run->account.let_go;
     size_t last_reads = run->history.count;

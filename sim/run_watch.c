@@ -71,6 +71,22 @@ static void note_left(struct run *run, const struct node *node, uint32_t partiti
 }
 
 /* G10: a former owner deletes its copy only when every owner has, durably, all that it has. */
+static bool records_expiry(struct run *run, const struct object *object) {
+    struct orset_header header;
+    return object != NULL && object->collection != NULL &&
+           orset_header_decode(object->collection->bytes, &run->world.scratch, &header) &&
+           header.state.registers.expired_before.ms != 0;
+}
+
+/* A read that finds a collection's TTL due records that, so the next read may find a replica that lacks the record. */
+static void count_repair(struct run *run, const struct trace_record *record) {
+    if (record->kind == TRACE_REPAIRED) {
+        run->repairs += history_find_key(&run->history, record->key)->has_late_expiry ? 0 : 1;
+    } else if (record->kind == TRACE_STORED && run->has_converged && records_expiry(run, record->object)) {
+        history_find_key(&run->history, record->key)->has_late_expiry = true;
+    }
+}
+
 static void check_let_go(struct run *run, const struct shard *shard, const struct trace_record *record) {
     struct ring *ring = ring_seen_from(run->cluster.ring, ring_home(shard->ring));
     struct partition partition = ring_partition_of_key(ring, record->key);
@@ -230,7 +246,7 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
     } else if (record->kind == TRACE_DAMAGED) {
         note_given_up(run, record->key);
     }
-    run->repairs += record->kind == TRACE_REPAIRED ? 1 : 0;
+    count_repair(run, record);
     if (record->kind == TRACE_REPAIRED || record->kind == TRACE_SYNCED || record->kind == TRACE_HINTED ||
         record->kind == TRACE_HINT_HOME || record->is_repair) {
         history_find_key(&run->history, record->key)->mended = run->world.now;
@@ -435,10 +451,6 @@ static void acknowledged(void *self, const struct key_record *key, uint32_t valu
     uint32_t least = cluster_copies_min(&run->cluster);
     uint32_t primary = run->cluster.keyspaces.keyspaces[0].primary_write_quorum;
     uint32_t owners_least = primary < least ? primary : least;
-    if ((key->regions & ~cluster_serving_regions(&run->cluster)) != 0 &&
-        ring_phase(run->cluster.ring) == RING_COMMITTED) {
-        owners_least = 0; /* the replicas of a region that leaves are no longer in the latest ring */
-    }
     /* One that had stored it may have lost its disk before the last answer came. */
     struct op_record *operation = &run->history.operations[run->history.writer_of[value_id]];
     bool lacks_one = copies.all + 1 >= least && copies.owners + 1 >= owners_least;

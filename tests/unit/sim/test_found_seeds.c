@@ -97,6 +97,25 @@ static void the_seed_that_found_a_stuck_read_passes(void **state) {
     assert_true(live(&options).passed);
 }
 
+static void seeds_that_found_bugs_in_quorums_and_events_pass(void **state) {
+    static const struct run_options found[] = {
+        /* Half of the voters of the table of users abstained for good. */
+        {.seed = 940010, .time_ns = 2 * TEN_SECONDS_NS},
+        /* A strict read gave up without asking the third replica. */
+        {.seed = 940223, .time_ns = 3 * TEN_SECONDS_NS / 2, .checks_events = true},
+        /* A full queue pushed out a key that had arrived after its expiry. */
+        {.seed = 940431, .time_ns = 3 * TEN_SECONDS_NS / 2, .checks_events = true},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof(found) / sizeof(found[0]); i++) {
+        struct run_options options = found[i];
+        options.client_count = 8;
+        options.operations_per_s = 100;
+        options.groups = GROUPS_DRAWN;
+        assert_true(live(&options).passed);
+    }
+}
+
 static void seeds_that_found_bugs_in_locks_pass(void **state) {
     static const uint64_t found[] = {
         87002286, /* the lock of a refused SETTLE ended before its delta was sent again */
@@ -144,6 +163,8 @@ static void seeds_that_found_bugs_in_regions_pass(void **state) {
         912727, /* the checker missed that a new node declines to coordinate until it has met a majority */
         912997, /* a delayed shipment was passed on to a new replica, and brought back a deleted value */
         920624, /* the checker kept waiting for a client that had stopped between WATCH and MULTI */
+        931747, /* the checker did not count the replicas of a region that was handing off its data */
+        934264, /* the checker did not expect a read to record an expiry */
     };
     (void)state;
     for (size_t i = 0; i < sizeof(found) / sizeof(found[0]); i++) {
@@ -163,6 +184,7 @@ int main(void) {
         cmocka_unit_test(seeds_that_found_bugs_in_collections_pass),
         cmocka_unit_test(seeds_that_found_bugs_in_commits_pass),
         cmocka_unit_test(the_seed_that_found_a_stuck_read_passes),
+        cmocka_unit_test(seeds_that_found_bugs_in_quorums_and_events_pass),
         cmocka_unit_test(seeds_that_found_bugs_in_locks_pass),
         cmocka_unit_test(seeds_that_found_bugs_in_regions_pass),
     };
