@@ -106,6 +106,13 @@ static void share_progress(struct shard *shard, struct partition partition) {
     }
 }
 
+/* For when `taken` moves back. Entries that were overdue may then lie beyond the queue's limit, where they would never
+ * be taken and could block every refill. */
+static void rewind_queue(struct shard *shard, struct partition partition) {
+    (void)expiry_queue_discard(shard, partition, UINT64_MAX, SIZE_MAX);
+    expiry_queue_rescan(shard, partition);
+}
+
 static bool is_far_ahead(const struct shard *shard, uint64_t position) {
     return expiry_position_ms(position) > shard_wall(shard).ms + CLOCK_SKEW_LIMIT_MS;
 }
@@ -124,7 +131,7 @@ void expiry_announcer_on_progress(struct shard *shard, struct view body) {
     }
     if (progress->position == 0 || message.position > state->taken) {
         if (message.position < state->taken) {
-            expiry_queue_rescan(shard, message.partition); /* for what expired while this node was down */
+            rewind_queue(shard, message.partition); /* for what expired while this node was down */
         }
         state->taken = message.position;
     }
@@ -289,7 +296,7 @@ static void update_role(struct shard *shard, struct partition partition, bool wa
         state->taken = expiry_position_after(shard_wall(shard));
         state->inherited = state->taken;
         progress->position = 0;
-        expiry_queue_rescan(shard, partition);
+        rewind_queue(shard, partition);
     }
 }
 
