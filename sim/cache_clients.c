@@ -24,10 +24,14 @@ static void replace_key(struct cache_client *client, struct cache_key *key) {
 
 /* ---- checking ---- */
 
+static void excuse(struct cache_clients *all, struct cache_key *key) {
+    key->is_unknown = true;
+    all->excused++;
+}
+
 static void violate(struct cache_clients *all, struct cache_key *key, const char *what, int64_t found) {
     if (key->has_remote_delete) {
-        key->is_unknown = true;
-        all->excused++;
+        excuse(all, key);
     } else if (!all->cluster->world->failed) {
         (void)snprintf(all->violation, sizeof(all->violation),
                        "G24 key %s at %.6f s: %s (found %" PRId64 "; it has the sum %" PRId64 " and %" PRId64 " items)",
@@ -104,6 +108,11 @@ static void check_reply(struct cache_client *client, struct cache_key *key, cons
         break;
     case CACHE_EXPIRE:
     case CACHE_PERSIST:
+        /* A concurrent DEL removes the TTL but not the newer elements, so this reply does not prove the key absent. */
+        if (client->verb == CACHE_PERSIST && reply->integer == 0 && key->has_remote_delete) {
+            excuse(client->all, key);
+            break;
+        }
         check_written_over(client->all, key, reply->integer, key->sum != 0);
         key->has_ttl = key->sum != 0 && client->verb == CACHE_EXPIRE;
         break;

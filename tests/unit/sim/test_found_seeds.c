@@ -103,6 +103,8 @@ static void seeds_that_found_bugs_in_quorums_and_events_pass(void **state) {
         {.seed = 940010, .time_ns = 2 * TEN_SECONDS_NS},
         /* A strict read gave up without asking the third replica. */
         {.seed = 940223, .time_ns = 3 * TEN_SECONDS_NS / 2, .checks_events = true},
+        /* Overdue entries blocked the expiry queue after a restart. */
+        {.seed = 940261, .time_ns = 3 * TEN_SECONDS_NS / 2, .checks_events = true},
         /* A full queue pushed out a key that had arrived after its expiry. */
         {.seed = 940431, .time_ns = 3 * TEN_SECONDS_NS / 2, .checks_events = true},
     };
