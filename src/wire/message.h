@@ -38,13 +38,14 @@
  *      9   the floor of a large collection (version/object.h). None is set until each member was heard to speak it;
  *          once there is one, who speaks less cannot read that key.
  *      10  everything that release 0.3.0 adds. Each addition has its own PROTOCOL_WITH_ name below.
- *      11  PING and PONG tell the requests that their sender has under way. Spoken by gramme-next, which exists to show
+ *      11  everything that is new since release 0.3.0, likewise.
+ *      12  PING and PONG tell the requests that their sender has under way. Spoken by gramme-next, which exists to show
  *          that an upgrade works, and by some nodes of the simulator; the next change of the protocol takes its place.
  */
 enum {
     PROTOCOL_VERSION_LEAST = 1,
-    PROTOCOL_VERSION = 10,
-    PROTOCOL_VERSION_NEXT = 11,
+    PROTOCOL_VERSION = 11,
+    PROTOCOL_VERSION_NEXT = 12,
     PROTOCOL_WITH_COUNTERS = 2,
     PROTOCOL_WITH_DATABASES = 3,
     PROTOCOL_WITH_ELEMENTS = 4,
