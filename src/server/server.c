@@ -350,6 +350,12 @@ static struct forest_limits tree_limits(const struct config *config) {
     return config->storage == CONFIG_STORAGE_MEMORY ? FOREST_MEMORY_LIMITS : FOREST_DEFAULT_LIMITS;
 }
 
+/* Tests set GRAMME_EXTRA_SILENCE_MS, so that a busy machine does not look like a network partition. */
+static uint32_t extra_silence_ms(void) {
+    const char *text = getenv("GRAMME_EXTRA_SILENCE_MS");
+    return text == NULL ? 0 : (uint32_t)strtoul(text, NULL, 10);
+}
+
 static void set_sizes(struct shard_options *options, const struct stage *stage) {
     options->outline_bytes = OUTLINE_BYTES;
     options->has_trees = node_leaf_has_trees(stage->node.leaf);
@@ -422,6 +428,7 @@ static bool make_loops(struct stage *stage) {
         .exchange_period_ms = config->exchange_period_ms,
         .scrub_period_ms = (uint64_t)config->scrub_period_s * 1000,
         .deadline_ms = config->deadline_ms,
+        .extra_silence_ms = extra_silence_ms(),
         .max_pipelined = PIPELINED_MOST,
         .max_requests = config->max_requests,
         .moved_port_offset = config->moved_port_offset,

@@ -701,7 +701,8 @@ static void link_check(struct shard *shard, struct link *link) {
     link_watch_output(shard, link);
     bool is_local = ring_is_local(shard->ring, link->lane->peer->member);
     uint64_t silence_ns = is_local ? now - link->last_heard.ns : long_link_silence_ns(shard, link);
-    if (!link->silent && silence_ns > (is_local ? peer_patience_ms(link->lane->peer) : SILENCE_MOST_MS) * NS_PER_MS) {
+    uint64_t patience_ms = is_local ? peer_patience_ms(link->lane->peer) : SILENCE_MOST_MS;
+    if (!link->silent && silence_ns > (patience_ms + shard->options.extra_silence_ms) * NS_PER_MS) {
         link->silent = true;
         shard_trace_peer(shard, TRACE_PEER_SILENT, link->lane->peer->member, link->lane->is_bulk ? "bulk" : "small");
         shard->up.peer_lost(shard, link->lane->peer->member);

@@ -135,6 +135,7 @@ struct shard_options {
     uint32_t scan_records;        /* that background work reads at once */
     uint32_t first_knock_ms; /* until it contacts a member that has not connected since the start; 0: KNOCK_LEAST_MS */
     uint32_t deadline_ms;
+    uint32_t extra_silence_ms; /* added to the silence after which a peer is unreachable; only tests set it */
     uint32_t max_pipelined;
     uint32_t moved_port_offset; /* front_options */
     bool answers_for_cluster;   /* the same */
