@@ -399,7 +399,7 @@ def become_cache(gramme, policy):
     """After many evictions, every missing key might be an evicted one. The budget is then lifted."""
     for words in (["maxmemory-policy", policy, "maxmemory", "100kb"], ["maxmemory", "1gb"]):
         request = harness.encode("CONFIG", "SET", *words)
-        harness.eventually(lambda: harness.replies(gramme.nodes[0], [request]) == ["OK"], 60, "the budget is set")
+        harness.wait_until(lambda: harness.replies(gramme.nodes[0], [request]) == ["OK"], "the budget is set")
         harness.replies(gramme.nodes[0], [harness.encode("SET", key, "v", "EX", 999) for key in range(8000)])
 
 

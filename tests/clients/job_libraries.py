@@ -191,8 +191,8 @@ def run_library(library, jobs, emptied_jobs, settings=None):
     if library is BULLMQ:
         install_npm_clients()
     with harness.Cluster(3, settings=settings) as cluster:
-        harness.eventually(lambda: all(node.info("cluster")["gramme_uninformed_partitions"] == "0"
-                                       for node in cluster.nodes), 60, "the replicas are in sync")
+        harness.wait_until(lambda: all(node.info("cluster")["gramme_uninformed_partitions"] == "0"
+                                       for node in cluster.nodes), "the replicas are in sync")
         (victim, node, _), _ = cluster.replicas_and_others(library.queue_key)
         application = Application(library, node)
         work_off(application, victim, jobs)

@@ -362,7 +362,7 @@ def knows_keys(port):
 def run_check(tool, config, say):
     try:
         for port in config["share_ports"]:
-            harness.eventually(lambda port=port: knows_keys(port), 10, f"{port} knows its keys")
+            harness.wait_until(lambda port=port: knows_keys(port), f"{port} knows its keys")
         tool.prepare()
         tool.check()
     except Exception as exception:

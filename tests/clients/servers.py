@@ -57,7 +57,7 @@ class RedisCluster(harness.Cluster):
         for node in self.nodes:
             node.start()
         for node in self.nodes:
-            harness.eventually(node.is_listening, 10, f"redis-server listens: {node.log}")
+            harness.wait_until(node.is_listening, f"redis-server listens: {node.log}")
         if nodes > 1:
             addresses = [f"127.0.0.1:{node.port}" for node in self.nodes]
             subprocess.run(["redis-cli", "--cluster", "create", *addresses, "--cluster-yes"], check=True, timeout=30,

@@ -74,8 +74,8 @@ def outcome(tasks, number, result):
 
 def test_a_worker_works_and_goes_on_when_a_node_dies():
     with harness.Cluster(3, settings={"deadline-ms": 10000}) as cluster:  # on a busy machine, too
-        harness.eventually(lambda: all(node.info("cluster")["gramme_uninformed_partitions"] == "0"
-                                       for node in cluster.nodes), 60, "the nodes have met")
+        harness.wait_until(lambda: all(node.info("cluster")["gramme_uninformed_partitions"] == "0"
+                                       for node in cluster.nodes), "the nodes have met")
         victim = first_owner(cluster, "celery")
         node = next(node for node in cluster.nodes if node is not victim)
         os.environ["BROKER"] = f"redis://127.0.0.1:{node.port}/0"

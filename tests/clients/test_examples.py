@@ -115,7 +115,7 @@ def test_web_sessions_in_redis():
 
 def test_web_sessions_in_gramme():
     with harness.Cluster(3) as cluster, Web(cluster.nodes[0].port) as web:
-        harness.eventually(lambda: all(node.info()["gramme_uninformed_partitions"] == "0" for node in cluster.nodes), 20,
+        harness.wait_until(lambda: all(node.info()["gramme_uninformed_partitions"] == "0" for node in cluster.nodes),
                            "new nodes have heard from each other that there is nothing yet")
         visitor(web, "ada")
         crowd = Crowd(web)
@@ -253,7 +253,7 @@ def test_a_rate_limit_in_redis():
 
 def test_a_rate_limit_in_gramme():
     with harness.Cluster(3) as cluster:
-        harness.eventually(lambda: all(node.info()["gramme_uninformed_partitions"] == "0" for node in cluster.nodes), 20,
+        harness.wait_until(lambda: all(node.info()["gramme_uninformed_partitions"] == "0" for node in cluster.nodes),
                            "new nodes have heard from each other that there is nothing yet")
         first, second, third = cluster.nodes
         with Limiter(first.port, 5) as one, Limiter(second.port, 5) as other:

@@ -146,14 +146,14 @@ def test_explain_lists_elements_siblings_and_increments():
         pair.ask("HSET", "middle", *pairs(FIELDS[:30], ITEMS[:30]))
         pair.ours_alone("GRAMME.HSET", "middle", FIELDS[0], "sibling")
         pair.ask("HINCRBYFLOAT", "middle", "n", 1.5)
-        harness.eventually(lambda: all(len(replica["values"]) == 32 for replica in replicas("middle")), 20,
+        harness.wait_until(lambda: all(len(replica["values"]) == 32 for replica in replicas("middle")),
                            "each replica lists all values")
         for replica in replicas("middle"):
             assert (replica["kind"], replica["elements"], replica["element-values-differing"]) == (b"hash", 31, 0)
             siblings = {value[b"value"] for value in values(replica) if value[b"name"] == FIELDS[0].encode()}
             assert siblings == {ITEMS[0].encode(), b"sibling"}
             assert [value[b"adds"] for value in values(replica) if value[b"type"] == b"counter"] == [b"1.5"]
-        harness.eventually(lambda: all(replica["elements"] == COUNT for replica in replicas("hash")), 20, "all have it")
+        harness.wait_until(lambda: all(replica["elements"] == COUNT for replica in replicas("hash")), "all have it")
         for replica in replicas("hash"):
             assert (len(replica["values"]), replica["element-values-differing"]) == (48, 0)
 
@@ -197,7 +197,7 @@ def test_each_member_is_popped_once():
         assert pair.theirs_alone("DEL", "set") == 1
         assert len(pair.ask("ZPOPMIN", "zset", COUNT + 1)) == 2 * COUNT
         assert len(pair.ask("RPOP", "list", COUNT + 1)) == COUNT
-        harness.eventually(lambda: pair.ours_alone("DBSIZE") == 0, 20, "what has no element is no key")
+        harness.wait_until(lambda: pair.ours_alone("DBSIZE") == 0, "what has no element is no key")
         assert pair.ask("KEYS", "*") == []
 
 
@@ -287,11 +287,11 @@ def test_nothing_comes_back_of_what_was_deleted():
         for ending in (["DEL", "hash"], ["UNLINK", "hash"], ["SET", "hash", "v"], ["PEXPIRE", "hash", 1], ["FLUSHALL"]):
             pair.load("hash")
             pair.ask(*ending)
-            harness.eventually(lambda: pair.ours_alone("TYPE", "hash") != "hash", 20, ending)
+            harness.wait_until(lambda: pair.ours_alone("TYPE", "hash") != "hash", ending)
             if ending[0] == "SET":
                 assert pair.ask("GET", "hash") == b"v"
                 pair.ask("DEL", "hash")
-            harness.eventually(lambda: pair.theirs_alone("EXISTS", "hash") == 0, 20, ending)
+            harness.wait_until(lambda: pair.theirs_alone("EXISTS", "hash") == 0, ending)
             pair.ask("HSET", "hash", FIELDS[0], "new")
             assert pair.ask("HGETALL", "hash") == [FIELDS[0].encode(), b"new"]
             assert pair.ask("DEL", "hash") == 1
@@ -301,7 +301,7 @@ def test_a_key_that_had_another_life_before_has_nothing_of_it():
     with Pair() as pair:
         pair.load("hash")
         pair.ask("PEXPIRE", "hash", 500)
-        harness.eventually(lambda: pair.theirs_alone("EXISTS", "hash") == pair.ours_alone("EXISTS", "hash") == 0, 20,
+        harness.wait_until(lambda: pair.theirs_alone("EXISTS", "hash") == pair.ours_alone("EXISTS", "hash") == 0,
                            "it expires")
         pair.load("hash")
         pair.ask("DEL", "hash")
@@ -364,7 +364,7 @@ def test_what_is_written_as_a_hash_begins_anew_stays():
     with Pair() as pair:
         pair.load("hash")
         assert pair.ours_alone("PEXPIRE", "hash", 500) == 1
-        harness.eventually(lambda: pair.ours_alone("EXISTS", "hash") == 0, 20, "it expires")
+        harness.wait_until(lambda: pair.ours_alone("EXISTS", "hash") == 0, "it expires")
         fields = at_once(pair, 4, work)
         assert sorted(pair.ours_alone("HKEYS", "hash")) == sorted(field.encode() for field in fields)
 

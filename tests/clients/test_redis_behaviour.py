@@ -44,7 +44,7 @@ def block(node, *words):
     before = int(node.info("clients")["blocked_clients"])
     connection = node.connect()
     connection.send(harness.encode(*words))
-    harness.eventually(lambda: int(node.info("clients")["blocked_clients"]) > before, 30, f"{words} blocks")
+    harness.wait_until(lambda: int(node.info("clients")["blocked_clients"]) > before, f"{words} blocks")
     return connection
 
 
@@ -73,7 +73,7 @@ def check_a_push_is_answered_after_the_move(cluster):
     def sees_the_move(key, push, movers_node):
         # Gramme wakes this client first, although it has gone, and its node passes the turn on.
         block(cluster.nodes[0], "BLPOP", key, 0).close()
-        harness.eventually(lambda: cluster.nodes[0].info("clients")["blocked_clients"] == "0", 30, "it has gone")
+        harness.wait_until(lambda: cluster.nodes[0].info("clients")["blocked_clients"] == "0", "it has gone")
         with block(movers_node, "BLMOVE", key, "to", "LEFT", "LEFT", 0) as mover:
             assert not has_reply(mover, 0.05)  # its wait is on the way to the key's coordinator
             pusher.send(harness.encode(*push) + harness.encode("LLEN", "to") + harness.encode("LLEN", key))
@@ -203,7 +203,7 @@ def acl_log(connection):
 
 def log_in(node):
     connection = node.connect()
-    harness.eventually(lambda: reply_to(connection, "AUTH", "app", "any") == "OK", 30, "the user is known")
+    harness.wait_until(lambda: reply_to(connection, "AUTH", "app", "any") == "OK", "the user is known")
     return connection
 
 

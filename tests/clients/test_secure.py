@@ -27,7 +27,7 @@ class Secured(harness.Cluster):
             self.write_config(node, self.authority.settings(files))
             node.start()
         for node in self.nodes:
-            harness.eventually(lambda node=node: "event=ready" in node.log_text(), 20, "it is ready")
+            harness.wait_until(lambda node=node: "event=ready" in node.log_text(), "it is ready")
 
 
 def program(*words, **environment):

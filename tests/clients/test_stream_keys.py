@@ -127,8 +127,8 @@ def test_a_blocked_reader_gets_the_next_entry(cluster):
     for ours, _, keys in clients_and_keys(cluster, "blocked"):
         for number, run in enumerate((alone, in_multi, in_scripts), 900):
             ours.send(harness.encode("XREAD", "BLOCK", 20000, "STREAMS", keys["S"], f"{number - 1}-1"))
-            harness.eventually(lambda: any(node.info("clients")["blocked_clients"] != "0" for node in cluster.nodes),
-                               10, "the reader is blocked")
+            harness.wait_until(lambda: any(node.info("clients")["blocked_clients"] != "0" for node in cluster.nodes),
+                               "the reader is blocked")
             with cluster.nodes[0].connect() as writer:
                 run(writer, [["XADD", keys["S"], f"{number}-1", "a", "b"], ["SET", keys["T"], "v"]])
             assert ours.read_reply() == [[keys["S"].encode(), [[b"%d-1" % number, [b"a", b"b"]]]]]
@@ -140,7 +140,7 @@ def test_a_stream_is_one_key(cluster):
         length = ours.command("XLEN", stream)
         assert 100 * length < ours.command("MEMORY", "USAGE", stream) < 1000 * length
         assert ask(ours, "GRAMME.GET", stream) == "WRONGTYPE"
-        harness.eventually(lambda: ours.command("KEYS", stream) == [stream.encode()], 10, "KEYS lists the stream")
+        harness.wait_until(lambda: ours.command("KEYS", stream) == [stream.encode()], "KEYS lists the stream")
         cursor, found = ours.command("SCAN", 0, "TYPE", "stream", "MATCH", stream, "COUNT", 1000)
         while cursor != b"0":
             cursor, more = ours.command("SCAN", cursor, "TYPE", "stream", "MATCH", stream, "COUNT", 1000)
@@ -155,7 +155,7 @@ def test_a_flush_removes_streams(cluster):
             assert states(ours, [keys["S"]]) == ["none", -2, 0, []]
             assert ours.command("XADD", keys["S"], "1-1", "a", "b") == b"1-1"
             assert ours.command("XRANGE", keys["S"], "-", "+") == [[b"1-1", [b"a", b"b"]]]
-            harness.eventually(lambda: ours.command("DBSIZE") == 1, 20, "DBSIZE counts the new stream")
+            harness.wait_until(lambda: ours.command("DBSIZE") == 1, "DBSIZE counts the new stream")
 
 
 def main():

@@ -11,7 +11,7 @@ import threading
 import time
 from typing import NamedTuple
 
-from harness import Cluster, ReplyError, encode, eventually, replies
+from harness import Cluster, ReplyError, encode, eventually, replies, wait_until
 from history import FAILED, IN_DOUBT, OK, outcome_of
 from test_large_collections import wait_met
 from test_partitions import figures
@@ -163,7 +163,7 @@ def read_numbers(node, keys):
                 values[key] = int(reply or 0)
         return len(values) == len(keys)
 
-    eventually(read_missing, 30, f"node {node.index} answers all reads")
+    wait_until(read_missing, f"node {node.index} answers all reads")
     return values
 
 

@@ -10,7 +10,7 @@ import collections
 import random
 import time
 
-from harness import ReplyError, encode, eventually, replies
+from harness import ReplyError, encode, eventually, replies, wait_until
 from history import FAILED, IN_DOUBT, OK, Load, Operation, outcome_of
 from links import LinkedCluster
 from soak import NODES, Nemesis
@@ -257,7 +257,7 @@ class Mixed:
 
     def let_expire(self, key, values):
         self.tell("PEXPIRE", key, 20)
-        eventually(lambda: self.tell("GET", key) is None, 5, f"{key} expires")
+        wait_until(lambda: self.tell("GET", key) is None, f"{key} expires")
         self.bases[key] = values[key] = 0
         self.lasting.discard(key)
 

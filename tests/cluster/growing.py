@@ -8,7 +8,7 @@ import statistics
 import threading
 import time
 
-from harness import Cluster, ReplyError, encode, eventually, replies
+from harness import Cluster, ReplyError, encode, eventually, replies, wait_until
 from history import FAILED, IN_DOUBT, OK, Load, availability, go_first
 from members import told
 from test_edited_disk import key, load
@@ -28,7 +28,7 @@ def change(node, *words):
             assert connection.command("GRAMME.MEMBERS", "CHANGE", *words) == "OK"
     except ReplyError as error:
         assert str(error).startswith("NOREPLICAS"), error
-        eventually(lambda: told(node)["version"] > before, 10, "it was chosen after all")
+        wait_until(lambda: told(node)["version"] > before, "it was chosen after all")
 
 
 def settled(nodes):
@@ -193,7 +193,7 @@ def growing(count, rate):
         staying = cluster.nodes[:4]
         steps.append(Step("8 -> 4", cluster, load_on, staying,
                           lambda: change(first, *[word for node in leavers for word in ("LEAVE", node.id)])))
-        eventually(lambda: not any(node.is_running() for node in leavers), 60, "those who left have ended")
+        wait_until(lambda: not any(node.is_running() for node in leavers), "those who left have ended")
         assert all(node.process.wait() == 0 for node in leavers)
         victim = staying[1]
         load_on.nodes = [0, 2, 3]

@@ -2,9 +2,13 @@
 loopback, processes that are gone when the test is, however it ends.
 
 GRAMME names the binary; without it, build/release/gramme beside the sources.
+
+A program named test_*.py must pass on a busy machine, so its clusters get long timeouts, 64 partitions and, if there is
+room, a temporary folder in memory. Benchmarks and acceptance runs get the shipped defaults and a real disk.
 """
 
 import atexit
+import collections
 import contextlib
 import ctypes
 import os
@@ -33,6 +37,30 @@ PORTS_A_BLOCK = 20
 WINDOW = 400  # requests under way on a connection
 _clusters = []
 _claims = []
+
+IS_TEST = os.path.basename(sys.argv[0]).startswith("test_")
+# No test waits this long unless it is going to fail.
+WAIT_SECONDS = int(os.environ.get("GRAMME_TEST_WAIT_SECONDS", 120))
+
+Timeouts = collections.namedtuple("Timeouts", "deadline_ms extra_silence_ms")
+PATIENT = Timeouts(10000, 30000)  # a node is unreachable only if its connections close, as when it is killed
+DETECTING = Timeouts(10000, 1500)  # for tests that pause a node or partition the network
+SHIPPED = Timeouts(None, 0)  # for tests of the timeouts themselves
+
+DISK_FOLDER = tempfile.gettempdir()
+MEMORY_FOLDER = "/dev/shm"
+MEMORY_FOLDER_BYTES_MIN = 4 << 30
+
+
+def _can_use_memory_folder():
+    if not os.access(MEMORY_FOLDER, os.W_OK):
+        return False
+    status = os.statvfs(MEMORY_FOLDER)
+    return status.f_bavail * status.f_frsize >= MEMORY_FOLDER_BYTES_MIN and not status.f_flag & os.ST_NOEXEC
+
+
+if IS_TEST and _can_use_memory_folder():
+    tempfile.tempdir = MEMORY_FOLDER
 
 
 # --- RESP over a plain socket -----------------------------------------------------------------------------------------
@@ -73,7 +101,7 @@ def read_reply(file, errors_raise=True):
 class Resp:
     """A connection that speaks RESP2, or whatever bytes a test wants to say."""
 
-    def __init__(self, port, timeout=30.0, host="127.0.0.1"):
+    def __init__(self, port, timeout=WAIT_SECONDS, host="127.0.0.1"):
         self.socket = socket.create_connection((host, port), timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.file = self.socket.makefile("rb", 1 << 16)
@@ -113,6 +141,46 @@ class Resp:
         return False
 
 
+class RetryingClient:
+    """For tests with faults. It repeats a command that the node refused without any effect. After INDOUBT or a broken
+    connection it repeats the command only if that is `idempotent`. Any other reply is final."""
+
+    REFUSALS = ("BUSY", "LOADING", "NOQUORUM", "NOREPLICAS", "TRYAGAIN")
+
+    def __init__(self, node, idempotent=False):
+        self.node = node
+        self.idempotent = idempotent
+        self.connection = None
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.close()
+
+    def close(self):
+        if self.connection is not None:
+            self.connection.close()
+            self.connection = None
+
+    def command(self, *words):
+        deadline = time.monotonic() + WAIT_SECONDS
+        while True:
+            try:
+                self.connection = self.connection or self.node.connect()
+                return self.connection.command(*words)
+            except ReplyError as error:
+                code = str(error).split()[0]
+                if not (code in self.REFUSALS or self.idempotent and code == "INDOUBT") or time.monotonic() > deadline:
+                    raise
+            except OSError:
+                was_sent = self.connection is not None
+                self.close()
+                if was_sent and not self.idempotent or time.monotonic() > deadline:
+                    raise
+            time.sleep(0.05)
+
+
 def encode(*words):
     parts = [b"*%d\r\n" % len(words)]
     for word in words:
@@ -122,7 +190,7 @@ def encode(*words):
     return b"".join(parts)
 
 
-def pipelined(node, requests, on_reply, timeout=30):
+def pipelined(node, requests, on_reply, timeout=WAIT_SECONDS):
     """Sends the requests, at most WINDOW ahead of their replies; on_reply(n, reply) in order. Ends at the end of the
     requests or of the connection; how many were answered."""
     answered = 0
@@ -165,7 +233,7 @@ def pipelined(node, requests, on_reply, timeout=30):
     return answered
 
 
-def replies(node, requests, timeout=30):
+def replies(node, requests, timeout=WAIT_SECONDS):
     """The reply to each of the requests; errors are among them."""
     found = []
     answered = pipelined(node, requests, lambda _, reply: found.append(reply), timeout)
@@ -236,7 +304,8 @@ class Node:
         self.process = None
 
     def start(self):
-        environment = dict(os.environ, **self.environment)
+        environment = {**os.environ, "GRAMME_EXTRA_SILENCE_MS": str(self.cluster.timeouts.extra_silence_ms),
+                       **self.environment}
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen([*self.begin_with, self.binary, "server", "--config", self.config],
                                             stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment,
@@ -258,7 +327,7 @@ class Node:
         self.signal(signal.SIGKILL)
         self.process.wait()
 
-    def stop(self, seconds=15):
+    def stop(self, seconds=WAIT_SECONDS):
         """A clean stop; its exit code."""
         self.signal(signal.SIGTERM)
         return self.process.wait(seconds)
@@ -266,7 +335,7 @@ class Node:
     def pause(self):
         """Until all of its threads have stopped: on a busy machine some go on for a tenth of a second, and answer."""
         self.signal(signal.SIGSTOP)
-        eventually(lambda: set(self.thread_states()) <= {"T", "t"}, 10, f"node {self.index} has stopped")
+        wait_until(lambda: set(self.thread_states()) <= {"T", "t"}, f"node {self.index} has stopped")
 
     def thread_states(self):
         tasks = f"/proc/{self.process.pid}/task"
@@ -280,8 +349,18 @@ class Node:
     def is_running(self):
         return self.process is not None and self.process.poll() is None
 
-    def connect(self, timeout=30.0):
+    def connect(self, timeout=WAIT_SECONDS):
         return Resp(self.port, timeout, self.host)
+
+    def ask(self, *words, idempotent=False):
+        """Sends one command through a RetryingClient."""
+        with RetryingClient(self, idempotent) as client:
+            return client.command(*words)
+
+    def wait_reachable(self, count):
+        """Waits until this node can reach exactly `count` members, itself included."""
+        wait_until(lambda: self.info("cluster")["gramme_members_reachable"] == str(count),
+                   f"node {self.index} reaches {count} members")
 
     def info(self, section="all"):
         with self.connect() as connection:
@@ -298,7 +377,7 @@ class Node:
         """For each key what each of its replicas holds, by the names that GRAMME.EXPLAIN gives. A replica that has to ask
         its disk says that it is busy, which tells nothing: it knows when it is asked again."""
         found = {}
-        deadline = time.monotonic() + 30
+        deadline = time.monotonic() + WAIT_SECONDS
         while waiting := [key for key in keys if key not in found]:
             assert time.monotonic() < deadline, f"replicas are busy for {len(waiting)} keys"
             for key, reply in zip(waiting, replies(self, [encode("GRAMME.EXPLAIN", key) for key in waiting])):
@@ -319,12 +398,17 @@ class Node:
 class Cluster:
     """Nodes with configurations of their own. `settings` are lines of the configuration, name to value; `node_settings`
     are those of single nodes, by index; `clock_offsets_ms` makes their clocks differ; there are ports for `room` nodes
-    that may come later. Each node is in a zone of its own, or they take turns in so many `zones`."""
+    that may come later. Each node is in a zone of its own, or they take turns in so many `zones`.
+
+    `timeouts` is PATIENT, DETECTING or SHIPPED. `on_disk` keeps the data out of the memory folder."""
+
+    timeouts = PATIENT if IS_TEST else SHIPPED
 
     def __init__(self, nodes=3, start=True, settings=None, node_settings=None, clock_offsets_ms=(), host="127.0.0.1",
-                 room=0, zones=0):
+                 room=0, zones=0, timeouts=None, on_disk=False):
+        self.timeouts = timeouts or self.timeouts
         self.zones = zones
-        self.folder = tempfile.mkdtemp(prefix="gramme-test-")
+        self.folder = tempfile.mkdtemp(prefix="gramme-test-", dir=DISK_FOLDER if on_disk else None)
         self.base_port = free_ports(nodes + room)
         self.cluster_id = os.urandom(16).hex()
         self.secret = os.urandom(16).hex()
@@ -353,7 +437,10 @@ class Cluster:
             lines.append(f"member {other.id} {other.zone} {other.weight} {other.host}:{other.port} "
                          f"{other.peer_host}:{other.peer_port}")
         lines += [f"seed {seed.host}:{seed.port}" for seed in seeds]
-        lines += [f"{name} {value}" for name, value in {"http-port": node.http_port, **self.settings, **settings}.items()]
+        defaults = {"http-port": node.http_port, "deadline-ms": self.timeouts.deadline_ms,
+                    "partitions": 64 if IS_TEST and not seeds else None}
+        lines += [f"{name} {value}" for name, value in {**defaults, **self.settings, **settings}.items()
+                  if value is not None]
         with open(node.config, "w", encoding="utf-8") as file:
             file.write("\n".join(lines) + "\n")
 
@@ -362,7 +449,7 @@ class Cluster:
             node.start()
         self.wait_ready()
 
-    def wait_ready(self, seconds=20, nodes=None):
+    def wait_ready(self, seconds=WAIT_SECONDS, nodes=None):
         deadline = time.monotonic() + seconds
         waiting = list(self.nodes if nodes is None else nodes)
         while waiting:
@@ -430,15 +517,21 @@ def many_files():
         resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
 
 
+def wait_until(condition, what):
+    """Polls until the condition returns a true value, and returns that value."""
+    return eventually(condition, WAIT_SECONDS, what)
+
+
 def eventually(condition, seconds, what):
-    """Polls until the condition holds. A long wait polls less often, because some conditions send hundreds of
-    requests; a short one polls often enough to catch a brief state."""
+    """Like wait_until(), with a time limit of its own. A long wait polls less often, because some conditions send
+    hundreds of requests."""
     began = time.monotonic()
-    while not condition():
+    while not (result := condition()):
         waited = time.monotonic() - began
         if waited > seconds:
             raise AssertionError(f"not within {seconds} s: {what}")
         time.sleep(max(0.02, min(0.5, (waited - 2) / 20, seconds - waited)))
+    return result
 
 
 class Skipped(Exception):
@@ -464,6 +557,11 @@ def keep_between_tests(cluster):
     _clusters.remove(cluster)
 
 
+def _cpu_seconds():
+    """The CPU time of this process and of its children that have ended."""
+    return sum(os.times()[:4])
+
+
 def run_tests_on(cluster, names):
     """As run_tests(), for tests that share one cluster and take it as their argument."""
     with cluster:
@@ -475,11 +573,11 @@ def run_each(functions):
     """Runs them, by name, and counts; the exit status."""
     passed = failed = skipped = 0
     for name, function in functions.items():
-        began = time.monotonic()
+        began, cpu_before, claims_before = time.monotonic(), _cpu_seconds(), len(_claims)
         try:
             function()
             passed += 1
-            print(f"ok   {name} ({time.monotonic() - began:.1f} s)", flush=True)
+            print(f"ok   {name} ({time.monotonic() - began:.1f} s, CPU {_cpu_seconds() - cpu_before:.1f} s)", flush=True)
         except Skipped as reason:
             skipped += 1
             print(f"skip {name}: {reason}", flush=True)
@@ -488,5 +586,7 @@ def run_each(functions):
             print(f"FAIL {name} ({time.monotonic() - began:.1f} s)\n{traceback.format_exc()}", flush=True)
         finally:
             _close_all()
+            while len(_claims) > claims_before:  # or long files that run side by side would use up the ports
+                _claims.pop().close()
     print(f"{passed} passed, {failed} failed" + (f", {skipped} skipped" if skipped else ""))
     return 1 if failed or not passed + skipped else 0

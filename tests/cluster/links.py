@@ -14,7 +14,7 @@ import socket
 import subprocess
 import sys
 
-from harness import Cluster, free_ports
+from harness import DETECTING, IS_TEST, SHIPPED, Cluster, free_ports
 
 CHUNK = 1 << 16
 
@@ -164,8 +164,10 @@ class Links:
 class LinkedCluster(Cluster):
     """A cluster whose nodes reach each other by links that can be cut."""
 
-    def __init__(self, nodes, settings=None):
-        super().__init__(nodes, start=False, settings=settings)
+    timeouts = DETECTING if IS_TEST else SHIPPED
+
+    def __init__(self, nodes, settings=None, timeouts=None):
+        super().__init__(nodes, start=False, settings=settings, timeouts=timeouts)
         self.links = Links(self)
         for node in self.nodes:
             self.write_config(node, {

@@ -4,7 +4,7 @@ import json
 import subprocess
 import time
 
-from harness import BINARY, ReplyError, encode, eventually, replies
+from harness import BINARY, ReplyError, encode, eventually, replies, wait_until
 
 MOVE_SECONDS = 90
 
@@ -51,7 +51,7 @@ def is_waiting(node, newcomer):
 
 def wait_for_newcomers(nodes, newcomers):
     for node in nodes:
-        eventually(lambda: all(is_waiting(node, newcomer) for newcomer in newcomers), 15, "newcomers wait everywhere")
+        wait_until(lambda: all(is_waiting(node, newcomer) for newcomer in newcomers), "newcomers wait everywhere")
 
 
 def plan(node):
@@ -146,7 +146,7 @@ def holds_its_own(member):
 def assert_even(node):
     """First-owned partitions differ by one at most, per unit of weight, and nobody holds what it is not to hold, as soon
     as the node has the latest word of each."""
-    eventually(lambda: all(holds_its_own(member) for member in told(node)["members"]), 20, "each holds its own alone")
+    wait_until(lambda: all(holds_its_own(member) for member in told(node)["members"]), "each holds its own alone")
     members = told(node)["members"]
     total, weights = sum(m["first-owned"] for m in members), sum(m["weight"] for m in members)
     for member in members:

@@ -4,7 +4,7 @@ A new single node that has run the same commands says what a converted cluster m
 
 import functools
 
-from harness import Cluster, ReplyError, encode, eventually, replies
+from harness import Cluster, ReplyError, encode, replies, wait_until
 
 YEAR_2100_MS = 4102444800000
 BRIEF_TTL = ("PEXPIRE", "renewed", 2500)
@@ -35,7 +35,7 @@ def patiently(node, *commands):
     def is_served():
         found[:] = replies(node, [encode(*words) for words in commands], 60)
         return not any(map(is_busy, found))
-    eventually(is_served, 90, f"node {node.index} serves {commands[-1][:2]}")
+    wait_until(is_served, f"node {node.index} serves {commands[-1][:2]}")
     return found
 
 
@@ -109,7 +109,7 @@ def expected():
     with reference_node() as reference:
         node = reference.nodes[0]
         replies(node, [encode(*words) for words in commands if words != BRIEF_TTL])
-        eventually(lambda: contents(node, "expired")[0] == "none", 10, "the key has expired")
+        wait_until(lambda: contents(node, "expired")[0] == "none", "the key has expired")
         return {key: contents(node, *key) for key in KEYS}
 
 

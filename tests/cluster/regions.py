@@ -14,7 +14,7 @@ import subprocess
 import sys
 import time
 
-from harness import Cluster, ReplyError, die_with_parent, eventually, free_ports
+from harness import DETECTING, IS_TEST, SHIPPED, Cluster, die_with_parent, free_ports, wait_until
 
 NODE_ID_IN_HELLO = slice(40, 56)
 PASSING = ("BUSY", "NOQUORUM", "NOREPLICAS", "LOADING")
@@ -97,10 +97,12 @@ class RegionCluster(Cluster):
     """`sizes` gives each region's number of nodes, and `regions` lists those nodes. With `declared=False` there are no
     region lines, as in a cluster that is yet to become a region."""
 
-    def __init__(self, sizes=None, replicas=3, round_trip_ms=80, settings=None, room=0, declared=True):
+    timeouts = DETECTING if IS_TEST else SHIPPED
+
+    def __init__(self, sizes=None, replicas=3, round_trip_ms=80, settings=None, room=0, declared=True, timeouts=None):
         sizes = sizes or {"east": 3, "west": 3}
         count = sum(sizes.values())
-        super().__init__(count, start=False, room=room, settings={
+        super().__init__(count, start=False, room=room, timeouts=timeouts, settings={
             "partitions": 64, "answers-for": "cluster", "moved-port-offset": 5000, **(settings or {})})
         self.proxy = subprocess.Popen([sys.executable, __file__, str(round_trip_ms / 2000)], text=True,
                                       stdin=subprocess.PIPE, stdout=subprocess.PIPE, preexec_fn=die_with_parent)
@@ -114,8 +116,8 @@ class RegionCluster(Cluster):
         for node in self.nodes:
             self.write_config(node, {**lines, **self.peer_settings(node)})
         self.start()
-        eventually(lambda: all(node.info("cluster")["gramme_members_reachable"] == str(count) for node in self.nodes),
-                   60, "the regions are connected")
+        wait_until(lambda: all(node.info("cluster")["gramme_members_reachable"] == str(count) for node in self.nodes),
+                   "the regions are connected")
 
     def command(self, *words):
         self.proxy.stdin.write(json.dumps(words) + "\n")
@@ -163,19 +165,7 @@ class RegionCluster(Cluster):
 
 def ask(node, *words):
     """Repeats a command that was refused without any effect, or a plain SET in doubt, as on a busy machine."""
-    replies = []
-
-    def is_answered():
-        try:
-            with node.connect() as connection:
-                replies.append(connection.command(*words))
-        except ReplyError as error:
-            if not str(error).startswith(PASSING + ("INDOUBT",) * (words[0] == "SET" and len(words) == 3)):
-                raise
-        return replies
-
-    eventually(is_answered, 60, f"{words[0]} is answered")
-    return replies[0]
+    return node.ask(*words, idempotent=words[0] == "SET" and len(words) == 3)
 
 
 if __name__ == "__main__":

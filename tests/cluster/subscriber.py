@@ -4,14 +4,14 @@ import contextlib
 import socket
 import threading
 
-from harness import ReplyError, Resp, eventually
+from harness import ReplyError, Resp, wait_until
 
 
 def set_events(node, letters):
     def is_set():
         with node.connect() as client, contextlib.suppress(ReplyError):
             return client.command("CONFIG", "SET", "notify-keyspace-events", letters) == "OK"
-    eventually(is_set, 60, f"notify-keyspace-events is {letters!r}")
+    wait_until(is_set, f"notify-keyspace-events is {letters!r}")
 
 
 class Subscriber:
@@ -36,7 +36,7 @@ class Subscriber:
         return sorted(key for name, key in self.events() if name == event)
 
     def await_keys(self, event, keys):
-        eventually(lambda: set(keys) <= set(self.keys(event)), 60, f"`{event}` comes for {len(keys)} keys")
+        wait_until(lambda: set(keys) <= set(self.keys(event)), f"`{event}` comes for {len(keys)} keys")
 
     def __enter__(self):
         return self

@@ -3,7 +3,7 @@
 
 import sys
 
-from harness import PEER_PORT_OFFSET, Cluster, eventually, run_tests
+from harness import PEER_PORT_OFFSET, Cluster, run_tests, wait_until
 
 
 def nodes_text(node):
@@ -28,11 +28,11 @@ def move(cluster, node, ports_on, configs):
 
 def check_all(cluster, old, new):
     cluster.wait_ready(30)
-    eventually(lambda: all_show(cluster, new), 10, f"all show {new}")
+    wait_until(lambda: all_show(cluster, new), f"all show {new}")
     for node in cluster.nodes:
         assert old not in nodes_text(node)
         assert int(node.info("cluster")["gramme_members_reachable"]) == len(cluster.nodes)
-        eventually(lambda: int(node.info("cluster")["gramme_records_known"]) == len(cluster.nodes), 5, "all records")
+        wait_until(lambda: int(node.info("cluster")["gramme_records_known"]) == len(cluster.nodes), "all records")
 
 
 def use_all(cluster, value):

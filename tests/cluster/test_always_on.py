@@ -6,7 +6,7 @@ import shutil
 import sys
 import time
 
-from harness import Cluster, ReplyError, encode, eventually, run_tests
+from harness import Cluster, ReplyError, encode, run_tests, wait_until
 
 KEYS = 2000
 
@@ -59,7 +59,7 @@ def test_writes_go_on_while_any_two_nodes_are_left_and_hints_come_home():
         nodes[3].resume()
         nodes[4].start()
         cluster.wait_ready()
-        eventually(lambda: hints(nodes) == 0, 30, "hints come home")
+        wait_until(lambda: hints(nodes) == 0, "hints come home")
         with nodes[4].connect() as connection:
             for number in range(0, KEYS, 7):
                 assert connection.command("GET", f"one-down:{number}") == b"value %d" % number
@@ -78,13 +78,13 @@ def test_a_restarted_fallback_finds_the_hints_it_kept():
         for node in nodes[:4]:
             node.start()
         for node in nodes[:4]:
-            eventually(lambda: answers(node), 20, "the node answers")
-        eventually(lambda: all(cluster_info(node, "gramme_hints_uncounted_partitions") == 0 for node in nodes[:4]),
-                   20, "hints are counted")
+            wait_until(lambda: answers(node), "the node answers")
+        wait_until(lambda: all(cluster_info(node, "gramme_hints_uncounted_partitions") == 0 for node in nodes[:4]),
+                   "hints are counted")
         assert hints(nodes[:4]) > 0
         nodes[4].start()
         cluster.wait_ready()
-        eventually(lambda: hints(nodes) == 0, 30, "hints come home")
+        wait_until(lambda: hints(nodes) == 0, "hints come home")
 
 
 def test_strict_quorums_refuse_what_sloppy_ones_take():
@@ -109,8 +109,8 @@ def test_a_wiped_node_is_filled_by_exchange_and_its_absences_count_for_nothing()
         first, second, third = cluster.nodes
         set_all(first, "k")
         # Everything is everywhere before the disk goes: an owner that was slow is not what is tried here.
-        eventually(lambda: cluster_info(third, "gramme_partitions_met") == cluster_info(third, "gramme_partitions_owned"),
-                   30, "the owners met")
+        wait_until(lambda: cluster_info(third, "gramme_partitions_met") == cluster_info(third, "gramme_partitions_owned"),
+                   "the owners met")
         third.kill()
         shutil.rmtree(third.folder)
         third.start()
@@ -118,8 +118,8 @@ def test_a_wiped_node_is_filled_by_exchange_and_its_absences_count_for_nothing()
         with third.connect() as connection:
             for number in range(0, KEYS, 3):
                 assert connection.command("GET", f"k:{number}") == b"value %d" % number
-        eventually(lambda: cluster_info(third, "gramme_partitions_met") == cluster_info(third, "gramme_partitions_owned"),
-                   60, "the wiped node is filled")
+        wait_until(lambda: cluster_info(third, "gramme_partitions_met") == cluster_info(third, "gramme_partitions_owned"),
+                   "the wiped node is filled")
         first.kill()
         second.kill()
         with third.connect() as connection:
@@ -130,7 +130,7 @@ def test_a_wiped_node_is_filled_by_exchange_and_its_absences_count_for_nothing()
 def start_and_see(node):
     """Starts the node; the figures that it first tells."""
     node.start()
-    eventually(lambda: answers(node), 20, "the node answers")
+    wait_until(lambda: answers(node), "the node answers")
     return {name: int(value) for name, value in node.info("cluster").items()
             if name.startswith(("gramme_trees_", "gramme_partitions_"))}
 
@@ -145,24 +145,24 @@ def test_a_node_keeps_its_trees_when_it_is_stopped_or_killed():
     with Cluster(3, settings={"exchange-period-ms": 2000}) as cluster:
         first, second, third = cluster.nodes
         set_all(first, "before")
-        eventually(lambda: all(has_met_and_read_all(node) for node in cluster.nodes), 60, "the owners met")
+        wait_until(lambda: all(has_met_and_read_all(node) for node in cluster.nodes), "the owners met")
         assert third.stop() == 0
         set_all(first, "while-away")  # there is no fallback, so exchange alone can bring these
         seen = start_and_see(third)
         assert seen["gramme_trees_kept"] == seen["gramme_partitions_owned"] > 0, seen
         assert seen["gramme_trees_in_doubt"] == 0, seen
-        eventually(lambda: has_met_and_read_all(third), 60, "it is equal, and was read")
+        wait_until(lambda: has_met_and_read_all(third), "it is equal, and was read")
         assert cluster_info(third, "gramme_trees_built") == 0 and cluster_info(third, "gramme_trees_diverged") == 0
         third.kill()
         seen = start_and_see(third)
         assert seen["gramme_trees_kept"] == seen["gramme_partitions_owned"], seen
-        eventually(lambda: has_met_and_read_all(third), 60, "its trees are checked, and it met the owners")
+        wait_until(lambda: has_met_and_read_all(third), "its trees are checked, and it met the owners")
         assert cluster_info(third, "gramme_trees_built") == cluster_info(third, "gramme_trees_diverged") == 0
         assert third.stop() == 0 and third.log_text().count("clean=yes") == 3  # stopped twice, and once started so
         cluster.write_config(third, {"shards": 2})
         seen = start_and_see(third)  # of both of its shards
         assert seen["gramme_trees_kept"] == seen["gramme_partitions_owned"] == 1024, seen
-        eventually(lambda: has_met_and_read_all(third), 60, "it met the owners")
+        wait_until(lambda: has_met_and_read_all(third), "it met the owners")
         first.kill()
         second.kill()
         with third.connect() as connection:
@@ -183,8 +183,8 @@ def test_deletes_while_an_owner_is_down_stay_and_give_their_space_back():
         assert max(figures_of(nodes[:2], "gramme_tombstones_oldest_ms")) > 0
         nodes[2].start()
         cluster.wait_ready()
-        eventually(lambda: figures_of(nodes, "gramme_tombstones_reaped") == [KEYS] * 3, 60, "every owner reaps every tombstone")
-        eventually(lambda: sum(figures_of(nodes, "gramme_tombstone_partitions")) == 0, 30, "nothing is left to reap")
+        wait_until(lambda: figures_of(nodes, "gramme_tombstones_reaped") == [KEYS] * 3, "every owner reaps every tombstone")
+        wait_until(lambda: sum(figures_of(nodes, "gramme_tombstone_partitions")) == 0, "nothing is left to reap")
         assert sum(figures_of(nodes, "gramme_tombstones_oldest_ms")) == 0
         for node in nodes:
             with node.connect() as connection:
@@ -207,8 +207,8 @@ def test_flushall_empties_every_node_and_needs_all_of_them():
             with node.connect() as connection:
                 assert all(connection.command("GET", f"k:{number}") is None for number in range(0, KEYS, 7))
                 assert connection.command("GET", "after") == b"w"
-        eventually(lambda: all(figures_of(nodes, "gramme_flush_swept")), 30, "the space is swept")
-        eventually(lambda: min(figures_of(nodes, "gramme_flush_dropped")) > KEYS / 4, 60,
+        wait_until(lambda: all(figures_of(nodes, "gramme_flush_swept")), "the space is swept")
+        wait_until(lambda: min(figures_of(nodes, "gramme_flush_dropped")) > KEYS / 4,
                    "what was flushed is dropped")  # each tells of one of its two shards
         for node in nodes:  # after a restart too, which sees nothing of the flush but its floor
             node.kill()
@@ -218,7 +218,7 @@ def test_flushall_empties_every_node_and_needs_all_of_them():
         with nodes[2].connect() as connection:
             assert connection.command("GET", "k:1") is None and connection.command("GET", "after") == b"w"
             nodes[0].kill()
-            eventually(lambda: cluster_info(nodes[2], "gramme_members_reachable") == 2, 10, "it is missed")
+            wait_until(lambda: cluster_info(nodes[2], "gramme_members_reachable") == 2, "it is missed")
             try:
                 connection.command("FLUSHALL", "SYNC")
                 assert False, "a flush without a member"
@@ -262,7 +262,7 @@ def test_keyspaces_are_changed_on_every_node_and_outlive_it():
         assert [keyspaces(node)[0] for node in nodes] == [3, 3, 3]
         with nodes[0].connect() as connection:
             nodes[1].kill()
-            eventually(lambda: cluster_info(nodes[0], "gramme_members_reachable") == 2, 10, "it is missed")
+            wait_until(lambda: cluster_info(nodes[0], "gramme_members_reachable") == 2, "it is missed")
             for command in (("SET", "x", "read-quorum", "2"), ("SET", "x", "read-quorum", "9"), ("DEL", "")):
                 try:
                     connection.command("GRAMME.KEYSPACE", *command)
@@ -288,8 +288,8 @@ def test_entries_of_ended_processes_leave_the_vectors_of_living_keys():
             node.start()
             cluster.wait_ready()
         last = [f"k:{number}" for number in range(200)]
-        eventually(lambda: have_one_entry_each(nodes[0], last), 60, "one entry is left of each key's six")
-        eventually(lambda: sum(figures_of(nodes, "gramme_tombstone_partitions")) == 0, 60, "nothing is left to prune")
+        wait_until(lambda: have_one_entry_each(nodes[0], last), "one entry is left of each key's six")
+        wait_until(lambda: sum(figures_of(nodes, "gramme_tombstone_partitions")) == 0, "nothing is left to prune")
         assert have_one_entry_each(nodes[0], last)
         with nodes[1].connect() as connection:
             assert all(connection.command("GET", key) == b"by 2" for key in last)

@@ -6,7 +6,7 @@ import random
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import Cluster, ReplyError, encode, eventually, replies, run_tests
+from harness import Cluster, ReplyError, encode, replies, run_tests, wait_until
 
 
 def transaction(client, commands):
@@ -93,7 +93,7 @@ def test_writes_need_no_read_quorum():
             client.send(encode("GET", keys[0]))
             return str(client.read_reply(errors_raise=False)).startswith("NOQUORUM")
 
-        eventually(cannot_read, 10, "a read fails")
+        wait_until(cannot_read, "a read fails")
         assert client.command(*mset(keys, "first")) == "OK"
         assert transaction(client, [["SET", key, "second"] for key in keys] + [["SADD", "set", "a"]])[-1] == 1
         assert transaction(client, [["SET", keys[0], "x"], ["SET", keys[0], "second"]]) == ["OK", "OK"]

@@ -12,7 +12,7 @@ import tarfile
 import tempfile
 import time
 
-from harness import BINARY, ROOT, Cluster, ReplyError, encode, eventually, replies, run_tests
+from harness import BINARY, ROOT, Cluster, ReplyError, encode, replies, run_tests, wait_until
 from history import OK, Load
 from rolling import wait_healthy
 
@@ -301,7 +301,7 @@ def test_under_load_all_that_was_acknowledged_before_is_there():
         with Cluster(3, settings=SETTINGS) as old:
             wait_healthy(old.nodes[0])
             load = Load(old, 500)
-            eventually(lambda: len(load.history) > 1500, 20, "it runs")
+            wait_until(lambda: len(load.history) > 1500, "it runs")
             began = time.monotonic()
             paths = back_up(old, folder)
             took_s = time.monotonic() - began
@@ -486,7 +486,7 @@ def test_a_stop_waits_for_a_backup_that_is_being_made():
             Data.say(node, [encode("SET", f"key{i}", os.urandom(100000)) for i in range(400)])
             with node.connect(30) as connection:
                 connection.send(encode("GRAMME.BACKUP", folder + "/b"))
-                eventually(lambda: "event=backup-begun" in node.log_text(), 5, "it began")
+                wait_until(lambda: "event=backup-begun" in node.log_text(), "it began")
                 node.signal(signal.SIGTERM)
                 assert connection.read_reply().startswith(b"gramme-backup 1")
             assert node.process.wait(20) == 0, node.log_text()[-1000:]
@@ -619,7 +619,7 @@ def test_a_node_killed_in_mid_restore_and_one_cut_short_run_again():
                 return int(new.nodes[0].info("stats")["total_commands_processed"])
             before = commands()
             running = subprocess.Popen(words, stdout=subprocess.PIPE, text=True)
-            eventually(lambda: commands() > before + 1000, 60, "the restore is at it")
+            wait_until(lambda: commands() > before + 1000, "the restore is at it")
             new.nodes[0].kill()  # the one that it speaks to
             output, _ = running.communicate(timeout=120)
             told = json.loads(output)

@@ -12,7 +12,7 @@ import time
 import redis
 import redis.cluster
 
-from harness import BINARY, Cluster, ReplyError, encode, eventually, run_tests
+from harness import BINARY, Cluster, ReplyError, encode, run_tests, wait_until
 
 
 def run(*words, **options):
@@ -147,7 +147,7 @@ def test_expiry_hides_everywhere():
         assert 0 < connections[1].command("PTTL", "short") <= 800
         assert connections[2].command("GET", "short") == b"x"
         for connection in connections:
-            eventually(lambda: connection.command("GET", "short") is None, 2, "expired")  # pylint: disable=cell-var-from-loop
+            wait_until(lambda: connection.command("GET", "short") is None, "expired")  # pylint: disable=cell-var-from-loop
 
 
 def test_pipelines_run_in_order():

@@ -3,7 +3,7 @@
 
 import sys
 
-from harness import Cluster, encode, eventually, replies, run_tests
+from harness import Cluster, encode, replies, run_tests, wait_until
 
 BUDGET = 1 << 20
 VALUE = "x" * 2000
@@ -15,7 +15,7 @@ def ask(node, *words):
 
 
 def change(node, *words):
-    eventually(lambda: ask(node, *words) == "OK", 60, "the setting is changed")
+    wait_until(lambda: ask(node, *words) == "OK", "the setting is changed")
 
 
 def write(node, commands):
@@ -29,7 +29,7 @@ def read(node, keys):
 
 def await_in_sync(cluster):
     for node in cluster.nodes:
-        eventually(lambda node=node: node.info()["gramme_uninformed_partitions"] == "0", 120, "in sync")
+        wait_until(lambda node=node: node.info()["gramme_uninformed_partitions"] == "0", "in sync")
 
 
 def counted_bytes(node):
@@ -38,14 +38,14 @@ def counted_bytes(node):
 
 
 def await_budget(node):
-    eventually(lambda: 0 < counted_bytes(node) <= BUDGET, 60, "the budget holds")
+    wait_until(lambda: 0 < counted_bytes(node) <= BUDGET, "the budget holds")
 
 
 def check_allow_oom(full_node):
     body = "for _, key in ipairs(KEYS) do redis.call('rpush', key, 'v') end return 1"
     library = ("#!lua name=oom\nredis.register_function{function_name='push', flags={'allow-oom'}, "
                f"callback=function(KEYS) {body} end}}")
-    eventually(lambda: ask(full_node, "FUNCTION", "LOAD", "REPLACE", library) == b"oom", 60, "the library is loaded")
+    wait_until(lambda: ask(full_node, "FUNCTION", "LOAD", "REPLACE", library) == b"oom", "the library is loaded")
     for keys in ["{more}a"], ["{more}b", "{more}c"], ["{more}d", "other slot"]:
         refusal = str(ask(full_node, "EVAL", f"#!lua\n{body}", len(keys), *keys))
         assert refusal.startswith("BUSY the node is full"), (keys, refusal)
@@ -89,7 +89,7 @@ def test_a_full_store_refuses_writes_until_it_gets_a_policy():
                          (("RPUSH", key, *[VALUE] * 5), ("EXPIRE", key, 9999))])
         change(other, "CONFIG", "SET", "maxmemory", "1mb")
         # A key's coordinator decides, and that can be any node.
-        eventually(lambda: all(counted_bytes(each) > 300 * 5 * len(VALUE) for each in cluster.nodes), 60,
+        wait_until(lambda: all(counted_bytes(each) > 300 * 5 * len(VALUE) for each in cluster.nodes),
                    "the keys are counted")
         refusal = str(ask(node, "SET", "more", "v"))
         assert refusal.startswith("BUSY the node is full") and "maxmemory" in refusal, refusal

@@ -9,7 +9,7 @@ import shutil
 import subprocess
 import sys
 
-from harness import BINARY, Cluster, ReplyError, encode, eventually, replies, run_tests
+from harness import BINARY, Cluster, ReplyError, encode, replies, run_tests, wait_until
 from rolling import wait_healthy
 from test_backup import Folder, address, gramme, tables
 
@@ -28,7 +28,7 @@ def run(node, commands):
             found[index] = replies(node, [encode(*words) for words in (*select, command)], 120)[-1]
             return False
         if isinstance(found[index], ReplyError):
-            eventually(has_finished, 60, f"{command[:2]} finishes")
+            wait_until(has_finished, f"{command[:2]} finishes")
             assert not isinstance(found[index], ReplyError), (command[:2], found[index])
     return found
 
@@ -79,7 +79,7 @@ def test_later_backups_copy_only_the_changes_and_each_stays_restorable():
         assert stored_bytes(folder) - first_bytes < first_bytes / 5
         run(node, [["FLUSHALL"]])
         run(node, [["SET", "large", rng.randbytes(3 << 20)]])
-        eventually(lambda: node.info()["gramme_flush_swept"] == "1", 120, "the flushed records are gone")
+        wait_until(lambda: node.info()["gramme_flush_swept"] == "1", "the flushed records are gone")
         third = collect(cluster, folder)
         assert third["backups"][0]["records"] < 100 and result_of("backup", "--verify", folder)["keys"] == 1, third
         assert collect(cluster, folder)["copied_bytes"] < 10000, "an unchanged large value is not sent again"
@@ -153,7 +153,7 @@ def test_interrupted_and_incomplete_backups_are_not_taken_for_complete_ones():
         first = collect(cluster, folder)
         cluster.nodes[2].pause()
         with subprocess.Popen([BINARY, "backup", address(cluster), "--to", folder]) as waiting:
-            eventually(lambda: glob.glob(folder + "/*.partial"), 60, "the backup has begun")
+            wait_until(lambda: glob.glob(folder + "/*.partial"), "the backup has begun")
             second = gramme("backup", address(cluster), "--to", folder)
             waiting.kill()
         assert second.returncode == 1 and "is using it" in second.stderr, second

@@ -5,7 +5,7 @@ import collections
 import sys
 import time
 
-from harness import Cluster, encode, eventually, replies, run_tests
+from harness import Cluster, encode, eventually, replies, run_tests, wait_until
 from links import LinkedCluster
 from test_backup import Folder, back_up, restore
 from test_queues import Worker
@@ -118,15 +118,15 @@ def test_late_entries_are_delivered_also_by_a_copy_and_a_restored_backup():
         def have_converged():
             return len({copy["context"] for copy in cluster.nodes[0].explain(["s"])[0]}) == 1
 
-        eventually(have_converged, 60, "both nodes have the stream")
+        wait_until(have_converged, "both nodes have the stream")
         cluster.links.cut([0], [1])
-        eventually(lambda: all(node.info()["gramme_members_reachable"] == "1" for node in cluster.nodes), 60,
+        wait_until(lambda: all(node.info()["gramme_members_reachable"] == "1" for node in cluster.nodes),
                    "each node is alone")
         right.insist("XADD", "s", count + 1, "side", "right")
         left.insist("XADD", "s", count + 2, "side", "left")
         assert read_new(left.insist, "s") == [count + 2]
         cluster.links.heal()
-        eventually(have_converged, 60, "both nodes have both entries")
+        wait_until(have_converged, "both nodes have both entries")
         cluster.wait_ready(60)
 
         assert group_of(left.insist, "s")[b"last-delivered-id"] == b"%d-0" % count
@@ -147,10 +147,10 @@ def test_blocked_consumers_share_entries_and_hear_of_a_deletion():
             producer.command("XGROUP", "CREATE", "s", group, "$", "MKSTREAM")
             for connection in connections:
                 connection.send(encode("XREADGROUP", "GROUP", group, "c", "COUNT", 1, "BLOCK", 0, "STREAMS", "s", ">"))
-        eventually(lambda: all(node.info()["blocked_clients"] == "2" for node in cluster.nodes), 30, "all are blocked")
+        wait_until(lambda: all(node.info()["blocked_clients"] == "2" for node in cluster.nodes), "all are blocked")
         for number in (1, 2):
             producer.command("XADD", "s", number, "n", "v")
-        eventually(lambda: all(producer.command("XPENDING", "s", group)[0] == 2 for group in waiting), 30,
+        wait_until(lambda: all(producer.command("XPENDING", "s", group)[0] == 2 for group in waiting),
                    "each group has delivered both entries")
         producer.command("DEL", "s")
         for connections in waiting.values():

@@ -8,7 +8,7 @@ import sys
 
 from counters import (AMOUNT_BITS, LIFETIME_S, NODES, SETTINGS, Addition, Told, add_by_all, counters, counts, settle,
                       shown_by_all, subset_size)
-from harness import Cluster, encode, eventually, replies, run_tests
+from harness import Cluster, encode, replies, run_tests, wait_until
 from history import FAILED, IN_DOUBT, OK
 from links import LinkedCluster
 from rolling import wait_healthy
@@ -78,7 +78,7 @@ class Halves:
     def part(self):
         self.cluster.nodes[2].kill()
         self.cluster.links.cut([0, 1], [3, 4])
-        eventually(lambda: figures(self.one + self.other, "gramme_members_reachable") == [2] * 4, 20,
+        wait_until(lambda: figures(self.one + self.other, "gramme_members_reachable") == [2] * 4,
                    "both halves know that they are alone")
 
     def heal(self):

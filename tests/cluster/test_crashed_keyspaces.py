@@ -3,19 +3,19 @@
 
 import sys
 
-from harness import Cluster, encode, eventually, replies, run_tests
+from harness import Cluster, encode, replies, run_tests, wait_until
 
 
 def restart_two_after_killing_all(cluster):
     for node in cluster.nodes:
-        eventually(lambda node=node: node.info("health")["gramme_health_partitions_met"] == "1024", 60, "in sync")
+        wait_until(lambda node=node: node.info("health")["gramme_health_partitions_met"] == "1024", "in sync")
     # A write that all nodes sync also makes it durable that they are in sync.
     set_keyspace(cluster, "SET", "other:", "read-quorum", 3)
     for node in cluster.nodes:
         node.kill()
     for node in cluster.nodes[:2]:
         node.start()
-    eventually(lambda: read(cluster, "absent") is None, 30, "a sync keyspace answers with one owner down")
+    wait_until(lambda: read(cluster, "absent") is None, "a sync keyspace answers with one owner down")
 
 
 def read(cluster, key):
@@ -27,7 +27,7 @@ def read(cluster, key):
 
 def set_keyspace(cluster, *words):
     request = encode("GRAMME.KEYSPACE", *words)
-    eventually(lambda: replies(cluster.nodes[0], [request]) == ["OK"], 30, "the keyspace is changed")
+    wait_until(lambda: replies(cluster.nodes[0], [request]) == ["OK"], "the keyspace is changed")
 
 
 def test_only_keyspaces_that_were_not_synced_wait_for_the_other_owners():
@@ -39,7 +39,7 @@ def test_only_keyspaces_that_were_not_synced_wait_for_the_other_owners():
         set_keyspace(cluster, "SET", "changed:", "durability", "sync")
         restart_two_after_killing_all(cluster)
         for key in ("removed:absent", "changed:absent"):
-            eventually(lambda key=key: read(cluster, key) is None, 30, f"{key} is answered")
+            wait_until(lambda key=key: read(cluster, key) is None, f"{key} is answered")
         assert str(read(cluster, "cache:absent")).startswith("NOQUORUM")
 
 

@@ -9,7 +9,7 @@ import signal
 import subprocess
 import sys
 
-from harness import Cluster, encode, eventually, replies, run_tests
+from harness import Cluster, encode, replies, run_tests, wait_until
 
 SETTINGS = {"exchange-period-ms": 1000}
 ALONE = {"replicas": 1, **SETTINGS}
@@ -69,10 +69,10 @@ def test_one_flipped_bit_is_mended_by_the_others():
         table = damage_a_table(node)
         process = node.process
         node.start()
-        eventually(lambda: lost(node), 30, "the node has found it, and started again")
+        wait_until(lambda: lost(node), "the node has found it, and started again")
         assert table in lost(node)[0], lost(node)
         assert node.process.pid != process.pid and node.is_running(), "the same process takes it up again"
-        eventually(lambda: is_whole(node), 60, "it has what the others have")
+        wait_until(lambda: is_whole(node), "it has what the others have")
         for other in cluster.nodes[:2]:
             other.kill()
         with node.connect() as connection:
@@ -90,9 +90,9 @@ def test_a_single_node_says_what_it_has_lost_and_keeps_the_rest():
         write(node, 20000, lambda number: f"later {number} " * 10)
         table = damage_a_table(node)
         node.start()
-        eventually(lambda: lost(node), 30, "the node has found it, and started again")
+        wait_until(lambda: lost(node), "the node has found it, and started again")
         about = int(re.search(table + r" cannot be read at \d+: about (\d+) records are lost", lost(node)[0])[1])
-        eventually(node.is_ready, 30, "it is ready")
+        wait_until(node.is_ready, "it is ready")
         found = replies(node, [encode("GET", f"key{number}") for number in range(20000)])
         missing = [number for number, value in enumerate(found) if value is None]
         assert 0 < len(missing) < 200 and about < 200, (len(missing), about)
@@ -117,8 +117,8 @@ def test_a_node_restarts_after_a_client_read_a_damaged_block():
         write(node, 1000)
         table = damage_a_table(node)
         node.start()
-        eventually(lambda: read_all(node, 1000) is not None and lost(node), 60, "the node has repaired its table")
-        eventually(lambda: read_all(node, 1000), 60, "the node serves")
+        wait_until(lambda: read_all(node, 1000) is not None and lost(node), "the node has repaired its table")
+        wait_until(lambda: read_all(node, 1000), "the node serves")
         assert 0 < read_all(node, 1000).count(None) < 100
         assert table not in map(os.path.basename, files(node, ".sst")), "no compaction can meet the damage again"
         assert node.log_text().count("event=starting-again") == 1
@@ -128,14 +128,14 @@ def test_a_node_starts_with_a_table_that_cannot_be_opened():
     with Cluster(3, settings=SETTINGS) as cluster:
         node = cluster.nodes[2]
         write(cluster.nodes[0], 2000)
-        eventually(lambda: is_whole(node), 60, "it has what the others have")
+        wait_until(lambda: is_whole(node), "it has what the others have")
         node.stop()
         for table in files(node, ".sst"):  # those of the metadata too
             flip(table, os.path.getsize(table) - 1)
         node.start()
-        eventually(lambda: lost(node), 30, "the node reports the loss")
+        wait_until(lambda: lost(node), "the node reports the loss")
         assert "cannot be opened" in lost(node)[0], lost(node)
-        eventually(lambda: is_whole(node), 60, "the others have refilled it")
+        wait_until(lambda: is_whole(node), "the others have refilled it")
         for other in cluster.nodes[:2]:
             other.kill()
         found = replies(node, [encode("GRAMME.GET", f"key{number}", "R", "1") for number in range(2000)])
@@ -154,7 +154,7 @@ def test_damage_that_only_the_journal_replay_meets():
         node.kill()
         flip(files(node, ".sst")[-1], 100)
         node.start()
-        eventually(lambda: lost(node) and read_all(node, 1000), 60, "the node has repaired its table, and serves")
+        wait_until(lambda: lost(node) and read_all(node, 1000), "the node has repaired its table, and serves")
         assert read_all(node, 1000) == [b"later %d" % number for number in range(1000)]
 
 
@@ -169,7 +169,7 @@ def test_a_wrong_length_in_the_journal_takes_one_record():
         written = frames(journal)
         flip(journal, written[len(written) * 2 // 3] + 9, 0x80)
         node.start()
-        eventually(node.is_ready, 20, "it is ready")
+        wait_until(node.is_ready, "it is ready")
         left = replies(node, [encode("GET", f"key{number}") for number in range(100)])
         assert left.count(None) <= 2, f"{left.count(None)} of 100 fsynced records are gone"
         assert os.path.basename(journal) in lost(node)[0], lost(node)
@@ -181,7 +181,7 @@ def test_a_stop_while_it_starts_again_is_a_stop():
         write(node, 20000)
         damage_a_table(node)
         node.start()
-        eventually(lambda: "event=starting-again" in node.log_text(), 30, "it has found the damage")
+        wait_until(lambda: "event=starting-again" in node.log_text(), "it has found the damage")
         node.signal(signal.SIGTERM)
         node.process.wait(20)
 

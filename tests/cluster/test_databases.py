@@ -5,7 +5,7 @@ import sys
 
 import redis
 
-from harness import Cluster, eventually, run_tests
+from harness import Cluster, run_tests, wait_until
 from rolling import wait_healthy
 from test_backup import Folder, back_up, restore
 
@@ -46,7 +46,7 @@ def test_one_database_is_emptied_for_good():
         check(nodes[:2], 1, "in 1")
         nodes[2].start()
         cluster.wait_ready()
-        eventually(lambda: client_of(nodes[0], 1).flushdb(), 10, "all members are there")
+        wait_until(lambda: client_of(nodes[0], 1).flushdb(), "all members are there")
         for node in nodes:  # at once: what its disk has of the flush is the floor
             node.kill()
         for node in nodes:
@@ -55,7 +55,7 @@ def test_one_database_is_emptied_for_good():
         check(nodes, 0, "in 0")
         check(nodes, 1, None)
         check(nodes, 15, "in 15")
-        eventually(lambda: all(int(node.info()["gramme_flush_swept"]) for node in nodes), 30, "the space is swept")
+        wait_until(lambda: all(int(node.info()["gramme_flush_swept"]) for node in nodes), "the space is swept")
         fill(nodes[0], 1, "again")
         client_of(nodes[1], 0).flushdb()
         check(nodes, 0, None)
@@ -75,7 +75,7 @@ def test_keys_are_counted_in_their_database():
         one.expire("k:1", 1000)
         assert one.dbsize() == KEYS - 1 and client_of(node, 0).dbsize() == KEYS and client_of(node, 2).dbsize() == 0
         for _ in range(2):
-            eventually(lambda: one.info("keyspace").get("db0", {}).get("keys") == KEYS, 10, "all is counted")
+            wait_until(lambda: one.info("keyspace").get("db0", {}).get("keys") == KEYS, "all is counted")
             told = one.info("keyspace")
             assert set(told) == {"db0", "db1"} and told["db0"]["expires"] == 0, told
             assert told["db1"]["keys"] == KEYS - 1 and told["db1"]["expires"] == 1, told

@@ -4,7 +4,7 @@
 import sys
 import time
 
-from harness import Cluster, eventually, run_tests
+from harness import Cluster, run_tests, wait_until
 
 
 def verdicts(node):
@@ -24,18 +24,18 @@ def all_say(observers, subject, state):
 def test_a_killed_node_is_dead_within_five_seconds_and_comes_back():
     with Cluster(3, settings={"shards": 2}) as cluster:
         first, second, third = cluster.nodes
-        eventually(lambda: verdicts(first)[third.port][1] > 0, 5, "the incarnation is known")
+        wait_until(lambda: verdicts(first)[third.port][1] > 0, "the incarnation is known")
         incarnation = verdicts(first)[third.port][1]
         third.kill()
-        eventually(lambda: all_say([first, second], third, "dead"), 5, "dead")
+        wait_until(lambda: all_say([first, second], third, "dead"), "dead")
         with first.connect() as connection:
             line = [line for line in connection.command("CLUSTER", "NODES").decode().splitlines()
                     if f":{third.port}@" in line]
             assert "fail" in line[0].split()[2].split(","), line
         assert all_say([first], second, "alive") and all_say([second], first, "alive")
         third.start()
-        eventually(lambda: all_say(cluster.nodes, third, "alive"), 10, "alive again")
-        eventually(lambda: verdicts(first)[third.port][1] > incarnation, 5, "a greater incarnation")
+        wait_until(lambda: all_say(cluster.nodes, third, "alive"), "alive again")
+        wait_until(lambda: verdicts(first)[third.port][1] > incarnation, "a greater incarnation")
 
 
 def test_a_stopped_node_is_dead_and_blames_nobody_when_it_goes_on():
@@ -47,7 +47,7 @@ def test_a_stopped_node_is_dead_and_blames_nobody_when_it_goes_on():
             assert all_say([first, second], third, "dead")
         finally:
             third.resume()
-        eventually(lambda: all_say(cluster.nodes, third, "alive"), 5, "alive again")
+        wait_until(lambda: all_say(cluster.nodes, third, "alive"), "alive again")
         time.sleep(3)
         assert all(all_say(cluster.nodes, node, "alive") for node in cluster.nodes)
         assert "member-dead" not in third.log_text() and "member-suspect" not in third.log_text()

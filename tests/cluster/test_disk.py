@@ -8,7 +8,7 @@ import subprocess
 import sys
 import time
 
-from harness import ROOT, Cluster, ReplyError, encode, eventually, run_tests
+from harness import ROOT, Cluster, ReplyError, encode, run_tests, wait_until
 from history import Load, FAILED, IN_DOUBT, OK
 from test_partitions import check, settle
 
@@ -34,7 +34,7 @@ def restarted_on(cluster, node):
     disk = FailingDisk(cluster, node)
     node.stop()
     node.start()
-    eventually(node.is_ready, 20, "the node is ready with a disk that can fail")
+    wait_until(node.is_ready, "the node is ready with a disk that can fail")
     return disk
 
 
@@ -65,7 +65,7 @@ def test_fsync_errors_stop_one_node_and_lose_nothing():
         disk.does("work")
         node.kill()
         node.start()
-        eventually(node.is_ready, 20, "the node is ready with a disk that works again")
+        wait_until(node.is_ready, "the node is ready with a disk that works again")
         seconds = settle(cluster)
         check(cluster, history)
         print(f"     through the others {counts}; hints home {seconds:.1f} s after the restart")
@@ -86,15 +86,15 @@ def test_a_full_disk_stops_one_node_until_there_is_room():
         time.sleep(2)
         began = len(load.history)
         disk.does("enospc")
-        eventually(lambda: "event=disk-full" in node.log_text(), 60, "the node says that its disk is full")
+        wait_until(lambda: "event=disk-full" in node.log_text(), "the node says that its disk is full")
         with node.connect() as connection:
             for number in range(20):
                 assert connection.command("SET", f"through-it:{number}", "v") == "OK", "the other two are enough"
-        eventually(lambda: len(load.history) > began + RATE * 4, 60, "the others serve on")
+        wait_until(lambda: len(load.history) > began + RATE * 4, "the others serve on")
         process = node.process.pid
         disk.does("work")
-        eventually(lambda: "event=disk-has-room" in node.log_text(), 120, "it has room again")
-        eventually(lambda: all_three_take_values(node), 60, "its copy counts")
+        wait_until(lambda: "event=disk-has-room" in node.log_text(), "it has room again")
+        wait_until(lambda: all_three_take_values(node), "its copy counts")
         history = load.stop()
         counts = outcomes(history[began:])
         assert counts[FAILED] == 0 and counts[IN_DOUBT] < 20 and counts[OK] > RATE * 3, counts
@@ -128,11 +128,11 @@ def test_words_in_the_path_do_not_decide_whether_the_disk_is_full():
                 assert connection.command("SET", f"key{turn}", "v" * size) == "OK"
                 disk.does(f"tables {number}")
                 connection.send(encode("GRAMME.BACKUP", os.path.join(cluster.folder, f"backup{turn}")))
-                eventually(lambda: node.info()["gramme_store"] != "ok", 30, "the node notices")
+                wait_until(lambda: node.info()["gramme_store"] != "ok", "the node notices")
                 disk.does("work")
                 assert not logged("store-failed"), node.log_text()
                 connection.read_reply(errors_raise=False)
-            eventually(takes_values, 60, "the node takes values again")
+            wait_until(takes_values, "the node takes values again")
             assert logged("starting-again") == (size > 10), node.log_text()
             with node.connect() as connection:
                 assert connection.command("GET", f"key{turn}") == b"v" * size

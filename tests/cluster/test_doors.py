@@ -9,7 +9,7 @@ import subprocess
 import sys
 import threading
 
-from harness import BINARY, Cluster, ReplyError, Resp, eventually, run_tests
+from harness import BINARY, Cluster, ReplyError, Resp, run_tests, wait_until
 
 
 class Forwarder:
@@ -114,7 +114,7 @@ def test_a_socket_that_cannot_be_had_stops_no_node():
             text.write("mine")
         cluster.write_config(cluster.nodes[0], {"unix-socket": path})
         cluster.nodes[0].start()
-        eventually(lambda: os.path.exists(path), 10, "the first node's socket")
+        wait_until(lambda: os.path.exists(path), "the first node's socket")
         cluster.write_config(cluster.nodes[1], {"unix-socket": path})
         cluster.nodes[1].start()
         cluster.wait_ready()

@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 
-from harness import ROOT, Cluster, ReplyError, encode, eventually, replies, run_tests
+from harness import ROOT, Cluster, ReplyError, encode, eventually, replies, run_tests, wait_until
 
 KEYS = int(os.environ.get("KEYS", "60000"))
 PERIOD_S = 2  # of exchange
@@ -70,13 +70,13 @@ def one_key_changed_and_one_removed(count):
         before = sum(sum(info(node, "gramme_exchange_bytes")) for node in nodes[:2])
         nodes[2].start()
         began = time.monotonic()
-        eventually(nodes[2].is_ready, 60, "the node is ready")
+        wait_until(nodes[2].is_ready, "the node is ready")
         ready = time.monotonic() - began
         nodes[2].explain([key(changed)])  # a read that finds damage makes the node check all of its data
-        eventually(lambda: info(nodes[2], "gramme_trees_scrubbed")[0] > 1000 and
-                   info(nodes[2], "gramme_trees_unread") == [0], 120, "all of its partitions were read")
+        wait_until(lambda: info(nodes[2], "gramme_trees_scrubbed")[0] > 1000 and
+                   info(nodes[2], "gramme_trees_unread") == [0], "all of its partitions were read")
         read = time.monotonic() - began
-        eventually(lambda: met_all(nodes[2]), 120, "it met the other owners of every partition")
+        wait_until(lambda: met_all(nodes[2]), "it met the other owners of every partition")
         mended = time.monotonic() - began
         for replicas in nodes[0].explain([key(changed), key(removed)]):
             held = [replica["values"] for replica in replicas]
@@ -109,9 +109,9 @@ def test_a_damaged_or_missing_tree_node_is_refilled_alone():
             assert edited.stop() == 0
             edit_store(cluster, edited, (edit, value(number).decode()))
             edited.start()
-            eventually(lambda: edited.is_ready() and info(edited, "gramme_collection_catch_ups_completed") != [0], 120,
+            wait_until(lambda: edited.is_ready() and info(edited, "gramme_collection_catch_ups_completed") != [0],
                        "its scrub finds the damage")
-            eventually(lambda: met_all(edited) and info(edited, "gramme_collection_catch_ups") == [0], 120,
+            wait_until(lambda: met_all(edited) and info(edited, "gramme_collection_catch_ups") == [0],
                        "it met the other replicas of every partition")
             (received,) = info(edited, "gramme_collection_catch_up_bytes")
             print(f"     {len(fields)} fields, {edit}: {received} bytes fetched")
@@ -134,7 +134,7 @@ def reads_correctly(node, unread):
     except ReplyError as error:
         assert str(error).split()[0] in ("IOERR", "NOQUORUM", "NOREPLICAS", "LOADING"), error
     except ConnectionError:
-        eventually(lambda: "the node restarts to salvage" in node.log_text(), 10, "damage explains the lost connection")
+        wait_until(lambda: "the node restarts to salvage" in node.log_text(), "damage explains the lost connection")
     return not unread
 
 
@@ -159,11 +159,11 @@ def test_flipped_bytes_in_its_files_are_served_to_nobody():
                 file.seek(at)
                 file.write(bytes([byte[0] ^ 0x10]))
         nodes[2].start()
-        eventually(nodes[2].is_ready, 60, "the damaged node serves")
+        wait_until(nodes[2].is_ready, "the damaged node serves")
         for node in reversed(nodes):
             unread = list(range(0, count, 50))
-            eventually(lambda: reads_correctly(node, unread), 120, f"node {node.index} returns every key")
-        eventually(lambda: replies(nodes[0], [encode("SET", "goes", "on")]) == ["OK"], 60, "a write succeeds")
+            wait_until(lambda: reads_correctly(node, unread), f"node {node.index} returns every key")
+        wait_until(lambda: replies(nodes[0], [encode("SET", "goes", "on")]) == ["OK"], "a write succeeds")
 
 
 if __name__ == "__main__":

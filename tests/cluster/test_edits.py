@@ -6,7 +6,7 @@ import random
 import sys
 import threading
 
-from harness import Cluster, ReplyError, encode, eventually, run_tests
+from harness import Cluster, ReplyError, encode, run_tests, wait_until
 from rolling import wait_healthy
 
 ROUNDS = 5
@@ -41,7 +41,7 @@ class Editor:
 
     def surely(self, *words):
         replies = []
-        eventually(lambda: replies.append(self.ask(*words)) or replies[-1] is not None, 20, f"an answer to {words}")
+        wait_until(lambda: replies.append(self.ask(*words)) or replies[-1] is not None, f"an answer to {words}")
         return replies[-1]
 
     def set_a_bit(self, number):
@@ -128,8 +128,8 @@ def test_a_chain_goes_on_when_its_client_has_left():
         with cluster.nodes[0].connect() as other:
             with cluster.nodes[0].connect() as connection:
                 connection.send(encode("MSETNX", *(word for key in keys for word in (key, "value"))))
-                eventually(lambda: other.command("EXISTS", *keys) > 0, 10, "it has begun")
-            eventually(lambda: other.command("EXISTS", *keys) == len(keys), 30, "it comes to its end")
+                wait_until(lambda: other.command("EXISTS", *keys) > 0, "it has begun")
+            wait_until(lambda: other.command("EXISTS", *keys) == len(keys), "it comes to its end")
 
 
 if __name__ == "__main__":

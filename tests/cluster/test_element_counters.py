@@ -3,7 +3,7 @@
 
 import sys
 
-from harness import Cluster, ReplyError, eventually, run_tests
+from harness import Cluster, ReplyError, run_tests, wait_until
 
 SETTINGS = {"exchange-period-ms": 1000, "read-quorum": 1}
 RESTARTS = 3
@@ -39,7 +39,7 @@ def values_at(node):
 
 
 def expect_increments(cluster, count):
-    eventually(lambda: all(values_at(node) == [count * STEP] * ELEMENTS for node in cluster.nodes), 60,
+    wait_until(lambda: all(values_at(node) == [count * STEP] * ELEMENTS for node in cluster.nodes),
                f"every node shows {count} increments of each element")
 
 
@@ -53,7 +53,7 @@ def serves_with(node, member_count):
 
 
 def wait_connected(nodes):
-    eventually(lambda: all(serves_with(node, len(nodes)) for node in nodes), 60,
+    wait_until(lambda: all(serves_with(node, len(nodes)) for node in nodes),
                f"{len(nodes)} nodes take writes, and reach each other but no other node")
 
 

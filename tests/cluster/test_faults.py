@@ -6,7 +6,7 @@ import sys
 import threading
 import time
 
-from harness import Cluster, Resp, eventually, run_tests
+from harness import Cluster, Resp, run_tests, wait_until
 
 
 class Workload(threading.Thread):
@@ -64,7 +64,7 @@ def start_workloads(nodes, each=2):
 def let_pass(workloads, count):
     """Waits until each of them has made so many more requests."""
     goals = [(workload, workload.requests + count) for workload in workloads]
-    eventually(lambda: all(workload.requests >= goal or workload.problem is not None for workload, goal in goals), 30,
+    wait_until(lambda: all(workload.requests >= goal or workload.problem is not None for workload, goal in goals),
                f"{count} more requests of each")
 
 
@@ -188,7 +188,7 @@ def is_read_and_equal(node):
 def test_a_stop_under_load_be_it_cut_short_leaves_no_tree_that_is_not_of_its_data():
     with Cluster(3, settings={"exchange-period-ms": 1000}) as cluster:
         third = cluster.nodes[2]
-        eventually(lambda: is_read_and_equal(third), 60, "it is settled")
+        wait_until(lambda: is_read_and_equal(third), "it is settled")
         for cut_after_s in (None, 0.0, 0.03, 0.06, None):
             workloads = start_workloads(cluster.nodes[:2])
             let_pass(workloads, 100)
@@ -203,7 +203,7 @@ def test_a_stop_under_load_be_it_cut_short_leaves_no_tree_that_is_not_of_its_dat
             assert kept in (0, owned) and (kept == owned or not was_whole), (cut_after_s, was_whole, kept, owned)
             let_pass(workloads, 100)
             finish_workloads(workloads, 5.0)
-            eventually(lambda: is_read_and_equal(third), 60, "it was read, and met the owners")
+            wait_until(lambda: is_read_and_equal(third), "it was read, and met the owners")
             assert figures(third, "trees_diverged") == [0], third.log_text()[-2000:]
 
 

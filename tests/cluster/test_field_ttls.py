@@ -4,7 +4,7 @@
 import sys
 import time
 
-from harness import ReplyError, eventually, run_tests_on
+from harness import ReplyError, run_tests_on, wait_until
 from links import LinkedCluster
 from rolling import wait_healthy
 from test_backup import Folder
@@ -24,7 +24,7 @@ def say(node, *words):
 def expire(node, key, *names):
     """Unlike a TTL of 0, this leaves the fields stored."""
     assert say(node, "HPEXPIRE", key, 1, *fields(*names)) == [1] * len(names)
-    eventually(lambda: say(node, "HEXISTS", key, names[-1]) == 0, 30, "the fields have expired")
+    wait_until(lambda: say(node, "HEXISTS", key, names[-1]) == 0, "the fields have expired")
 
 
 def contents(node, key, database=0):
@@ -103,7 +103,7 @@ def test_a_hash_ends_with_its_last_field(cluster):
         reads = [["EXISTS", "ended"], ["TYPE", "ended"], ["TTL", "ended"], ["DEL", "ended"]]
         assert run(node, [*reads, line.split(), ["TTL", "ended"]]) == [0, "none", -2, 0, reply, -1], line
     run(node, [["SELECT", 5], ["HSETEX", "goes", "PX", 1, "FIELDS", 1, "a", 1]])
-    eventually(lambda: not any(run(each, [["SELECT", 5], ["DBSIZE"]])[1] for each in cluster.nodes), 90,
+    wait_until(lambda: not any(run(each, [["SELECT", 5], ["DBSIZE"]])[1] for each in cluster.nodes),
                "DBSIZE leaves out the hash")
 
 
@@ -125,11 +125,11 @@ def test_ttls_merge_after_a_network_partition(cluster):
     say(left, "GRAMME.KEYSPACE", "SET", "split", "read-quorum", 1, "write-quorum", 1)
     names = ["deleted", "set", "incremented", "extended"]
     say(left, "HSET", "split", *[word for name in names for word in (name, 1)])
-    eventually(lambda: [copy.get("elements") for copy in left.explain(["split"])[0] if copy["role"] == b"owner"] ==
-               [len(names)] * 3, 60, "all replicas have the hash")
+    wait_until(lambda: [copy.get("elements") for copy in left.explain(["split"])[0] if copy["role"] == b"owner"] ==
+               [len(names)] * 3, "all replicas have the hash")
     wait_healthy(left)
     cluster.links.cut([0, 1], [2])
-    eventually(lambda: [node.info("cluster")["gramme_members_reachable"] for node in cluster.nodes] == list("221"), 60,
+    wait_until(lambda: [node.info("cluster")["gramme_members_reachable"] for node in cluster.nodes] == list("221"),
                "both sides know of the network partition")
     run(right, [["HDEL", "split", "deleted"], ["HSET", "split", "set", 2], ["HINCRBY", "split", "incremented", 2]])
     expire(right, "split", "extended")
@@ -138,7 +138,7 @@ def test_ttls_merge_after_a_network_partition(cluster):
     cluster.links.heal()
     merged = {"set": ("2", -1), "incremented": ("3", FAR_MS), "extended": ("1", FAR_MS)}
     wait_healthy(left)
-    eventually(lambda: all(contents(node, "split") == merged for node in cluster.nodes), 60, "the sides have merged")
+    wait_until(lambda: all(contents(node, "split") == merged for node in cluster.nodes), "the sides have merged")
 
 
 if __name__ == "__main__":

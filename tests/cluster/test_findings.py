@@ -12,7 +12,7 @@ import time
 from pathlib import Path
 
 from certificates import Authority
-from harness import ROOT, Cluster, ReplyError, eventually, run_tests
+from harness import ROOT, Cluster, ReplyError, run_tests, wait_until
 from links import LinkedCluster
 from members import address
 from test_metrics import promtool
@@ -47,7 +47,7 @@ def wait_for(node, expected):
         return set(found) == expected
     with node.connect() as connection:
         try:
-            eventually(matches, 60, f"node {node.index} reports {expected}")
+            wait_until(matches, f"node {node.index} reports {expected}")
         except AssertionError as error:
             raise AssertionError(f"it reports {found}") from error
     return list(found.values())
@@ -85,8 +85,8 @@ def assert_all_agree(node, expected):
         shown = json.loads(subprocess.check_output(["node", "-e", PAGE_SCRIPT, module, ask(node, "/state.json").body]))
         return all(f"{text}." in shown["advice"] for text in texts) and (shown["tone"] != "well") == bool(expected)
     for agrees in (check_agrees, status_agrees, page_agrees):
-        eventually(agrees, 60, f"{agrees.__name__} on {texts}")
-    eventually(lambda: alerts_fire(node, expected), 30, f"the alerts agree on {expected}")
+        wait_until(agrees, f"{agrees.__name__} on {texts}")
+    wait_until(lambda: alerts_fire(node, expected), f"the alerts agree on {expected}")
     return texts
 
 
@@ -143,7 +143,7 @@ def test_warnings_about_settings_and_room_do_not_block_a_restart():
         with asked.connect() as connection:
             for command in (("GRAMME.KEYSPACE", "SET", "", "write-quorum", 3),
                             ("ACL", "SETUSER", "bob", "on", ">secret", "+get")):
-                eventually(lambda words=command: succeeds(connection, words), 60, command[0])
+                wait_until(lambda words=command: succeeds(connection, words), command[0])
         wait_for(asked, set())
 
 
@@ -183,7 +183,7 @@ def test_a_slow_link_and_a_slow_node():
                         (lambda: slow.signal(signal.SIGSTOP), slow.resume)):
             assert_all_agree(asked, {problem("link-slow", near, far), problem("link-slow", far, near),
                                      problem("node-slow", slow)})
-        eventually(lambda: gramme(asked, "check")[0] == 0, 60, "the findings clear")
+        wait_until(lambda: gramme(asked, "check")[0] == 0, "the findings clear")
 
 
 def test_nodes_that_were_started_with_different_settings():
@@ -215,7 +215,7 @@ def test_the_advice_for_lost_members_works():
             expected = gone | {problem(name, asked) for name in effects}
             words = re.search(r"run 'gramme cluster (.*)'", wait_for(asked, expected)[-1])[1].split()
             assert words[0] == command, words
-            eventually(lambda words=words: gramme(asked, *words)[0] == 0, 30, f"{words} is accepted")
+            wait_until(lambda words=words: gramme(asked, *words)[0] == 0, f"{words} is accepted")
         assert_all_agree(asked, expected)
 
 

@@ -4,7 +4,7 @@
 import contextlib
 import sys
 
-from harness import Cluster, encode, eventually, replies, run_tests
+from harness import Cluster, encode, replies, run_tests, wait_until
 from members import grow, shrink
 from regions import RegionCluster
 from test_backup import Folder
@@ -33,7 +33,7 @@ def results(nodes, name):
 
 
 def expect(nodes, name, result):
-    eventually(lambda: results(nodes, name) == {str(result)}, 60, f"{name} returns {result} everywhere")
+    wait_until(lambda: results(nodes, name) == {str(result)}, f"{name} returns {result} everywhere")
 
 
 def awaits_old_member(node):
@@ -49,7 +49,7 @@ def test_libraries_survive_faults_and_membership_changes():
         third.kill()
         first.kill()
         first.start()
-        eventually(lambda: awaits_old_member(first), 60, "the first library waits for a member of unknown release")
+        wait_until(lambda: awaits_old_member(first), "the first library waits for a member of unknown release")
         second.kill()
         assert reply(first, "FUNCTION", "FLUSH") == "OK"
         second.start()
@@ -62,7 +62,7 @@ def test_libraries_survive_faults_and_membership_changes():
         third.kill()
         load(first, "f", "return 10")
         second.kill()
-        eventually(lambda: first.info()["gramme_members_reachable"] == "1", 60, "the first node is alone")
+        wait_until(lambda: first.info()["gramme_members_reachable"] == "1", "the first node is alone")
         assert str(reply(first, "FUNCTION", "FLUSH")).startswith("NOQUORUM")
         first.kill()
         cluster.start()
@@ -77,9 +77,9 @@ def test_libraries_survive_faults_and_membership_changes():
 
 def change_library_and_users(cluster, version):
     node = cluster.nodes[version % 3]
-    eventually(lambda: reply(node, "FUNCTION", "LOAD", "REPLACE", library("f", f"return {version}")) == b"f", 60,
+    wait_until(lambda: reply(node, "FUNCTION", "LOAD", "REPLACE", library("f", f"return {version}")) == b"f",
                "the library is replaced")
-    eventually(lambda: reply(node, "ACL", "SETUSER", f"user{version}") == "OK", 60, "a user is added")
+    wait_until(lambda: reply(node, "ACL", "SETUSER", f"user{version}") == "OK", "a user is added")
     expect(cluster.nodes, "f", version)
     assert len(reply(node, "ACL", "USERS")) == 1 + version
 
@@ -109,7 +109,7 @@ def test_libraries_and_users_can_change_after_every_disk_was_replaced():
         wipe(first)
         wipe(second)
         first.start()
-        eventually(lambda: has_library_and_user(first), 60, "the first node has copied the tables")
+        wait_until(lambda: has_library_and_user(first), "the first node has copied the tables")
         wipe(third)
         second.start()
         third.start()
@@ -122,14 +122,14 @@ def test_a_running_function_is_shown_replaced_and_killed():
         node = cluster.nodes[1]
         load(node, "f", "server.call('set', keys[1], 1) while true do end")
         caller.send(encode("FCALL", "f", 1, "k", "secret"))
-        eventually(lambda: (reply(node, "FUNCTION", "STATS")[1] or [])[3:4] == [b"fcall f 1 k secret".split()], 60,
+        wait_until(lambda: (reply(node, "FUNCTION", "STATS")[1] or [])[3:4] == [b"fcall f 1 k secret".split()],
                    "FUNCTION STATS shows the call")
         run(node, [["ACL", "SETUSER", "guest", "on", "nopass", "+@all", "~own"]])
         assert "secret" not in str(replies(node, [encode("AUTH", "guest", "x"), encode("FUNCTION", "STATS")]))
         assert "NOPERM" in str(replies(node, [encode("AUTH", "guest", "x"), encode("FUNCTION", "FLUSH")]))
         load(node, "f", "return server.call('exists', 'k')")
         assert str(reply(node, "SCRIPT", "KILL")).startswith("NOTBUSY")
-        eventually(lambda: reply(node, "FUNCTION", "KILL") == "OK", 60, "the function is killed")
+        wait_until(lambda: reply(node, "FUNCTION", "KILL") == "OK", "the function is killed")
         assert "killed by user" in str(caller.read_reply(errors_raise=False))
         expect([node], "f", 0)
         assert "can't access" in str(replies(node, [encode("AUTH", "guest", "x"), encode("FCALL", "f", 1, "own")])[1])

@@ -4,7 +4,7 @@
 import sys
 import time
 
-from harness import Cluster, eventually, run_tests
+from harness import Cluster, run_tests, wait_until
 from history import IN_DOUBT, OK, Load, availability, lost_writes, phantoms, resurrections
 from members import (assert_even, check, commit, grow, read_all, replace_dead, shrink, stage, told, wait_for_newcomers,
                      wait_settled)
@@ -80,8 +80,8 @@ def live_through(kind):
         time.sleep(0.2)
         killed = time.monotonic()
         dead.kill()
-        eventually(lambda: not any(all(m["reachable"] for m in told(node)["members"])
-                                   for node in members if node is not dead), 10, "it is missed")
+        wait_until(lambda: not any(all(m["reachable"] for m in told(node)["members"])
+                                   for node in members if node is not dead), "it is missed")
         missed = time.monotonic()
         members = replace_dead(cluster, members, dead, newcomer_settings(kind))
         growing.at_rest(members)
@@ -110,7 +110,7 @@ def test_a_change_goes_on_through_crashes():
     with Cluster(4, room=1, settings=storage("rocksdb")) as cluster:
         members = list(cluster.nodes)
         growing = Growing(cluster)
-        eventually(lambda: sum(operation.outcome == OK for operation in list(growing.load.history)) > 200, 20, "keys")
+        wait_until(lambda: sum(operation.outcome == OK for operation in list(growing.load.history)) > 200, "keys")
         newcomer = cluster.add_node(members[:2], newcomer_settings("rocksdb"))
         newcomer.start()
         wait_for_newcomers(members, [newcomer])

@@ -11,7 +11,7 @@ import sys
 import threading
 import time
 
-from harness import Cluster, ReplyError, Resp, encode, eventually, many_files, run_tests
+from harness import Cluster, ReplyError, Resp, encode, many_files, run_tests, wait_until
 
 MIB = 1024 * 1024
 SEED = 20260101
@@ -59,7 +59,7 @@ class Bystander(threading.Thread):
 
     def __exit__(self, kind, *_):
         goal = self.rounds + 20
-        eventually(lambda: self.rounds > goal or self.problem is not None, 60, "20 more rounds of a bystander")
+        wait_until(lambda: self.rounds > goal or self.problem is not None, "20 more rounds of a bystander")
         self.done.set()
         self.join(60)
         if kind is None:
@@ -283,7 +283,7 @@ def connect_admitted(node):
         client.close()
         return False
 
-    eventually(try_once, 5, "the node lets a client in")
+    wait_until(try_once, "the node lets a client in")
     return admitted[0]
 
 
@@ -307,7 +307,7 @@ def test_more_clients_than_allowed():
                 client.send(encode("PING"))
                 return client.read_reply(errors_raise=False) == "PONG"
 
-        eventually(is_welcome, 5, "places are free again")
+        wait_until(is_welcome, "places are free again")
 
 
 def test_two_thousand_idle_clients():
@@ -357,7 +357,7 @@ def test_strangers_who_say_nothing_keep_no_peer_out():
                 wanted = f":{node.peer_port:04X} "
                 return sum(1 for line in file if wanted in line[6:20] and line.split()[3] == "01") < 50
 
-        eventually(all_dropped, 6, "silent strangers are dropped")
+        wait_until(all_dropped, "silent strangers are dropped")
 
 
 if __name__ == "__main__":

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import tempfile
 
-from harness import BINARY, Resp, die_with_parent, eventually, free_ports, run_tests
+from harness import BINARY, Resp, die_with_parent, free_ports, run_tests, wait_until
 
 
 class Desk:
@@ -75,7 +75,7 @@ def let_in(desk, printed):
     def log():
         with open(desk.path("log"), encoding="utf-8") as file:
             return file.read()
-    eventually(lambda: "waiting-to-join" in log(), 10, "it asks to join")
+    wait_until(lambda: "waiting-to-join" in log(), "it asks to join")
     join, = desk.type(printed, "gramme cluster join")
     desk.run(*join)
     plan, = desk.type(printed, "gramme cluster plan")

@@ -13,7 +13,7 @@ import types
 from pathlib import Path
 
 import members
-from harness import Cluster, ReplyError, encode, eventually, pipelined, replies, run_tests
+from harness import Cluster, ReplyError, encode, pipelined, replies, run_tests, wait_until
 from test_queues import Producer, Taker, Work, first_owner
 
 SETTINGS = {"deadline-ms": 10000}
@@ -103,12 +103,12 @@ def reachable_count(node):
 
 
 def wait_connected(nodes):
-    eventually(lambda: all(reachable_count(node) == len(nodes) for node in nodes), 30,
+    wait_until(lambda: all(reachable_count(node) == len(nodes) for node in nodes),
                "the nodes reach each other, and no other")
 
 
 def wait_met(nodes):
-    eventually(lambda: all(metric(node, "partitions_met") == metric(node, "partitions_owned") for node in nodes), 60,
+    wait_until(lambda: all(metric(node, "partitions_met") == metric(node, "partitions_owned") for node in nodes),
                "each node has compared its partitions with their other replicas")
 
 
@@ -125,8 +125,8 @@ def wipe(cluster, node):
 
 
 def wait_caught_up(node, count):
-    eventually(lambda: metric(node, "collection_catch_ups_completed") >= count and
-               metric(node, "collection_catch_ups") == 0 and metric(node, "uninformed_partitions") == 0, 120,
+    wait_until(lambda: metric(node, "collection_catch_ups_completed") >= count and
+               metric(node, "collection_catch_ups") == 0 and metric(node, "uninformed_partitions") == 0,
                f"node {node.index} catches up")
 
 
@@ -163,7 +163,7 @@ def test_collections_survive_a_restart_and_are_read_in_parts():
         assert STREAM.values(ask(outsider, "EVAL", script, 2, key_of(STREAM), "position")) == values(
             range(5000, 5500), 20)
         assert ask(outsider, "GET", "position") == b"5499-1"
-        eventually(lambda: sum(metric(node, "storage_misses") for node in replicas) > 2, 30, "the caches were cold")
+        wait_until(lambda: sum(metric(node, "storage_misses") for node in replicas) > 2, "the caches were cold")
         expect_in_all(replicas[1], numbers, 20)
 
         text = value(7001, 20)
@@ -359,11 +359,11 @@ def take_items_after_a_wipe():
                    for index, (commands, items) in enumerate(zip(ways, taken))]
         for client in clients:
             client.start()
-        eventually(lambda: errors or all(taken), 60, "every client gets an item")
+        wait_until(lambda: errors or all(taken), "every client gets an item")
         completed = metric(wiped, "collection_catch_ups_completed")
-        eventually(lambda: errors or metric(wiped, "collection_catch_ups_completed") > 0, 120, "the catch-up ends")
+        wait_until(lambda: errors or metric(wiped, "collection_catch_ups_completed") > 0, "the catch-up ends")
         counts = [len(items) for items in taken]
-        eventually(lambda: progress_from(counts), 60, "the clients go on after the catch-up")
+        wait_until(lambda: progress_from(counts), "the clients go on after the catch-up")
         is_over.set()
         for client in clients:
             client.join(30)
@@ -392,10 +392,10 @@ def test_hints_deliver_elements():
         wait_connected([first, *fallbacks])
         numbers = range(1, 1201)
         add_to_all(first, numbers[600:], 20)
-        eventually(lambda: all(metric(node, "hints_held") > 0 for node in fallbacks), 10, "INFO shows the hints")
+        wait_until(lambda: all(metric(node, "hints_held") > 0 for node in fallbacks), "INFO shows the hints")
         first.kill()  # only the hints have the new elements now
         start(cluster, absent)
-        eventually(lambda: all(metric(node, "hints_held") == 0 for node in fallbacks), 60, "the hints are delivered")
+        wait_until(lambda: all(metric(node, "hints_held") == 0 for node in fallbacks), "the hints are delivered")
         expect_in_all(absent[0], numbers, 20)
 
 
@@ -453,12 +453,12 @@ def test_removing_a_collection_frees_its_nodes():
         for kind, removal in removals:
             key = key_of(kind)
             add(first, kind, key, range(1, 3001), 4000, batch=50)
-            eventually(lambda: min(stored()) > limit, 30, f"all replicas have the {kind.name}")
+            wait_until(lambda: min(stored()) > limit, f"all replicas have the {kind.name}")
             ask(second, *([removal[0], key, *removal[1:]] if removal else ["FLUSHALL"]))
             if kind is SET:  # without a write, the space is reclaimed only after minutes
-                eventually(lambda: ask(first, "EXISTS", key) == 0, 10, "the key expires")
+                wait_until(lambda: ask(first, "EXISTS", key) == 0, "the key expires")
                 add(first, kind, key, [1], 20)
-            eventually(lambda: max(stored()) < limit, 40, f"{removal or 'FLUSHALL'} frees the memory")
+            wait_until(lambda: max(stored()) < limit, f"{removal or 'FLUSHALL'} frees the memory")
 
 
 if __name__ == "__main__":

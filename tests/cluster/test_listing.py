@@ -8,7 +8,7 @@ import time
 import redis
 from redis.cluster import ClusterNode, RedisCluster
 
-from harness import Cluster, ReplyError, encode, eventually, replies, run_tests
+from harness import Cluster, ReplyError, encode, replies, run_tests, wait_until
 
 KEYS = 5000
 
@@ -81,7 +81,7 @@ def test_types_are_told_apart():
         with Cluster(3, settings=settings, room=4) as cluster:
             keys = make_of_each_type(cluster.nodes[0], 20)
             asked = cluster.nodes if answers_for == "node" else cluster.nodes[1:2]
-            eventually(lambda: count_or_loading(asked) == 20 * len(keys), 10, "whoever shows a key has it")
+            wait_until(lambda: count_or_loading(asked) == 20 * len(keys), "whoever shows a key has it")
             for kind, expected in keys.items():
                 for options in ((), ("COUNT", 1000)):
                     found = [key for node in asked for key in scan(node, "TYPE", kind.upper(), *options)[0]]
@@ -90,8 +90,8 @@ def test_types_are_told_apart():
                 assert scan(node, "TYPE", "none")[0] == scan(node, "TYPE", "nonsense")[0] == []
             with cluster.nodes[0].connect() as connection:
                 connection.command("SET", "list:7", "text now")
-            eventually(lambda: [key for node in asked for key in scan(node, "TYPE", "string", "MATCH", "list*")[0]] ==
-                       [b"list:7"], 10, "who shows a key shows what it is now")
+            wait_until(lambda: [key for node in asked for key in scan(node, "TYPE", "string", "MATCH", "list*")[0]] ==
+                       [b"list:7"], "who shows a key shows what it is now")
 
 
 def live_through(kind):
@@ -99,7 +99,7 @@ def live_through(kind):
         nodes = cluster.nodes
         keys = [f"key:{index}" for index in range(KEYS)]
         fill(nodes[0], keys)
-        eventually(lambda: count_or_loading(nodes) == KEYS, 10, "every owner has every key")
+        wait_until(lambda: count_or_loading(nodes) == KEYS, "every owner has every key")
         told_once(nodes, keys)
         shown = [scan(node)[0] for node in nodes]
         assert all(len(part) > KEYS / 8 for part in shown), [len(part) for part in shown]
@@ -122,23 +122,23 @@ def live_through(kind):
         gone, kept = keys[:1000], keys[1000:]
         for node, part in ((nodes[1], gone[:500]), (nodes[2], gone[500:])):
             assert sum(replies(node, [encode("DEL", key) for key in part], timeout=60)) == len(part)
-        eventually(lambda: count(nodes) == len(kept), 10, "deletions are counted everywhere")
+        wait_until(lambda: count(nodes) == len(kept), "deletions are counted everywhere")
         told_once(nodes, kept)
 
         nodes[3].kill()
-        eventually(lambda: count_or_loading(nodes[:3]) == len(kept), 15, "others show what it showed")
+        wait_until(lambda: count_or_loading(nodes[:3]) == len(kept), "others show what it showed")
         told_once(nodes[:3], kept)
         if kind == "rocksdb":
             nodes[3].start()
             cluster.wait_ready()
-            eventually(lambda: count_or_loading(nodes) == len(kept), 15, "it shows its part again")
+            wait_until(lambda: count_or_loading(nodes) == len(kept), "it shows its part again")
             told_once(nodes, kept)
             for node in nodes:
                 assert node.stop() == 0
             for node in nodes:
                 node.start()
             cluster.wait_ready()
-            eventually(lambda: count_or_loading(nodes) == len(kept), 15, "counts outlive a stop")
+            wait_until(lambda: count_or_loading(nodes) == len(kept), "counts outlive a stop")
             told_once(nodes, kept)
             with nodes[0].connect() as connection:
                 assert connection.command("FLUSHALL") == "OK"
@@ -158,7 +158,7 @@ def test_what_stays_is_told_whatever_comes_and_goes():
     with Cluster(3, settings={"storage": "memory", "partitions": 256}) as cluster:
         stay = [f"stay:{index}" for index in range(2000)]
         fill(cluster.nodes[0], stay)
-        eventually(lambda: count_or_loading(cluster.nodes) == len(stay), 10, "every owner has every key")
+        wait_until(lambda: count_or_loading(cluster.nodes) == len(stay), "every owner has every key")
         load = subprocess.Popen(["redis-benchmark", "-p", str(cluster.nodes[1].port), "-t", "set", "-r", "5000", "-n",
                                  "100000000", "-c", "4", "-q"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         try:

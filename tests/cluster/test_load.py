@@ -5,7 +5,7 @@ import sys
 import threading
 import time
 
-from harness import Cluster, ReplyError, eventually, run_tests
+from harness import Cluster, ReplyError, run_tests, wait_until
 
 BURST_S = 5
 MB = 1 << 20
@@ -57,7 +57,7 @@ def test_a_burst_passes_when_its_cause_does():
             process.kill()
             process.wait()
         over = time.monotonic()
-        eventually(lambda: all(len(client.since(over)) > 100 for client in steady), 60, "the others are served again")
+        wait_until(lambda: all(len(client.since(over)) > 100 for client in steady), "the others are served again")
         for client in steady:
             client.is_over.set()
         for client in steady:
@@ -107,7 +107,7 @@ def test_without_memory_values_are_refused_and_deletions_are_not():
             assert connection.command("GET", "k:0") == b"v" * (256 * 1024)
             for number in range(written):
                 assert connection.command("DEL", f"k:{number}") == 1
-            eventually(lambda: node.info("memory")["gramme_memory_is_short"] == "0", 30, "deleting gives memory back")
+            wait_until(lambda: node.info("memory")["gramme_memory_is_short"] == "0", "deleting gives memory back")
             assert connection.command("SET", "k:0", "again") == "OK"
         assert "memory-short" in node.log_text() and "memory-enough" in node.log_text()
 

@@ -5,7 +5,7 @@ import os
 import subprocess
 import sys
 
-from harness import ROOT, Cluster, ReplyError, Resp, eventually, run_tests
+from harness import ROOT, Cluster, ReplyError, Resp, run_tests, wait_until
 
 LOADING = "LOADING Gramme is loading the dataset in memory"
 
@@ -30,7 +30,7 @@ def start_held(cluster, node):
     store = HeldStore(cluster, node)
     listened = node.log_text().count(' for="peers"') if os.path.exists(node.log) else 0
     node.start()
-    eventually(lambda: node.log_text().count(' for="peers"') == listened + 1, 20, "it listens")
+    wait_until(lambda: node.log_text().count(' for="peers"') == listened + 1, "it listens")
     return store
 
 

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import tempfile
 
-from harness import BINARY, Resp, die_with_parent, eventually, free_ports, run_tests
+from harness import BINARY, Resp, die_with_parent, free_ports, run_tests, wait_until
 
 INSIDE = "unknown command 'GRAMME.EXPLAIN'"
 
@@ -43,7 +43,7 @@ def a_server():
                    "--tls-ca-cert-file", "ca.crt", "--requirepass", "pass word", "--save", ""]
         server = subprocess.Popen(["redis-server", *options], cwd=folder, stdout=subprocess.DEVNULL, preexec_fn=die_with_parent)
         try:
-            eventually(lambda: answers(port), 10, "redis-server answers")
+            wait_until(lambda: answers(port), "redis-server answers")
             yield folder, f"127.0.0.1:{port}", f"127.0.0.1:{port + 1}"
         finally:
             server.kill()

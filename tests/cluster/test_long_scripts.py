@@ -3,7 +3,7 @@
 
 import sys
 
-from harness import Cluster, ReplyError, encode, eventually, run_tests_on
+from harness import Cluster, ReplyError, encode, run_tests_on, wait_until
 
 FOREVER = "redis.call('SET', KEYS[1], 'half') redis.call('SET', 'beside', 'half') while true do end"
 SCRIPTS = {
@@ -51,7 +51,7 @@ def test_a_script_is_killed_through_any_node(cluster):
         for node in cluster.nodes:
             with node.connect() as other:
                 client.send(encode("EVAL", FOREVER, 1, "killed"))
-                eventually(kills, 10, "SCRIPT KILL finds the script")
+                wait_until(kills, "SCRIPT KILL finds the script")
                 assert error_of(client).startswith("ERR Script killed by user with SCRIPT KILL")
                 assert other.command("MGET", "killed", "beside") == [None, None]
                 assert not kills()

@@ -5,7 +5,7 @@ import contextlib
 import sys
 import threading
 
-from harness import Cluster, ReplyError, encode, eventually, run_tests
+from harness import Cluster, ReplyError, encode, run_tests, wait_until
 
 COUNT = 60_000
 ADDITION = ["ZADD", "scores", *[word for number in range(COUNT) for word in (number, f"member:{number}")]]
@@ -38,7 +38,7 @@ def test_readers_see_all_of_a_long_write_or_none():
         with watching(third) as sizes, coordinator.connect() as local, second.connect() as forwarded:
             local.send(encode(*ADDITION) + encode("ZCARD", "scores"))
             assert [local.read_reply(), local.read_reply()] == [COUNT, COUNT]
-            eventually(lambda: COUNT in sizes, 20, "a reader to see the addition")
+            wait_until(lambda: COUNT in sizes, "a reader to see the addition")
             assert forwarded.command("ZREMRANGEBYSCORE", "scores", "(0", f"({COUNT - 1}") == COUNT - 2
             assert forwarded.command("ZRANGE", "scores", 0, -1) == [b"member:0", b"member:%d" % (COUNT - 1)]
         assert set(sizes) <= {0, COUNT, 2}, sorted(set(sizes))[:10]

@@ -6,7 +6,7 @@ import random
 import sys
 from pathlib import Path
 
-from harness import Cluster, encode, eventually, run_tests
+from harness import Cluster, encode, run_tests, wait_until
 
 KEYS = 100_000
 VALUE_BYTES = 1000
@@ -50,7 +50,7 @@ def has_finished_starting(node):
 def start(cluster, node):
     node.start()
     cluster.wait_ready(60)
-    eventually(lambda: has_finished_starting(node), 120, "the node has finished its scans")
+    wait_until(lambda: has_finished_starting(node), "the node has finished its scans")
 
 
 def test_a_start_after_a_kill_reads_little_and_forgets_nothing():
@@ -62,12 +62,12 @@ def test_a_start_after_a_kill_reads_little_and_forgets_nothing():
         run_all(node, [["SADD", f"set:{index}", *range(1000)] for index in range(100)])
         run_all(node, [["SET", f"key:{index}", values.randbytes(VALUE_BYTES)] for index in range(KEYS)])
         assert command(node, "DEL", "key:0") == 1
-        eventually(lambda: number(node, "tombstones_reaped") == 1, 120, "background work has caught up")
+        wait_until(lambda: number(node, "tombstones_reaped") == 1, "background work has caught up")
         run_all(node, [["DEL", f"key:{index}"] for index in range(1, 21)] + [["PEXPIRE", "key:21", 1500]])
         node.kill()
         start(cluster, node)
-        eventually(lambda: number(node, "tombstones_reaped") == 20, 120, "the earlier deletions are purged")
-        eventually(lambda: command(node, "DBSIZE") == KEYS + 100 - 22, 120, "the expired key has left DBSIZE")
+        wait_until(lambda: number(node, "tombstones_reaped") == 20, "the earlier deletions are purged")
+        wait_until(lambda: command(node, "DBSIZE") == KEYS + 100 - 22, "the expired key has left DBSIZE")
         print(f"     read {bytes_read(node) / DATA_BYTES:.2f} of the data")
         assert bytes_read(node) < DATA_BYTES / 4
         assert number(node, "trees_kept") == 64
@@ -75,7 +75,7 @@ def test_a_start_after_a_kill_reads_little_and_forgets_nothing():
         node.kill()
         cluster.write_config(node, {**SETTINGS, "scrub-period-s": 1, "shards": 2})
         start(cluster, node)
-        eventually(lambda: number(node, "trees_scrubbed") >= 8, 120, "some saved trees are compared with the data")
+        wait_until(lambda: number(node, "trees_scrubbed") >= 8, "some saved trees are compared with the data")
         assert (number(node, "trees_kept"), number(node, "trees_diverged")) == (64, 0)
 
         assert node.stop(60) == 0
@@ -83,7 +83,7 @@ def test_a_start_after_a_kill_reads_little_and_forgets_nothing():
         os.truncate(summaries, summaries.stat().st_size - 1)
         start(cluster, node)
         assert (number(node, "trees_kept"), number(node, "trees_built")) == (0, 64)
-        eventually(lambda: command(node, "DBSIZE") == KEYS + 100 - 22, 120, "the rebuilt trees count the same keys")
+        wait_until(lambda: command(node, "DBSIZE") == KEYS + 100 - 22, "the rebuilt trees count the same keys")
 
 
 def test_expired_keys_leave_dbsize_before_they_are_purged():
@@ -96,9 +96,9 @@ def test_expired_keys_leave_dbsize_before_they_are_purged():
                     sum(int(text.removeprefix("keys=")) for text in own) == keys)
 
         run_all(nodes[0], [["SET", f"key:{index}", "v", "PX", 500 if index < 300 else 10**7] for index in range(500)])
-        eventually(lambda: all_count(200), 60, "only the live keys are counted")
+        wait_until(lambda: all_count(200), "only the live keys are counted")
         run_all(nodes[1], [["SET", f"key:{index}", "again"] for index in range(100)])
-        eventually(lambda: all_count(300), 60, "an expired key counts again when it is overwritten")
+        wait_until(lambda: all_count(300), "an expired key counts again when it is overwritten")
         assert sum(number(node, "tombstones_reaped") for node in nodes) == 0
 
 

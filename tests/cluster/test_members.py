@@ -11,7 +11,7 @@ import subprocess
 import sys
 import time
 
-from harness import BINARY, Cluster, eventually, run_tests
+from harness import BINARY, Cluster, run_tests, wait_until
 from members import (address, check, commit, gramme_cluster, grow, plan, read_all, refusal, shrink, stage, told,
                      wait_for_newcomers, wait_settled)
 from test_edited_disk import edit_store
@@ -31,23 +31,23 @@ def test_staged_changes_are_known_everywhere_and_commits_want_what_was_seen():
         stage(second, "join", fourth.id[:6])
         stage(third, "weight", address(first), "2")
         for node in cluster.nodes[:3]:
-            eventually(lambda: len(told(node)["staged"]) == 2, 5, "staged everywhere")
+            wait_until(lambda: len(told(node)["staged"]) == 2, "staged everywhere")
             assert plan(node)["digest"] == plan(first)["digest"]
         old = plan(first)
         stage(third, "weight", address(first), "3")
-        eventually(lambda: plan(first)["digest"] != old["digest"], 5, "another digest")
+        wait_until(lambda: plan(first)["digest"] != old["digest"], "another digest")
         code, text = refusal("commit", old["digest"], address(first))
         assert code == 1 and "review the plan again" in text, text
         gramme_cluster("abort", address(second))
         for node in cluster.nodes[:3]:
-            eventually(lambda: not told(node)["staged"], 5, "nothing is staged any more")
+            wait_until(lambda: not told(node)["staged"], "nothing is staged any more")
         assert refusal("abort", address(first))[0] == 1
         # A list that a node that was away has not got is told when its link comes up.
         stage(first, "join", fourth.id)
         third.stop()
         third.start()
         cluster.wait_ready(nodes=[third])
-        eventually(lambda: len(told(third)["staged"]) == 1, 5, "told again")
+        wait_until(lambda: len(told(third)["staged"]) == 1, "told again")
         version = commit(third)
         wait_settled(first, version)
         assert refusal("join", fourth.id, address(first))[0] == 1
@@ -141,7 +141,7 @@ def test_a_waiting_node_ends_when_it_is_told_to():
         wait_for_newcomers(cluster.nodes[:1], [newcomer])
         assert newcomer.stop() == 0
         assert "waiting-to-join" in newcomer.log_text()
-        eventually(lambda: not told(cluster.nodes[0])["waiting"], 15, "it is forgotten")
+        wait_until(lambda: not told(cluster.nodes[0])["waiting"], "it is forgotten")
 
 
 def test_a_wiped_member_learns_who_it_was():

@@ -7,7 +7,7 @@ import re
 import resource
 import sys
 
-from harness import Cluster, ReplyError, encode, eventually, run_tests
+from harness import Cluster, ReplyError, encode, run_tests, wait_until
 
 MIB = 2**20
 LIMIT_MIB = 320
@@ -107,7 +107,7 @@ def test_a_command_that_reads_many_large_values_from_other_nodes():
                 # On a busy machine the only replica can be silent for long enough to fail a read with NOQUORUM. Its
                 # answers are then still queued when the next attempt begins, so the limit has room for two attempts.
                 exists = [["EXISTS", *["large"] * 400]]
-                eventually(lambda: pipeline(client, exists) == [400], 60, "EXISTS counts every key")
+                wait_until(lambda: pipeline(client, exists) == [400], "EXISTS counts every key")
         peaks = [peak_mib_of(node) for node in cluster.nodes]
         assert max(peaks) <= LIMIT_MIB, peaks
 
@@ -165,7 +165,7 @@ def test_a_collection_on_disk_with_large_elements_is_not_loaded_whole():
         for number in range(300):
             client.command("HSET", "hash", number, b"x" * MIB)
         # One command may take half of the limit, on top of what the writes still hold.
-        eventually(lambda: int(node.info()["gramme_storage_memory_bytes"]) < 30 * MIB, 60, "the memtables are flushed")
+        wait_until(lambda: int(node.info()["gramme_storage_memory_bytes"]) < 30 * MIB, "the memtables are flushed")
         expect_refusal(client, "needs more memory", ["HKEYS", "hash"])
         assert len(client.command("HSCAN", "hash", 0)[1]) > 0
 

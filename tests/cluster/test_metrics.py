@@ -8,7 +8,7 @@ import subprocess
 import sys
 import urllib.request
 
-from harness import ROOT, Cluster, ReplyError, die_with_parent, eventually, free_ports, run_tests
+from harness import ROOT, Cluster, ReplyError, die_with_parent, free_ports, run_tests, wait_until
 from test_monitor import ask
 
 EXAMPLES = os.path.join(ROOT, "examples", "monitoring")
@@ -67,7 +67,7 @@ def test_all_threads_are_added_up():
         assert after['gramme_command_rejections_total{command="set"}'] == 6
         assert after['gramme_errors_total{error="ERR"}'] == 6
         assert int(node.info("cluster")["gramme_coordinated_writes"]) == KEYS
-        eventually(lambda: samples(ask(node, "/metrics").body)['gramme_keys{database="0"}'] == KEYS, 30, "all are counted")
+        wait_until(lambda: samples(ask(node, "/metrics").body)['gramme_keys{database="0"}'] == KEYS, "all are counted")
 
 
 @contextlib.contextmanager
@@ -88,7 +88,7 @@ def redis_exporter(node):
         except OSError:
             return False
     try:
-        eventually(is_there, 20, "the exporter has read the node")
+        wait_until(is_there, "the exporter has read the node")
         yield read_samples
     finally:
         exporter.kill()
@@ -148,7 +148,7 @@ def test_redis_exporter_shows_the_same():
         node = cluster.nodes[0]
         with node.connect() as connection, redis_exporter(node) as read_samples:
             use(connection)
-            eventually(lambda: all_are_counted(cluster), 30, "each key is counted at one node")
+            wait_until(lambda: all_are_counted(cluster), "each key is counted at one node")
             before, shown, after = (samples(ask(node, "/metrics").body), read_samples(), samples(ask(node, "/metrics").body))
         for theirs, ours in SAME.items():
             assert shown[theirs] == after[ours] > 0, (theirs, shown[theirs], after[ours])

@@ -10,7 +10,7 @@ import socket
 import sys
 import time
 
-from harness import Cluster, encode, eventually, run_tests
+from harness import Cluster, encode, run_tests, wait_until
 from test_loading import start_held
 from test_tls import one_node
 
@@ -165,12 +165,12 @@ def test_while_it_reads_its_data():
         node = cluster.nodes[0]
         node.kill()
         store = start_held(cluster, node)
-        eventually(lambda: ask(node, "/health/live").status == 200, 10, "it tells that it runs")
+        wait_until(lambda: ask(node, "/health/live").status == 200, "it tells that it runs")
         assert ask(node, "/health/ready").status == 503
         assert state(node)["node"]["phase"] == "loading"
         assert "gramme_loading 1\n" in ask(node, "/metrics").body
         store.open()
-        eventually(lambda: ask(node, "/health/ready").status == 200, 20, "it serves")
+        wait_until(lambda: ask(node, "/health/ready").status == 200, "it serves")
 
 
 def test_a_member_that_dies():
@@ -182,7 +182,7 @@ def test_a_member_that_dies():
 
         def is_missed():
             return [member["id"] for member in state(first)["cluster"]["members"] if not member["reachable"]] == [third.id]
-        eventually(is_missed, 3, "the state tells who is missing")
+        wait_until(is_missed, "the state tells who is missing")
         assert ask(first, "/health/ready").status == 200, "it serves, whatever the cluster is like"
 
 

@@ -4,7 +4,7 @@
 import collections
 import sys
 
-from harness import Cluster, ReplyError, eventually, run_tests
+from harness import Cluster, ReplyError, run_tests, wait_until
 
 THREADS = 4
 KEYS = 400
@@ -132,7 +132,7 @@ def test_keys_are_counted_once():
                     line = fields(connection, "keyspace").get("db0", "keys=0,")
                     total += int(line.split("=")[1].split(",")[0])
             return total
-        eventually(lambda: counted() == KEYS, 30, "each key is counted at one node")
+        wait_until(lambda: counted() == KEYS, "each key is counted at one node")
 
 
 def test_expired_keys_are_counted_once():
@@ -147,12 +147,12 @@ def test_expired_keys_are_counted_once():
         with cluster.nodes[0].connect() as connection:
             for number in range(KEYS):
                 assert connection.command("SET", f"key{number}", "v", "PX", 1) == "OK"
-            eventually(lambda: not any(connection.command("MGET", *(f"key{number}" for number in range(KEYS)))), 30,
+            wait_until(lambda: not any(connection.command("MGET", *(f"key{number}" for number in range(KEYS)))),
                        "all have expired")
             assert counted() == 0
             for number in range(KEYS):
                 assert connection.command("SET", f"key{number}", "w") == "OK"
-        eventually(lambda: counted() == KEYS, 30, "each key is counted at one node")
+        wait_until(lambda: counted() == KEYS, "each key is counted at one node")
         for node in cluster.nodes:
             with node.connect() as connection:
                 assert connection.command("CONFIG", "RESETSTAT") == "OK"
@@ -199,7 +199,7 @@ def test_monitor_that_does_not_read_is_closed():
         with node.connect() as connection:
             for _ in range(12):
                 assert connection.command("SET", "key", value) == "OK"
-            eventually(lambda: fields(connection, "clients")["connected_clients"] == "1", 30, "both are closed")
+            wait_until(lambda: fields(connection, "clients")["connected_clients"] == "1", "both are closed")
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ import redis
 from redis.cluster import ClusterNode, RedisCluster
 from redis.exceptions import RedisClusterException
 
-from harness import Cluster, ReplyError, Resp, eventually, run_tests
+from harness import Cluster, ReplyError, Resp, run_tests, wait_until
 
 OFFSET = 8  # within the ports that the harness keeps for one cluster
 
@@ -102,7 +102,7 @@ def test_a_cluster_client_follows_a_death_and_a_return():
         for key in keys:
             assert client.set(key, key)
         cluster.nodes[3].kill()
-        eventually(lambda: all(ask(moved_port(cluster.nodes[0]), "GET", key) is not None for key in keys[:20]), 20,
+        wait_until(lambda: all(ask(moved_port(cluster.nodes[0]), "GET", key) is not None for key in keys[:20]),
                    "another owner is named")
 
         def all_are(change):
@@ -115,12 +115,12 @@ def test_a_cluster_client_follows_a_death_and_a_return():
                 return False
             except (redis.RedisError, AttributeError):  # AttributeError: redis-py's own, of a node that it just forgot
                 return False
-        eventually(lambda: all_are(str), 30, "the client reads every key without the dead node")
+        wait_until(lambda: all_are(str), "the client reads every key without the dead node")
         for key in keys:
             assert client.set(key, key.upper())
         cluster.nodes[3].start()
         cluster.wait_ready()
-        eventually(lambda: all_are(str.upper), 30, "and with it again")
+        wait_until(lambda: all_are(str.upper), "and with it again")
         client.close()
 
 

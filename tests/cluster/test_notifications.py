@@ -7,7 +7,7 @@ import functools
 import sys
 import time
 
-from harness import Cluster, ReplyError, encode, eventually, replies, run_tests_on
+from harness import Cluster, ReplyError, encode, replies, run_tests_on, wait_until
 from regions import RegionCluster
 from subscriber import Subscriber, set_events
 
@@ -63,7 +63,7 @@ def test_the_setting_belongs_to_the_cluster(cluster):
         if node is not last:
             node.kill()
     cluster.start()
-    eventually(lambda: all(setting_of(node) == "gxE" for node in cluster.nodes), 60, "the setting has survived")
+    wait_until(lambda: all(setting_of(node) == "gxE" for node in cluster.nodes), "the setting has survived")
 
 
 @with_attempts
@@ -81,7 +81,7 @@ def test_every_subscriber_gets_each_event_once(cluster, prefix):
         keys = sorted(keys + expire_more(cluster.nodes[2], prefix, *plain))
         for subscriber in plain:
             assert subscriber.keys("expired") == subscriber.keys("expire") == keys
-        eventually(lambda: sorted(sum((share.events() for share in shares), [])) == sorted(plain[0].events()), 20,
+        wait_until(lambda: sorted(sum((share.events() for share in shares), [])) == sorted(plain[0].events()),
                    "the second ports share the events")
         assert all(share.messages for share in shares)
 
@@ -94,7 +94,7 @@ def test_commands_that_take_several_steps(cluster, prefix):
     with Subscriber(cluster.nodes[2].port) as subscriber, cluster.nodes[1].connect() as blocked:
         def check(command, *events):
             replies(node, [encode(*command)], 60)
-            eventually(lambda: len(subscriber.messages) >= len(events), 20, f"{command[0]} raises {events}")
+            wait_until(lambda: len(subscriber.messages) >= len(events), f"{command[0]} raises {events}")
             assert sorted(subscriber.events()) == sorted(events), (command[:3], subscriber.events())
             subscriber.messages.clear()
 
@@ -248,7 +248,7 @@ def test_each_evicted_key_is_announced_once(cluster, prefix):
 
         try:
             run(node, ["CONFIG", "SET", "maxmemory", "20kb"])
-            eventually(matches, 30, "the evicted keys are the missing ones")
+            wait_until(matches, "the evicted keys are the missing ones")
         finally:
             run(node, ["CONFIG", "SET", "maxmemory", 0, "maxmemory-policy", "noeviction"])
 

@@ -15,7 +15,7 @@ import tarfile
 import tempfile
 import time
 
-from harness import BINARY, ROOT, Cluster, ReplyError, encode, eventually, replies, run_tests
+from harness import BINARY, ROOT, Cluster, ReplyError, encode, replies, run_tests, wait_until
 from old_collections import LIVE_KEYS, Histories, is_busy, patiently, reference_node
 
 FOLDER = os.path.join(ROOT, "tests", "cluster", "old_data")
@@ -214,7 +214,7 @@ def await_purge(cluster, live_keys):
         found = count_records(cluster)
         assert found["restored"] == live_keys, found
         return found["records"] <= replicas * found["keys"]
-    eventually(is_purged, 120, "the pages are purged")
+    wait_until(is_purged, "the pages are purged")
 
 
 def write(version):
@@ -222,7 +222,7 @@ def write(version):
     with Cluster(4, settings=SETTINGS) as cluster:
         nodes = cluster.nodes
         say(nodes[0], data.first())
-        eventually(lambda: all(map(is_met, nodes)), 60, "all are equal")
+        wait_until(lambda: all(map(is_met, nodes)), "all are equal")
         for node in nodes:  # logs go into tables with a start
             node.stop()
             node.start()
@@ -273,8 +273,8 @@ def opens_whole(name):
             data.check(node)
             problems = [line for line in node.log_text().splitlines() if "level=error" in line]
             assert not problems, problems
-        eventually(lambda: all(map(is_met, cluster.nodes)), 60, "all are equal")
-        eventually(lambda: all(node.info("health")["gramme_health_hints_held"] == "0" for node in cluster.nodes), 60,
+        wait_until(lambda: all(map(is_met, cluster.nodes)), "all are equal")
+        wait_until(lambda: all(node.info("health")["gramme_health_hints_held"] == "0" for node in cluster.nodes),
                    "hints are home")
         if data is Histories:
             await_purge(cluster, LIVE_KEYS)
@@ -305,11 +305,11 @@ def test_hints_stored_by_0_2_0_are_delivered():
         *holders, absent = cluster.nodes
         for node in holders:
             node.start()
-        eventually(lambda: all(map(has_counted_hints, holders)), 60, "the hints are counted")
+        wait_until(lambda: all(map(has_counted_hints, holders)), "the hints are counted")
         held = total(holders, "gramme_hints_held")
         assert held > SMALL, held
         absent.start()
-        eventually(lambda: total(holders, "gramme_hints_held") == 0, 60, "no hint is left")
+        wait_until(lambda: total(holders, "gramme_hints_held") == 0, "no hint is left")
         assert total(holders, "gramme_hints_delivered") >= held
 
 
@@ -318,9 +318,9 @@ def test_pages_wait_for_an_absent_member_and_small_collections_do_not():
         *present, absent = cluster.nodes
         for node in present:
             node.start()
-        eventually(lambda: all(map(has_counted_hints, present)), 60, "the nodes have started")
+        wait_until(lambda: all(map(has_counted_hints, present)), "the nodes have started")
         asked = [encode("HGET", "only counters", "hits"), encode("GET", "string"), encode("TYPE", "queue")]
-        eventually(lambda: replies(present[0], asked) == [b"42", b"replaced", "list"], 60, "other keys are served")
+        wait_until(lambda: replies(present[0], asked) == [b"42", b"replaced", "list"], "other keys are served")
         refused = replies(present[1], [encode("LLEN", "queue"), encode("RPUSH", "queue", "a"), encode("DEL", "queue")])
         assert all(map(is_busy, refused)), refused
         absent.start()

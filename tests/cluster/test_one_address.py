@@ -12,7 +12,7 @@ import sys
 import redis
 from redis.cluster import ClusterNode, RedisCluster
 
-from harness import BINARY, Cluster, Resp, encode, eventually, free_ports, replies, run_tests
+from harness import BINARY, Cluster, Resp, encode, free_ports, replies, run_tests, wait_until
 
 OFFSET = 8  # within the ports that the harness keeps for one cluster
 SETTINGS = {"moved-port-offset": OFFSET, "answers-for": "cluster", "partitions": 256}
@@ -29,7 +29,7 @@ def fill(node, keys):
 
 def wait_informed(cluster):
     """The owners of a new cluster have met, and know that they lack nothing."""
-    eventually(lambda: all(node.info("cluster")["gramme_uninformed_partitions"] == "0" for node in cluster.nodes), 20,
+    wait_until(lambda: all(node.info("cluster")["gramme_uninformed_partitions"] == "0" for node in cluster.nodes),
                "all owners have met")
 
 
@@ -149,7 +149,7 @@ def test_cluster_clients_count_nothing_twice():
         node = cluster.nodes[1]
         client = RedisCluster(startup_nodes=[ClusterNode("127.0.0.1", node.port)])
         assert {each.port for each in client.get_primaries()} == {each.port + OFFSET for each in cluster.nodes}
-        eventually(lambda: client.dbsize(target_nodes=RedisCluster.PRIMARIES) == len(keys), 10, "every owner has all")
+        wait_until(lambda: client.dbsize(target_nodes=RedisCluster.PRIMARIES) == len(keys), "every owner has all")
         assert sorted(client.scan_iter(count=100)) == sorted(key.encode() for key in keys)
         assert all(client.get(key) == b"v" for key in keys[:100])
         client.close()
@@ -173,7 +173,7 @@ def test_dev_clears_by_pattern():
                 if line.startswith("ready"):
                     break
             with redis.Redis(port=port) as client, redis.Redis(port=port + 1) as other:
-                eventually(lambda: answers(client), 10, "the new cluster tells of its keys")
+                wait_until(lambda: answers(client), "the new cluster tells of its keys")
                 for number in range(300):
                     client.set(f"session:{number}", "x")
                 for key in client.scan_iter("session:*"):

@@ -9,7 +9,7 @@ import time
 import redis
 from redis.cluster import ClusterNode, RedisCluster
 
-from harness import Cluster, ReplyError, eventually, run_tests
+from harness import Cluster, ReplyError, run_tests, wait_until
 
 
 class Listener:
@@ -56,7 +56,7 @@ def test_whoever_listens_at_any_node_is_told():
             listeners = [Listener(node, ["news"]) for node in nodes for _ in range(4)]
             by_pattern = [Listener(node, patterns=["n*s"]) for node in nodes]
             deaf = Listener(nodes[1], ["other"])
-            eventually(lambda: is_heard(nodes, listeners + by_pattern, "news"), 10, "all listen")
+            wait_until(lambda: is_heard(nodes, listeners + by_pattern, "news"), "all listen")
             time.sleep(0.2)
             for listener in listeners + by_pattern:
                 listener.told.clear()
@@ -70,7 +70,7 @@ def test_whoever_listens_at_any_node_is_told():
                 connection.command("PUBLISH", "news", "end")
             everything = {str(index).encode() for index in range(300)}
             for listener in listeners + by_pattern:
-                eventually(lambda: len(listener.told) >= 1302, 10, "all messages come")
+                wait_until(lambda: len(listener.told) >= 1302, "all messages come")
                 data = [what for _, what in listener.told]
                 assert len(data) == 1302, len(data)
                 # Of several connections at several nodes in any order, of one in its own.
@@ -88,7 +88,7 @@ def test_a_node_that_dies_takes_only_its_own_listeners():
         nodes = cluster.nodes
         stay = [Listener(node, ["news"]) for node in nodes[:2]]
         goes = Listener(nodes[2], ["news"])
-        eventually(lambda: is_heard(nodes, [*stay, goes], "news"), 10, "all listen")
+        wait_until(lambda: is_heard(nodes, [*stay, goes], "news"), "all listen")
         nodes[2].kill()
         for listener in stay:
             listener.told.clear()
@@ -96,11 +96,11 @@ def test_a_node_that_dies_takes_only_its_own_listeners():
             for index in range(100):
                 connection.command("PUBLISH", "news", str(index))
         for listener in stay:
-            eventually(lambda: len([what for _, what in listener.told if what != b"are you there"]) == 100, 10, "all come")
+            wait_until(lambda: len([what for _, what in listener.told if what != b"are you there"]) == 100, "all come")
         nodes[2].start()
         cluster.wait_ready()
         back = Listener(nodes[2], ["news"])
-        eventually(lambda: is_heard(nodes, [back], "news"), 10, "it is told again")
+        wait_until(lambda: is_heard(nodes, [back], "news"), "it is told again")
         for listener in [*stay, goes, back]:
             listener.close()
 
@@ -115,7 +115,7 @@ def test_a_listener_that_does_not_read_is_closed_and_harms_nobody():
                 for _ in range(50):
                     connection.command("PUBLISH", "flood", "x" * 1_000_000)
                 return second.info("clients")["connected_clients"] == "1"
-            eventually(is_closed_by_a_flood, 60, "the lazy one is closed")
+            wait_until(is_closed_by_a_flood, "the lazy one is closed")
             assert connection.command("SET", "a", "1") == "OK"
         with second.connect() as connection:
             assert connection.command("GET", "a") == b"1"

@@ -8,7 +8,7 @@ import contextlib
 import sys
 import threading
 
-from harness import Cluster, ReplyError, encode, eventually, many_files, run_tests
+from harness import Cluster, ReplyError, encode, many_files, run_tests, wait_until
 
 CONSUMERS = 50
 PRODUCERS = 4
@@ -133,7 +133,7 @@ class Work:
         return sum(worker.lost_answers for worker in workers)
 
     def wait(self, condition, what):
-        eventually(lambda: condition() or any(worker.problem for worker in self.all()), 60, what)
+        wait_until(lambda: condition() or any(worker.problem for worker in self.all()), what)
 
     def wait_pushed(self, part):
         self.wait(lambda: sum(producer.pushed for producer in self.producers) >= part * len(self.wanted),
@@ -192,7 +192,7 @@ def first_owner(cluster, key):
 def with_a_node_killed(cluster, kind):
     """The one that gives out the jobs: the others have to agree on the next, and later on it again."""
     # Two nodes of a young cluster cannot tell alone that there is nothing under a key.
-    eventually(lambda: all(node.info("cluster")["gramme_uninformed_partitions"] == "0" for node in cluster.nodes), 60,
+    wait_until(lambda: all(node.info("cluster")["gramme_uninformed_partitions"] == "0" for node in cluster.nodes),
                "the nodes have met")
     victim = first_owner(cluster, "jobs")
     work = Work(cluster, kind)
@@ -254,7 +254,7 @@ def test_an_item_goes_down_a_long_chain_of_those_who_wait():
         movers = [stack.enter_context(node.connect()) for _ in range(length)]
         for number, mover in enumerate(movers):
             mover.send(encode("BLMOVE", f"stage:{number}", f"stage:{number + 1}", "LEFT", "RIGHT", 0))
-        eventually(lambda: int(node.info("clients")["blocked_clients"]) == length, 60, "all wait")
+        wait_until(lambda: int(node.info("clients")["blocked_clients"]) == length, "all wait")
         with node.connect() as connection:
             assert connection.command("RPUSH", "stage:0", "job") == 1
             assert all(mover.read_reply() == b"job" for mover in movers)

@@ -78,7 +78,7 @@ def test_one_of_several_comparing_clients_wins(cluster):
 def test_a_full_keyspace_lets_a_lock_be_released(cluster):
     with cluster.nodes[0].connect() as connection:
         expect(connection, [("set full:lock me", "OK"), ("gramme.keyspace set full: maxmemory 1", "OK")])
-        harness.eventually(lambda: "is full" in alone(connection, "SET", "full:lock", "me", "IFEQ", "me"), 60, "full")
+        harness.wait_until(lambda: "is full" in alone(connection, "SET", "full:lock", "me", "IFEQ", "me"), "full")
         expect(connection, [("delex full:lock ifeq me", 1), ("gramme.keyspace del full:", "OK")])
 
 
@@ -148,7 +148,7 @@ def test_the_last_entry_of_a_stream(cluster):
         ("xread streams x +", [["x", [["1-0", ["f", "a"]]]]])])
     with cluster.nodes[0].connect() as reader, cluster.nodes[1].connect() as writer:
         reader.send(harness.encode("XREAD", "BLOCK", 0, "STREAMS", "later", "+"))
-        harness.eventually(lambda: cluster.nodes[0].info("clients")["blocked_clients"] == "1", 30, "the reader waits")
+        harness.wait_until(lambda: cluster.nodes[0].info("clients")["blocked_clients"] == "1", "the reader waits")
         writer.command("XADD", "later", 1, "f", "v")
         assert plain(reader.read_reply()) == [["later", [["1-0", ["f", "v"]]]]]
         expect(writer, [("xgroup create x g 0", "OK"), ("xgroup createconsumer x g c", 1)])
@@ -164,8 +164,8 @@ def test_the_keys_of_a_slot(cluster):
 
         def listed(*words):
             replies = []
-            harness.eventually(lambda: replies.append(alone(connection, "CLUSTER", *words)) or
-                               not str(replies[-1]).startswith(("-BUSY", "-LOADING")), 60, "the keys are listed")
+            harness.wait_until(lambda: replies.append(alone(connection, "CLUSTER", *words)) or
+                               not str(replies[-1]).startswith(("-BUSY", "-LOADING")), "the keys are listed")
             return replies[-1]
 
         assert [listed("COUNTKEYSINSLOT", number) for number in (slot, slot + 1, 0, 16383)] == [600, 0, 0, 0]

@@ -4,7 +4,7 @@
 import subprocess
 import sys
 
-from harness import Cluster, encode, eventually, replies, run_tests
+from harness import Cluster, encode, replies, run_tests, wait_until
 
 NEVER_MS = 3600000  # between rounds of exchange; in their hurry after a start, an eighth of it
 KEYS = 2000
@@ -46,7 +46,7 @@ def test_a_node_killed_while_it_is_filled_never_says_that_a_key_is_not_there():
             last.kill()
             last.start()
             cluster.wait_ready()
-            eventually(lambda: is_filled_or_being_so(last.info()), 60, "it is being filled")
+            wait_until(lambda: is_filled_or_being_so(last.info()), "it is being filled")
             assert set(replies(last, some)) == {b"v"}
             if is_left_alone:
                 wait_healthy(last, 60)

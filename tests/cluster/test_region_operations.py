@@ -8,7 +8,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from harness import BINARY, ROOT, Cluster, ReplyError, die_with_parent, eventually, run_tests
+from harness import BINARY, ROOT, Cluster, ReplyError, die_with_parent, run_tests, wait_until
 from members import Refused, address, commit, gramme_cluster, refusal, told, wait_for_newcomers, wait_settled
 from regions import RegionCluster
 from test_collected_backups import collect, restore
@@ -102,7 +102,7 @@ def test_a_cluster_gains_a_region_and_gives_up_the_first():
         assert "only 2 members would be left for 3" in operator.refusal("cluster drain")
         assert "region replicas" in operator.refusal("cluster replicas 2")
         assert "and 16 dropped" in operator.follow(commands_of("Resize a region"))
-        eventually(lambda: operator_sees(operator) == set(), 60, "regions of different sizes pass the check")
+        wait_until(lambda: operator_sees(operator) == set(), "regions of different sizes pass the check")
 
         assert "a region that stays" in operator.refusal("cluster region remove east")
         operator.member = west[0]
@@ -137,7 +137,7 @@ def test_a_region_is_lost():
         operator.create(*commands_of("Create a cluster with regions"), operator.nodes)
         wait_healthy(west[0])
         write(west[0], KEYS)
-        eventually(lambda: missing(east[0], KEYS) == [], 60, "the writes arrive")
+        wait_until(lambda: missing(east[0], KEYS) == [], "the writes arrive")
         removal = commands_of("Remove a lost region")
         assert "still has reachable members" in operator.refusal(removal[0])
         for node in west:
@@ -146,7 +146,7 @@ def test_a_region_is_lost():
 
         write(east[1], KEYS[:20])
         east[1].kill()
-        eventually(lambda: sum(each["reachable"] for each in told(east[0])["members"]) == 2, 60, "four are missed")
+        wait_until(lambda: sum(each["reachable"] for each in told(east[0])["members"]) == 2, "four are missed")
         assert "unreachable too" in operator.refusal(removal[0])
         assert "add --lost" in operator.refusal("cluster region remove west")
         east[1].start()
@@ -162,7 +162,7 @@ def test_a_region_is_lost():
             except Refused as error:
                 assert "nothing was done" in error.text, error.text
                 return False
-        eventually(is_removed, 90, "the region is removed")
+        wait_until(is_removed, "the region is removed")
         wait_for(east[0], set())
         assert missing(east[2], KEYS) == []
         west[0].start()
@@ -180,20 +180,20 @@ def test_wait_and_restore_outlive_a_home_region():
         with east.connect(120) as client:
             def wait_after(*keys):
                 for key in keys:
-                    eventually(lambda: succeeds(client.command, "SET", key, 1), 60, "the key is written")
+                    wait_until(lambda: succeeds(client.command, "SET", key, 1), "the key is written")
                 return client.command("WAIT", 1, 60000)
 
             def remove_south():
                 words = "region", "remove", "south", "--lost", address(east)
                 gramme_cluster(*words, "--confirm", re.search(r"--confirm (\w+)", gramme_cluster(*words))[1])
 
-            eventually(lambda: succeeds(client.command, "SET", "north:a", 1), 60, "north takes a write")
+            wait_until(lambda: succeeds(client.command, "SET", "north:a", 1), "north takes a write")
             gramme_cluster("region", "remove", "north", address(east))
             wait_settled(east, commit(east))
             assert wait_after() >= 1, "a region that leaves hands its writes off"
-            eventually(lambda: succeeds(client.command, "SET", "south:a", 1), 60, "south takes a write")
+            wait_until(lambda: succeeds(client.command, "SET", "south:a", 1), "south takes a write")
             south.kill()
-            eventually(lambda: succeeds(remove_south), 90, "south is declared lost")
+            wait_until(lambda: succeeds(remove_south), "south is declared lost")
             assert [wait_after("b"), wait_after(), wait_after("south:a")] == [0, 0, 1]
 
         insist(east, ("GRAMME.KEYSPACE", "SET", "north:", "home-region", "none", "write-scope", "local"))
@@ -236,7 +236,7 @@ def test_nodes_without_disks_restart_in_turn_while_separated():
             gramme_cluster("wait-healthy", "--local", address(node), seconds=90)
         write(east[0], ["later"])
         cluster.heal()
-        eventually(lambda: missing(cluster.regions["west"][0], [*KEYS, "later"]) == [], 60, "the writes arrive")
+        wait_until(lambda: missing(cluster.regions["west"][0], [*KEYS, "later"]) == [], "the writes arrive")
         east[1].kill()
         wait_for(east[0], {("region-no-quorum", address(east[0]), ""), ("unreachable", address(east[1]), "")})
 
@@ -260,29 +260,29 @@ def test_a_separation_shows_everywhere():
         assert "--delay must be" in operator.refusal("dev --regions 2 --delay soon")
         with running(operator, f"{start} --nodes 1 --replicas 1 --shards 2 --storage memory --base-port {east.port}"):
             east.config = f"{operator.folder}/gramme-regions/node1/gramme.conf"
-            eventually(lambda: all(None not in link(east, name).values() for name in ("east", "west")), 60,
+            wait_until(lambda: all(None not in link(east, name).values() for name in ("east", "west")),
                        "all figures are known")
-            eventually(lambda: (link(west, "east")["round-trip-us"] or 0) >= 80000, 30, "the link is slow")
+            wait_until(lambda: (link(west, "east")["round-trip-us"] or 0) >= 80000, "the link is slow")
             operator.run(separate)
             write(east, KEYS)
             expected = {("region-unreachable", "region west", ""), ("region-behind", "region west", "region east")}
             wait_for(east, expected)
             assert missing(west, KEYS) == KEYS
-            eventually(lambda: operator_sees(operator) == expected, 30, "check agrees")
-            eventually(lambda: alerts_fire(east, expected), 30, "the alerts agree")
+            wait_until(lambda: operator_sees(operator) == expected, "check agrees")
+            wait_until(lambda: alerts_fire(east, expected), "the alerts agree")
             table = r"east +west +unknown +\d\d+\.\d s +\S+ KiB +unknown\nwest +east +unknown +unknown +unknown"
-            eventually(lambda: re.search(table, refusal("status", address(east))[1]), 30, "status agrees")
+            wait_until(lambda: re.search(table, refusal("status", address(east))[1]), "status agrees")
             metrics = ask(east, "/metrics").body
             documented = set(re.findall(r"gramme_\w+", MANUAL))
             assert FAMILIES_OF_REGIONS | documented <= set(re.findall(r"# TYPE (\S+)", metrics))
             assert promtool("check", "metrics", text=metrics)[0] == 0
 
             operator.run(heal)
-            eventually(lambda: link(east, "east")["lag-ms"] == 0, 60, "the lag ends")
+            wait_until(lambda: link(east, "east")["lag-ms"] == 0, "the lag ends")
             assert missing(west, KEYS) == []
             wait_for(east, set())
         with running(operator, start):
-            eventually(lambda: (link(west, "west")["round-trip-us"] or 0) >= 80000, 30, "it is slow after a restart")
+            wait_until(lambda: (link(west, "west")["round-trip-us"] or 0) >= 80000, "it is slow after a restart")
 
 
 if __name__ == "__main__":

@@ -6,7 +6,7 @@ import os
 import sys
 import threading
 
-from harness import encode, eventually, replies, run_tests_on
+from harness import encode, replies, run_tests_on, wait_until
 from regions import RegionCluster, ask
 
 SETTINGS = {
@@ -29,12 +29,12 @@ def run(node, *commands):
 
 
 def await_reachable(nodes, count):
-    eventually(lambda: all(int(node.info()["gramme_members_reachable"]) == count for node in nodes), 60,
+    wait_until(lambda: all(int(node.info()["gramme_members_reachable"]) == count for node in nodes),
                f"each node reaches {count} members")
 
 
 def await_error(node, words, text):
-    eventually(lambda: text in str(run(node, words)[0]), 60, f"{words[0]} fails with {text}")
+    wait_until(lambda: text in str(run(node, words)[0]), f"{words[0]} fails with {text}")
 
 
 @contextlib.contextmanager
@@ -44,8 +44,8 @@ def separated(cluster):
         await_reachable(cluster.nodes, 3)
         # Each shard notices the silence on its own, and these keys are spread over all shards.
         reads = [["GET", f"home:probe{i}"] for i in range(16)]
-        eventually(lambda: all("home-region" in str(reply) for node in cluster.regions["west"]
-                               for reply in run(node, *reads)), 60, "all shards have lost the other region")
+        wait_until(lambda: all("home-region" in str(reply) for node in cluster.regions["west"]
+                               for reply in run(node, *reads)), "all shards have lost the other region")
         yield
     finally:
         cluster.heal()
@@ -79,7 +79,7 @@ def test_counted_and_scoped_writes_are_in_the_other_region_when_the_link_fails(c
         assert waiting.command("WAIT", 2, 300) == 1
         client_id = waiting.command("CLIENT", "ID")
         waiting.send(encode("WAIT", 2, 0) + encode("WAIT", 3, 0))
-        eventually(lambda: ask(east, "CLIENT", "UNBLOCK", client_id), 60, "WAIT counts as blocked")
+        wait_until(lambda: ask(east, "CLIENT", "UNBLOCK", client_id), "WAIT counts as blocked")
         assert waiting.read_reply() == 1
     with waiting:
         assert waiting.read_reply() >= 3 and ask(west, "GET", "late") == b"1"
@@ -117,13 +117,13 @@ def test_messages_scripts_and_entries_reach_the_other_region(cluster):
         listeners = [stack.enter_context(node.connect()) for node in cluster.nodes]
         for listener in listeners:
             listener.command("SUBSCRIBE", "news")
-        eventually(lambda: ask(east, "PUBSUB", "NUMSUB", "news") == [b"news", 3], 60, "local subscribers are counted")
+        wait_until(lambda: ask(east, "PUBSUB", "NUMSUB", "news") == [b"news", 3], "local subscribers are counted")
         before = cluster.bytes_between_regions()
         run(east, ["PUBLISH", "news", payload], ["PUBLISH", "news", "end"])
         assert all([listener.read_reply()[2] for _ in range(2)] == [payload, b"end"] for listener in listeners)
         assert cluster.bytes_between_regions() - before < 2.9 * len(payload)
     name = ask(east, "SCRIPT", "LOAD", "return 44")
-    eventually(lambda: run(west, ["EVALSHA", name, 0]) == [44], 60, "the script arrives")
+    wait_until(lambda: run(west, ["EVALSHA", name, 0]) == [44], "the script arrives")
     ask(west, "XGROUP", "CREATE", "events", "g", "$", "MKSTREAM")
     with west.connect() as reader, west.connect() as consumer, west.connect() as worker:
         reader.send(encode("XREAD", "BLOCK", 0, "STREAMS", "events", 0))
@@ -138,7 +138,7 @@ def test_messages_scripts_and_entries_reach_the_other_region(cluster):
 def test_a_separated_region_serves_everything_but_another_regions_home_keys(cluster):
     east, west = first_nodes(cluster)
     ports = {node.port + 5000 for node in cluster.regions["west"]}
-    eventually(lambda: {slots[2][1] for slots in ask(west, "CLUSTER", "SLOTS")} == ports, 60, "the slots are local")
+    wait_until(lambda: {slots[2][1] for slots in ask(west, "CLUSTER", "SLOTS")} == ports, "the slots are local")
     assert len(ask(west, "CLUSTER", "SHARDS")) == len(ask(west, "CLUSTER", "NODES").splitlines()) == 3
     consume = ["XREADGROUP", "GROUP", "g", "c", "STREAMS", "apart:log", ">"]
     with separated(cluster):
@@ -154,7 +154,7 @@ def test_a_separated_region_serves_everything_but_another_regions_home_keys(clus
             await_error(west, words, "(home-region) is unreachable")
     late = ask(west, *consume[:4], "BLOCK", 0, *consume[4:])
     assert late[0][1] == [[b"1-1", [b"from", b"east"]]]
-    eventually(lambda: ask(west, "GET", "loose:n") == b"2", 60, "both increments count")
+    wait_until(lambda: ask(west, "GET", "loose:n") == b"2", "both increments count")
 
 
 def test_region_options_are_checked_and_listed(cluster):

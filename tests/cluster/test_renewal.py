@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 from certificates import Authority
-from harness import BINARY, ReplyError, eventually, run_tests
+from harness import BINARY, ReplyError, run_tests, wait_until
 from test_tls import one_node, serial_shown
 from test_tls_peers import configure, reaches_all, secured, writes
 
@@ -117,7 +117,7 @@ def test_intermediate_authorities():
         join_files(files[0], files[0], issuing.certificate)
         assert [gramme("check-config", node.config)[0] for node in cluster.nodes] == [0, 0]
         cluster.start()
-        eventually(lambda: all(map(reaches_all, cluster.nodes)), 30, "the nodes are linked")
+        wait_until(lambda: all(map(reaches_all, cluster.nodes)), "the nodes are linked")
         writes(first)
         code, text = gramme("cluster", "status", f"{first.host}:{first.port}", "--tls", "--ca", issuing.certificate)
         assert code == 0, text

@@ -8,7 +8,7 @@ import shutil
 import subprocess
 import sys
 
-from harness import Cluster, encode, eventually, replies, run_tests
+from harness import Cluster, encode, replies, run_tests, wait_until
 
 KEYS = 5000
 ADVICE = "gramme cluster acknowledge-loss"
@@ -28,11 +28,11 @@ def get(node, path):
 
 def wait_for_probe(*nodes):
     for node in nodes:
-        eventually(lambda node=node: get(node, "/health/ready")[0] == 200, 90, f"node {node.index} is ready")
+        wait_until(lambda node=node: get(node, "/health/ready")[0] == 200, f"node {node.index} is ready")
 
 
 def wait_for_refusal(node, reason):
-    eventually(lambda: reason in get(node, "/health/ready")[1], 30, f"node {node.index} says that it {reason}")
+    wait_until(lambda: reason in get(node, "/health/ready")[1], f"node {node.index} says that it {reason}")
     assert get(node, "/health/ready")[0] == 503
 
 
@@ -50,7 +50,7 @@ def insist(node, requests):
         found[:] = replies(node, requests)
         return not any(isinstance(reply, Exception) for reply in found)
 
-    eventually(has_no_errors, 60, "every request is answered")
+    wait_until(has_no_errors, "every request is answered")
     return found
 
 
@@ -75,7 +75,7 @@ def reports_loss(node):
 
 def wait_for_report(nodes):
     for node in nodes:
-        eventually(lambda node=node: reports_loss(node), 60, f"node {node.index} reports the loss")
+        wait_until(lambda node=node: reports_loss(node), f"node {node.index} reports the loss")
 
 
 def assert_all_is_well(cluster):
@@ -103,7 +103,7 @@ def test_disks_that_are_replaced_by_the_probe_lose_no_key():
         wipe(first)
         first.start()
         wait_for_refusal(first, "lost its data")
-        eventually(lambda: "event=catching-up" in first.log_text(), 30, "the log says why")
+        wait_until(lambda: "event=catching-up" in first.log_text(), "the log says why")
         assert get(second, "/health/ready")[0] == 200, "a load balancer keeps the intact node"
         second.kill()
         second.start()
@@ -131,7 +131,7 @@ def test_a_joining_node_is_ready_once_it_owns_its_partitions():
         away.kill()
         new = cluster.add_node([first])
         new.start()
-        eventually(lambda: gramme(first, "join", new.id)[0] == 0, 30, "the new node is staged")
+        wait_until(lambda: gramme(first, "join", new.id)[0] == 0, "the new node is staged")
         digest = re.search(r"cluster commit (\w+)", gramme(first, "plan")[1])[1]
         assert gramme(first, "commit", digest)[0] == 0
         wait_for_refusal(new, "is joining")
@@ -170,7 +170,7 @@ def test_losing_every_replica_is_reported_until_it_is_acknowledged():
         assert gramme(witness, "acknowledge-loss") == (0, "acknowledged the loss of data\n")
         away.start()
         wait_for_probe(away)
-        eventually(lambda: not any(reports_loss(node) for node in cluster.nodes), 30, "every node has heard")
+        wait_until(lambda: not any(reports_loss(node) for node in cluster.nodes), "every node has heard")
         assert_all_is_well(cluster)
         assert "nothing to acknowledge" in gramme(away, "acknowledge-loss")[1]
 
@@ -189,7 +189,7 @@ def test_wiping_all_nodes_at_once_is_told_from_a_new_cluster():
             wait_for_report(cluster.nodes)
             wait_for_probe(*cluster.nodes)
             assert gramme(cluster.nodes[0], "acknowledge-loss")[0] == 0
-            eventually(lambda: not any(reports_loss(node) for node in cluster.nodes), 30, "the report has ended")
+            wait_until(lambda: not any(reports_loss(node) for node in cluster.nodes), "the report has ended")
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ import json
 import sys
 import time
 
-from harness import Cluster, eventually, run_tests
+from harness import Cluster, run_tests, wait_until
 from history import OK, Load, availability, lost_writes, phantoms, resurrections
 from members import (address, assert_even, check, commit, gramme_cluster, grow, plan, read_all, refusal, stage, told,
                      wait_settled)
@@ -57,7 +57,7 @@ def live_through(kind):
             known = [operation.key for operation in list(load.history)
                      if operation.name == "SET" and operation.outcome == OK and operation.end is not None]
             deleted = {operation.key for operation in list(load.history) if operation.name == "DEL"}
-            eventually(lambda: copies_hold(members[0], [key for key in known if key not in deleted][:300], count), 20,
+            wait_until(lambda: copies_hold(members[0], [key for key in known if key not in deleted][:300], count),
                        "every owner holds what was written before")
         history = load.stop()
         keys = [operation.key for operation in history if operation.name == "SET"]

@@ -7,7 +7,7 @@ import sys
 import tarfile
 import time
 
-from harness import BINARY, ROOT, Cluster, eventually, run_tests
+from harness import BINARY, ROOT, Cluster, run_tests, wait_until
 from rolling import wait_healthy
 from test_backup import DAY_MS, Folder, address, refused
 from test_collected_backups import ALONE, PATIENT, collect, kinds, restore, run
@@ -97,7 +97,7 @@ def test_replace_brings_back_keys_whose_tombstones_were_purged():
         before = describe(node, 0)
         collect(cluster, folder)
         run(node, [["DEL", *before]])
-        eventually(lambda: int(node.info()["gramme_tombstones_reaped"]) >= len(before), 120, "all are purged")
+        wait_until(lambda: int(node.info()["gramme_tombstones_reaped"]) >= len(before), "all are purged")
         assert restore(cluster, folder, "--replace")["restored"] == len(before)
         expect(node, {0: before})
 
@@ -124,7 +124,7 @@ def test_writes_before_and_during_a_restore_are_kept():
         run(node, [["SADD", "set", "new"], ["SADD", "was a string", "new"]])
         written = 0
         with subprocess.Popen([BINARY, "restore", folder, "--into", address(cluster)]) as running:
-            eventually(lambda: "cmdstat_gramme.restore" in node.info("commandstats"), 120, "the restore has begun")
+            wait_until(lambda: "cmdstat_gramme.restore" in node.info("commandstats"), "the restore has begun")
             while running.poll() is None and written < 2000:
                 run(cluster.nodes[written % 3], [["SET", key, "new"] for key in keys[written:written + 100]])
                 written += 100
@@ -141,7 +141,7 @@ def test_an_interrupted_restore_leaves_no_half_of_a_key_and_the_next_cleans_up()
         collect(cluster, folder)
         run(node, [["DEL", "list"]])
         with subprocess.Popen([BINARY, "restore", folder, "--into", address(cluster)]) as running:
-            eventually(lambda: run(node, [["KEYS", "list*"]])[0], 120, "the restore has begun")
+            wait_until(lambda: run(node, [["KEYS", "list*"]])[0], "the restore has begun")
             running.kill()
         assert run(node, [["LLEN", "list"]])[0] in (0, 5000)
         restore(cluster, folder)

@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 from command_examples import ON_KEYS, WITHOUT_KEYS
-from harness import Cluster, ReplyError, Resp, die_with_parent, encode, eventually, free_ports, run_tests
+from harness import Cluster, ReplyError, Resp, die_with_parent, encode, free_ports, run_tests, wait_until
 from test_monitor import login as http_login, state
 
 MARK = "hush"
@@ -165,7 +165,7 @@ def test_the_page_shows_slow_values_only_to_readers_of_all_keys():
         def slow_commands(user):
             return [entry["words"] for entry in state(node, http_login(user, "any"))["slow"]]
 
-        eventually(lambda: ["SET", "secret:0", MARK] in slow_commands("reader"), 30, "the page shows the command")
+        wait_until(lambda: ["SET", "secret:0", MARK] in slow_commands("reader"), "the page shows the command")
         assert ["SET"] in slow_commands("writer") and MARK not in repr(slow_commands("writer"))
 
 
@@ -189,7 +189,7 @@ def redis_command_names(folder):
     with subprocess.Popen(["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", "", "--dir", folder,
                            "--logfile", os.devnull], preexec_fn=die_with_parent) as server:
         try:
-            eventually(ask, 30, "redis-server answers")
+            wait_until(ask, "redis-server answers")
             with Resp(port) as connection:
                 return names if b"redis_version:7.0." in connection.command("INFO", "server") else None
         finally:

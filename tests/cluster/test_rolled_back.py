@@ -5,7 +5,7 @@ import shutil
 import sys
 import time
 
-from harness import Cluster, eventually, run_tests
+from harness import Cluster, run_tests, wait_until
 
 KEYS = 300
 REMEMBERED_S = 13  # by then the others have heard of a later bound and written it down
@@ -30,7 +30,7 @@ def put_back(cluster):
     first, _, third = cluster.nodes
     write(first, "early")
     write(first, "deleted")
-    eventually(lambda: all(has_met_all(node) for node in cluster.nodes), 30, "the owners met")
+    wait_until(lambda: all(has_met_all(node) for node in cluster.nodes), "the owners met")
     assert third.stop() == 0
     shutil.copytree(third.folder, third.folder + "-copy")
     third.start()
@@ -69,7 +69,7 @@ def test_a_node_that_was_put_back_stops_and_says_what_to_do():
         shutil.rmtree(third.folder)
         third.start()
         cluster.wait_ready()
-        eventually(lambda: has_met_all(third), 60, "it is filled by the others")
+        wait_until(lambda: has_met_all(third), "it is filled by the others")
         for name in ("early", "late"):
             assert values_through(third, name) == all_of(name)
         assert values_through(third, "deleted") == [None] * KEYS
@@ -83,7 +83,7 @@ def test_older_data_can_be_accepted_and_is_believed_in_nothing():
         third.start()
         cluster.wait_ready()
         assert values_through(third, "late") == all_of("late")  # not one absence, from the first moment
-        eventually(lambda: has_met_all(third), 60, "it is filled by the others")
+        wait_until(lambda: has_met_all(third), "it is filled by the others")
         cluster.write_config(third, {})
         assert third.stop() == 0
         third.start()  # and from now on it is as any other

@@ -11,7 +11,7 @@ import time
 import redis
 import redis.cluster
 
-from harness import BINARY, Cluster, encode, eventually, replies, run_tests
+from harness import BINARY, Cluster, encode, replies, run_tests, wait_until
 from history import lost_writes
 from rolling import RetryingLoad, check_history, read_all, wait_healthy
 
@@ -35,7 +35,7 @@ def test_a_rolling_restart_of_five():
     with Cluster(5, settings=SETTINGS) as cluster:
         wait_healthy(cluster.nodes[0])
         load = RetryingLoad(cluster, 500)
-        eventually(lambda: len(load.history) > 500, 10, "it runs")
+        wait_until(lambda: len(load.history) > 500, "it runs")
         restart_each(cluster)
         check_history(cluster, load.stop())
         for node in cluster.nodes:
@@ -48,7 +48,7 @@ def test_a_rolling_restart_of_three_with_shards():
     with Cluster(3, settings={**SETTINGS, "shards": 2}) as cluster:
         wait_healthy(cluster.nodes[0])
         load = RetryingLoad(cluster, 300, workers=128)
-        eventually(lambda: len(load.history) > 300, 10, "it runs")
+        wait_until(lambda: len(load.history) > 300, "it runs")
         restart_each(cluster)
         check_history(cluster, load.stop())
 
@@ -60,10 +60,10 @@ def test_peers_do_not_wait_for_the_silence_of_one_that_leaves():
         leaving = cluster.nodes[4]
         load = RetryingLoad(cluster, 400)
         load.nodes = [0, 1, 2, 3]
-        eventually(lambda: len(load.history) > 400, 10, "it runs")
+        wait_until(lambda: len(load.history) > 400, "it runs")
         assert leaving.stop() == 0
         count = len(load.history)
-        eventually(lambda: len(load.history) > count + 400, 10, "it goes on")
+        wait_until(lambda: len(load.history) > count + 400, "it goes on")
         history = load.stop()
         check_history(cluster_of(cluster, 4), history)
         for node in cluster.nodes[:4]:
@@ -166,7 +166,7 @@ def test_clients_of_libraries_see_a_rolling_restart_only_as_a_retry():
                     problems.append(repr(error))
         thread = threading.Thread(target=work, daemon=True)
         thread.start()
-        eventually(lambda: counts[0] > 200, 10, "it runs")
+        wait_until(lambda: counts[0] > 200, "it runs")
         restart_each(cluster)
         stopping.set()
         thread.join(10)
@@ -182,8 +182,8 @@ def test_a_node_that_took_its_leave_alarms_nobody():
         cluster.nodes[1].kill()
         log = cluster.nodes[0].log_text
         peers = [f"peer={node.peer_host}:{node.peer_port}" for node in cluster.nodes]
-        eventually(lambda: "level=error event=member-dead " + peers[1] in log(), 20, "the killed one is dead")
-        eventually(lambda: "level=info event=member-dead " + peers[2] in log(), 20, "the stopped one is gone")
+        wait_until(lambda: "level=error event=member-dead " + peers[1] in log(), "the killed one is dead")
+        wait_until(lambda: "level=info event=member-dead " + peers[2] in log(), "the stopped one is gone")
 
 
 def test_all_stop_at_once_under_a_load():
@@ -191,7 +191,7 @@ def test_all_stop_at_once_under_a_load():
     with Cluster(3, settings=SETTINGS) as cluster:
         wait_healthy(cluster.nodes[0])
         load = RetryingLoad(cluster, 500)
-        eventually(lambda: len(load.history) > 500, 10, "it runs")
+        wait_until(lambda: len(load.history) > 500, "it runs")
         for node in cluster.nodes:
             node.signal(signal.SIGTERM)
         for node in cluster.nodes:

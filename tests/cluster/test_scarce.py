@@ -3,7 +3,7 @@
 
 import sys
 
-from harness import Cluster, encode, eventually, replies, run_tests
+from harness import Cluster, encode, replies, run_tests, wait_until
 from test_disk import FailingDisk
 
 ALONE = {"replicas": 1}
@@ -54,20 +54,20 @@ def test_a_full_disk_refuses_values_and_takes_them_again():
         node, (disk,) = cluster.nodes[0], full_disks(cluster, 1)
         write(node, range(100), 100)
         disk.does("full")
-        eventually(lambda: is_full(node), 10, "it knows")
-        eventually(lambda: "disk is full" in refusal(node, "SET", "key1", "v"), 10, "it says so")
+        wait_until(lambda: is_full(node), "it knows")
+        wait_until(lambda: "disk is full" in refusal(node, "SET", "key1", "v"), "it says so")
         with node.connect(10) as connection:
             assert connection.command("DEL", "key2") == 1, "what gives room is taken"
             assert len(connection.command("GET", "key3")) == 100
         disk.does("work")
-        eventually(lambda: "OK" in refusal(node, "SET", "key1", "v"), 10, "it takes values again")
+        wait_until(lambda: "OK" in refusal(node, "SET", "key1", "v"), "it takes values again")
 
 
 def test_one_full_disk_of_three_refuses_nothing():
     with Cluster(3, start=False) as cluster:
         (disk,) = full_disks(cluster, 1)
         disk.does("full")
-        eventually(lambda: is_full(cluster.nodes[0]), 10, "it knows")
+        wait_until(lambda: is_full(cluster.nodes[0]), "it knows")
         for node in cluster.nodes:
             write(node, range(200), 100)
         disk.does("work")
@@ -79,12 +79,12 @@ def test_all_owners_are_full():
         for disk in disks:
             disk.does("full")
         for node in cluster.nodes[:3]:
-            eventually(lambda node=node: is_full(node), 10, "it knows")
+            wait_until(lambda node=node: is_full(node), "it knows")
 
         def one_says_so():  # a node's shards learn it a moment after INFO tells it
             return any("disk is full" in refusal(cluster.nodes[number % 3], "SET", f"k{number}", "v") for number in range(30))
 
-        eventually(one_says_so, 20, "a value that only full disks could take is refused in words")
+        wait_until(one_says_so, "a value that only full disks could take is refused in words")
 
 
 if __name__ == "__main__":

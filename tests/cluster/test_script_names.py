@@ -6,7 +6,7 @@ import hashlib
 import sys
 import time
 
-from harness import Cluster, ReplyError, encode, eventually, read_reply, run_tests
+from harness import Cluster, ReplyError, encode, read_reply, run_tests, wait_until
 
 SETTINGS = {"shards": 2, "deadline-ms": 20000}
 NOBODY = "f" * 40
@@ -54,8 +54,8 @@ def test_with_a_node_down():
     with Cluster(3, settings=SETTINGS) as cluster:
         first, second, third = cluster.nodes
         loaded = ask(first, "SCRIPT", "LOAD", "return 7")
-        eventually(lambda: all(node.info("cluster")["gramme_uninformed_partitions"] == "0" for node in cluster.nodes),
-                   20, "the owners have met, and any two can tell of a key")
+        wait_until(lambda: all(node.info("cluster")["gramme_uninformed_partitions"] == "0" for node in cluster.nodes),
+                   "the owners have met, and any two can tell of a key")
         first.kill()
         ask(second, "EVAL", "return 8", 0)
         for _ in range(4):

@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 from certificates import Authority
-from harness import Cluster, eventually, run_tests
+from harness import Cluster, run_tests, wait_until
 
 EVERYBODY_READS = 0o644
 
@@ -19,7 +19,7 @@ def warnings(cluster):
     if os.path.exists(node.log):
         os.remove(node.log)
     node.start()
-    eventually(lambda: "event=started" in node.log_text(), 20, "it has looked")
+    wait_until(lambda: "event=started" in node.log_text(), "it has looked")
     assert node.stop() == 0
     lines = re.findall(r'level=warning event=secret-readable file="(.*?)" mode=(\d+) why=".*" do="(.*)"', node.log_text())
     return {file: (mode, command) for file, mode, command in lines}

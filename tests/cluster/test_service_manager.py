@@ -5,7 +5,7 @@ import os
 import socket
 import sys
 
-from harness import Cluster, eventually, run_tests
+from harness import Cluster, run_tests, wait_until
 
 
 class Manager:
@@ -32,7 +32,7 @@ def test_a_node_that_waits_to_be_let_in_has_started():
         node = cluster.add_node([cluster.nodes[0]])
         node.environment["NOTIFY_SOCKET"] = manager.address
         node.start()
-        eventually(lambda: manager.has_heard(f"'gramme cluster join {node.id[:8]}'"), 20, "it says what it waits for")
+        wait_until(lambda: manager.has_heard(f"'gramme cluster join {node.id[:8]}'"), "it says what it waits for")
         assert manager.heard[0] == "READY=1", manager.heard
         assert node.stop() == 0
 
@@ -43,7 +43,7 @@ def test_a_node_tells_that_it_serves_and_that_it_stops():
         node = cluster.nodes[0]
         node.environment["NOTIFY_SOCKET"] = manager.address
         cluster.start()
-        eventually(lambda: manager.has_heard(f"STATUS=serving clients at 127.0.0.1:{node.port}"), 20, "it serves")
+        wait_until(lambda: manager.has_heard(f"STATUS=serving clients at 127.0.0.1:{node.port}"), "it serves")
         assert manager.heard[0] == "READY=1", manager.heard
         assert node.stop() == 0
         assert manager.has_heard("STOPPING=1"), manager.heard

@@ -9,7 +9,7 @@ import socket
 import sys
 import time
 
-from harness import Cluster, encode, eventually, run_tests
+from harness import Cluster, encode, run_tests, wait_until
 
 MIB = 1024 * 1024
 IN_MEMORY = {"storage": "memory", "durability": "none"}
@@ -44,7 +44,7 @@ def test_large_values_in_one_pipeline():
             client.send(encode("SET", "large", value))
             return client.read_reply(errors_raise=False) == "OK"
 
-        eventually(is_written, 20, "a large value is written")
+        wait_until(is_written, "a large value is written")
         client.send(encode("GET", "large") * 12)
         for _ in range(12):
             assert client.read_reply() == value

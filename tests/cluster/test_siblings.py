@@ -6,7 +6,7 @@ import shutil
 import sys
 import time
 
-from harness import Cluster, eventually, run_tests
+from harness import Cluster, run_tests, wait_until
 from history import FAILED, IN_DOUBT, OK, Load
 from links import LinkedCluster
 from siblings import (ContextOperation, SiblingLoad, check_siblings, crowded_keys, lost_siblings, phantom_siblings,
@@ -55,14 +55,14 @@ def test_what_two_disks_of_three_keep_outlives_the_death_of_all_and_the_third_di
         time.sleep(2)
         kill_all(cluster, loads)
         cluster.start()
-        eventually(lambda: all(met_all(node) for node in cluster.nodes), 30, "the owners met")
+        wait_until(lambda: all(met_all(node) for node in cluster.nodes), "the owners met")
         time.sleep(1)
         kill_all(cluster, loads)
         shutil.rmtree(cluster.nodes[1].folder)
         cluster.start()
         histories = [load.stop() for load in loads]
         settle(cluster, period_s=PERIOD_S)
-        eventually(lambda: all(met_all(node) for node in cluster.nodes), 30, "the wiped node is filled")
+        wait_until(lambda: all(met_all(node) for node in cluster.nodes), "the wiped node is filled")
         values, keys = check_siblings(cluster, histories[0])
         check(cluster, histories[1])
         print(f"     {values} values of {keys} keys; {told(histories[0])}")

@@ -7,7 +7,7 @@ import signal
 import subprocess
 import sys
 
-from harness import ROOT, Cluster, die_with_parent, eventually, run_tests
+from harness import ROOT, Cluster, die_with_parent, run_tests, wait_until
 
 
 def start_with(node, before=(), **streams):
@@ -47,7 +47,7 @@ def test_a_log_that_nobody_reads_holds_nobody_up():
         except BlockingIOError:
             os.set_blocking(writing, True)  # full, as of a pager that nobody scrolls
         start_with(node, stdout=writing, stderr=writing)
-        eventually(node.is_ready, 20, "a node whose log is not read is ready")
+        wait_until(node.is_ready, "a node whose log is not read is ready")
         assert serves(node)
         assert os.get_blocking(writing), "who shares the pipe with it writes as before"
         os.read(reading, 1 << 16)
@@ -57,7 +57,7 @@ def test_a_log_that_nobody_reads_holds_nobody_up():
         start_with(node, stdout=writing, stderr=writing)
         os.close(writing)
         os.close(reading)  # whoever writes now gets SIGPIPE
-        eventually(node.is_ready, 20, "a node whose log has no reader is ready")
+        wait_until(node.is_ready, "a node whose log has no reader is ready")
         assert serves(node)
         assert node.stop() == 0
 
@@ -68,7 +68,7 @@ def test_closed_streams_are_not_given_to_the_database():
         for _ in range(2):  # the second opens what the first wrote
             node.process = subprocess.Popen(["sh", "-c", 'exec "$0" server --config "$1" <&- >&- 2>&-', node.binary,
                                              node.config], preexec_fn=die_with_parent)
-            eventually(node.is_ready, 20, "a node without standard streams is ready")
+            wait_until(node.is_ready, "a node without standard streams is ready")
             assert serves(node)
             for stream in range(3):
                 assert os.readlink(f"/proc/{node.process.pid}/fd/{stream}") == "/dev/null"
@@ -99,7 +99,7 @@ def test_nothing_waits_for_a_silent_name_server():
             other.peer_host = f"member-{other.index}.silent"
         cluster.write_config(node, {})
         node.start()
-        eventually(lambda: "event=started" in node.log_text(), 20, "its store is open")
+        wait_until(lambda: "event=started" in node.log_text(), "its store is open")
         with node.connect(10) as connection:  # clients are let in a second later: by then it has looked for all
             assert connection.command("GRAMME.BACKUP", os.path.join(cluster.folder, "backup"))
         assert node.stop(10) == 0
@@ -114,13 +114,13 @@ def test_a_node_that_waits_for_names_can_be_stopped():
         text = f"{node.host}:{node.port}"
         node.rewrite_config((text, f"own-name.silent:{node.port}"))
         node.start()
-        eventually(lambda: takes_signals(node), 10, "it runs")
+        wait_until(lambda: takes_signals(node), "it runs")
         assert node.stop(10) == 0
         node.rewrite_config((f"own-name.silent:{node.port}", text))
         with open(node.config, "a", encoding="utf-8") as config:
             config.write("seed seed.silent:7001\n")
         node.start()
-        eventually(lambda: "event=started" in node.log_text(), 10, "it looks for its seed")
+        wait_until(lambda: "event=started" in node.log_text(), "it looks for its seed")
         assert node.stop(10) == 0
 
 

@@ -4,7 +4,7 @@
 import contextlib
 import sys
 
-from harness import Cluster, eventually, run_tests_on
+from harness import Cluster, run_tests_on, wait_until
 from rolling import wait_healthy
 from subscriber import Subscriber
 from test_tracking import Client, undisturbed
@@ -22,7 +22,7 @@ def client_of_each_shard(node, connect):
 def test_every_shard_becomes_ready(cluster):
     for node in cluster.nodes:
         with client_of_each_shard(node, node.connect) as clients:
-            eventually(lambda: all(b"gramme_ready:1" in client.command("INFO", "cluster") for client in clients), 60,
+            wait_until(lambda: all(b"gramme_ready:1" in client.command("INFO", "cluster") for client in clients),
                        "every shard is ready")
     wait_healthy(cluster.nodes[0])
 

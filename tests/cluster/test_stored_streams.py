@@ -6,7 +6,7 @@ import shutil
 import subprocess
 import sys
 
-from harness import ROOT, Cluster, ReplyError, encode, eventually, replies, run_tests
+from harness import ROOT, Cluster, ReplyError, encode, replies, run_tests, wait_until
 from rolling import wait_healthy
 from test_backup import DAY_MS, SETTINGS, Folder, back_up, findings, restore
 from test_old_data import say
@@ -93,7 +93,7 @@ def test_streams_of_any_size_are_restored():
             expected = contents(new.nodes[0], keys)
             restore(new, paths)
             assert contents(new.nodes[2], keys) == expected, "a second restore changes nothing"
-            eventually(lambda: replicas_agree(new.nodes[0], "long"), 60, "every replica has the whole stream")
+            wait_until(lambda: replicas_agree(new.nodes[0], "long"), "every replica has the whole stream")
 
 
 def test_a_damaged_or_missing_node_is_named_and_a_later_restore_fills_the_gap():
@@ -148,7 +148,7 @@ def test_the_format_changes_with_the_first_collection():
             cluster.wait_ready()
             assert numbers_of(node, "log") == list(range(1, 501))
         assert manifest_format(back_up(cluster, folder, "after")[0]) == "gramme-backup 2"
-        eventually(lambda: ask(node, "DBSIZE") == 3, 30, "tree nodes do not count as keys")
+        wait_until(lambda: ask(node, "DBSIZE") == 3, "tree nodes do not count as keys")
         assert sorted(ask(node, "KEYS", "*")) == [b"hash", b"log", b"string"]
         assert node.info("keyspace")["db0"].startswith("keys=3,")
 

@@ -13,7 +13,7 @@ import sys
 import threading
 
 from certificates import Authority
-from harness import Cluster, ReplyError, Resp, encode, eventually, run_tests
+from harness import Cluster, ReplyError, Resp, encode, run_tests, wait_until
 from test_loading import LOADING, start_held
 
 
@@ -35,7 +35,7 @@ def one_node(signs="server", **settings):
         cluster.write_config(cluster.nodes[0], {**authority.settings(authority.sign(signs)),
                                                 **{name.replace("_", "-"): value for name, value in settings.items()}})
         cluster.nodes[0].start()
-        eventually(lambda: "event=ready" in cluster.nodes[0].log_text(), 20, "the node is ready")
+        wait_until(lambda: "event=ready" in cluster.nodes[0].log_text(), "the node is ready")
         yield cluster.nodes[0], authority
 
 
@@ -53,7 +53,7 @@ def test_one_port_speaks_both():
             with TlsResp(node, authority.context(version=version)) as connection:
                 assert connection.command("GET", "k") == b"v"
                 assert node.info()["gramme_tls_connections"] == "1"
-        eventually(lambda: node.info()["gramme_tls_connections"] == "0", 5, "the connections are gone")
+        wait_until(lambda: node.info()["gramme_tls_connections"] == "0", "the connections are gone")
         assert 360 < int(node.info()["gramme_tls_days_left"]) <= 365
 
 
@@ -114,8 +114,8 @@ def test_clients_prove_who_they_are():
                 raise AssertionError(connection.command("PING"))
             except ssl.SSLError as error:
                 assert "unknown ca" in str(error).lower().replace("_", " "), error
-        eventually(lambda: "the other end's certificate was rejected" in node.log_text() and
-                   "peer did not return a certificate" in node.log_text(), 5, "the log says why")
+        wait_until(lambda: "the other end's certificate was rejected" in node.log_text() and
+                   "peer did not return a certificate" in node.log_text(), "the log says why")
 
 
 def test_a_certificate_that_is_shown_must_be_good():
@@ -138,7 +138,7 @@ def test_too_many_clients_are_told_so_inside():
             assert "max number of clients reached" in redis_cli(node, "--tls", "--cacert", authority.certificate, "PING")
             assert "max number of clients reached" in redis_cli(node, "PING")
             assert first.command("PING") == second.command("PING") == "PONG"
-        eventually(lambda: redis_cli(node, "PING") == "PONG", 5, "there is room again")
+        wait_until(lambda: redis_cli(node, "PING") == "PONG", "there is room again")
 
 
 class Greeter:
@@ -206,7 +206,7 @@ def test_a_client_is_closed_while_it_waits_to_be_greeted():
     with one_node() as (node, authority):
         greeters = [Greeter(node, authority) for _ in range(50)]
         with node.connect() as killer:
-            eventually(lambda: node.info()["connected_clients"] == "52", 5, "all are there")
+            wait_until(lambda: node.info()["connected_clients"] == "52", "all are there")
             node.pause()
             for greeter in greeters:
                 greeter.greet()
@@ -227,7 +227,7 @@ def test_who_goes_away_while_greeting_is_forgotten():
             greeter.greet()
             greeter.socket.sendall(greeter.say()[:count])
             greeter.socket.close()
-        eventually(lambda: node.info()["connected_clients"] == "1", 5, "nobody is left")
+        wait_until(lambda: node.info()["connected_clients"] == "1", "nobody is left")
         assert int(node.info()["gramme_tls_handshakes_failed"]) == 3
 
 
@@ -245,7 +245,7 @@ def test_a_renewed_certificate_is_taken_without_a_restart():
             assert lasting.command("PING") == "PONG"
             authority.sign("server")
             node.signal(signal.SIGHUP)
-            eventually(lambda: serial_shown(node, authority) != first, 5, "SIGHUP: the new one is shown")
+            wait_until(lambda: serial_shown(node, authority) != first, "SIGHUP: the new one is shown")
             second = serial_shown(node, authority)
             authority.sign("server")
             assert redis_cli(node, "CONFIG", "SET", "tls-cert-file", certificate, "tls-key-file", key) == "OK"
@@ -254,7 +254,7 @@ def test_a_renewed_certificate_is_taken_without_a_restart():
             os.replace(authority.sign("other")[1], key)
             assert "does not match the certificate" in redis_cli(node, "CONFIG", "SET", "tls-cert-file", certificate)
             node.signal(signal.SIGHUP)
-            eventually(lambda: "event=certificate-unusable" in node.log_text(), 5, "SIGHUP: the log says why")
+            wait_until(lambda: "event=certificate-unusable" in node.log_text(), "SIGHUP: the log says why")
             assert serial_shown(node, authority) == third, "the node goes on with what it has"
             assert lasting.command("PING") == "PONG", "and who was connected stays so"
 
@@ -277,7 +277,7 @@ def test_certificates_are_renewed_under_load():
                     begun = sum(counts)
                     authority.sign("server")
                     node.signal(signal.SIGHUP)
-                    eventually(lambda begun=begun: sum(counts) > begun + 100, 30, "the load goes on")
+                    wait_until(lambda begun=begun: sum(counts) > begun + 100, "the load goes on")
             finally:
                 over.set()
             for future in loads:

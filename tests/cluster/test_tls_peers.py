@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 from certificates import Authority
-from harness import BINARY, Cluster, eventually, run_tests
+from harness import BINARY, Cluster, run_tests, wait_until
 
 
 @contextlib.contextmanager
@@ -44,9 +44,9 @@ def check_refused(cluster, stranger, why_others, why_stranger):
     for node in cluster.nodes:
         node.start()
     others = [node for node in cluster.nodes if node is not stranger]
-    eventually(lambda: all(says(node, "peer-refused", why_others) for node in others), 15, f"others say: {why_others}")
-    eventually(lambda: says(stranger, "peer-refused", why_stranger), 15, f"the stranger says: {why_stranger}")
-    eventually(lambda: all("event=link-up" in node.log_text() for node in others), 15, "the others are linked")
+    wait_until(lambda: all(says(node, "peer-refused", why_others) for node in others), f"others say: {why_others}")
+    wait_until(lambda: says(stranger, "peer-refused", why_stranger), f"the stranger says: {why_stranger}")
+    wait_until(lambda: all("event=link-up" in node.log_text() for node in others), "the others are linked")
     assert "event=link-up" not in stranger.log_text()
     for node in others:
         writes(node)
@@ -77,7 +77,7 @@ def test_tls_is_turned_on_without_a_pause():
                 configure(node, authority, peers)
                 writes(cluster.nodes[node.index - 1], f"{peers}-{node.index}")
                 node.start()
-                eventually(lambda node=node: node.is_ready() and reaches_all(node), 20, f"{node.index} is back: {peers}")
+                wait_until(lambda node=node: node.is_ready() and reaches_all(node), f"{node.index} is back: {peers}")
                 writes(node, f"{peers}-{node.index}")
         for node in cluster.nodes:
             assert int(node.info()["gramme_tls_connections"]) >= 4
@@ -88,13 +88,13 @@ def test_a_node_joins_a_cluster_that_speaks_tls_alone():
         for node in cluster.nodes:
             configure(node, authority, "require", tls_clients="yes")
             node.start()
-        eventually(lambda: all("event=ready" in node.log_text() for node in cluster.nodes), 20, "they are ready")
+        wait_until(lambda: all("event=ready" in node.log_text() for node in cluster.nodes), "they are ready")
         node = cluster.add_node(cluster.nodes[:2])
         files = authority.sign_node(node)
         cluster.write_config(node, {**authority.settings(files), "tls-clients": "yes", "tls-peers": "require"},
                              cluster.nodes[:2])
         node.start()
-        eventually(lambda: 'state="not a member yet"' in node.log_text(), 20, "a seed has answered it")
+        wait_until(lambda: 'state="not a member yet"' in node.log_text(), "a seed has answered it")
 
         def gramme(*words):
             told = subprocess.run([BINARY, "cluster", *words, f"127.0.0.1:{cluster.nodes[0].port}", "--tls", "--ca",
@@ -104,7 +104,7 @@ def test_a_node_joins_a_cluster_that_speaks_tls_alone():
 
         gramme("join", node.id[:8])
         gramme("commit", re.search("gramme cluster commit ([0-9a-f]+)", gramme("plan"))[1])
-        eventually(lambda: "event=ready members=4" in node.log_text(), 30, "it is a member")
+        wait_until(lambda: "event=ready members=4" in node.log_text(), "it is a member")
 
 
 def test_a_certificate_of_another_authority_is_refused():
@@ -123,10 +123,10 @@ def test_a_node_that_speaks_no_tls_is_kept_out():
         configure(plain, authority, "no")
         for node in cluster.nodes:
             node.start()
-        eventually(lambda: says(plain, "greeting-refused", "the peer uses TLS, but this node has 'tls-peers no'"), 15, "it says so")
+        wait_until(lambda: says(plain, "greeting-refused", "the peer uses TLS, but this node has 'tls-peers no'"), "it says so")
         for node in cluster.nodes[:2]:
-            eventually(lambda node=node: says(node, "greeting-refused", "the peer does not use TLS") or
-                       says(node, "peer-refused", "check that its tls-peers setting accepts TLS"), 15, "the others say so")
+            wait_until(lambda node=node: says(node, "greeting-refused", "the peer does not use TLS") or
+                       says(node, "peer-refused", "check that its tls-peers setting accepts TLS"), "the others say so")
             writes(node)
         assert "event=link-up" not in plain.log_text()
 

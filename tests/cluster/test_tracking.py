@@ -6,7 +6,7 @@ import itertools
 import sys
 import time
 
-from harness import Cluster, ReplyError, Resp, encode, eventually, read_reply, run_tests_on
+from harness import Cluster, ReplyError, Resp, encode, read_reply, run_tests_on, wait_until
 from regions import PASSING, RegionCluster, ask
 
 NUMBERS = itertools.count()
@@ -104,7 +104,7 @@ def check_invalidation(cluster, mode, before, read, change):
     with cluster.nodes[1].connect() as writer:
         began = time.monotonic()
         run(writer, before, key)
-        eventually(lambda: is_replicated(cluster, key), 30, "the replicas agree")
+        wait_until(lambda: is_replicated(cluster, key), "the replicas agree")
         with Client(cluster.nodes[0], *mode) as client:
             client.command("PING")
             client.invalidated.clear()  # BCAST may report a write from just before it began
@@ -238,7 +238,7 @@ def test_a_full_table_invalidates_its_oldest_keys(cluster):
             client.command("GET", key)
         assert client.expect(*keys[:20]) == keys[:20]
         assert node.info()["tracking_total_keys"] == "10"
-    eventually(lambda: all(other.info()["gramme_tracking_watches"] == "0" for other in cluster.nodes), 30,
+    wait_until(lambda: all(other.info()["gramme_tracking_watches"] == "0" for other in cluster.nodes),
                "the replicas have dropped their watches")
 
 
@@ -255,7 +255,7 @@ def test_kill_by_age(cluster):
     with node.connect() as old:
         old_id = old.command("CLIENT", "ID")
         assert ask(node, "CLIENT", "KILL", "MAXAGE", 1000) == 0
-        eventually(lambda: ask(node, "CLIENT", "KILL", "ID", old_id, "MAXAGE", 1) == 1, 30, "it is old enough")
+        wait_until(lambda: ask(node, "CLIENT", "KILL", "ID", old_id, "MAXAGE", 1) == 1, "it is old enough")
         assert old.closed_within(30)
 
 

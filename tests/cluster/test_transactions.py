@@ -7,7 +7,7 @@ import random
 import sys
 import threading
 
-from harness import Cluster, ReplyError, encode, eventually, run_tests
+from harness import Cluster, ReplyError, encode, run_tests, wait_until
 
 ACCOUNTS = 6
 MONEY = 100
@@ -169,16 +169,16 @@ def test_money_survives_faults():
 
         def disturb(workers):
             for turn, node in enumerate(cluster.nodes):
-                eventually(lambda turn=turn: min(worker.done for worker in workers) >= 12 * (turn + 1), 60, "transfers")
+                wait_until(lambda turn=turn: min(worker.done for worker in workers) >= 12 * (turn + 1), "transfers")
                 node.kill()
-                eventually(lambda turn=turn: min(worker.done for worker in workers) >= 12 * (turn + 1) + 6, 60,
+                wait_until(lambda turn=turn: min(worker.done for worker in workers) >= 12 * (turn + 1) + 6,
                            "transfers without a node")
                 node.start()
                 cluster.wait_ready(nodes=[node])
 
         work(cluster, names, disturb)
         for node in cluster.nodes:
-            eventually(lambda node=node: total(node, names) == ACCOUNTS * MONEY, 10, "all the money")
+            wait_until(lambda node=node: total(node, names) == ACCOUNTS * MONEY, "all the money")
 
 
 def test_who_stood_still_does_no_harm():
@@ -188,14 +188,14 @@ def test_who_stood_still_does_no_harm():
 
         def pause(workers):
             for turn in range(6):
-                eventually(lambda turn=turn: min(worker.done for worker in workers) >= 8 * turn, 60, "transfers")
+                wait_until(lambda turn=turn: min(worker.done for worker in workers) >= 8 * turn, "transfers")
                 cluster.nodes[turn % 3].pause()
                 threading.Event().wait(0.8)
                 cluster.nodes[turn % 3].resume()
 
         work(cluster, names, pause)
         for node in cluster.nodes:
-            eventually(lambda node=node: total(node, names) == ACCOUNTS * MONEY, 10, "all the money")
+            wait_until(lambda node=node: total(node, names) == ACCOUNTS * MONEY, "all the money")
 
 
 def test_only_writes_need_a_write_quorum():
@@ -213,7 +213,7 @@ def test_only_writes_need_a_write_quorum():
                     return str(error).startswith("NOREPLICAS")
                 return False
 
-            eventually(lambda: is_refused("SET", "other", "x"), 20, "the third node is known to be down")
+            wait_until(lambda: is_refused("SET", "other", "x"), "the third node is known to be down")
             assert connection.command("EVAL", "return redis.call('GET', KEYS[1])", 1, "a") == b"1"
             assert connection.command("EVAL", "return redis.call('MGET', unpack(KEYS))", 2, "a", "b") == [b"1", b"2"]
             assert is_refused("EVAL", "redis.call('PUBLISH', 'news', 'lost') redis.call('SET', KEYS[1], 'x')", 1, "a")

@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 
-from harness import ROOT, Cluster, ReplyError, eventually, run_tests
+from harness import ROOT, Cluster, ReplyError, run_tests, wait_until
 
 KEYS = 200
 
@@ -62,18 +62,18 @@ def test_a_disk_that_is_slow_full_or_broken():
         asked, slow, broken = cluster.nodes
         does = {node: failing_disk(cluster, node) for node in (slow, broken)}
         cluster.start()
-        eventually(lambda: is_healthy(asked), 30, "all is well")
+        wait_until(lambda: is_healthy(asked), "all is well")
         does[slow]("crawl")
-        eventually(lambda: write(asked) or is_told(asked, slow, "has a slow disk"), 30, "it is slow")
+        wait_until(lambda: write(asked) or is_told(asked, slow, "has a slow disk"), "it is slow")
         does[slow]("work")
-        eventually(lambda: write(asked) or is_healthy(asked), 30, "it is well again")
+        wait_until(lambda: write(asked) or is_healthy(asked), "it is well again")
         does[slow]("enospc")
         does[broken]("eio")
         with asked.connect(20) as connection:
             with contextlib.suppress(ReplyError):  # it is the last write that they are asked for
                 connection.command("GRAMME.PUT", "k", "v", "W", "3")
         said = [f"{address(slow)} has a full disk", f"{address(broken)} has a storage failure"]
-        eventually(lambda: all(sentence in gramme(asked, "check")[1] for sentence in said), 30, "both are told")
+        wait_until(lambda: all(sentence in gramme(asked, "check")[1] for sentence in said), "both are told")
         code, waited = gramme(asked, "wait-healthy", "--timeout", "0")
         assert code == 1 and any(sentence in waited for sentence in said), waited
 
@@ -99,12 +99,12 @@ def test_a_clock_a_secret_and_a_memory():
             texts = [gramme(node, "status")[1] + gramme(node, "check")[1] for node in (asked, odd)]
             return all(text.count(f"{address(node)} {sentence}") == 2 for text in texts
                        for node, sentence in sentences.items())
-        eventually(all_are_told, 30, "whoever is asked tells of each")
+        wait_until(all_are_told, "whoever is asked tells of each")
         said = gramme(asked, "check")[1]
         assert not any(f"{address(asked)} {sentence}" in said for sentence in sentences.values()), said
         code, said = gramme(asked, "wait-healthy", "--timeout", "0")
         assert code == 1 and any(sentence in said for sentence in sentences.values()), said
-        eventually(lambda: "event=secret-differs" in odd.log_text(), 20, "its log tells, too")
+        wait_until(lambda: "event=secret-differs" in odd.log_text(), "its log tells, too")
         status = json.loads(gramme(asked, "status", "--json")[1])
         troubles = {member["client"]: member["troubles"] for member in status["members"]}
         assert troubles == {address(off): ["clock-off"], address(short): ["memory-short"],
@@ -115,8 +115,8 @@ def test_a_clock_a_secret_and_a_memory():
 
 def test_of_two_clocks_that_differ_both_are_named():
     with Cluster(2, clock_offsets_ms=(7200000,)) as cluster:
-        eventually(lambda: all(f"{address(node)} has a clock that is over a minute off" in
-                               gramme(cluster.nodes[0], "check")[1] for node in cluster.nodes), 20, "both are named")
+        wait_until(lambda: all(f"{address(node)} has a clock that is over a minute off" in
+                               gramme(cluster.nodes[0], "check")[1] for node in cluster.nodes), "both are named")
 
 
 def fill_with_clients(node, count):
@@ -131,7 +131,7 @@ def fill_with_clients(node, count):
         except (OSError, ReplyError):
             connection.close()
         return len(connections) == count
-    eventually(is_full, 20, f"{count} clients are served")
+    wait_until(is_full, f"{count} clients are served")
     return connections
 
 
@@ -139,12 +139,12 @@ def test_a_node_that_is_full_of_clients():
     with Cluster(3, node_settings={0: {"max-clients": 20}}) as cluster:
         full, asked = cluster.nodes[:2]
         connections = fill_with_clients(full, 20)
-        eventually(lambda: is_told(asked, full, "(cannot be queried: the node )?has reached max-clients"), 20, "others know")
+        wait_until(lambda: is_told(asked, full, "(cannot be queried: the node )?has reached max-clients"), "others know")
         code, said = gramme(full, "status")
         assert code == 1 and f"{address(full)} has reached max-clients" in said, said
         for connection in connections:
             connection.close()
-        eventually(lambda: is_healthy(asked), 20, "it has room again")
+        wait_until(lambda: is_healthy(asked), "it has room again")
 
 
 def test_a_change_that_waits_names_who_is_away():
@@ -153,16 +153,16 @@ def test_a_change_that_waits_names_who_is_away():
         away = min(cluster.nodes[1:3], key=lambda node: node.id, default=None)
         others = [node for node in cluster.nodes if node is not away]
         away.kill()
-        eventually(lambda: f"event=member-dead peer={away.host}:{away.peer_port}" in asked.log_text(), 20, "it is dead")
+        wait_until(lambda: f"event=member-dead peer={away.host}:{away.peer_port}" in asked.log_text(), "it is dead")
         assert gramme(asked, "leave", address(leaver))[0] == 0
         plan = gramme(asked, "plan")[1]
         assert f"{address(away)} {away.id[:8]} is unreachable, and the change would wait for it" in plan, plan
         assert gramme(asked, "commit", re.search(r"commit (\w+)", plan)[1])[0] == 0
         for node in others:
-            eventually(lambda node=node: f"the change is waiting for {address(away)} {away.id[:8]}, which is unreachable" in
-                       gramme(node, "status")[1], 20, "it is named")
+            wait_until(lambda node=node: f"the change is waiting for {address(away)} {away.id[:8]}, which is unreachable" in
+                       gramme(node, "status")[1], "it is named")
         away.start()
-        eventually(lambda: gramme(asked, "status")[1].startswith("membership version 9, phase rest;"), 60, "it goes on")
+        wait_until(lambda: gramme(asked, "status")[1].startswith("membership version 9, phase rest;"), "it goes on")
 
 
 def values_through(node, name):
@@ -209,7 +209,7 @@ def test_nodes_whose_disks_are_not_mounted_stop_and_lose_nothing():
         cluster.wait_ready()
         for node in cluster.nodes:
             assert values_through(node, "late") == all_of("late")
-        eventually(lambda: is_healthy(first), 60, "as if nothing had been")
+        wait_until(lambda: is_healthy(first), "as if nothing had been")
 
 
 def test_a_node_whose_data_is_lost_is_refilled_at_a_word():
@@ -229,7 +229,7 @@ def test_a_node_whose_data_is_lost_is_refilled_at_a_word():
         assert lost.stop() == 0
         lost.start()
         cluster.wait_ready()
-        eventually(lambda: is_healthy(asked), 60, "it is filled")
+        wait_until(lambda: is_healthy(asked), "it is filled")
         for name in ("k", "since"):
             assert values_through(lost, name) == all_of(name)
 
@@ -248,10 +248,10 @@ def test_a_folder_that_is_suddenly_empty():
             node.start()
         cluster.wait_ready()
         for node in others:
-            eventually(lambda node=node: "level=warning event=data-folder-was-empty" in node.log_text(), 20, "it warns")
-            eventually(lambda node=node: f"note: {address(node)} started with an empty data folder" in
-                       gramme(first, "status")[1], 20, "others know")
-        eventually(lambda: gramme(first, "wait-healthy", "--timeout", "0")[0] == 0, 60, "they are filled")
+            wait_until(lambda node=node: "level=warning event=data-folder-was-empty" in node.log_text(), "it warns")
+            wait_until(lambda node=node: f"note: {address(node)} started with an empty data folder" in
+                       gramme(first, "status")[1], "others know")
+        wait_until(lambda: gramme(first, "wait-healthy", "--timeout", "0")[0] == 0, "they are filled")
         code, said = gramme(first, "check")
         assert code == 0 and said.count("note: ") == 2, said
         write(first, "since")

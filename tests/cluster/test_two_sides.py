@@ -4,7 +4,7 @@ show the same: no addition is gone, and what was removed by somebody who had see
 
 import sys
 
-from harness import eventually, run_tests
+from harness import run_tests, wait_until
 from links import LinkedCluster
 
 SETTINGS = {"exchange-period-ms": 1000}
@@ -29,14 +29,14 @@ class TwoSides:
 
     def cut(self):
         self.cluster.links.cut([0, 1], [2, 3])
-        eventually(lambda: all(node.info("cluster")["gramme_members_reachable"] == "2" for node in self.cluster.nodes),
-                   60, "both sides know that they are alone")
+        wait_until(lambda: all(node.info("cluster")["gramme_members_reachable"] == "2" for node in self.cluster.nodes),
+                   "both sides know that they are alone")
 
     def heal(self):
         self.cluster.links.heal()
-        eventually(lambda: all(node.info("cluster")["gramme_members_reachable"] == "4" for node in self.cluster.nodes),
-                   60, "the nodes reach each other")
-        eventually(self.all_show_the_same, 60, "all show the same")
+        wait_until(lambda: all(node.info("cluster")["gramme_members_reachable"] == "4" for node in self.cluster.nodes),
+                   "the nodes reach each other")
+        wait_until(self.all_show_the_same, "all show the same")
 
     def say(self, node, line):
         return self.clients[node].command(*line.split())
@@ -50,7 +50,7 @@ def begin(*lines, settings=None):
     sides = TwoSides(LinkedCluster(4, settings=settings or READS_ONE))
     for line in lines:
         sides.say(0, line)
-    eventually(sides.all_show_the_same, 60, "all owners have seen it")
+    wait_until(sides.all_show_the_same, "all owners have seen it")
     return sides
 
 
@@ -125,10 +125,10 @@ def test_who_was_seen_on_either_side_counts_once():
         sides.say(2 + number % 2, f"PFADD visitors right:{number} both:{number}")
     assert [sides.say(node, "PFCOUNT visitors") for node in (0, 1, 2, 3)] == [102] * 4
     sides.heal()
-    eventually(lambda: {sides.say(node, "PFCOUNT visitors") for node in range(4)} == {152}, 60, "all count the same")
+    wait_until(lambda: {sides.say(node, "PFCOUNT visitors") for node in range(4)} == {152}, "all count the same")
     assert sides.say(1, "PFADD visitors left:1 right:1 both:1") == 0
     assert sides.say(2, "PFADD visitors cid") == 1
-    eventually(lambda: sides.say(3, "PFCOUNT visitors") == 153, 60, "a read of one owner shows it")
+    wait_until(lambda: sides.say(3, "PFCOUNT visitors") == 153, "a read of one owner shows it")
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ by side, and links between them speak what both know."""
 import os
 import sys
 
-from harness import BINARY, Cluster, eventually, run_tests
+from harness import BINARY, Cluster, run_tests, wait_until
 from rolling import RetryingLoad, check_history, wait_healthy
 
 NEXT = os.path.join(os.path.dirname(BINARY), "gramme-next")
@@ -48,7 +48,7 @@ def test_up_and_down_under_a_load():
         wait_healthy(cluster.nodes[0])
         check_links(cluster)
         load = RetryingLoad(cluster, 300)
-        eventually(lambda: len(load.history) > 300, 10, "it runs")
+        wait_until(lambda: len(load.history) > 300, "it runs")
         change_each(cluster, cluster.nodes, NEXT)
         change_each(cluster, cluster.nodes[::-1], BINARY)
         check_history(cluster, load.stop())
@@ -62,14 +62,14 @@ def test_a_mixed_cluster_loses_a_node_and_mends():
         wait_healthy(cluster.nodes[0])
         change_each(cluster, cluster.nodes[:2], NEXT)
         load = RetryingLoad(cluster, 300)
-        eventually(lambda: len(load.history) > 300, 10, "it runs")
+        wait_until(lambda: len(load.history) > 300, "it runs")
         for victim in (cluster.nodes[1], cluster.nodes[4]):
             load.nodes = [node.index for node in cluster.nodes if node is not victim]
             count = len(load.history)
-            eventually(lambda: len(load.history) > count + 60, 10, "its last operations are over")  # pylint: disable=cell-var-from-loop
+            wait_until(lambda: len(load.history) > count + 60, "its last operations are over")  # pylint: disable=cell-var-from-loop
             victim.kill()
             count = len(load.history)
-            eventually(lambda: len(load.history) > count + 300, 10, "it goes on")  # pylint: disable=cell-var-from-loop
+            wait_until(lambda: len(load.history) > count + 300, "it goes on")  # pylint: disable=cell-var-from-loop
             victim.start()
             cluster.wait_ready(30, [victim])
             wait_healthy(victim)

@@ -5,7 +5,7 @@ were away then; without a majority nothing changes."""
 import contextlib
 import sys
 
-from harness import Cluster, ReplyError, eventually, run_tests
+from harness import Cluster, ReplyError, run_tests, wait_until
 from members import grow, shrink
 
 SETTINGS = {"shards": 2, "partitions": 16}
@@ -86,7 +86,7 @@ def test_without_a_majority_nothing_changes():
         make(first, "ann")
         for node in (second, third):
             node.kill()
-        eventually(lambda: (refusal(first, "ACL", "SETUSER", "ann", "off") or "").startswith("NOQUORUM"), 10,
+        wait_until(lambda: (refusal(first, "ACL", "SETUSER", "ann", "off") or "").startswith("NOQUORUM"),
                    "a change is refused for certain")
         assert opens(first, "ann")
         for node in (second, third):
@@ -120,11 +120,11 @@ def test_who_alone_starts_lets_clients_in_after_a_while_and_says_so():
             node.kill()
         alone = cluster.nodes[1]
         alone.start()
-        eventually(lambda: "users-unconfirmed" in alone.log_text(), 15, "it lets them in")
+        wait_until(lambda: "users-unconfirmed" in alone.log_text(), "it lets them in")
         assert opens(alone, "ann")
         assert alone.info("cluster")["gramme_users_confirmed"] == "0"
         cluster.nodes[0].start()
-        eventually(lambda: alone.info("cluster")["gramme_users_confirmed"] == "1", 10, "it heard a majority")
+        wait_until(lambda: alone.info("cluster")["gramme_users_confirmed"] == "1", "it heard a majority")
 
 
 def test_members_come_and_go_and_users_stay():

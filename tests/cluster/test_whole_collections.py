@@ -5,7 +5,7 @@ import sys
 import threading
 
 import harness
-from harness import ReplyError, encode, eventually
+from harness import ReplyError, encode, wait_until
 
 COUNT = 20_000  # about ten steps of a transfer
 SLOW_COUNT = 150_000  # long enough for a test to interfere with its transfer
@@ -50,7 +50,7 @@ def begin_transfer(node, client, *words):
     """Sends the command, and returns when the node has staged some of its result."""
     written = int(node.info()["gramme_collection_nodes_written"])
     client.send(encode(*words))
-    eventually(lambda: int(node.info()["gramme_collection_nodes_written"]) > written + 100, 20, "the transfer runs")
+    wait_until(lambda: int(node.info()["gramme_collection_nodes_written"]) > written + 100, "the transfer runs")
 
 
 def test_every_type_is_renamed_copied_and_moved():
@@ -145,7 +145,7 @@ def test_readers_see_the_old_or_the_new_collection_and_writers_lose_nothing():
                     assert reply == 1 or str(reply).startswith("BUSY"), reply
                     added += [reply] * (reply == 1)
             assert client.read_reply() == "OK"
-            eventually(lambda: max(sizes) > 1, 20, "a reader sees the new collection")
+            wait_until(lambda: max(sizes) > 1, "a reader sees the new collection")
         finally:
             is_over.set()
             for reader in readers:
@@ -184,13 +184,13 @@ def test_a_rename_whose_node_dies_changes_nothing_and_leaves_no_garbage():
             assert reader.command("SCARD", source) == SLOW_COUNT
             nodes_before, others_before = count_writes(other)
             begin_transfer(runner, client, "RENAME", source, target)
-            eventually(lambda: count_writes(other)[0] > nodes_before + 200, 20, "a replica has staged some nodes")
+            wait_until(lambda: count_writes(other)[0] > nodes_before + 200, "a replica has staged some nodes")
             runner.kill()
             assert reader.command("SMEMBERS", target) == [b"old"]
             assert reader.command("SCARD", source) == SLOW_COUNT
-            eventually(lambda: not isinstance(reply_to(reader, "SADD", source, 0), ReplyError), 20, "it is unlocked")
+            wait_until(lambda: not isinstance(reply_to(reader, "SADD", source, 0), ReplyError), "it is unlocked")
             staged = count_writes(other)[0] - nodes_before  # a few of them were written twice
-            eventually(lambda: count_writes(other)[1] - others_before > 0.9 * staged, 60, "the staged tree is deleted")
+            wait_until(lambda: count_writes(other)[1] - others_before > 0.9 * staged, "the staged tree is deleted")
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ import shutil
 import sys
 import threading
 
-from harness import Cluster, ReplyError, encode, eventually, replies, run_tests
+from harness import Cluster, ReplyError, encode, replies, run_tests, wait_until
 from members import Refused, address, commit, gramme_cluster, grow, refusal, stage, told
 from test_collected_backups import collect
 
@@ -25,7 +25,7 @@ def insist(node, *commands):
         return found and not any(isinstance(reply, ReplyError) for reply in found)
 
     try:
-        eventually(succeed, 60, "the commands succeed")
+        wait_until(succeed, "the commands succeed")
     except AssertionError as error:
         raise AssertionError(f"{error}: {[reply for reply in found if isinstance(reply, ReplyError)][:1]}") from None
     return found
@@ -58,7 +58,7 @@ def remove_lost(node, lost):
             return False
         return True
 
-    eventually(is_removed, 90, "the lost members are removed")
+    wait_until(is_removed, "the lost members are removed")
     return previews[-1]
 
 
@@ -72,7 +72,7 @@ def first_reply(node, *words):
             found.append(str(connection.read_reply(errors_raise=False)))
         return (found and not found[-1].startswith("LOADING")) or not node.is_running()
 
-    eventually(has_replied, 60, "the node replies or exits")
+    wait_until(has_replied, "the node replies or exits")
     return found[-1] if found else None
 
 
@@ -81,7 +81,7 @@ def test_the_first_password_is_replaced_while_a_node_is_down():
         first, second, third = cluster.nodes
         for node in cluster.nodes:
             node.start()
-        eventually(lambda: all("event=ready" in node.log_text() for node in cluster.nodes), 60, "all are ready")
+        wait_until(lambda: all("event=ready" in node.log_text() for node in cluster.nodes), "all are ready")
         insist(third, ("AUTH", "old"), ("GRAMME.KEYSPACE", "SET", "", "durability", "sync"))  # all disks have synced
         third.kill()
         with first.connect() as connection, contextlib.suppress(ConnectionError):  # closed with its password
@@ -113,7 +113,7 @@ def test_two_of_three_are_gone_for_good():
             assert "nothing was done" in str(connection.read_reply(errors_raise=False))
         for node in lost:
             node.kill()
-        eventually(lambda: sum(member["reachable"] for member in told(survivor)["members"]) == 1, 30, "it is alone")
+        wait_until(lambda: sum(member["reachable"] for member in told(survivor)["members"]) == 1, "it is alone")
         stage(survivor, "remove", lost[0].id)
         assert "remove-lost" in gramme_cluster("plan", address(survivor))
         assert "does not match" in refusal("remove-lost", "--confirm", "0" * 16, address(survivor))[1]
@@ -176,7 +176,7 @@ def test_a_node_moves_to_another_zone_while_clients_write():
             write(moved, keys[-1:])
             return told(first)["settled"]
 
-        eventually(write_until_settled, 90, "the change is over")
+        wait_until(write_until_settled, "the change is over")
         # Its file still names the old zone, which must not matter even with an empty disk.
         moved.stop()
         shutil.rmtree(moved.folder)
@@ -198,13 +198,13 @@ def test_the_number_of_shards_changes_with_a_restart():
         insist(away, ("SET", "flushed", "value"), ("FLUSHALL",), ("SADD", "set", *KEYS))
         away.stop()
         write(others[0], KEYS)
-        eventually(lambda: hints() > len(KEYS) / 2, 30, "hints are stored")
+        wait_until(lambda: hints() > len(KEYS) / 2, "hints are stored")
         for node, shards in zip(others, (1, 2, 4)):
             node.kill()
             cluster.write_config(node, {"shards": shards})
             node.start()
             assert missing(node, KEYS) == []
-        eventually(lambda: hints() > len(KEYS) / 2, 30, "the hints are found again")
+        wait_until(lambda: hints() > len(KEYS) / 2, "the hints are found again")
         cluster.write_config(away, {"shards": 1})
         away.start()
         wait_healthy(others[0])
@@ -214,7 +214,7 @@ def test_the_number_of_shards_changes_with_a_restart():
         cluster.start()
         assert missing(away, KEYS) == []
         assert insist(away, ("GET", "flushed"), ("SCARD", "set")) == [None, len(KEYS)]
-        eventually(lambda: sum(insist(node, ("DBSIZE",))[0] for node in cluster.nodes) == len(KEYS) + 1, 30,
+        wait_until(lambda: sum(insist(node, ("DBSIZE",))[0] for node in cluster.nodes) == len(KEYS) + 1,
                    "all keys are counted")
 
 

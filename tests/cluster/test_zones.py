@@ -7,7 +7,7 @@ import os
 import sys
 import time
 
-from harness import Cluster, encode, eventually, replies, run_tests
+from harness import Cluster, encode, replies, run_tests, wait_until
 from history import FAILED, IN_DOUBT, OK, Load, availability
 from members import address, check, gramme_cluster, read_all, told
 from test_always_on import hints
@@ -72,7 +72,7 @@ def test_a_lost_zone_costs_no_availability():
             assert in_doubt <= 10, in_doubt  # those that a killed node had in hand
             assert sum(each.outcome == OK for each in meanwhile) > 100 * (SECONDS - 2)
         history = load.stop()
-        eventually(lambda: hints(cluster.nodes) == 0, 60, "all hints came home")
+        wait_until(lambda: hints(cluster.nodes) == 0, "all hints came home")
         check(cluster.nodes[0])
         deleted = {each.key for each in history if each.name == "DEL"}
         kept = [each.key for each in history if each.name == "SET" and each.outcome == OK and each.key not in deleted]
