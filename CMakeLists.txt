@@ -72,6 +72,7 @@ endif()
 
 gramme_layer(sim SOURCE sim DEPENDS core store PACKAGES m)
 gramme_main(gramme-sim SOURCE sim/main.c LAYER sim)
+include(cmake/message_kinds.cmake)
 include(cmake/mutant.cmake)
 include(cmake/model.cmake)
 

@@ -177,7 +177,7 @@ static void run_outage(struct cache_run *run) {
     for (uint32_t waited = 0; waited < SEPARATE_RUN_SETTLE_S_MAX && problem != NULL && !run->base.world.failed;
          waited += 3) {
         separate_run_pass_s(&run->base, 3);
-        problem = separate_run_divergence(&run->base);
+        problem = cluster_divergence(&run->base.cluster);
         problem = problem != NULL ? problem : budget_problem(&run->base.cluster, true);
     }
     separate_run_fail(&run->base, problem);

@@ -102,6 +102,10 @@ static void print_replay(const struct run_options *options) {
 }
 
 void campaign_print_result(const struct run_options *options, const struct run_result *result) {
+    if (options->scenario_path != NULL) {
+        printf("%s %s\n%s\n", result->passed ? "ok" : "FAIL", options->scenario_path, result->violation);
+        return;
+    }
     printf("nodes %u, shards %u, faults:%s\n", result->nodes, result->shards,
            result->faults[0] == 0 ? " none" : result->faults);
     printf("workload: %s\n", result->plan);
@@ -160,6 +164,7 @@ static void job_start(struct crew *crew, uint32_t place, const struct run_option
     if (job->pid == 0) {
         on_interrupts(SIG_DFL);
         run_seed(options, &crew->results[place]);
+        fflush(stdout);
         _exit(crew->results[place].passed ? 0 : EXIT_VIOLATION);
     }
 }
@@ -291,7 +296,6 @@ static void tell_tally(const struct campaign_options *options, const struct prog
            (unsigned long long)tally->operations, took_s, tally->simulated_s / took_s);
     tell_faults(tally);
     excuse_counts_print(&tally->excuses, tally->operations);
-    printf("%llu passed, %llu failed\n", (unsigned long long)tally->passed, (unsigned long long)tally->failed);
 }
 
 int campaign_run(const struct campaign_options *options) {
@@ -309,6 +313,7 @@ int campaign_run(const struct campaign_options *options) {
         }
         if (has_more(options, &progress, begun, &tally) && crew_free_place(&crew, &place)) {
             struct run_options run = options->run;
+            run.scenario_path = options->scenario_paths != NULL ? options->scenario_paths[begun] : NULL;
             run.seed = options->from + begun++;
             job_start(&crew, place, &run);
         } else if (job_wait(&crew, &place)) {
@@ -317,7 +322,11 @@ int campaign_run(const struct campaign_options *options) {
         }
     }
     crew_release(&crew);
-    tell_tally(options, &progress, &tally, begun);
+    if (options->scenario_paths == NULL) {
+        tell_tally(options, &progress, &tally, begun);
+    }
+    printf("%s%llu passed, %llu failed\n", progress.is_terminal ? "\n" : "", (unsigned long long)tally.passed,
+           (unsigned long long)tally.failed);
     return tally.failed > 0 ? EXIT_VIOLATION : is_interrupted ? EXIT_INTERRUPTED : EXIT_SUCCESS;
 }
 
@@ -356,10 +365,11 @@ static bool kill_mutant(const struct campaign_options *options, struct crew *cre
                         double *ret_took_s) {
     double start_s = now_s();
     const uint64_t first = options->from + mutant_first_seed(mutant) - 1;
+    const bool has_scenario = mutant_run_options(&options->run, mutant, first).scenario_path != NULL;
     uint64_t seed = first;
     while (options->budget_s == 0 || now_s() - start_s < options->budget_s) {
         uint32_t place;
-        bool has_seeds = seed - first < options->count;
+        bool has_seeds = seed - first < (has_scenario ? 1 : options->count);
         if (!has_seeds && crew_is_idle(crew)) {
             break;
         }

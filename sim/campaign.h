@@ -5,6 +5,7 @@
 #include "sim/run.h"
 
 struct campaign_options {
+    char **scenario_paths;  /* `count` files to play in place of seeds, or NULL */
     struct run_options run; /* its seed is set per run */
     uint64_t from;
     uint64_t count;

@@ -78,7 +78,7 @@ struct node {
     uint64_t run;
     uint64_t runs;           /* times it was started */
     uint16_t protocol;       /* the latest that it speaks, since then */
-    struct instant upgraded; /* a start before this time runs release 0.2.0 (sim/upgrades.h) */
+    struct instant upgraded; /* a start before this time uses `old_protocol` (sim/upgrades.h) */
     bool has_trees;          /* its disk is marked as holding a collection part */
     struct memory_leaf *leaf;
     struct disk_watch disk_watch;
@@ -133,6 +133,7 @@ struct cluster {
     struct token_secrets secrets;
     struct rng rng;
     struct rng protocol_rng; /* of its own: it came later than others, whose draws it must not move */
+    uint16_t old_protocol;   /* of the nodes that have not been upgraded yet */
     bool mixes_protocols;    /* nodes are upgraded and downgraded as they start */
     bool has_users;          /* none of them to a protocol without any */
     bool reconfigures;       /* nodes start with any number of shards, and members change their zones */

@@ -86,7 +86,7 @@ static void settle(struct field_run *run) {
     uint32_t waited_s = 0;
     do {
         separate_run_pass_s(&run->base, LOOK_S);
-        run->problem = run->base.world.failed ? NULL : separate_run_divergence(&run->base);
+        run->problem = run->base.world.failed ? NULL : cluster_divergence(&run->base.cluster);
         look_at_disks(run);
         waited_s += LOOK_S;
     } while (run->problem != NULL && waited_s < RECLAIM_S_MAX && !run->base.world.failed);

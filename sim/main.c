@@ -16,6 +16,7 @@ static const char *const usage_text =
     "FAILED`\n"
     "       gramme-sim --seeds COUNT [options]   run COUNT consecutive seeds, several at a time\n"
     "       gramme-sim --for T [options]         run seeds for T of real time, such as 90s, 10m or 1h\n"
+    "       gramme-sim --play FILE...            play scenarios (tests/scenarios/README.md)\n"
     "       gramme-sim --list-mutants            list the planted bugs\n"
     "       gramme-sim-mutant --kill-mutants     search for every planted bug, or for the one that --mutant names\n"
     "\n"
@@ -148,6 +149,7 @@ enum option_code {
     OPTION_TRACE,
     OPTION_MUTANT,
     OPTION_LIST,
+    OPTION_PLAY,
     OPTION_KILL,
     OPTION_BUDGET,
     OPTION_KEEP_GOING,
@@ -172,6 +174,7 @@ static const struct option long_options[] = {
     {"trace", required_argument, NULL, OPTION_TRACE},
     {"mutant", required_argument, NULL, OPTION_MUTANT},
     {"list-mutants", no_argument, NULL, OPTION_LIST},
+    {"play", no_argument, NULL, OPTION_PLAY},
     {"kill-mutants", no_argument, NULL, OPTION_KILL},
     {"budget", required_argument, NULL, OPTION_BUDGET},
     {"keep-going", no_argument, NULL, OPTION_KEEP_GOING},
@@ -210,6 +213,7 @@ struct command {
     struct campaign_options campaign;
     bool has_seed;
     bool has_seeds;
+    bool plays;
     bool lists;
     bool kills;
     bool helps;
@@ -365,6 +369,9 @@ static const char *take_option(struct command *command, int option, const char *
 #else
         return "this build has no mutants: use gramme-sim-mutant";
 #endif
+    case OPTION_PLAY:
+        command->plays = true;
+        return NULL;
     case OPTION_LIST:
         command->lists = true;
         return NULL;
@@ -414,6 +421,12 @@ int main(int count, char **arguments) {
         if (error != NULL) {
             return usage_error(error, option == '?' ? arguments[optind - 1] : optarg);
         }
+    }
+    if (command.plays) {
+        command.campaign.scenario_paths = arguments + optind;
+        command.campaign.count = (uint64_t)(count - optind);
+        command.campaign.keeps_going = true;
+        return optind < count ? campaign_run(&command.campaign) : usage_error("--play needs a file", NULL);
     }
     if (optind < count) {
         return usage_error("unexpected argument", arguments[optind]);

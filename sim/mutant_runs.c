@@ -51,7 +51,6 @@ static const struct mutant_run {
     [MUTANT_SKIP_SECOND_ROUND] = {13, STRINGS, FAULT_BIT(MEMORY), 3, STRICT | MANY_FAULTS},
     [MUTANT_SECOND_FORGETS_FIRST] = {1, STRINGS, MISSED_WRITES, 3, 0},
     [MUTANT_CLOCK_BELOW_BOUND] = {2, STRINGS, FAULT_BIT(CLOCK) | FAULT_BIT(STOP), 3, MANY_FAULTS},
-    [MUTANT_READ_ONE] = {1, STRINGS, MISSED_WRITES, 3, 0},
     [MUTANT_BATCH_IGNORES_VERDICT] = {5, STRINGS, FAULT_BIT(MEMORY), 3, STRICT | MANY_FAULTS | ALL_COMMANDS},
     [MUTANT_OUTLINE_IS_OBJECT] = {3, STRINGS, 0, 0, 0},
     [MUTANT_FIELD_TTL_REWRITES_VALUE] = {10, FIELD_TTLS, FAULT_BIT(PARTITION), 5, MANY_FAULTS},
@@ -192,12 +191,18 @@ static const uint8_t region_faults[MUTANT_COUNT] = {
     [MUTANT_REQUESTS_LEAVE_REGION] = REGION_FAULT_BIT(LATE),
 };
 
+/* A scenario finds its bug at once, and goes on finding it when the code changes. Such a bug needs no row above. */
+static const char *const scenario_paths[MUTANT_COUNT] = {
+    [MUTANT_READ_ONE] = "tests/scenarios/replication/read_asks_a_quorum.scenario",
+};
+
 struct run_options mutant_run_options(const struct run_options *given, enum mutant mutant, uint64_t seed) {
     const struct mutant_run *row = &runs[mutant];
     const enum workload_kind workload = row->workload;
     struct run_options run = *given;
     run.seed = seed;
     run.mutant = mutant;
+    run.scenario_path = scenario_paths[mutant];
     run.region_faults = region_faults[mutant];
     run.has_regions = run.region_faults != 0;
     run.node_count = run.has_regions ? 0 : row->nodes != 0 ? row->nodes : NODES;

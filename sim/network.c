@@ -79,6 +79,17 @@ static bool is_blocked(const struct network *network, uint32_t from, uint32_t to
     return network->cut[from][to] || link_between(network, from, to)->is_down;
 }
 
+static enum message_fate fate_of(const struct connection *connection, uint32_t to, struct view message) {
+    const struct network *network = connection->network;
+    for (const struct message_rule *rule = network->rules; rule < network->rules + network->rule_count; rule++) {
+        if (rule->kind == message.data[4] &&
+            (rule->senders >> connection->nodes[1 - to] & rule->receivers >> connection->nodes[to] & 1) != 0) {
+            return rule->fate;
+        }
+    }
+    return FATE_DELIVERED;
+}
+
 static void note_wait(struct network *network, uint64_t until_ns) {
     network->last_wait.ns = until_ns > network->last_wait.ns ? until_ns : network->last_wait.ns;
 }
@@ -160,6 +171,12 @@ static void deliver(struct world *world, struct world_event *event) {
     uint32_t to = connection->nodes[delivery->to];
     if (is_blocked(network, from, to) || (end->node != NULL && end->node->is_paused)) {
         wait_for_passage(network, end, &delivery->event);
+        return;
+    }
+    if (!list_node_linked(&delivery->queued) &&
+        fate_of(connection, delivery->to, blob_view(&delivery->bytes)) == FATE_HELD) {
+        /* All held messages wait for the same tick, which keeps their order. */
+        world_schedule(world, &delivery->event, NS_PER_MS - world->now.ns % NS_PER_MS);
         return;
     }
     network->deliveries++;
@@ -256,18 +273,20 @@ static void send_frames(struct network *network, struct connection *connection, 
         bytes = view_slice(bytes, size, bytes.size - size);
         bool is_hello = !connection->saw_hello[1 - to];
         connection->saw_hello[1 - to] = true;
-        if (!is_hello && rng_chance(&network->rng, faults->loss_per_million)) {
+        const enum message_fate fate = fate_of(connection, to, message);
+        if (fate == FATE_DROPPED || (!is_hello && rng_chance(&network->rng, faults->loss_per_million))) {
             network->lost++;
             continue;
         }
-        send_delivery(network, connection, to, DELIVERY_BYTES, message, is_hello || !faults->overtakes);
+        send_delivery(network, connection, to, DELIVERY_BYTES, message,
+                      is_hello || (!faults->overtakes && fate != FATE_HELD));
         if (message.data[4] == MESSAGE_SHIPMENT && rng_chance(&network->rng, faults->late_per_million)) {
             send_late(network, connection, to, message);
         }
         /* A link is TCP and doubles nothing; the protocol bears doubles all the same, but of an operation that is
          * forwarded: doing that twice is two operations. */
         bool may_double = !is_hello && message.data[4] != MESSAGE_OPERATION;
-        if (may_double && rng_chance(&network->rng, faults->duplicate_per_million)) {
+        if (may_double && (fate == FATE_DUPLICATED || rng_chance(&network->rng, faults->duplicate_per_million))) {
             network->doubled++;
             send_delivery(network, connection, to, DELIVERY_BYTES, message, !faults->overtakes);
         }
@@ -386,6 +405,7 @@ void network_cut(struct network *network, uint32_t from, uint32_t to, bool is_cu
 void network_heal(struct network *network) {
     memset(network->cut, 0, sizeof(network->cut));
     memset(network->slow_ns, 0, sizeof(network->slow_ns));
+    network->rule_count = 0;
     network->faults.tail_per_million = 0;
     network->faults.loss_per_million = 0;
     network->faults.duplicate_per_million = 0;

@@ -36,6 +36,17 @@ struct network_faults {
     uint32_t break_per_million; /* of flushes: the connection breaks */
 };
 
+enum message_fate { FATE_DELIVERED, FATE_HELD, FATE_DROPPED, FATE_DUPLICATED };
+enum { MESSAGE_RULES_MAX = 16 };
+
+/* What a scenario does to one kind of message. The sets have a bit for each node. */
+struct message_rule {
+    enum message_fate fate;
+    uint8_t kind;
+    uint32_t senders;
+    uint32_t receivers;
+};
+
 struct network {
     struct world *world;
     struct cluster *cluster;
@@ -48,6 +59,8 @@ struct network {
     /* Each message that is sent to another region. The body is that of its first frame. */
     void (*on_crossing)(void *observer, struct node *from, struct node *to, uint8_t kind, struct view body);
     void *observer;
+    struct message_rule rules[MESSAGE_RULES_MAX];
+    uint32_t rule_count;
     struct list connections;
     struct pool connection_pool;
     struct pool delivery_pool;

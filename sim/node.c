@@ -502,7 +502,7 @@ static void fsync_each_second(struct world *world, struct world_event *event) {
 static uint16_t draw_protocol(const struct node *node) {
     struct cluster *cluster = node->cluster;
     if (cluster->world->now.ns < node->upgraded.ns) {
-        return PROTOCOL_WITH_TREES - 1;
+        return cluster->old_protocol;
     }
     if (cluster->mixes_protocols && rng_chance(&cluster->protocol_rng, 500000)) {
         return PROTOCOL_VERSION_NEXT;

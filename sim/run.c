@@ -10,6 +10,7 @@
 #include "sim/final.h"
 #include "sim/old_pages.h"
 #include "sim/outage.h"
+#include "sim/play/play.h"
 #include "sim/queues.h"
 #include "sim/run_watch.h"
 #include "types/collection.h"
@@ -435,23 +436,7 @@ static void converge(struct run *run, struct run_result *result) {
     }
 }
 
-void run_seed(const struct run_options *options, struct run_result *ret_result) {
-    memset(ret_result, 0, sizeof(*ret_result));
-#ifdef GRAMME_MUTANTS
-    mutant_active = options->mutant;
-#endif
-    if (options->has_field_ttls) {
-        field_run_seed(options, ret_result);
-        return;
-    }
-    if (options->checks_events) {
-        event_run_seed(options, ret_result);
-        return;
-    }
-    if (options->is_cache) {
-        cache_run_seed(options, ret_result);
-        return;
-    }
+static void run_workloads(const struct run_options *options, struct run_result *ret_result) {
     struct run *run = calloc(1, sizeof(*run));
     ENSURE(run != NULL);
     run_init(run, options);
@@ -503,4 +488,22 @@ void run_seed(const struct run_options *options, struct run_result *ret_result) 
     world_close_trace(&run->world);
     run_release(run);
     free(run);
+}
+
+void run_seed(const struct run_options *options, struct run_result *ret_result) {
+    memset(ret_result, 0, sizeof(*ret_result));
+#ifdef GRAMME_MUTANTS
+    mutant_active = options->mutant;
+#endif
+    if (options->scenario_path != NULL) {
+        play_run(options, ret_result);
+    } else if (options->has_field_ttls) {
+        field_run_seed(options, ret_result);
+    } else if (options->checks_events) {
+        event_run_seed(options, ret_result);
+    } else if (options->is_cache) {
+        cache_run_seed(options, ret_result);
+    } else {
+        run_workloads(options, ret_result);
+    }
 }

@@ -62,6 +62,7 @@ struct run_options {
     enum run_bank bank;
     enum run_groups groups;
     enum mutant mutant;
+    const char *scenario_path; /* a file to play in place of a seed (sim/play/play.h) */
 };
 
 struct run_result {

@@ -137,8 +137,7 @@ static const struct hash_tree *tree_at(struct cluster *cluster, struct partition
     return trees_known(node->shards[partition_shard(partition, node->shard_count)].shard, partition);
 }
 
-const char *separate_run_divergence(struct separate_run *run) {
-    struct cluster *cluster = &run->cluster;
+const char *cluster_divergence(struct cluster *cluster) {
     for (struct partition partition = {0}; partition.value < ring_partition_count(cluster->ring); partition.value++) {
         struct member_index replicas[ALL_REPLICAS_MAX];
         const uint32_t count = ring_all_replicas(cluster->ring, partition, replicas);

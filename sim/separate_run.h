@@ -35,6 +35,6 @@ void separate_run_inject_faults(struct separate_run *run);
 /* Ends the faults, and waits for any change of the members to end. */
 void separate_run_heal(struct separate_run *run);
 /* NULL if all replicas are equal and no hint is left. All nodes must be up. */
-const char *separate_run_divergence(struct separate_run *run);
+const char *cluster_divergence(struct cluster *cluster);
 
 #endif

@@ -39,6 +39,7 @@ void upgrades_start(struct upgrades *upgrades, struct nemesis *nemesis, struct h
     struct rng rng;
     rng_init(&rng, hash64(VIEW("upgrades"), seed));
     *upgrades = (struct upgrades){.nemesis = nemesis, .history = history, .look.happen = look};
+    cluster->old_protocol = PROTOCOL_WITH_TREES - 1;
     history->upgraded = WINDOW_STILL_OPEN;
     const uint64_t last_ns = rng_between(&rng, (from.ns + until.ns) / 2, until.ns);
     for (uint32_t index = 0; index < cluster->options.node_count; index++) {

@@ -1,0 +1,198 @@
+/* The verbs that create a cluster, name its nodes and wait for it. */
+#include "sim/play/player.h"
+#include "sim/separate_run.h"
+#include "sim/trace_line.h"
+#include "wire/key_event.h"
+
+enum { POLL_MS = 100 };
+
+/* Removes NAME=NUMBER from the options, so that the caller can report those that are left. */
+static uint32_t take_option(struct player *player, struct view *options, const char *name, uint32_t otherwise) {
+    struct buffer others = {0};
+    uint32_t number = otherwise;
+    while (options->size > 0) {
+        const struct view option = play_take_word(options);
+        struct view value = option;
+        if (view_equal(play_take_until(&value, "="), view_of_string(name))) {
+            number = (uint32_t)play_take_number(player, &value);
+        } else {
+            buffer_append_view(&others, option);
+            buffer_append_byte(&others, ' ');
+        }
+    }
+    *options = arena_copy(&player->texts, buffer_view(&others));
+    buffer_release(&others);
+    return number;
+}
+
+static struct cluster_options take_cluster_options(struct player *player, struct view *line) {
+    struct cluster_options options = {.outline_bytes = 4096};
+    const uint32_t shards = player->options->shard_count;
+    options.shard_count = take_option(player, line, "shards", shards != 0 ? shards : 1);
+    options.replica_count = take_option(player, line, "replicas", 3);
+    options.partition_count = take_option(player, line, "partitions", 16);
+    options.deadline_ms = take_option(player, line, "deadline-ms", 1000);
+    options.max_requests = take_option(player, line, "max-requests", 4096);
+    options.exchange_period_ms = take_option(player, line, "anti-entropy-ms", 5000);
+    options.outbox_bytes = take_option(player, line, "outbox-bytes", 1000000);
+    options.buffer_bytes = take_option(player, line, "cache-bytes", 1000000);
+    options.slow_reads = take_option(player, line, "cold-reads", 0) != 0;
+    options.notify_flags = take_option(player, line, "events", 0) != 0 ? NOTIFY_ALL | NOTIFY_KEYEVENT : 0;
+    options.scan_records = take_option(player, line, "scan-records", 32);
+    options.long_write_elements = take_option(player, line, "long-write-elements", 4096);
+    options.tree_step_bytes = take_option(player, line, "tree-step-bytes", 256 * 1024);
+    const uint32_t bytes = take_option(player, line, "tree-node-bytes", 1024);
+    options.tree_limits = (struct forest_limits){.root_bytes = bytes, .leaf_bytes = bytes, .inner_bytes = 2 * bytes};
+    return options;
+}
+
+static uint32_t name_nodes(struct player *player, struct view names) {
+    const uint32_t before = player->name_count;
+    while (names.size > 0) {
+        play_name_node(player, play_take_word(&names), player->name_count);
+    }
+    return player->name_count - before;
+}
+
+static void lay_out(struct player *player, struct view names, struct cluster_options *options) {
+    struct view members = play_take_until(&names, "+");
+    struct region_layout layout = {0};
+    for (; members.size > 0 && layout.founders < SIM_REGIONS_MAX; layout.founders++) {
+        const uint32_t count = name_nodes(player, play_take_until(&members, "|"));
+        layout.nodes[layout.founders] = count;
+        layout.replicas[layout.founders] = count < options->replica_count ? count : options->replica_count;
+        options->node_count += count;
+    }
+    options->spare_count = name_nodes(player, names);
+    options->regions = layout.founders > 1 ? layout : (struct region_layout){0};
+    if (members.size > 0 || options->node_count == 0 || options->shard_count - 1 >= SIM_SHARDS_MOST) {
+        play_fail(player, "a cluster has 1 to %d regions, and a node 1 to %d shards", SIM_REGIONS_MAX, SIM_SHARDS_MOST);
+    }
+}
+
+static void take_delays(struct player *player, struct view *line) {
+    struct cluster *cluster = &player->cluster;
+    const uint64_t jitter_ns = take_option(player, line, "jitter-us", 0) * NS_PER_US;
+    const uint64_t region_ns = take_option(player, line, "region-delay-ms", 20) * NS_PER_MS;
+    cluster->network.faults = (struct network_faults){.delay_least_ns = 200 * NS_PER_US, .delay_spread_ns = jitter_ns};
+    cluster->disk = (struct disk_faults){
+        .sync_least_ns = 500 * NS_PER_US, .sync_spread_ns = jitter_ns, .read_spread_ns = 200 * NS_PER_US};
+    for (uint32_t from = 0; from < SIM_REGIONS_MAX; from++) {
+        for (uint32_t to = 0; to < SIM_REGIONS_MAX; to++) {
+            cluster->network.links[from][to].delay_ns = from != to ? region_ns : 0;
+        }
+    }
+}
+
+static void watch(void *self, struct sim_shard *shard, const struct trace_record *record) {
+    struct player *player = self;
+    if (world_traces(&player->world)) {
+        trace_line(&player->world, shard->node->index, record);
+    }
+}
+
+static void ignore_node(void *self, struct node *node) {
+    (void)self;
+    (void)node;
+}
+
+static const char *why_not_converged(struct player *player) {
+    struct cluster *cluster = &player->cluster;
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        if (node_takes_part(node) && !node_is_ready(node)) {
+            return "a member is not ready";
+        }
+    }
+    return steward_is_done(&player->steward) ? cluster_divergence(cluster) : "a membership change has not ended";
+}
+
+static void converge(struct player *player, struct view *line) {
+    const uint64_t limit_ms = play_take_if(line, "within") ? play_take_duration_ms(player, line) : PLAY_PATIENCE_MS;
+    const char *problem;
+    uint64_t waited_ms = 0;
+    do {
+        play_pass_ms(player, POLL_MS);
+        waited_ms += POLL_MS;
+        problem = why_not_converged(player);
+    } while (problem != NULL && waited_ms < limit_ms);
+    if (problem != NULL) {
+        play_fail(player, "%s", problem);
+    }
+}
+
+static void create_cluster(struct player *player, struct view *line) {
+    const struct view names = play_take_until(line, " with ");
+    struct cluster_options options = take_cluster_options(player, line);
+    struct cluster *cluster = &player->cluster;
+    struct keyspace_table keyspaces;
+    struct rng rng;
+    lay_out(player, names, &options);
+    if (player->world.failed) {
+        return;
+    }
+    keyspace_table_init(&keyspaces);
+    rng_init(&rng, take_option(player, line, "seed", 1));
+    cluster_init(cluster, &player->world, options, &keyspaces, rng_split(&rng));
+    cluster->mixes_protocols = false;
+    cluster->watch = watch;
+    cluster->watcher = player;
+    take_delays(player, line);
+    play_pass_ms(player, 1000); /* the core reads instant 0 as never */
+    cluster->old_protocol = (uint16_t)take_option(player, line, "protocol", PROTOCOL_VERSION);
+    for (struct node *node = cluster->nodes; node < cluster->nodes + options.node_count; node++) {
+        node->upgraded.ns = UINT64_MAX;
+        node_start(node);
+    }
+    steward_init(&player->steward, &player->world, cluster, rng);
+    player->steward.is_resting = true;
+    player->steward.node_gone = player->steward.node_back = ignore_node;
+    steward_start(&player->steward);
+    play_pass_ms(player, 3000);
+    converge(player, line);
+}
+
+static void name_replicas(struct player *player, struct view *line) {
+    struct cluster *cluster = &player->cluster;
+    const struct view key = play_take_word(line);
+    struct region region = ring_home(cluster->ring);
+    if (ring_has_regions(cluster->ring) &&
+        !(play_take_if(line, "in") && ring_find_region(cluster->ring, play_take_word(line), &region))) {
+        play_fail(player, "name a region, as in 'replicas KEY in r0 P Q R'");
+        return;
+    }
+    struct ring *ring = ring_seen_from(cluster->ring, region);
+    const struct member_index *members = ring_preference(ring, ring_partition_of_key(ring, key));
+    for (size_t i = 0; i < ring_preference_length(ring) && line->size > 0; i++) {
+        play_name_node(player, play_take_word(line), cluster_node_of_member(cluster, members[i])->index);
+    }
+    ring_free(ring);
+}
+
+static void pass_time(struct player *player, struct view *line) {
+    play_pass_ms(player, play_take_duration_ms(player, line));
+}
+
+static void await_ready(struct player *player, struct node *node) {
+    for (uint64_t waited_ms = 0; waited_ms < PLAY_PATIENCE_MS && !node_is_ready(node); waited_ms++) {
+        play_pass_ms(player, 1);
+    }
+    if (!node_is_ready(node)) {
+        play_fail(player, "node %u does not become ready", node->index);
+    }
+}
+
+static void expect_not_ready(struct player *player, struct node *node) {
+    if (node_is_ready(node)) {
+        play_fail(player, "node %u is ready", node->index);
+    }
+}
+
+const struct verb play_cluster_verbs[] = {
+    {"nodes", .run = create_cluster},
+    {"replicas", .run = name_replicas},
+    {"wait", .run = pass_time},
+    {"converge", .run = converge},
+    {"ready", .on_node = await_ready},
+    {"not-ready", .on_node = expect_not_ready},
+    {0},
+};

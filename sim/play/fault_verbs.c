@@ -1,0 +1,184 @@
+/* The verbs that inject and end faults of nodes and of the network. */
+#include "sim/play/player.h"
+
+/* ---- nodes ---- */
+
+static bool expect_up(struct player *player, const struct node *node, bool is_up) {
+    if (node->is_up != is_up) {
+        play_fail(player, "node %u is %s", node->index, node->is_up ? "running already" : "not running");
+    }
+    return !player->world.failed;
+}
+
+static void start(struct player *player, struct node *node) {
+    if (expect_up(player, node, false)) {
+        node_start(node);
+    }
+}
+
+static void crash(struct player *player, struct node *node) {
+    if (expect_up(player, node, true)) {
+        node_crash(node, 0);
+    }
+}
+
+static void stop(struct player *player, struct node *node) {
+    if (!expect_up(player, node, true)) {
+        return;
+    }
+    node_leave(node);
+    for (uint32_t ms = 0; ms < 2 * player->cluster.options.deadline_ms && node->is_up && !node_has_left(node); ms++) {
+        play_pass_ms(player, 1);
+    }
+    if (node->is_up) {
+        node_stop(node);
+    }
+}
+
+static void upgrade(struct player *player, struct node *node) {
+    stop(player, node);
+    node->upgraded = player->world.now;
+    start(player, node);
+}
+
+static void wipe(struct player *player, struct node *node) {
+    if (node->is_up) {
+        crash(player, node);
+    }
+    node->has_trees = false;
+    memory_leaf_wipe(node->leaf);
+}
+
+static void pause_node(struct player *player, struct node *node) {
+    node_pause(node, expect_up(player, node, true));
+}
+
+static void resume_node(struct player *player, struct node *node) {
+    (void)player;
+    node_pause(node, false);
+}
+
+static void set_clock(struct player *player, struct view *line) {
+    struct node *node = play_take_node(player, line);
+    const int64_t offset_ms = (int64_t)play_take_duration_ms(player, line);
+    const bool is_behind = !play_take_if(line, "ahead") && play_take_if(line, "behind");
+    node_set_clock(node, is_behind ? -offset_ms : offset_ms, 0);
+}
+
+static void set_memory(struct player *player, struct view *line) {
+    struct node *node = play_take_node(player, line);
+    node_set_memory(node, !play_take_if(line, "enough") && play_take_if(line, "short"));
+}
+
+/* ---- the network ---- */
+
+static void cut_between(struct player *player, uint32_t senders, uint32_t receivers) {
+    for (uint32_t from = 0; from < SIM_NODES_MOST; from++) {
+        for (uint32_t to = 0; to < SIM_NODES_MOST; to++) {
+            player->cluster.network.cut[from][to] |= (senders >> from & receivers >> to & 1) != 0;
+        }
+    }
+}
+
+static void split(struct player *player, struct view *line) {
+    uint32_t earlier = play_take_nodes(player, line, "|");
+    do {
+        const uint32_t side = play_take_nodes(player, line, "|");
+        cut_between(player, earlier, side);
+        cut_between(player, side, earlier);
+        earlier |= side;
+    } while (line->size > 0);
+}
+
+static void block(struct player *player, struct view *line) {
+    const uint32_t senders = play_take_nodes(player, line, ">");
+    cut_between(player, senders, play_take_nodes(player, line, ">"));
+}
+
+static void delay(struct player *player, struct view *line) {
+    const uint64_t delay_ns = play_take_duration_ms(player, line) * NS_PER_MS;
+    const uint32_t senders = play_take_nodes(player, line, ">");
+    const uint32_t receivers = play_take_nodes(player, line, ">");
+    for (uint32_t from = 0; from < SIM_NODES_MOST; from++) {
+        for (uint32_t to = 0; to < SIM_NODES_MOST; to++) {
+            if ((senders >> from & receivers >> to & 1) != 0) {
+                player->cluster.network.slow_ns[from][to] = delay_ns;
+            }
+        }
+    }
+}
+
+/* The build collects MESSAGE_KINDS, a text of NAME=NUMBER pairs, from the headers in src/wire. */
+static uint8_t take_message_kind(struct player *player, struct view *line) {
+    const struct view name = play_take_word(line);
+    for (struct view kinds = VIEW(MESSAGE_KINDS); kinds.size > 0;) {
+        struct view kind = play_take_word(&kinds);
+        if (view_equal(play_take_until(&kind, "="), name)) {
+            return (uint8_t)play_take_number(player, &kind);
+        }
+    }
+    play_fail(player, "src/wire has no MESSAGE_%.*s", VIEW_PRINTF(name));
+    return 0;
+}
+
+static void add_rule(struct player *player, struct view *line, enum message_fate fate) {
+    struct network *network = &player->cluster.network;
+    if (network->rule_count == MESSAGE_RULES_MAX) {
+        play_fail(player, "at most %d rules for messages can apply at a time", MESSAGE_RULES_MAX);
+        return;
+    }
+    struct message_rule *rule = &network->rules[network->rule_count++];
+    *rule = (struct message_rule){.fate = fate, .kind = take_message_kind(player, line)};
+    rule->senders = play_take_nodes(player, line, ">");
+    rule->receivers = play_take_nodes(player, line, ">");
+}
+
+static void hold(struct player *player, struct view *line) {
+    add_rule(player, line, FATE_HELD);
+}
+
+static void drop(struct player *player, struct view *line) {
+    add_rule(player, line, FATE_DROPPED);
+}
+
+static void duplicate(struct player *player, struct view *line) {
+    add_rule(player, line, FATE_DUPLICATED);
+}
+
+static void release(struct player *player, struct view *line) {
+    struct network *network = &player->cluster.network;
+    const uint8_t kind = line->size > 0 ? take_message_kind(player, line) : 0;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; kind != 0 && i < network->rule_count; i++) {
+        if (network->rules[i].kind != kind) {
+            network->rules[kept++] = network->rules[i];
+        }
+    }
+    network->rule_count = kept;
+}
+
+static void heal(struct player *player, struct view *line) {
+    (void)line;
+    network_heal(&player->cluster.network);
+}
+
+const struct verb play_fault_verbs[] = {
+    {"start", .on_node = start},
+    {"crash", .on_node = crash},
+    {"stop", .on_node = stop},
+    {"upgrade", .on_node = upgrade},
+    {"wipe", .on_node = wipe},
+    {"pause", .on_node = pause_node},
+    {"resume", .on_node = resume_node},
+    {"clock", .run = set_clock},
+    {"memory", .run = set_memory},
+    {"split", .run = split},
+    {"block", .run = block},
+    {"delay", .run = delay},
+    {"hold", .run = hold},
+    {"drop", .run = drop},
+    {"duplicate", .run = duplicate},
+    {"release", .run = release},
+    {"heal", .run = heal},
+    {0},
+};
