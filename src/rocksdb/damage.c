@@ -237,7 +237,8 @@ static size_t list_logs(const char *path, struct log_file *files) {
     const struct dirent *entry;
     while (folder != NULL && count < LOGS_MOST && (entry = readdir(folder)) != NULL) {
         if (is_log(dirfd(folder), entry->d_name, &files[count].number)) {
-            (void)snprintf(files[count].name, sizeof(files[count].name), "%s", entry->d_name);
+            (void)snprintf(files[count].name, sizeof(files[count].name), "%.*s", (int)sizeof(files[count].name) - 1,
+                           entry->d_name);
             count++;
         }
     }
