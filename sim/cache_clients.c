@@ -321,7 +321,7 @@ void cache_clients_start(struct cache_clients *all, struct cluster *cluster, str
 
 void cache_clients_resume_in_next_region(struct cache_clients *all) {
     for (struct cache_client *client = all->clients; client < all->clients + CACHE_CLIENTS; client++) {
-        client->region = (client->region + 1) % all->cluster->options.regions.founders;
+        client->region = client->region + 1 < all->cluster->options.regions.founders ? client->region + 1 : 0;
         end_command(client, false);
     }
 }

@@ -1,4 +1,4 @@
-/* The clients of a cache run (sim/cache_run.h), and the checker of their replies (G24).
+/* The clients of sim/features/cache.c, and the checker of their replies (G24).
  *
  * Each client has strings, counters and lists of its own, and uses them one command at a time through random nodes. It
  * therefore knows what each key holds. A reply must show exactly that, or a missing key if the policy may evict it. A

@@ -55,7 +55,8 @@ static void print_workload(const struct run_options *options) {
     printf("%s%s%s%s%s", options->has_long_tasks ? " --long-tasks" : "", options->has_upgrade ? " --upgrade" : "",
            options->has_strict_quorums ? " --strict-quorums" : "", options->has_frequent_faults ? " --many-faults" : "",
            options->has_frequent_flushes ? " --many-flushes" : "");
-    printf("%s", options->has_client_caches ? " --client-caches" : options->is_cache ? " --cache" : "");
+    printf("%s%s", options->has_client_caches ? " --client-caches" : "", options->is_cache ? " --cache" : "");
+    printf("%s%s", options->is_combined ? " --combined" : "", options->has_functions ? " --functions" : "");
     printf("%s", options->has_field_ttls ? " --field-ttls" : "");
     printf("%s", options->checks_events ? " --events" : "");
     const char *before = " --scenarios ";

@@ -29,6 +29,9 @@ static void take_message(struct event_client *client, struct view channel, struc
     const struct view name = view_slice(channel, prefix, channel.size - prefix);
     uint64_t number;
     int event = 0;
+    if (all->shares_cluster && !view_to_uint64(key, &number)) {
+        return;
+    }
     while (event < SEEN_EVENTS && !view_equal(name, view_of_string(event_names[event]))) {
         event++;
     }
@@ -155,7 +158,8 @@ static bool connect_to(struct event_client *client, uint64_t index) {
     struct node *node = &client->all->cluster->nodes[index % client->all->cluster->node_count];
     const uint32_t shard = (uint32_t)rng_below(&client->all->rng, SIM_SHARDS_MOST);
     client->session = (struct sim_session){.client = client, .received = on_received, .ended = on_ended};
-    return node_takes_part(node) && !node->is_paused && node_session_open(node, shard, &client->session);
+    return node_takes_part(node) && node->region == 0 && !node->is_paused &&
+           node_session_open(node, shard, &client->session);
 }
 
 static void on_next(struct world *world, struct world_event *event) {

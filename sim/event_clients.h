@@ -1,4 +1,5 @@
-/* The writers and subscribers of an event run (sim/event_run.h). They record what happens for sim/event_check.h. */
+/* The writers and subscribers of sim/features/events.c, all in the first region. They record what happens for
+ * sim/event_check.h. */
 #ifndef GRAMME_SIM_EVENT_CLIENTS_H
 #define GRAMME_SIM_EVENT_CLIENTS_H
 
@@ -23,6 +24,7 @@ struct event_clients {
     struct event_client clients[EVENT_CLIENTS];
     enum event_demand demand; /* for new keys */
     bool are_writing;
+    bool shares_cluster; /* with clients whose keys are not numbers */
     bool has_strange_message;
     uint64_t results[WRITE_NOT_APPLIED + 1];
     uint32_t key_count;

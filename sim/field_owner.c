@@ -19,7 +19,7 @@ static void require(struct field_owner *owner, bool condition, const char *probl
     if (!condition) {
         (void)snprintf(text, sizeof(text), "G27 key own:%u, field %u, at %.6f s: %s: %s", owner->key, owner->field,
                        (double)owner->run->world.now.ns / NS_PER_S, owner->verb->pattern, problem);
-        separate_run_fail(owner->run, text);
+        feature_run_fail(owner->run, text);
     }
 }
 
@@ -214,10 +214,11 @@ static void ask(struct line_client *client, struct buffer *request) {
     buffer_append_view(request, owner->is_transaction ? VIEW("\nincr other\nexec\n") : VIEW("\n"));
 }
 
-void field_owner_init(struct field_owner *owner, struct separate_run *run, struct rng *rng, uint32_t index) {
+void field_owner_init(struct field_owner *owner, struct feature_run *run, struct rng *rng, uint32_t index) {
     *owner = (struct field_owner){.client = {.cluster = &run->cluster, .rng = rng, .ask = ask, .take = take},
                                   .run = run,
                                   .key = index * KEYS_PER_OWNER};
+    owner->client.avoided_regions = run->regions.count > 0 ? ~(1U << index % run->regions.count) : 0;
 }
 
 /* A write that goes on without its read quorum may not have seen the earlier ones. */

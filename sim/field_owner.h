@@ -5,7 +5,7 @@
 #define GRAMME_SIM_FIELD_OWNER_H
 
 #include "sim/line_client.h"
-#include "sim/separate_run.h"
+#include "sim/features/feature_run.h"
 
 enum { OWNED_FIELDS = 12 };
 
@@ -17,7 +17,7 @@ struct owned_field {
 
 struct field_owner {
     struct line_client client;
-    struct separate_run *run;
+    struct feature_run *run;
     uint32_t key; /* the number in its name */
     bool is_lost; /* the owner no longer knows what the key holds */
     struct owned_field fields[OWNED_FIELDS];
@@ -30,7 +30,7 @@ struct field_owner {
     struct clock_range clocks; /* covers every node's clock since the request began */
 };
 
-void field_owner_init(struct field_owner *owner, struct separate_run *run, struct rng *rng, uint32_t index);
+void field_owner_init(struct field_owner *owner, struct feature_run *run, struct rng *rng, uint32_t index);
 void field_owner_watch(struct field_owner *owner, const struct trace_record *record);
 /* Call it often, because a clock can jump there and back during one request. */
 void field_owner_note_clocks(struct field_owner *owner, struct clock_range clocks);

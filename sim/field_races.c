@@ -57,7 +57,7 @@ static void take(struct line_client *client, const struct resp_reply *reply) {
     }
 }
 
-void field_races_start(struct field_races *races, struct separate_run *run, struct rng *rng) {
+void field_races_start(struct field_races *races, struct feature_run *run, struct rng *rng) {
     *races = (struct field_races){.run = run};
     for (struct racer *racer = races->racers; racer < races->racers + RACERS; racer++) {
         *racer =
@@ -138,7 +138,7 @@ void field_races_check(const struct field_races *races) {
         const char *problem = problem_of(races, request, cell, &races->run->world.scratch);
         if (problem != NULL) {
             (void)snprintf(text, sizeof(text), "G27 raced field %u, request %u: %s", request->field, i, problem);
-            separate_run_fail(races->run, text);
+            feature_run_fail(races->run, text);
         }
     }
 }

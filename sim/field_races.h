@@ -5,7 +5,7 @@
 #define GRAMME_SIM_FIELD_RACES_H
 
 #include "sim/line_client.h"
-#include "sim/separate_run.h"
+#include "sim/features/feature_run.h"
 
 #define RACED_PREFIX "raced"
 
@@ -18,14 +18,14 @@ struct racer {
 };
 
 struct field_races {
-    struct separate_run *run;
+    struct feature_run *run;
     struct racer racers[RACERS];
     struct arena arena;
     struct raced_request *requests;
     uint32_t request_count;
 };
 
-void field_races_start(struct field_races *races, struct separate_run *run, struct rng *rng);
+void field_races_start(struct field_races *races, struct feature_run *run, struct rng *rng);
 void field_races_stop(struct field_races *races);
 /* The replicas must have converged. */
 void field_races_check(const struct field_races *races);

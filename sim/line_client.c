@@ -39,7 +39,7 @@ static void on_next(struct world *world, struct world_event *event) {
     struct buffer request = {0};
     line_client_stop(client);
     line_client_start(client);
-    if (!node_takes_part(node) || node->is_paused ||
+    if (!node_takes_part(node) || node->is_paused || (client->avoided_regions >> node->region & 1) != 0 ||
         !node_session_open(node, (uint32_t)rng_below(client->rng, SIM_SHARDS_MOST), &client->session)) {
         return;
     }

@@ -37,11 +37,7 @@ static const char *const usage_text =
     "  --regions        two or three regions of one to four nodes each, in place of --nodes\n"
     "  --region-faults A,B  regions, with only these faults between them: down, link, narrow, relay, late, add,\n"
     "                   remove, lose. With --no-faults, there are no other faults\n"
-    "  --client-caches  like --cache, with clients that use CLIENT TRACKING\n"
-    "  --field-ttls     run hashes with field TTLs instead of the other workloads\n"
-    "  --cache          run caches with tiny budgets instead of the other workloads\n"
-    "  --events         check keyspace notifications instead of running the other workloads\n"
-    "  --upgrade        start as release 0.2.0, and upgrade the nodes one by one during the faults (1/5)\n"
+    "  --upgrade        start as an older release, and upgrade the nodes one by one during the faults (1/5)\n"
     "  --long-tasks     run writes and merges of a few elements as long tasks (1/4)\n"
     "\n"
     "Workload:\n"
@@ -60,6 +56,16 @@ static const char *const usage_text =
     "                   leave out that workload, whatever the seed chooses\n"
     "  --basic          use fewer commands, and let the seed choose no scenarios, bank, outage, upgrade, R=1 or N=1\n"
     "\n"
+    "Features, which run together in place of the workloads above:\n"
+    "  --cache          caches with tiny budgets\n"
+    "  --client-caches  clients that use CLIENT TRACKING\n"
+    "  --events         keyspace notifications\n"
+    "  --field-ttls     hashes with field TTLs\n"
+    "  --functions      FCALL on keys in two slots\n"
+    "  --combined       let the seed choose features (1/2), --regions (1/3), --upgrade and --reconfigure\n"
+    "\n";
+
+static const char *const running_text =
     "Running:\n"
     "  --trace FILE     write every event to FILE; - is standard output\n"
     "  --from N         first seed of --seeds or --for; default 1\n"
@@ -71,7 +77,8 @@ static const char *const usage_text =
     "exit status: 0 all checks passed; 2 usage error; 5 a check failed; 130 interrupted before any check failed\n";
 
 static int usage_error(const char *what, const char *value) {
-    fprintf(stderr, "gramme-sim: %s%s%s\n%s", what, value == NULL ? "" : ": ", value == NULL ? "" : value, usage_text);
+    fprintf(stderr, "gramme-sim: %s%s%s\n%s%s", what, value == NULL ? "" : ": ", value == NULL ? "" : value, usage_text,
+            running_text);
     return EXIT_USAGE;
 }
 
@@ -139,6 +146,8 @@ enum option_code {
     OPTION_CLIENT_CACHES,
     OPTION_CACHE,
     OPTION_EVENTS,
+    OPTION_FUNCTIONS,
+    OPTION_COMBINED,
     OPTION_REGIONS,
     OPTION_REGION_FAULTS,
     OPTION_LONG_TASKS,
@@ -199,6 +208,8 @@ static const struct option long_options[] = {
     {"region-faults", required_argument, NULL, OPTION_REGION_FAULTS},
     {"client-caches", no_argument, NULL, OPTION_CLIENT_CACHES},
     {"cache", no_argument, NULL, OPTION_CACHE},
+    {"functions", no_argument, NULL, OPTION_FUNCTIONS},
+    {"combined", no_argument, NULL, OPTION_COMBINED},
     {"events", no_argument, NULL, OPTION_EVENTS},
     {"upgrade", no_argument, NULL, OPTION_UPGRADE},
     {"long-tasks", no_argument, NULL, OPTION_LONG_TASKS},
@@ -255,6 +266,19 @@ static const char *take_number_option(struct command *command, int option, uint6
     }
 }
 
+/* Returns false if the option is about something else. */
+static bool take_feature_option(struct run_options *run, int option) {
+    bool *const switches[OPTION_HELP + 1] = {
+        [OPTION_CACHE] = &run->is_cache,          [OPTION_CLIENT_CACHES] = &run->has_client_caches,
+        [OPTION_EVENTS] = &run->checks_events,    [OPTION_FIELD_TTLS] = &run->has_field_ttls,
+        [OPTION_FUNCTIONS] = &run->has_functions, [OPTION_COMBINED] = &run->is_combined,
+    };
+    if (switches[option] != NULL) {
+        *switches[option] = true;
+    }
+    return switches[option] != NULL;
+}
+
 /* What the clients do. False: the option is about something else. */
 static bool take_workload_option(struct run_options *run, int option) {
     switch (option) {
@@ -298,15 +322,6 @@ static bool take_workload_option(struct run_options *run, int option) {
     case OPTION_UPGRADE:
         run->has_upgrade = true;
         return true;
-    case OPTION_CLIENT_CACHES:
-        run->has_client_caches = run->is_cache = true;
-        return true;
-    case OPTION_EVENTS:
-        run->checks_events = true;
-        return true;
-    case OPTION_CACHE:
-        run->is_cache = true;
-        return true;
     case OPTION_LONG_TASKS:
         run->has_long_tasks = true;
         return true;
@@ -331,7 +346,7 @@ static bool take_workload_option(struct run_options *run, int option) {
 static const char *take_option(struct command *command, int option, const char *value) {
     struct run_options *run = &command->campaign.run;
     uint64_t number;
-    if (take_workload_option(run, option)) {
+    if (take_workload_option(run, option) || take_feature_option(run, option)) {
         return NULL;
     }
     switch (option) {
@@ -343,9 +358,6 @@ static const char *take_option(struct command *command, int option, const char *
         }
         command->campaign.for_s = number / 1000000000;
         command->has_seeds = true;
-        return NULL;
-    case OPTION_FIELD_TTLS:
-        run->has_field_ttls = true;
         return NULL;
     case OPTION_NO_FAULTS:
         run->is_quiet_network = true;
@@ -432,16 +444,14 @@ int main(int count, char **arguments) {
         return usage_error("unexpected argument", arguments[optind]);
     }
     const struct run_options *run = &command.campaign.run;
-    if (run->has_regions && (run->has_client_caches || run->checks_events || run->has_field_ttls || run->has_upgrade ||
-                             run->node_count != 0)) {
-        return usage_error(
-            "--regions cannot be used with --client-caches, --events, --field-ttls, --upgrade or --nodes", NULL);
+    if (run->has_regions && run->node_count != 0) {
+        return usage_error("--regions cannot be used with --nodes", NULL);
     }
-    if (run->is_cache && run->region_faults >= REGION_FAULT_BIT(ADD)) {
-        return usage_error("--cache cannot be used with the region faults add, remove and lose", NULL);
+    if (run_has_features(run) && run->region_faults >= REGION_FAULT_BIT(ADD)) {
+        return usage_error("features cannot be used with the region faults add, remove and lose", NULL);
     }
     if (command.helps) {
-        fputs(usage_text, stdout);
+        printf("%s%s", usage_text, running_text);
         return EXIT_SUCCESS;
     }
     if (command.lists) {

@@ -217,7 +217,7 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.is_basic = workload != OUTAGE && (row->traits & ALL_COMMANDS) == 0;
     run.draws_no_scenarios = true;
     run.has_client_caches = workload == CLIENT_CACHES;
-    run.is_cache = workload == CACHE || run.has_client_caches;
+    run.is_cache = workload == CACHE;
     run.checks_events = workload == EVENTS;
     run.has_outage = workload == OUTAGE;
     run.has_field_ttls = workload == FIELD_TTLS;

@@ -412,11 +412,13 @@ static void shard_prepare(struct node *node, struct sim_shard *shard) {
 
 static struct budget budget_of(const struct node *node) {
     struct budget budget = {0};
+    if (cluster_has_regions(node->cluster) || node->cluster->options.expiry_queue_bytes != 0) {
+        budget = budget_for(0, node->shard_count);
+    }
     if (cluster_has_regions(node->cluster)) {
-        budget = budget_for(0, node->shard_count);
         budget.outbox_bytes = node->cluster->options.outbox_bytes;
-    } else if (node->cluster->options.expiry_queue_bytes != 0) {
-        budget = budget_for(0, node->shard_count);
+    }
+    if (node->cluster->options.expiry_queue_bytes != 0) {
         budget.expiry_queue_bytes = node->cluster->options.expiry_queue_bytes;
     }
     return budget;

@@ -1,6 +1,7 @@
 #include "sim/plan.h"
 
 #include "sim/scenarios.h"
+#include "sim/upgrades.h"
 
 #include <stdio.h>
 
@@ -29,6 +30,11 @@ enum {
     DRAW_LONG_WRITE_ELEMENTS,
     DRAW_BANK,
     DRAW_GROUPS = 20000,
+    DRAW_REGIONS = 30000,
+    DRAW_RECONFIGURE,
+    DRAW_HAS_FEATURES,
+    DRAW_FEATURES,
+    DRAW_OLD_RELEASE,
 };
 
 static uint64_t draw(uint64_t seed, uint64_t number, uint64_t bound) {
@@ -74,6 +80,20 @@ void plan_trees(const struct run_plan *plan, struct cluster_options *options) {
         plan->has_long_tasks ? 1 + (uint32_t)draw(plan->seed, DRAW_LONG_WRITE_ELEMENTS, 5) : 4096;
 }
 
+struct run_options plan_combine(const struct run_options *options) {
+    struct run_options drawn = *options;
+    const uint64_t features = one_in(options, DRAW_HAS_FEATURES, 2) ? draw(options->seed, DRAW_FEATURES, 32) : 0;
+    drawn.has_regions |= options->node_count == 0 && one_in(options, DRAW_REGIONS, 3);
+    drawn.reconfigures |= one_in(options, DRAW_RECONFIGURE, 6);
+    drawn.has_upgrade |= !options->is_quiet_network && one_in(options, DRAW_UPGRADE, 5);
+    drawn.is_cache |= (features & 1) != 0;
+    drawn.has_client_caches |= (features & 2) != 0;
+    drawn.checks_events |= (features & 4) != 0;
+    drawn.has_field_ttls |= (features & 8) != 0;
+    drawn.has_functions |= (features & 16) != 0;
+    return drawn;
+}
+
 struct run_plan plan_draw(const struct run_options *options) {
     static const enum run_hashes hashes[] = {HASHES_NONE, HASHES_NONE, HASHES_SOME, HASHES_ALONE};
     struct run_plan plan = {
@@ -101,6 +121,9 @@ struct run_plan plan_draw(const struct run_options *options) {
     if (!options->is_basic) {
         draw_beyond_basic(options, &plan);
     }
+    /* Release 0.2.0 has no regions. */
+    const bool starts_as_0_3 = options->has_regions || (options->is_combined && one_in(options, DRAW_OLD_RELEASE, 2));
+    plan.old_protocol = starts_as_0_3 ? PROTOCOL_OF_RELEASE_0_3 : PROTOCOL_OF_RELEASE_0_2;
     /* A node forwards commands on pages to release 0.2.0, and a simulated node only has that release's protocol. */
     plan.scenarios &= plan.has_upgrade ? ~SCENARIO_BIT(PAGED) : ~0U;
     /* An atomic batch is written when all its keys are at hand in one step. A real disk caches what was just read, but

@@ -26,10 +26,13 @@ struct run_plan {
     bool has_outage;
     bool has_long_tasks;
     bool has_upgrade;
+    uint16_t old_protocol; /* from which it upgrades */
     bool has_bank;
     bool has_groups;
 };
 
+/* Adds to the options what the seed chooses for --combined. */
+struct run_options plan_combine(const struct run_options *options);
 struct run_plan plan_draw(const struct run_options *options);
 /* For people: "N=1 hashes expiry", for example. */
 void plan_describe(const struct run_plan *plan, char *text, size_t text_bytes);

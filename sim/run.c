@@ -3,10 +3,8 @@
 #include "shared/shard_state.h"
 
 #include "core/shard.h"
-#include "sim/cache_run.h"
 #include "sim/element_check.h"
-#include "sim/event_run.h"
-#include "sim/field_run.h"
+#include "sim/features/feature_run.h"
 #include "sim/final.h"
 #include "sim/old_pages.h"
 #include "sim/outage.h"
@@ -445,8 +443,12 @@ static void run_workloads(const struct run_options *options, struct run_result *
         pass(run, NS_PER_MS); /* a sole owner is in sync from its first tick, and the core reads instant 0 as never */
     }
     if (run->plan.has_upgrade) {
-        upgrades_start(&run->upgrades, &run->nemesis, &run->history, (struct instant){3 * NS_PER_S},
-                       (struct instant){3 * NS_PER_S + options->time_ns * 3 / 4}, options->seed);
+        upgrades_prepare(&run->cluster, run->plan.old_protocol);
+    }
+    /* The excuse for an old protocol applies to release 0.2.0 only. */
+    const bool is_excused = run->plan.has_upgrade && run->plan.old_protocol == PROTOCOL_OF_RELEASE_0_2;
+    if (is_excused) {
+        run->history.upgraded = WINDOW_STILL_OPEN;
     }
     for (uint32_t index = 0; index < run->cluster.node_count; index++) {
         if (node_takes_part(&run->cluster.nodes[index])) {
@@ -460,6 +462,10 @@ static void run_workloads(const struct run_options *options, struct run_result *
         guests_start(&run->guests);
     }
     pass(run, 3 * NS_PER_S);
+    if (run->plan.has_upgrade) {
+        upgrades_start(&run->upgrades, &run->nemesis, is_excused ? &run->history : NULL, options->time_ns,
+                       options->seed);
+    }
     if (run->region_plan.has_local_faults) {
         nemesis_start(&run->nemesis);
     }
@@ -495,15 +501,12 @@ void run_seed(const struct run_options *options, struct run_result *ret_result) 
 #ifdef GRAMME_MUTANTS
     mutant_active = options->mutant;
 #endif
-    if (options->scenario_path != NULL) {
-        play_run(options, ret_result);
-    } else if (options->has_field_ttls) {
-        field_run_seed(options, ret_result);
-    } else if (options->checks_events) {
-        event_run_seed(options, ret_result);
-    } else if (options->is_cache) {
-        cache_run_seed(options, ret_result);
+    const struct run_options drawn = options->is_combined ? plan_combine(options) : *options;
+    if (drawn.scenario_path != NULL) {
+        play_run(&drawn, ret_result);
+    } else if (run_has_features(&drawn)) {
+        feature_run_seed(&drawn, ret_result);
     } else {
-        run_workloads(options, ret_result);
+        run_workloads(&drawn, ret_result);
     }
 }

@@ -38,10 +38,12 @@ struct run_options {
     bool reads_one;         /* R is 1 and W is N: much ends within the step in which it began */
     bool has_one_replica;   /* N is 1 */
     bool has_long_tasks;    /* ordinary writes of elements run as long tasks (replica/long_tasks.h) */
-    bool has_field_ttls;    /* sim/field_run.h */
-    bool is_cache;          /* sim/cache_run.h */
-    bool has_client_caches; /* with is_cache: sim/tracking_run.h */
-    bool checks_events;     /* sim/event_run.h */
+    bool is_combined;       /* the seed adds features, regions, an upgrade and reconfiguration */
+    bool has_field_ttls;    /* these five are in sim/features */
+    bool is_cache;
+    bool has_client_caches;
+    bool checks_events;
+    bool has_functions;
     bool has_outage;        /* sim/outage.h */
     bool reconfigures;      /* sim/cluster.h */
     bool has_regions;       /* sim/regions/region_run.h */
@@ -65,6 +67,11 @@ struct run_options {
     const char *scenario_path; /* a file to play in place of a seed (sim/play/play.h) */
 };
 
+static inline bool run_has_features(const struct run_options *options) {
+    return options->has_field_ttls || options->is_cache || options->has_client_caches || options->checks_events ||
+           options->has_functions;
+}
+
 struct run_result {
     uint64_t trace_hash;
     bool passed;
@@ -74,7 +81,7 @@ struct run_result {
     uint64_t events, deliveries, stamps, second_rounds, hints;
     struct excuse_counts excuses;
     uint32_t nodes, shards;
-    char plan[240];
+    char plan[400];
     char faults[160];
     bool has_fault[FAULT_CLASSES];
     uint64_t strikes[FAULT_CLASSES]; /* of those that come at moments, the others are there all the time */

@@ -13,7 +13,7 @@ enum { THINK_MS = 60, TICK_MS = 500, STALE_TICKS_MAX = 20, LINE_SIZE = 256, NAME
 enum key_type { KEY_STRING, KEY_COUNTER, KEY_LIST, KEY_TYPES };
 
 static struct view name_of(uint32_t key, char name[NAME_SIZE]) {
-    (void)snprintf(name, NAME_SIZE, "%s:%u", key % 4 == 0 ? "cache" : "k", key);
+    (void)snprintf(name, NAME_SIZE, "%s:%u", key % 4 == 0 ? "hot" : "k", key);
     return view_of_string(name);
 }
 
@@ -227,7 +227,7 @@ static void write_key(struct tracking_client *client) {
     char name[NAME_SIZE];
     char text[LINE_SIZE];
     (void)name_of(client->key, name);
-    if (draw == 0) {
+    if (draw == 0 && all->may_flush) {
         (void)snprintf(text, sizeof(text), "FLUSHDB\n");
     } else if (draw < 100) {
         (void)snprintf(text, sizeof(text), "DEL %s%s\n", name, draw < 50 ? " k:3" : "");
@@ -271,7 +271,7 @@ static void start_again(struct tracking_client *client) {
 }
 
 static void set_up(struct tracking_client *client) {
-    static const char *const options[] = {"OFF", "ON", "ON OPTIN", NULL, "ON BCAST PREFIX k: PREFIX cache:"};
+    static const char *const options[] = {"OFF", "ON", "ON OPTIN", NULL, "ON BCAST PREFIX k: PREFIX hot:"};
     char text[LINE_SIZE];
     if (client->style == STYLE_REDIRECT) {
         (void)snprintf(text, sizeof(text), "HELLO 3\nCLIENT TRACKING ON REDIRECT %" PRId64 "\n", client->target_id);

@@ -52,6 +52,7 @@ struct tracking_clients {
     struct tracking_client clients[TRACKING_CLIENTS]; /* the first is the auditor */
     struct world_event tick;
     enum tracking_phase phase;
+    bool may_flush;
     uint32_t audited_keys;
     uint32_t next_number;
     uint64_t ok, failed, invalidations, flushes, audited_values;

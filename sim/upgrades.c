@@ -28,22 +28,29 @@ static void look(struct world *world, struct world_event *event) {
     }
     if (has_old_nodes || !all_know_of_the_upgrade(cluster)) {
         world_schedule(world, event, LOOK_MS * NS_PER_MS);
-    } else {
+    } else if (upgrades->history != NULL) {
         upgrades->history->upgraded = world->now;
     }
 }
 
-void upgrades_start(struct upgrades *upgrades, struct nemesis *nemesis, struct history *history, struct instant from,
-                    struct instant until, uint64_t seed) {
+void upgrades_prepare(struct cluster *cluster, uint16_t old_protocol) {
+    cluster->old_protocol = old_protocol;
+    for (uint32_t index = 0; index < cluster->options.node_count; index++) {
+        cluster->nodes[index].upgraded.ns = UINT64_MAX;
+    }
+}
+
+void upgrades_start(struct upgrades *upgrades, struct nemesis *nemesis, struct history *history, uint64_t time_ns,
+                    uint64_t seed) {
     struct cluster *cluster = nemesis->cluster;
+    const struct instant from = cluster->world->now;
+    const struct instant until = instant_after_ns(from, time_ns * 3 / 4);
     struct rng rng;
     rng_init(&rng, hash64(VIEW("upgrades"), seed));
     *upgrades = (struct upgrades){.nemesis = nemesis, .history = history, .look.happen = look};
-    cluster->old_protocol = PROTOCOL_WITH_TREES - 1;
-    history->upgraded = WINDOW_STILL_OPEN;
     const uint64_t last_ns = rng_between(&rng, (from.ns + until.ns) / 2, until.ns);
     for (uint32_t index = 0; index < cluster->options.node_count; index++) {
         cluster->nodes[index].upgraded.ns = rng_between(&rng, from.ns, last_ns);
     }
-    world_schedule(cluster->world, &upgrades->look, from.ns - cluster->world->now.ns);
+    world_schedule(cluster->world, &upgrades->look, 0);
 }

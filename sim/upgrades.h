@@ -1,6 +1,7 @@
-/* A rolling upgrade from release 0.2.0. Every first member begins with protocol 9, so collections are stored as values
- * with counters. Each node has a time from which it starts with the current protocol, and is restarted soon after that
- * unless a fault has restarted it. No node goes back, and nodes that join are upgraded already. */
+/* A rolling upgrade. Every first member begins with the protocol of an older release; with that of 0.2.0, collections
+ * are stored as values with counters. Each node has a time from which it starts with the current protocol, and is
+ * restarted soon after that unless a fault has restarted it. No node goes back, and nodes that join are upgraded
+ * already. */
 #ifndef GRAMME_SIM_UPGRADES_H
 #define GRAMME_SIM_UPGRADES_H
 
@@ -13,8 +14,12 @@ struct upgrades {
     struct world_event look;
 };
 
-/* Call it before the nodes start. The upgrades happen between `from` and `until`. */
-void upgrades_start(struct upgrades *upgrades, struct nemesis *nemesis, struct history *history, struct instant from,
-                    struct instant until, uint64_t seed);
+enum { PROTOCOL_OF_RELEASE_0_2 = 9, PROTOCOL_OF_RELEASE_0_3 = 10 };
+
+/* Call it before the nodes start. */
+void upgrades_prepare(struct cluster *cluster, uint16_t old_protocol);
+/* Upgrades the nodes within three quarters of `time_ns`. The history, if there is one, learns when that has ended. */
+void upgrades_start(struct upgrades *upgrades, struct nemesis *nemesis, struct history *history, uint64_t time_ns,
+                    uint64_t seed);
 
 #endif

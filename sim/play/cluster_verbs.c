@@ -1,6 +1,6 @@
 /* The verbs that create a cluster, name its nodes and wait for it. */
 #include "sim/play/player.h"
-#include "sim/separate_run.h"
+#include "sim/features/feature_run.h"
 #include "sim/trace_line.h"
 #include "wire/key_event.h"
 
@@ -138,9 +138,8 @@ static void create_cluster(struct player *player, struct view *line) {
     cluster->watcher = player;
     take_delays(player, line);
     play_pass_ms(player, 1000); /* the core reads instant 0 as never */
-    cluster->old_protocol = (uint16_t)take_option(player, line, "protocol", PROTOCOL_VERSION);
+    upgrades_prepare(cluster, (uint16_t)take_option(player, line, "protocol", PROTOCOL_VERSION));
     for (struct node *node = cluster->nodes; node < cluster->nodes + options.node_count; node++) {
-        node->upgraded.ns = UINT64_MAX;
         node_start(node);
     }
     steward_init(&player->steward, &player->world, cluster, rng);

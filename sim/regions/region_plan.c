@@ -65,18 +65,18 @@ struct region_plan region_plan_draw(const struct run_options *options, struct ru
     if (options->region_faults != 0 || options->is_quiet_network) {
         plan.faults = options->region_faults;
     }
-    plan.faults &= options->is_cache ? REGION_FAULT_BIT(ADD) - 1 : UINT32_MAX;
-    if (one_in(&plan, 4) && options->faults == 0) {
+    plan.faults &= run_has_features(options) ? REGION_FAULT_BIT(ADD) - 1 : UINT32_MAX;
+    if (one_in(&plan, 4) && options->faults == 0 && !options->has_upgrade) {
         plan.has_local_faults = false;
     }
     /* Without local faults, the link is so long that a request's latency shows whether it has crossed. */
     plan.delay_ns =
         rng_between(&plan.rng, plan.has_local_faults ? 5 : 100, plan.has_local_faults ? 80 : 130) * NS_PER_MS;
-    plan.has_stronger_keyspaces = one_in(&plan, 2) && !options->is_cache;
+    plan.has_stronger_keyspaces = one_in(&plan, 2) && !run_has_features(options);
     draw_layout(&plan, run);
 
     run->has_outage = options->has_outage || (run->has_outage && one_in(&plan, 2));
-    run->has_upgrade = false; /* release 0.2.0 has no regions */
+    run->has_upgrade = options->has_upgrade;
     run->scenarios &= ~SCENARIO_BIT(PAGED);
     if ((plan.faults & REGION_FAULT_BIT(LOSE)) != 0) {
         /* A lost region can take along a flush or a change of users that only it knew of. */
