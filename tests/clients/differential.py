@@ -28,7 +28,7 @@ from same_replies import differences, harness, read_reply
 from servers import MOVED_OFFSET, RedisCluster, Reference, require_redis_7_0
 
 BATCH = 400
-PATIENCE_S = 15
+PATIENCE_S = 60
 NEVER_MS = 10_000_000  # what expires, expires long after the test or has expired already
 
 KEYS = ["a", "b", "c", "{t}1", "{t}2", "", "k\x00\r\n", "Key", "key"]

@@ -14,11 +14,11 @@ import load
 import program
 from servers import harness
 
-TIMEOUT_S = 15
+TIMEOUT_S = 60
 AGAIN_TIMEOUT_S = 10
 KEYS = 100
 PAUSE_S = 0.5
-SILENCE_S = 3.0
+SILENCE_S = 6.0
 CONNECTION_ERRORS = re.compile(r"could not connect|connection re|server closed|broken pipe|I/O error|reading from the server"
                                r"|can't connect|writing to the server|LOADING", re.IGNORECASE)
 

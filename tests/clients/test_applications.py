@@ -83,7 +83,7 @@ APPLICATIONS = [Django, Cachelib, Npm("keyv", "keyv::keyv:"), Npm("connect-redis
 
 def left(node, prefix):
     """Read one by one, so that it does not depend on what is tested."""
-    with redis.Redis(port=node.port, socket_timeout=10) as client:
+    with redis.Redis(port=node.port, socket_timeout=60) as client:
         return sum(client.exists(f"{prefix}{number}") for number in range(COUNT))
 
 
@@ -118,7 +118,7 @@ def test_clearing_by_pattern():
         clear_all(first, cluster.nodes, COUNT)
         print("     through one address of three: nothing left")
         fill_all(first)
-        third.kill()
+        cluster.kill(third)
         clear_all(first, [first, second], COUNT)
         print("     with a node down: nothing left")
         fill_all(first)

@@ -14,15 +14,15 @@ def test_bullmq():
 
 
 def test_sidekiq():
-    run_library(SIDEKIQ, 6000, 5000, SETTINGS)
+    run_library(SIDEKIQ, 4000, 1000, SETTINGS)
 
 
 def test_rq():
-    run_library(RQ, 240, 5000, SETTINGS)  # one script deletes all 5,000 jobs
+    run_library(RQ, 120, 5000, SETTINGS)  # one script deletes all 5,000 jobs
 
 
 def test_celery():
-    run_library(CELERY, 1200, 1200, SETTINGS)
+    run_library(CELERY, 600, 300, SETTINGS)
 
 
 if __name__ == "__main__":

@@ -215,7 +215,7 @@ class Changes(threading.Thread):
     def run(self):
         removes = {"hash": "HDEL", "set": "SREM", "zset": "ZREM"}[self.kind]
         with self.node.connect(60) as connection:
-            while not self.is_over.is_set():
+            while self.rounds == 0 or not self.is_over.is_set():
                 for number in range(0, 3 * AT_ONCE, 50):
                     names = [f"passing {number + at}" for at in range(50)]
                     connection.command(*self.adding(names))

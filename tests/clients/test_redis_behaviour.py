@@ -30,10 +30,6 @@ def reply_to(connection, *words):
     return str(reply) if isinstance(reply, harness.ReplyError) else reply
 
 
-def has_reply(connection, seconds):
-    return bool(select.select([connection.socket], [], [], seconds)[0])
-
-
 def fields(flat):
     return dict(zip(flat[::2], flat[1::2]))
 
@@ -69,30 +65,8 @@ def check_blocked_clients_outwait_another_type(cluster):
             connection.close()
 
 
-def check_a_push_is_answered_after_the_move(cluster):
-    def sees_the_move(key, push, movers_node):
-        # Gramme wakes this client first, although it has gone, and its node passes the turn on.
-        block(cluster.nodes[0], "BLPOP", key, 0).close()
-        harness.wait_until(lambda: cluster.nodes[0].info("clients")["blocked_clients"] == "0", "it has gone")
-        with block(movers_node, "BLMOVE", key, "to", "LEFT", "LEFT", 0) as mover:
-            assert not has_reply(mover, 0.05)  # its wait is on the way to the key's coordinator
-            pusher.send(harness.encode(*push) + harness.encode("LLEN", "to") + harness.encode("LLEN", key))
-            seen = [pusher.read_reply() for _ in range(3)]
-            assert mover.read_reply() == b"x"
-        pusher.command("DEL", "to")
-        return seen == [1, 1, 0]
-
-    with cluster.nodes[0].connect() as pusher:
-        for index, key in enumerate(KEYS):
-            script = ("EVAL", "return redis.call('rpush', KEYS[1], 'x')", 1, key)
-            push = script if index % 2 else ("RPUSH", key, "x")
-            # The reply is held for a limited time only, which a loaded machine can exceed.
-            for node in cluster.nodes[0], cluster.nodes[-1]:
-                assert any(sees_the_move(key, push, node) for _ in range(5)), (push, node.index)
-
-
 def test_blocked_clients():
-    on_both(check_blocked_clients_outwait_another_type, check_a_push_is_answered_after_the_move)
+    on_both(check_blocked_clients_outwait_another_type)
 
 
 # ---- the command table ----

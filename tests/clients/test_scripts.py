@@ -160,11 +160,11 @@ def test_what_is_published_is_heard_once():
     """At each node, whichever runs the script; and only if what it wrote is written."""
     cluster, _ = start_gramme()
     with cluster:
-        clients = [redis.Redis(port=node.port, socket_timeout=10) for node in cluster.nodes]
+        clients = [redis.Redis(port=node.port, socket_timeout=60) for node in cluster.nodes]
         listeners = [client.pubsub() for client in clients]
         for listener in listeners:
             listener.subscribe("news")
-            assert listener.get_message(timeout=10)["type"] == "subscribe"
+            assert listener.get_message(timeout=60)["type"] == "subscribe"
         for number in range(12):
             clients[number % 3].eval("redis.call('set', KEYS[1], 1) redis.call('publish', 'news', ARGV[1])", 1,
                                      f"key{number}", number)
@@ -180,13 +180,13 @@ def test_what_is_published_is_heard_once():
                 except redis.exceptions.WatchError:
                     pass
         for listener in listeners:
-            heard = [int(listener.get_message(timeout=10)["data"]) for _ in range(12)]
+            heard = [int(listener.get_message(timeout=60)["data"]) for _ in range(12)]
             assert sorted(heard) == list(range(12)), heard
             assert listener.get_message(timeout=0.1) is None
 
 
 def test_a_flush_takes_all_that_scripts_wrote():
-    with harness.Cluster(nodes=1) as cluster, cluster.nodes[0].connect(20) as connection:
+    with harness.Cluster(nodes=1) as cluster, cluster.nodes[0].connect() as connection:
         text = "for i = 1, 50 do redis.call('set', KEYS[1], i) end"
         for _ in range(100):
             connection.send(harness.encode("EVAL", text, 1, "k") + harness.encode("FLUSHALL") + harness.encode("GET", "k"))

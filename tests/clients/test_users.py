@@ -143,7 +143,7 @@ def talk(port):
             connection = chief if line.startswith("> ") else client
             for command in line.removeprefix("> ").split(" | "):
                 replies.append((command, ask(connection, *command.split(" "))))
-        assert client.closed_within(5)
+        assert client.closed_within(harness.WAIT_SECONDS)
     return replies
 
 

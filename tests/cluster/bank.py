@@ -11,7 +11,7 @@ import threading
 import time
 from typing import NamedTuple
 
-from harness import Cluster, ReplyError, encode, eventually, replies, wait_until
+from harness import SHIPPED, Cluster, ReplyError, encode, eventually, replies, wait_until
 from history import FAILED, IN_DOUBT, OK, outcome_of
 from test_large_collections import wait_met
 from test_partitions import figures
@@ -200,10 +200,10 @@ def inject_faults(faults, tellers, count):
 
 def bank(fault_count, seed):
     print(f"     seed {seed}", flush=True)
-    with Cluster(NODES) as cluster:
+    with Cluster(NODES, timeouts=SHIPPED) as cluster:
         nodes = cluster.nodes
         wait_met(nodes)
-        opened = replies(nodes[0], [encode("INCRBY", account, OPENING_BALANCE) for account in ACCOUNTS])
+        opened = [nodes[0].ask("INCRBY", account, OPENING_BALANCE) for account in ACCOUNTS]
         assert set(opened) == {OPENING_BALANCE}, opened
         faults = Faults(nodes, seed)
         tellers = [Teller(nodes, number, seed) for number in range(TELLERS)]

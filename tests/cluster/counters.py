@@ -10,7 +10,7 @@ import collections
 import random
 import time
 
-from harness import ReplyError, encode, eventually, replies, wait_until
+from harness import SHIPPED, ReplyError, encode, eventually, replies, wait_until
 from history import FAILED, IN_DOUBT, OK, Load, Operation, outcome_of
 from links import LinkedCluster
 from soak import NODES, Nemesis
@@ -155,7 +155,7 @@ def settle(cluster, keys, seconds=60):
 
 
 def shown(node, keys):
-    found = replies(node, [encode("GET", key) for key in keys])
+    found = node.ask_all([("GET", key) for key in keys])
     for key, reply in zip(keys, found):
         assert not isinstance(reply, ReplyError), (key, reply)
     return {key: 0 if reply is None else int(reply) for key, reply in zip(keys, found)}
@@ -217,7 +217,8 @@ class Faults(Nemesis):
             self.strike()
         self.heal()
         self.bring_back()
-        self.cluster.wait_ready(60)
+        self.cluster.wait_ready()
+        self.cluster.wait_connected()
 
     def __str__(self):
         return f"{self.kinds['kill']} kills, {self.kinds['cut']} cuts, {self.kinds['stop']} stops"
@@ -232,8 +233,7 @@ class Mixed:
         self.lasting = set()  # those that are to have a time to live
 
     def tell(self, *words):
-        with self.random.choice(self.cluster.nodes).connect() as connection:
-            return connection.command(*words)
+        return self.random.choice(self.cluster.nodes).ask(*words)
 
     def change(self, values):
         """Each key by one command; `values` are what they show, and become what they are to show."""
@@ -264,7 +264,7 @@ class Mixed:
     def check(self):
         """What was added since has changed no time to live."""
         for node in self.cluster.nodes:
-            for key, left_ms in zip(MIXED, replies(node, [encode("PTTL", key) for key in MIXED])):
+            for key, left_ms in zip(MIXED, node.ask_all([("PTTL", key) for key in MIXED])):
                 is_right = left_ms > 0 if key in self.lasting else left_ms in (-1, -2)
                 assert is_right, f"{key} has {left_ms} ms left by node {node.index}"
 
@@ -272,7 +272,7 @@ class Mixed:
 def counters(seconds, fault_s, seed):
     """Faults for so long at a time, and each time, when all is well again, what the counters hold is decided."""
     keys = [*PURE, *MIXED, *ONES]
-    with LinkedCluster(NODES, SETTINGS) as cluster:
+    with LinkedCluster(NODES, SETTINGS, SHIPPED) as cluster:
         faults, told, mixed = Faults(cluster, seed), Told(), Mixed(cluster, seed)
         values = dict.fromkeys(keys, 0)
         began, rounds, lost = time.monotonic(), 0, 0

@@ -61,6 +61,8 @@ def _can_use_memory_folder():
 
 if IS_TEST and _can_use_memory_folder():
     tempfile.tempdir = MEMORY_FOLDER
+if IS_TEST:  # for nodes that other programs start, such as `gramme dev`
+    os.environ["GRAMME_EXTRA_SILENCE_MS"] = str(DETECTING.extra_silence_ms)
 
 
 # --- RESP over a plain socket -----------------------------------------------------------------------------------------
@@ -147,6 +149,11 @@ class RetryingClient:
 
     REFUSALS = ("BUSY", "LOADING", "NOQUORUM", "NOREPLICAS", "TRYAGAIN")
 
+    @classmethod
+    def may_repeat(cls, reply, idempotent):
+        code = str(reply).split()[0] if isinstance(reply, ReplyError) else None
+        return code in cls.REFUSALS or (idempotent and code == "INDOUBT")
+
     def __init__(self, node, idempotent=False):
         self.node = node
         self.idempotent = idempotent
@@ -170,8 +177,7 @@ class RetryingClient:
                 self.connection = self.connection or self.node.connect()
                 return self.connection.command(*words)
             except ReplyError as error:
-                code = str(error).split()[0]
-                if not (code in self.REFUSALS or self.idempotent and code == "INDOUBT") or time.monotonic() > deadline:
+                if not self.may_repeat(error, self.idempotent) or time.monotonic() > deadline:
                     raise
             except OSError:
                 was_sent = self.connection is not None
@@ -340,7 +346,7 @@ class Node:
     def thread_states(self):
         tasks = f"/proc/{self.process.pid}/task"
         for thread in os.listdir(tasks):
-            with open(f"{tasks}/{thread}/stat", encoding="utf-8", errors="replace") as file:
+            with contextlib.suppress(OSError), open(f"{tasks}/{thread}/stat", errors="replace") as file:  # it may end
                 yield file.read().rpartition(")")[2].split()[0]
 
     def resume(self):
@@ -357,9 +363,15 @@ class Node:
         with RetryingClient(self, idempotent) as client:
             return client.command(*words)
 
+    def ask_all(self, commands):
+        """Pipelines idempotent commands whose order does not matter, and repeats the failed ones as ask() does."""
+        found = replies(self, [encode(*words) for words in commands])
+        return [self.ask(*words, idempotent=True) if RetryingClient.may_repeat(reply, True) else reply
+                for words, reply in zip(commands, found)]
+
     def wait_reachable(self, count):
         """Waits until this node can reach exactly `count` members, itself included."""
-        wait_until(lambda: self.info("cluster")["gramme_members_reachable"] == str(count),
+        wait_until(lambda: self.info("cluster").get("gramme_members_reachable") == str(count),
                    f"node {self.index} reaches {count} members")
 
     def info(self, section="all"):
@@ -367,9 +379,10 @@ class Node:
             text = connection.command("INFO", section).decode()
         return dict(line.split(":", 1) for line in text.splitlines() if ":" in line and not line.startswith("#"))
 
-    def is_ready(self):
+    def is_ready(self, in_sync=False):
         try:
-            return self.info("cluster").get("gramme_ready") == "1"
+            info = self.info("cluster")
+            return info.get("gramme_ready") == "1" and (not in_sync or info["gramme_uninformed_partitions"] == "0")
         except (OSError, ReplyError, ValueError):
             return False
 
@@ -421,7 +434,7 @@ class Cluster:
             self.write_config(node, (node_settings or {}).get(node.index, {}))
         _clusters.append(self)
         if start:
-            self.start()
+            self.start_new()
 
     def add_node(self, seeds, settings=None):
         """One that is to join by those nodes; it is not started yet."""
@@ -448,6 +461,28 @@ class Cluster:
         for node in self.nodes:
             node.start()
         self.wait_ready()
+
+    def start_new(self):
+        """Starts a new cluster. A test also waits until the replicas are in sync: if a node fails before that, the
+        others cannot tell that a key is absent."""
+        self.start()
+        if IS_TEST:
+            self.wait_in_sync()
+
+    def wait_in_sync(self):
+        wait_until(lambda: all(node.is_ready(in_sync=True) for node in self.nodes if node.is_running()),
+                   "the replicas are in sync")
+
+    def kill(self, *victims):
+        """Kills the nodes, and waits until the other members have noticed."""
+        for node in victims:
+            node.kill()
+        self.wait_connected()
+
+    def wait_connected(self):
+        running = [node for node in self.nodes if node.is_running()]
+        for node in running:
+            node.wait_reachable(len(running))
 
     def wait_ready(self, seconds=WAIT_SECONDS, nodes=None):
         deadline = time.monotonic() + seconds

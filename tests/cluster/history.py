@@ -11,7 +11,7 @@ import random
 import threading
 import time
 
-from harness import ReplyError
+from harness import IS_TEST, SHIPPED, WAIT_SECONDS, ReplyError, wait_until
 
 OK, FAILED, IN_DOUBT = "ok", "failed", "in doubt"
 
@@ -34,6 +34,8 @@ def outcome_of(error):
 def go_first():
     """This thread is a client, which in life has a machine of its own: what it measures is not to be how long it waited
     for a processor that the nodes have. Without the right to that, it goes on as it is."""
+    if IS_TEST:
+        return  # a test measures nothing, and must not starve the nodes of other tests
     try:
         os.setpriority(os.PRIO_PROCESS, threading.get_native_id(), -10)
     except PermissionError:
@@ -51,6 +53,7 @@ class Load:
         self.lives = [0] * len(cluster.nodes)  # how often each was killed: connections to an earlier life are dead
         self.rate = rate
         self.retries = retries
+        self.timeout_s = 3.0 if cluster.timeouts == SHIPPED else WAIT_SECONDS
         self.history = []
         self.work = queue.SimpleQueue()
         self.stopping = threading.Event()
@@ -97,7 +100,7 @@ class Load:
         try:
             life = self.lives[operation.node]
             connection = connections.pop((operation.node, life), None)
-            connection = connection or self.cluster.nodes[operation.node].connect(3.0)
+            connection = connection or self.cluster.nodes[operation.node].connect(self.timeout_s)
             operation.reply = self.ask(operation, connection)
             operation.outcome = OK
             connections[operation.node, life] = connection
@@ -115,6 +118,18 @@ class Load:
         reply = connection.command("SET", operation.key, operation.key)
         self.deletable.put(operation.key)
         return reply
+
+    def advance(self, count):
+        """Waits until `count` operations that begin from now on have succeeded."""
+        first = len(self.history)
+        wait_until(lambda: sum(operation.outcome == OK for operation in self.history[first:]) >= count,
+                   f"{count} more operations succeed")
+
+    def drain(self):
+        """Waits for the end of every operation that has been given a node."""
+        count = len(self.history) + 1
+        wait_until(lambda: len(self.history) >= count and all(operation.end for operation in self.history[:count]),
+                   "the earlier operations have ended")
 
     def stop(self):
         self.stopping.set()

@@ -174,7 +174,7 @@ class LinkedCluster(Cluster):
                 f"peer-route {self.host}:{other.peer_port}": f"{self.host}:{self.links.ports[node.index, other.index]}"
                 for other in self.nodes if other is not node})
         self.links.heal()  # returns once the proxies listen
-        self.start()
+        self.start_new()
 
     def close(self):
         super().close()

@@ -4,7 +4,7 @@ import json
 import subprocess
 import time
 
-from harness import BINARY, ReplyError, encode, eventually, replies, wait_until
+from harness import BINARY, WAIT_SECONDS, ReplyError, encode, eventually, replies, wait_until
 
 MOVE_SECONDS = 90
 
@@ -103,7 +103,7 @@ def shrink(members, leavers):
     version = commit(stay[-1])
     wait_settled(stay[0], version)
     for leaver in leavers:
-        assert leaver.process.wait(15) == 0, leaver.log_text()[-1500:]
+        assert leaver.process.wait(WAIT_SECONDS) == 0, leaver.log_text()[-1500:]
         assert "event=left" in leaver.log_text()
     return stay
 

@@ -14,10 +14,9 @@ import subprocess
 import sys
 import time
 
-from harness import DETECTING, IS_TEST, SHIPPED, Cluster, die_with_parent, free_ports, wait_until
+from harness import DETECTING, IS_TEST, SHIPPED, Cluster, die_with_parent, free_ports
 
 NODE_ID_IN_HELLO = slice(40, 56)
-PASSING = ("BUSY", "NOQUORUM", "NOREPLICAS", "LOADING")
 
 
 class Proxy:
@@ -115,9 +114,8 @@ class RegionCluster(Cluster):
         lines = {f"region {name}": replicas for name in sizes} if declared else {"replicas": replicas}
         for node in self.nodes:
             self.write_config(node, {**lines, **self.peer_settings(node)})
-        self.start()
-        wait_until(lambda: all(node.info("cluster")["gramme_members_reachable"] == str(count) for node in self.nodes),
-                   "the regions are connected")
+        self.start_new()
+        self.wait_connected()
 
     def command(self, *words):
         self.proxy.stdin.write(json.dumps(words) + "\n")

@@ -12,6 +12,7 @@ import random
 import sys
 import time
 
+from harness import SHIPPED
 from history import Load, availability
 from links import LinkedCluster
 from siblings import SiblingLoad, check_siblings, told
@@ -79,9 +80,9 @@ class Nemesis:
         self.random.choice(choices)()
 
 
-def soak(seconds, seed, rate=200):
+def soak(seconds, seed, rate=200, settings=None):
     print(f"seed {seed}, {seconds} s", flush=True)
-    with LinkedCluster(NODES) as cluster:
+    with LinkedCluster(NODES, settings, SHIPPED) as cluster:
         loads = [Load(cluster, rate), SiblingLoad(cluster, rate / 2)]
         nemesis = Nemesis(cluster, loads, seed)
         end = time.monotonic() + seconds
@@ -91,7 +92,7 @@ def soak(seconds, seed, rate=200):
         nemesis.heal()
         nemesis.bring_back()
         cluster.wait_ready(60)
-        time.sleep(2)
+        loads[0].advance(rate)
         history, with_contexts = (load.stop() for load in loads)
         home = settle(cluster)
         check(cluster, history)

@@ -23,7 +23,7 @@ from pathlib import Path
 
 import yaml
 
-from harness import BINARY, ROOT, Resp, eventually, run_each, skip
+from harness import BINARY, DETECTING, ROOT, Resp, eventually, run_each, skip
 from namespaces import run_ip
 
 NAMESPACE = "shop"
@@ -170,6 +170,7 @@ class StatefulSet:
         self.api = self.start_api()
         self.environment = {"PATH": f"{self.folder}:/usr/bin:/bin", "KUBERNETES_SERVICE_HOST": GATEWAY,
                             "KUBERNETES_SERVICE_PORT": str(self.api.server_port),
+                            "GRAMME_EXTRA_SILENCE_MS": str(DETECTING.extra_silence_ms),
                             **manifest_environment(), **environment}
 
     def start_api(self):

@@ -31,7 +31,7 @@ def check_all(cluster, old, new):
     wait_until(lambda: all_show(cluster, new), f"all show {new}")
     for node in cluster.nodes:
         assert old not in nodes_text(node)
-        assert int(node.info("cluster")["gramme_members_reachable"]) == len(cluster.nodes)
+        node.wait_reachable(len(cluster.nodes))
         wait_until(lambda: int(node.info("cluster")["gramme_records_known"]) == len(cluster.nodes), "all records")
 
 

@@ -73,7 +73,7 @@ def check_sizes(cluster):
 
 
 def test_isolation_under_contention_and_at_size():
-    with Cluster(settings={"storage": "memory", "shards": 2, "deadline-ms": 5000}) as cluster:
+    with Cluster(settings={"storage": "memory", "shards": 2}) as cluster:
         check_crowd_on_ten_keys(cluster)
         check_crowd_of_long_pipelines(cluster)
         check_order_within_a_connection(cluster)

@@ -12,7 +12,7 @@ import tarfile
 import tempfile
 import time
 
-from harness import BINARY, ROOT, Cluster, ReplyError, encode, replies, run_tests, wait_until
+from harness import BINARY, ROOT, WAIT_SECONDS, Cluster, ReplyError, encode, replies, run_tests, wait_until
 from history import OK, Load
 from rolling import wait_healthy
 
@@ -263,7 +263,7 @@ def test_collections_of_three_into_two():
 
 
 def test_collections_are_there_after_all_nodes_were_killed():
-    with Cluster(3, settings=SETTINGS) as cluster:
+    with Cluster(3, settings=SETTINGS, on_disk=True) as cluster:
         wait_healthy(cluster.nodes[0])
         data = Collections(cluster.nodes)
         time.sleep(0.2)
@@ -301,7 +301,7 @@ def test_under_load_all_that_was_acknowledged_before_is_there():
         with Cluster(3, settings=SETTINGS) as old:
             wait_healthy(old.nodes[0])
             load = Load(old, 500)
-            wait_until(lambda: len(load.history) > 1500, "it runs")
+            wait_until(lambda: len(load.history) > 500, "it runs")
             began = time.monotonic()
             paths = back_up(old, folder)
             took_s = time.monotonic() - began
@@ -363,7 +363,7 @@ def test_a_restore_names_the_nodes_and_partitions_that_it_lacks():
         code, missing = findings(new, [paths[0], paths[0]])
         assert code == 1 and set(missing) == {"nodes", "partitions-without-copy", "partitions-short-of-copies"}, missing
         assert sorted(name.split()[0] for name in missing["nodes"]) == sorted(map(os.path.basename, paths[1:]))
-        assert len(missing["partitions-without-copy"]) + len(missing["partitions-short-of-copies"]) == 1024
+        assert len(missing["partitions-without-copy"]) + len(missing["partitions-short-of-copies"]) == 64
         assert findings(new, paths[:1], "--accept-missing") == (0, missing)
         done = gramme("restore", paths[0], "--into", address(new))
         assert done.returncode == 1 and os.path.basename(paths[4]) in done.stderr and "4 of 5" in done.stderr, done
@@ -461,12 +461,12 @@ def test_one_that_is_cut_is_not_taken_for_a_backup():
     with Folder() as folder, Cluster(1, settings={"replicas": 1}) as cluster:
         node = cluster.nodes[0]
         cut = 0
-        for number in range(12):
+        for number in range(6):
             Data.say(node, [encode("SET", f"key{i}", os.urandom(1000)) for i in range(2000)])
             path = f"{folder}/b{number}"
             connection = node.connect()
             connection.send(encode("GRAMME.BACKUP", path))
-            time.sleep(number * 0.02)
+            time.sleep(number * 0.01)
             node.kill()
             connection.close()
             if os.path.exists(path):
@@ -481,7 +481,7 @@ def test_a_stop_waits_for_a_backup_that_is_being_made():
     other_disk = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None  # no hard links: it is copied
     folder = tempfile.mkdtemp(prefix="gramme-backup-", dir=other_disk)
     try:
-        with Cluster(1, settings={"replicas": 1}) as cluster:
+        with Cluster(1, settings={"replicas": 1}, on_disk=True) as cluster:
             node = cluster.nodes[0]
             Data.say(node, [encode("SET", f"key{i}", os.urandom(100000)) for i in range(400)])
             with node.connect(30) as connection:
@@ -489,7 +489,7 @@ def test_a_stop_waits_for_a_backup_that_is_being_made():
                 wait_until(lambda: "event=backup-begun" in node.log_text(), "it began")
                 node.signal(signal.SIGTERM)
                 assert connection.read_reply().startswith(b"gramme-backup 1")
-            assert node.process.wait(20) == 0, node.log_text()[-1000:]
+            assert node.process.wait(WAIT_SECONDS) == 0, node.log_text()[-1000:]
             assert sorted(os.listdir(folder)) == ["b"] and "clean=yes" in node.log_text()
     finally:
         shutil.rmtree(folder, ignore_errors=True)
@@ -530,6 +530,8 @@ def test_a_damaged_record_is_made_up_for_by_the_other_backups():
         with Cluster(3, settings=SETTINGS) as old:
             wait_healthy(old.nodes[0])
             Data.say(old.nodes[0], [encode("SET", f"key{i}", f"value {i}") for i in range(50)])
+            wait_until(lambda: all(copy["values"] for copies in old.nodes[0].explain([f"key{i}" for i in range(50)])
+                                   for copy in copies), "every replica has every key")
             paths = back_up(old, folder)
         tool = folder + "/edit_store"
         subprocess.run(["cc", "-O1", "-o", tool, os.path.join(ROOT, "tests", "cluster", "edit_store.c"), "-lrocksdb"],
@@ -610,13 +612,13 @@ def test_a_node_killed_in_mid_restore_and_one_cut_short_run_again():
         with Cluster(5, settings=SETTINGS) as new:
             wait_healthy(new.nodes[0])
             words = [BINARY, "restore", *paths, "--into", address(new), "--json"]
-            cut = subprocess.Popen(words, stdout=subprocess.PIPE, text=True)
-            time.sleep(0.5)
-            cut.send_signal(signal.SIGKILL)
-            cut.wait()
-            cut.stdout.close()
+
             def commands():
                 return int(new.nodes[0].info("stats")["total_commands_processed"])
+
+            with subprocess.Popen(words, stdout=subprocess.DEVNULL) as cut:
+                wait_until(lambda: commands() > 1000, "the first restore has begun")
+                cut.kill()
             before = commands()
             running = subprocess.Popen(words, stdout=subprocess.PIPE, text=True)
             wait_until(lambda: commands() > before + 1000, "the restore is at it")

@@ -24,7 +24,7 @@ def test_the_audit_accepts_only_complete_or_absent_transfers():
 
 
 def test_the_books_are_exact_after_kills_pauses_and_restarts():
-    bank(fault_count=15, seed=1)
+    bank(fault_count=10, seed=1)
 
 
 if __name__ == "__main__":

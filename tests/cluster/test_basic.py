@@ -7,12 +7,11 @@ import signal
 import subprocess
 import sys
 import threading
-import time
 
 import redis
 import redis.cluster
 
-from harness import BINARY, Cluster, ReplyError, encode, run_tests, wait_until
+from harness import BINARY, WAIT_SECONDS, Cluster, ReplyError, encode, run_tests, wait_until
 
 
 def run(*words, **options):
@@ -20,7 +19,7 @@ def run(*words, **options):
 
 
 def test_set_and_get_across_nodes():
-    with Cluster(3) as cluster, contextlib.ExitStack() as stack:
+    with Cluster(3, settings={"partitions": None}, on_disk=True) as cluster, contextlib.ExitStack() as stack:
         connections = [stack.enter_context(node.connect()) for node in cluster.nodes]
         for number in range(200):
             writer = connections[number % 3]
@@ -80,14 +79,14 @@ def test_redis_cli_follows_the_cluster():
 
 def test_redis_py_and_its_cluster_client():
     with Cluster(3) as cluster:
-        plain = redis.Redis(port=cluster.nodes[1].port, socket_timeout=5)
+        plain = redis.Redis(port=cluster.nodes[1].port, socket_timeout=60)
         assert plain.ping()
         assert plain.set("plain", "value") and plain.get("plain") == b"value"
         with plain.pipeline(transaction=False) as pipeline:
             for number in range(1000):
                 pipeline.set(f"key{number}", number)
             assert all(pipeline.execute())
-        clustered = redis.cluster.RedisCluster(host="127.0.0.1", port=cluster.nodes[0].port, socket_timeout=5)
+        clustered = redis.cluster.RedisCluster(host="127.0.0.1", port=cluster.nodes[0].port, socket_timeout=60)
         for number in range(1000):
             assert clustered.get(f"key{number}") == b"%d" % number
             if number % 5 == 0:
@@ -143,9 +142,10 @@ def test_the_last_set_wins_whatever_the_clocks():
 def test_expiry_hides_everywhere():
     with Cluster(3, clock_offsets_ms=(50, 0, -50)) as cluster, contextlib.ExitStack() as stack:
         connections = [stack.enter_context(node.connect()) for node in cluster.nodes]
-        assert connections[0].command("SET", "short", "x", "PX", "700") == "OK"
-        assert 0 < connections[1].command("PTTL", "short") <= 800
+        assert connections[0].command("SET", "short", "x", "PX", "700000") == "OK"
+        assert 0 < connections[1].command("PTTL", "short") <= 700100
         assert connections[2].command("GET", "short") == b"x"
+        assert connections[0].command("SET", "short", "x", "PX", "100") == "OK"
         for connection in connections:
             wait_until(lambda: connection.command("GET", "short") is None, "expired")  # pylint: disable=cell-var-from-loop
 
@@ -191,15 +191,15 @@ def test_a_client_that_sends_and_shuts_is_still_answered():
         connection.socket.shutdown(1)
         for _ in range(300):
             assert connection.read_reply() == "OK"
-        assert connection.closed_within(2)
+        assert connection.closed_within(WAIT_SECONDS)
     with Cluster(1, settings={"replicas": 1}) as cluster, cluster.nodes[0].connect() as connection:
         connection.send(encode("PING") + encode("QUIT"))
         assert connection.read_reply() == "PONG" and connection.read_reply() == "OK"
-        assert connection.closed_within(2)
+        assert connection.closed_within(WAIT_SECONDS)
 
 
 def test_a_clean_stop_answers_first_and_keeps_everything():
-    with Cluster(3) as cluster:
+    with Cluster(3, on_disk=True) as cluster:
         connection = cluster.nodes[0].connect()
         connection.send(b"".join(encode("SET", f"key{number}", "x" * 100) for number in range(20000)))
         assert connection.read_reply() == "OK"
@@ -209,7 +209,7 @@ def test_a_clean_stop_answers_first_and_keeps_everything():
             while True:
                 assert connection.read_reply() == "OK"
                 acknowledged += 1
-        assert cluster.nodes[0].process.wait(10) == 0, cluster.nodes[0].log_text()
+        assert cluster.nodes[0].process.wait(WAIT_SECONDS) == 0, cluster.nodes[0].log_text()
         for node in cluster.nodes[1:]:
             assert node.stop() == 0, node.log_text()
         cluster.start()
@@ -225,15 +225,15 @@ def test_a_second_signal_is_heeded_at_once():
     with Cluster(3) as cluster:
         node = cluster.nodes[0]
         with node.connect() as connection:
-            cluster.nodes[1].kill()
-            cluster.nodes[2].kill()
-            connection.send(encode("SET", "stuck", "x"))
+            cluster.nodes[1].pause()
+            cluster.nodes[2].pause()
+            connection.send(encode("PING") + encode("SET", "stuck", "x"))
+            assert connection.read_reply() == "PONG"
             node.signal(signal.SIGTERM)
-            with contextlib.suppress(OSError):
-                node.signal(signal.SIGINT)
-            began = time.monotonic()
-            assert node.process.wait(10) in (0, 1)
-            assert time.monotonic() - began < 3
+            wait_until(lambda: "event=draining" in node.log_text(), "the node waits for the write")
+            node.signal(signal.SIGINT)
+            assert node.process.wait(WAIT_SECONDS) == 1
+            assert "event=stopped-at-once" in node.log_text()
 
 
 def test_what_is_wrong_is_said_and_the_exit_code_says_it_too():
@@ -274,7 +274,7 @@ def test_gramme_dev_runs_a_cluster():
             assert run("redis-cli", "-c", "-p", str(port), "SET", "a", "b").stdout == "OK\n"
             assert run("redis-cli", "-c", "-p", str(port + 2), "GET", "a").stdout == "b\n"
             dev.send_signal(signal.SIGINT)
-            assert dev.wait(20) == 0
+            assert dev.wait(WAIT_SECONDS) == 0
         finally:
             dev.kill()
             dev.wait()

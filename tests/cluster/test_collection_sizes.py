@@ -11,8 +11,8 @@ VALUE = "x" * 2000
 
 
 def wait_until_each_reaches(cluster, count):
-    eventually(lambda: all(node.info("cluster")["gramme_members_reachable"] == str(count) for node in cluster.nodes),
-               60, f"each node reaches {count} members")
+    for node in cluster.nodes:
+        node.wait_reachable(count)
 
 
 def key_of_first_two(cluster, prefix):

@@ -8,7 +8,7 @@ from harness import Cluster, encode, replies, run_tests, wait_until
 
 def restart_two_after_killing_all(cluster):
     for node in cluster.nodes:
-        wait_until(lambda node=node: node.info("health")["gramme_health_partitions_met"] == "1024", "in sync")
+        wait_until(lambda node=node: node.info("health")["gramme_health_partitions_met"] == "64", "in sync")
     # A write that all nodes sync also makes it durable that they are in sync.
     set_keyspace(cluster, "SET", "other:", "read-quorum", 3)
     for node in cluster.nodes:

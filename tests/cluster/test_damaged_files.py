@@ -9,7 +9,7 @@ import signal
 import subprocess
 import sys
 
-from harness import Cluster, encode, replies, run_tests, wait_until
+from harness import WAIT_SECONDS, Cluster, encode, replies, run_tests, wait_until
 
 SETTINGS = {"exchange-period-ms": 1000}
 ALONE = {"replicas": 1, **SETTINGS}
@@ -57,7 +57,10 @@ def lost(node):
 
 
 def is_whole(node):
-    figures = node.info("all")  # while it loads, there are none
+    try:
+        figures = node.info("all")  # while it loads, there are none
+    except OSError:
+        return False
     return (figures.get("gramme_trees_unread") == figures.get("gramme_health_uninformed_partitions") == "0" and
             node.is_ready())
 
@@ -65,7 +68,7 @@ def is_whole(node):
 def test_one_flipped_bit_is_mended_by_the_others():
     with Cluster(3, settings=SETTINGS) as cluster:
         node = cluster.nodes[2]
-        write(cluster.nodes[0], 20000)
+        write(cluster.nodes[0], 5000)
         table = damage_a_table(node)
         process = node.process
         node.start()
@@ -76,9 +79,9 @@ def test_one_flipped_bit_is_mended_by_the_others():
         for other in cluster.nodes[:2]:
             other.kill()
         with node.connect() as connection:
-            for number in range(0, 20000):
+            for number in range(0, 5000):
                 connection.send(encode("GRAMME.GET", f"key{number}", "R", "1"))
-            wrong = [number for number in range(0, 20000)
+            wrong = [number for number in range(0, 5000)
                      if connection.read_reply()[1:] != [f"value {number} ".encode() * 10]]
         assert not wrong, (len(wrong), wrong[:5])
 
@@ -86,19 +89,19 @@ def test_one_flipped_bit_is_mended_by_the_others():
 def test_a_single_node_says_what_it_has_lost_and_keeps_the_rest():
     with Cluster(1, settings=ALONE) as cluster:
         node = cluster.nodes[0]
-        write(node, 20000)
-        write(node, 20000, lambda number: f"later {number} " * 10)
+        write(node, 5000)
+        write(node, 5000, lambda number: f"later {number} " * 10)
         table = damage_a_table(node)
         node.start()
         wait_until(lambda: lost(node), "the node has found it, and started again")
         about = int(re.search(table + r" cannot be read at \d+: about (\d+) records are lost", lost(node)[0])[1])
         wait_until(node.is_ready, "it is ready")
-        found = replies(node, [encode("GET", f"key{number}") for number in range(20000)])
+        found = replies(node, [encode("GET", f"key{number}") for number in range(5000)])
         missing = [number for number, value in enumerate(found) if value is None]
         assert 0 < len(missing) < 200 and about < 200, (len(missing), about)
         assert all(value in (None, f"later {number} ".encode() * 10) for number, value in enumerate(found))
         write(node, 100)
-        print(f"     {len(missing)} of 20,000 keys are lost; it said about {about}")
+        print(f"     {len(missing)} of 5,000 keys are lost; it said about {about}")
 
 
 def read_all(node, count):
@@ -178,12 +181,12 @@ def test_a_wrong_length_in_the_journal_takes_one_record():
 def test_a_stop_while_it_starts_again_is_a_stop():
     with Cluster(1, settings=ALONE) as cluster:
         node = cluster.nodes[0]
-        write(node, 20000)
+        write(node, 5000)
         damage_a_table(node)
         node.start()
         wait_until(lambda: "event=starting-again" in node.log_text(), "it has found the damage")
         node.signal(signal.SIGTERM)
-        node.process.wait(20)
+        node.process.wait(WAIT_SECONDS)
 
 
 NO_REPLACE = """

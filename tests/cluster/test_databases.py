@@ -14,7 +14,7 @@ KEYS = 200
 
 
 def client_of(node, database):
-    return redis.Redis(port=node.port, db=database, socket_timeout=10, decode_responses=True)
+    return redis.Redis(port=node.port, db=database, socket_timeout=60, decode_responses=True)
 
 
 def fill(node, database, text):
@@ -38,6 +38,7 @@ def test_one_database_is_emptied_for_good():
         for database in (0, 1, 15):
             fill(nodes[database % 3], database, f"in {database}")
         nodes[2].stop()
+        cluster.wait_connected()
         try:
             client_of(nodes[0], 1).flushdb()
             assert False, "a flush without a member"
@@ -46,7 +47,8 @@ def test_one_database_is_emptied_for_good():
         check(nodes[:2], 1, "in 1")
         nodes[2].start()
         cluster.wait_ready()
-        wait_until(lambda: client_of(nodes[0], 1).flushdb(), "all members are there")
+        cluster.wait_connected()
+        client_of(nodes[0], 1).flushdb()
         for node in nodes:  # at once: what its disk has of the flush is the floor
             node.kill()
         for node in nodes:

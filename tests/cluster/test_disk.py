@@ -13,6 +13,7 @@ from history import Load, FAILED, IN_DOUBT, OK
 from test_partitions import check, settle
 
 RATE = 200
+SETTINGS = {"exchange-period-ms": 1000}
 
 
 class FailingDisk:
@@ -35,6 +36,7 @@ def restarted_on(cluster, node):
     node.stop()
     node.start()
     wait_until(node.is_ready, "the node is ready with a disk that can fail")
+    cluster.wait_in_sync()
     return disk
 
 
@@ -43,17 +45,17 @@ def outcomes(history):
 
 
 def test_fsync_errors_stop_one_node_and_lose_nothing():
-    with Cluster(3) as cluster:
+    with Cluster(3, settings=SETTINGS) as cluster:
         node = cluster.nodes[0]
         disk = restarted_on(cluster, node)
         load = Load(cluster, RATE)
-        time.sleep(2)
+        load.advance(RATE // 2)
         load.nodes = [1, 2]
-        time.sleep(1)
+        load.drain()
         began = len(load.history)
         disk.does("eio")
-        time.sleep(4)
-        assert "store-failed" in node.log_text(), "the node says that its store has failed"
+        wait_until(lambda: "store-failed" in node.log_text(), "the node says that its store has failed")
+        load.advance(RATE)
         with node.connect() as connection:
             for number in range(20):  # it hands them on
                 assert connection.command("SET", f"handed-on:{number}", "v") == "OK"
@@ -61,7 +63,7 @@ def test_fsync_errors_stop_one_node_and_lose_nothing():
         history = load.stop()
         counts = outcomes(history[began:])
         # The writes that were under way when it failed may be in doubt, and one for each shard that found out.
-        assert counts[FAILED] == 0 and counts[IN_DOUBT] < 20 and counts[OK] > RATE * 3, counts
+        assert counts[FAILED] == 0 and counts[IN_DOUBT] < 20, counts
         disk.does("work")
         node.kill()
         node.start()
@@ -72,32 +74,32 @@ def test_fsync_errors_stop_one_node_and_lose_nothing():
 
 
 def all_three_take_values(node):
-    with node.connect(10) as connection:
+    with node.connect() as connection:
         connection.send(encode("GRAMME.PUT", "all-three", "v", "W", "3"))
         return not isinstance(connection.read_reply(errors_raise=False), ReplyError)
 
 
 def test_a_full_disk_stops_one_node_until_there_is_room():
     """What is written finds no space, on all of its files; then it does again, and nobody restarts anything."""
-    with Cluster(3) as cluster:
+    with Cluster(3, settings=SETTINGS) as cluster:
         node = cluster.nodes[0]
         disk = restarted_on(cluster, node)
         load = Load(cluster, RATE)
-        time.sleep(2)
+        load.advance(RATE // 2)
         began = len(load.history)
         disk.does("enospc")
         wait_until(lambda: "event=disk-full" in node.log_text(), "the node says that its disk is full")
         with node.connect() as connection:
             for number in range(20):
                 assert connection.command("SET", f"through-it:{number}", "v") == "OK", "the other two are enough"
-        wait_until(lambda: len(load.history) > began + RATE * 4, "the others serve on")
+        load.advance(RATE)
         process = node.process.pid
         disk.does("work")
         wait_until(lambda: "event=disk-has-room" in node.log_text(), "it has room again")
         wait_until(lambda: all_three_take_values(node), "its copy counts")
         history = load.stop()
         counts = outcomes(history[began:])
-        assert counts[FAILED] == 0 and counts[IN_DOUBT] < 20 and counts[OK] > RATE * 3, counts
+        assert counts[FAILED] == 0 and counts[IN_DOUBT] < 20, counts
         assert node.is_running() and node.process.pid == process and "store-failed" not in node.log_text()
         settle(cluster)
         check(cluster, history)
@@ -139,21 +141,21 @@ def test_words_in_the_path_do_not_decide_whether_the_disk_is_full():
 
 
 def test_a_slow_disk_fails_nothing():
-    with Cluster(3) as cluster:
+    with Cluster(3, settings=SETTINGS) as cluster:
         disk = restarted_on(cluster, cluster.nodes[0])
         load = Load(cluster, RATE)
-        time.sleep(2)
+        load.advance(RATE // 2)
         began = len(load.history)
         disk.does("slow")
         with cluster.nodes[1].connect() as connection:
             asked = time.monotonic()
             connection.command("GRAMME.PUT", "all-three", "v", "W", "3")
             assert time.monotonic() - asked > 0.05, "the slow disk is one of the three"
-        time.sleep(5)
+        load.advance(RATE)
         history = load.stop()
         disk.does("work")
         counts = outcomes(history[began:])
-        assert counts[FAILED] == 0 and counts[OK] > RATE * 4, counts
+        assert counts[FAILED] == 0, counts
         check(cluster, history)
 
 

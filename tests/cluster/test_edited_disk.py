@@ -2,7 +2,7 @@
 """A stopped node's data is changed behind its back: among many keys one is damaged and one is gone, or bytes of its files
 are flipped. Exchange finds and mends it without a read, and nobody is ever given what is wrong, or told that it is absent.
 
-KEYS=1000000 makes it a million keys; 60,000 otherwise."""
+KEYS=1000000 makes it a million keys; 15,000 otherwise."""
 
 import os
 import random
@@ -12,7 +12,7 @@ import time
 
 from harness import ROOT, Cluster, ReplyError, encode, eventually, replies, run_tests, wait_until
 
-KEYS = int(os.environ.get("KEYS", "60000"))
+KEYS = int(os.environ.get("KEYS", "15000"))
 PERIOD_S = 2  # of exchange
 
 
@@ -73,7 +73,7 @@ def one_key_changed_and_one_removed(count):
         wait_until(nodes[2].is_ready, "the node is ready")
         ready = time.monotonic() - began
         nodes[2].explain([key(changed)])  # a read that finds damage makes the node check all of its data
-        wait_until(lambda: info(nodes[2], "gramme_trees_scrubbed")[0] > 1000 and
+        wait_until(lambda: info(nodes[2], "gramme_trees_scrubbed") >= info(nodes[2], "gramme_partitions_owned") and
                    info(nodes[2], "gramme_trees_unread") == [0], "all of its partitions were read")
         read = time.monotonic() - began
         wait_until(lambda: met_all(nodes[2]), "it met the other owners of every partition")
@@ -97,7 +97,7 @@ def test_one_key_changed_and_one_removed_among_many():
 
 
 def test_a_damaged_or_missing_tree_node_is_refilled_alone():
-    fields = {b"field:%09d" % number: value(number) for number in range(KEYS // 3)}
+    fields = {b"field:%09d" % number: value(number) for number in range(max(20000, KEYS // 3))}
     words = [word for field in fields.items() for word in field]
     settings = {"exchange-period-ms": PERIOD_S * 1000, "deadline-ms": 20000, "scrub-period-s": 1, "partitions": 16}
     with Cluster(3, settings=settings) as cluster:
@@ -127,7 +127,7 @@ def reads_correctly(node, unread):
     which the node closes its connections and restarts within the same process."""
     assert node.is_running()
     try:
-        with node.connect(20) as connection:
+        with node.connect() as connection:
             while unread:
                 assert connection.command("GET", key(unread[-1])) == value(unread[-1]) * 20, (node.index, unread[-1])
                 unread.pop()
@@ -141,7 +141,7 @@ def reads_correctly(node, unread):
 def test_flipped_bytes_in_its_files_are_served_to_nobody():
     with Cluster(3, settings={"exchange-period-ms": PERIOD_S * 1000}) as cluster:
         nodes = cluster.nodes
-        count = min(KEYS, 30000)
+        count = min(KEYS, 10000)
         requests = [encode("SET", key(number), value(number) * 20) for number in range(count)]
         replies(nodes[0], requests, 60)
         nodes[2].stop()  # the WAL goes into tables with the next start

@@ -45,9 +45,11 @@ def expect_increments(cluster, count):
 
 def serves_with(node, member_count):
     try:
+        if node.info("cluster").get("gramme_members_reachable") != str(member_count):
+            return False
         with node.connect() as client:
             client.command("EVAL", "return redis.call('SET', KEYS[1], 1)", 1, "{k}probe")
-        return node.info("cluster")["gramme_members_reachable"] == str(member_count)
+        return True
     except (OSError, ReplyError):
         return False
 

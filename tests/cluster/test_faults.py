@@ -1,12 +1,13 @@
 #!/usr/bin/python3
-"""Nodes that die, stop or come back, under clients of the others: no error, and nobody waits for a second."""
+"""Nodes that die, stop or come back, under clients of the others: no request fails.
+tests/scenarios/availability checks how long the requests take."""
 
 import signal
 import sys
 import threading
 import time
 
-from harness import Cluster, Resp, run_tests, wait_until
+from harness import DETECTING, WAIT_SECONDS, Cluster, Resp, run_tests, wait_until
 
 
 class Workload(threading.Thread):
@@ -20,24 +21,17 @@ class Workload(threading.Thread):
         self.done = threading.Event()
         self.written = {}
         self.requests = 0
-        self.slowest_s = 0.0
-        self.slowest_what = ""
         self.problem = None
 
     def request(self, connection, *words):
-        began = time.monotonic()
         reply = connection.command(*words)
-        took_s = time.monotonic() - began
         self.requests += 1
-        if took_s > self.slowest_s:
-            self.slowest_s = took_s
-            self.slowest_what = f"{words[0]} {words[1]}"
         return reply
 
     def run(self):
         try:
             with Resp(self.port) as connection:
-                while not self.done.is_set():
+                while not self.done.wait(0.004):
                     key = f"{self.name}:{self.requests % 211}"
                     value = b"%s %d" % (self.name.encode(), self.requests)
                     assert self.request(connection, "SET", key, value) == "OK"
@@ -49,7 +43,7 @@ class Workload(threading.Thread):
 
     def finish(self):
         self.done.set()
-        self.join(10)
+        self.join()
         assert self.problem is None, f"{self.name} after {self.requests} requests: {self.problem!r}"
         assert self.requests > 100, f"{self.name}: {self.requests} requests only"
 
@@ -68,13 +62,9 @@ def let_pass(workloads, count):
                f"{count} more requests of each")
 
 
-def finish_workloads(workloads, limit_s=1.0):
+def finish_workloads(workloads):
     for workload in workloads:
         workload.finish()
-    slowest = max(workloads, key=lambda workload: workload.slowest_s)
-    print(f"{sum(workload.requests for workload in workloads)} requests, the slowest {slowest.slowest_s * 1000:.0f} ms "
-          f"({slowest.slowest_what} of {slowest.name})")
-    assert slowest.slowest_s < limit_s, f"a request took {slowest.slowest_s:.2f} s"
 
 
 def check_everywhere(cluster, workloads, nodes=None):
@@ -95,7 +85,7 @@ def one_killed(nodes):
         victim.kill()
         let_pass(workloads, 500)
         victim.start()
-        cluster.wait_ready(20, [victim])
+        cluster.wait_ready(nodes=[victim])
         # Its clock begins where its last bound was: what it stamps moves the clocks of the others.
         workloads += start_workloads([victim])
         let_pass(workloads, 200)
@@ -112,19 +102,18 @@ def test_one_of_five_killed_and_back():
 
 
 def one_paused(nodes):
-    with Cluster(nodes) as cluster:
+    with Cluster(nodes, timeouts=DETECTING) as cluster:
         victim = cluster.nodes[0]
         workloads = start_workloads(cluster.nodes[1:])
         let_pass(workloads, 200)
         victim.pause()
-        paused_at = time.monotonic()
+        for node in cluster.nodes[1:]:
+            node.wait_reachable(nodes - 1)
         let_pass(workloads, 300)
-        while time.monotonic() - paused_at < 3:
-            let_pass(workloads, 50)
         victim.resume()
         let_pass(workloads, 300)
         finish_workloads(workloads)
-        cluster.wait_ready(10, [victim])
+        cluster.wait_connected()
         check_everywhere(cluster, workloads)
 
 
@@ -145,32 +134,30 @@ def test_clean_restart_of_each_in_turn():
             assert node.stop() == 0, node.log_text()[-1000:]
             let_pass(workloads, 200)
             node.start()
-            cluster.wait_ready(20, [node])
+            cluster.wait_ready(nodes=[node])
             assert node.info("cluster")["gramme_started_clean"] == "1"
         finish_workloads(workloads)
         check_everywhere(cluster, workloads)
 
 
-def test_without_a_majority_there_is_an_answer_in_time():
-    """Two of three gone: W=2 cannot be met, and every request is told so within its deadline."""
-    with Cluster(3) as cluster:
+def test_without_a_majority_there_is_an_answer():
+    """Two of three gone: W=2 cannot be met, and every request is told so."""
+    with Cluster(3, timeouts=DETECTING) as cluster:
         with cluster.nodes[0].connect() as connection:
             assert connection.command("SET", "before", "1") == "OK"
             cluster.nodes[1].kill()
             cluster.nodes[2].pause()
             refused = set()
             for number in range(10):
-                began = time.monotonic()
                 connection.send(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\n%d\r\n" % number)
                 refused.add(str(connection.read_reply(errors_raise=False)).split()[0])
-                took_s = time.monotonic() - began
-                assert took_s < 2, f"an answer took {took_s:.2f} s"
             assert refused <= {"NOREPLICAS", "INDOUBT"}, refused
             connection.send(b"*2\r\n$3\r\nGET\r\n$6\r\nbefore\r\n")
             assert str(connection.read_reply(errors_raise=False)).startswith("NOQUORUM")
             cluster.nodes[2].resume()
             cluster.nodes[1].start()
-            cluster.wait_ready(20)
+            cluster.wait_ready()
+            cluster.wait_connected()
             assert connection.command("GET", "before") == b"1"
             assert connection.command("SET", "after", "2") == "OK"
 
@@ -196,13 +183,13 @@ def test_a_stop_under_load_be_it_cut_short_leaves_no_tree_that_is_not_of_its_dat
             if cut_after_s is not None:
                 time.sleep(cut_after_s)
                 third.kill()
-            was_whole = third.process.wait(15) == 0
+            was_whole = third.process.wait(WAIT_SECONDS) == 0
             third.start()
             cluster.wait_ready()
             kept, owned = figures(third, "trees_kept", "partitions_owned")
             assert kept in (0, owned) and (kept == owned or not was_whole), (cut_after_s, was_whole, kept, owned)
             let_pass(workloads, 100)
-            finish_workloads(workloads, 5.0)
+            finish_workloads(workloads)
             wait_until(lambda: is_read_and_equal(third), "it was read, and met the owners")
             assert figures(third, "trees_diverged") == [0], third.log_text()[-2000:]
 

@@ -177,7 +177,7 @@ def test_certificates_and_a_pair_that_cannot_connect():
 
 
 def test_a_slow_link_and_a_slow_node():
-    with LinkedCluster(4, SMALL) as cluster:
+    with LinkedCluster(4, {**SMALL, "deadline-ms": 1000}) as cluster:
         asked, near, far, slow = cluster.nodes
         with stuttering((lambda: cluster.links.cut([near.index], [far.index]), cluster.links.heal),
                         (lambda: slow.signal(signal.SIGSTOP), slow.resume)):

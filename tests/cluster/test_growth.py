@@ -4,12 +4,12 @@
 import sys
 import time
 
-from harness import Cluster, run_tests, wait_until
+from harness import WAIT_SECONDS, Cluster, run_tests, wait_until
 from history import IN_DOUBT, OK, Load, availability, lost_writes, phantoms, resurrections
 from members import (assert_even, check, commit, grow, read_all, replace_dead, shrink, stage, told, wait_for_newcomers,
                      wait_settled)
 
-PARTITIONS = 128
+PARTITIONS = 64
 
 
 def storage(kind):
@@ -71,13 +71,13 @@ def live_through(kind):
             growing.at_rest(members)
         leavers = members[-4:]
         growing.use(members[:-4])
-        time.sleep(0.2)  # what they were asked already is answered
+        growing.load.drain()
         members = shrink(members, leavers)
         growing.at_rest(members)
         dead = members[1]
         growing.use([node for node in members if node is not dead])
         growing.load.lives[dead.index] += 1
-        time.sleep(0.2)
+        growing.load.drain()
         killed = time.monotonic()
         dead.kill()
         wait_until(lambda: not any(all(m["reachable"] for m in told(node)["members"])
@@ -93,7 +93,7 @@ def live_through(kind):
         assert not failed, [(operation.name, operation.detail, operation.first_failure,
                              f"{operation.start - killed:.3f} s after the kill") for operation in failed][:10]
         dead.start()
-        assert dead.process.wait(20) == 3, dead.log_text()[-1500:]
+        assert dead.process.wait(WAIT_SECONDS) == 3, dead.log_text()[-1500:]
         assert "a new node-id and an empty data folder" in dead.log_text()
 
 
@@ -131,7 +131,7 @@ def test_a_change_goes_on_through_crashes():
                 cluster.wait_ready(nodes=[node])
         members = members[:3] + [newcomer]
         wait_settled(members[0], version)
-        assert leaver.process.wait(20) in (0, 3), leaver.log_text()[-1500:]
+        assert leaver.process.wait(WAIT_SECONDS) in (0, 3), leaver.log_text()[-1500:]
         cluster.wait_ready(nodes=members)
         growing.at_rest(members)
         growing.finish(members)

@@ -11,7 +11,7 @@ import sys
 import threading
 import time
 
-from harness import Cluster, ReplyError, Resp, encode, many_files, run_tests, wait_until
+from harness import WAIT_SECONDS, Cluster, ReplyError, Resp, encode, many_files, run_tests, wait_until
 
 MIB = 1024 * 1024
 SEED = 20260101
@@ -49,7 +49,7 @@ class Bystander(threading.Thread):
                     assert connection.command("GET", key) == value
                     self.longest_s = max(self.longest_s, *(now - then for now, then in zip(self.work(), before)))
                     self.rounds += 1
-                    time.sleep(0.002)
+                    time.sleep(0.01)
         except Exception as error:
             self.problem = error
 
@@ -141,7 +141,7 @@ def test_malformed_requests_end_in_an_error_and_nothing_else():
                 stranger.send(data)
                 reply = stranger.read_reply(errors_raise=False)
                 assert isinstance(reply, ReplyError) and "Protocol error" in str(reply), (data[:40], reply)
-                assert stranger.closed_within(3), data[:40]
+                assert stranger.closed_within(WAIT_SECONDS), data[:40]
         for data in HARMLESS:
             with node.connect() as stranger:
                 stranger.send(data + encode("PING"))
@@ -298,7 +298,7 @@ def test_more_clients_than_allowed():
                 with node.connect() as stranger:
                     reply = stranger.read_reply(errors_raise=False)
                     assert str(reply) == "ERR max number of clients reached", reply
-                    assert stranger.closed_within(2)
+                    assert stranger.closed_within(WAIT_SECONDS)
             for client in clients:
                 assert client.command("PING") == "PONG"
 
@@ -348,7 +348,7 @@ def test_strangers_who_say_nothing_keep_no_peer_out():
             other = cluster.nodes[1]
             other.kill()
             other.start()
-            cluster.wait_ready(5, [other])
+            cluster.wait_ready(nodes=[other])
             with node.connect() as connection:
                 assert connection.command("SET", "after", "all") == "OK"
 

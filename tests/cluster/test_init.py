@@ -77,7 +77,8 @@ def let_in(desk, printed):
             return file.read()
     wait_until(lambda: "waiting-to-join" in log(), "it asks to join")
     join, = desk.type(printed, "gramme cluster join")
-    desk.run(*join)
+    wait_until(lambda: subprocess.run([BINARY, *join], cwd=desk.path(), capture_output=True).returncode == 0,
+               "the member knows of the new node")
     plan, = desk.type(printed, "gramme cluster plan")
     commit, = desk.type(desk.run(*plan), "gramme cluster commit")
     watch = shlex.split(desk.run(*commit).split("'")[1])[1:]

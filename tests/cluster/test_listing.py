@@ -3,14 +3,13 @@
 
 import subprocess
 import sys
-import time
 
 import redis
 from redis.cluster import ClusterNode, RedisCluster
 
 from harness import Cluster, ReplyError, encode, replies, run_tests, wait_until
 
-KEYS = 5000
+KEYS = 2000
 
 
 def scan(node, *options):
@@ -162,7 +161,7 @@ def test_what_stays_is_told_whatever_comes_and_goes():
         load = subprocess.Popen(["redis-benchmark", "-p", str(cluster.nodes[1].port), "-t", "set", "-r", "5000", "-n",
                                  "100000000", "-c", "4", "-q"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         try:
-            time.sleep(0.5)
+            wait_until(lambda: count(cluster.nodes) > len(stay), "the other keys arrive")
             for _ in range(5):
                 found = [key for node in cluster.nodes for key in scan(node, "COUNT", 100)[0]]
                 assert {key.encode() for key in stay} <= set(found)

@@ -7,7 +7,7 @@ import time
 
 from harness import Cluster, ReplyError, run_tests, wait_until
 
-BURST_S = 5
+BURST_S = 2
 MB = 1 << 20
 
 
@@ -46,7 +46,7 @@ def test_a_burst_passes_when_its_cause_does():
         steady = [Steady(node) for node in cluster.nodes]
         for client in steady:
             client.start()
-        time.sleep(1)
+        wait_until(lambda: all(client.outcomes for client in steady), "the steady clients run")
         began = time.monotonic()
         bursts = [burst(node, 700, 16) for node in cluster.nodes]
         most = 0
@@ -76,7 +76,7 @@ def test_thousands_of_clients_at_once_get_an_answer_each():
     """More than may be under way: some are turned away at once, none waits for its deadline in vain."""
     with Cluster(3, settings={"max-requests": 64}) as cluster:
         node = cluster.nodes[0]
-        connections = [node.connect(10) for _ in range(400)]
+        connections = [node.connect() for _ in range(400)]
         for number, connection in enumerate(connections):
             connection.send(b"*3\r\n$3\r\nSET\r\n$4\r\nk%03d\r\n$1\r\nv\r\n" % number)
         replies = [connection.read_reply(errors_raise=False) for connection in connections]

@@ -5,7 +5,7 @@ import os
 import subprocess
 import sys
 
-from harness import ROOT, Cluster, ReplyError, Resp, run_tests, wait_until
+from harness import ROOT, WAIT_SECONDS, Cluster, ReplyError, Resp, run_tests, wait_until
 
 LOADING = "LOADING Gramme is loading the dataset in memory"
 
@@ -46,7 +46,7 @@ def test_clients_are_told_and_then_served_on_the_same_connection():
         node = cluster.nodes[0]
         assert node.stop() == 0
         store = start_held(cluster, node)
-        with node.connect(10) as connection, node.connect(10) as half:
+        with node.connect() as connection, node.connect() as half:
             for words in (["PING"], ["SET", "k", "v" * 1000000], ["MULTI"], ["HELLO", "3"]):
                 assert answer(connection, *words) == LOADING, words
             connection.send(b"PING\r\nGET k\r\n" + b"*2\r\n$4\r\ninfo\r\n$6\r\nserver\r\n")
@@ -54,7 +54,7 @@ def test_clients_are_told_and_then_served_on_the_same_connection():
             information = connection.read_reply().decode().splitlines()
             assert "loading:1" in information and "redis_version:7.4.0" in information, information
             half.send(b"*2\r\n$3\r\nGET\r\n$1")
-            with node.connect(10) as browser:
+            with node.connect() as browser:
                 browser.send(b"POST / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\nSET k v\r\n")
                 assert browser.file.read() == b""
             try:
@@ -65,8 +65,8 @@ def test_clients_are_told_and_then_served_on_the_same_connection():
             store.open()
             cluster.wait_ready()
             assert connection.command("SET", "k", "v") == "OK"
-            assert half.closed_within(5), "half a command was read, and is lost"
-        assert int(node.info("clients")["gramme_clients"]) == 1
+            assert half.closed_within(WAIT_SECONDS), "half a command was read, and is lost"
+        wait_until(lambda: node.info("clients")["gramme_clients"] == "1", "the closed clients are not counted")
 
 
 def test_commands_wait_for_a_store_that_is_open_soon():
@@ -76,7 +76,7 @@ def test_commands_wait_for_a_store_that_is_open_soon():
             assert connection.command("SET", "k", "v") == "OK"
         node.kill()
         store = start_held(cluster, node)
-        with node.connect(10) as connection, node.connect(10) as other:
+        with node.connect() as connection, node.connect() as other:
             other.send(b"HELLO 2\r\nGET k\r\n")
             connection.send(b"PING\r\nGET k\r\nPING\r\n")
             assert str(connection.read_reply(errors_raise=False)) == LOADING
@@ -89,9 +89,9 @@ def test_a_node_that_loads_can_be_stopped():
     with Cluster(1, start=False, settings={"replicas": 1}) as cluster:
         node = cluster.nodes[0]
         start_held(cluster, node)
-        with node.connect(10) as connection:
+        with node.connect() as connection:
             assert answer(connection, "PING") == LOADING
-        assert node.stop(5) == 0
+        assert node.stop() == 0
 
 
 if __name__ == "__main__":

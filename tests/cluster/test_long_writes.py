@@ -33,7 +33,7 @@ def watching(node):
 
 
 def test_readers_see_all_of_a_long_write_or_none():
-    with Cluster(3, settings={"deadline-ms": 3000}) as cluster:
+    with Cluster(3) as cluster:
         coordinator, second, third = cluster.replicas_and_others("scores")[0]
         with watching(third) as sizes, coordinator.connect() as local, second.connect() as forwarded:
             local.send(encode(*ADDITION) + encode("ZCARD", "scores"))
@@ -45,7 +45,7 @@ def test_readers_see_all_of_a_long_write_or_none():
 
 
 def test_a_long_write_reads_its_tree_from_the_disk():
-    with Cluster(1, settings={"deadline-ms": 3000}) as cluster:
+    with Cluster(1, on_disk=True) as cluster:
         node = cluster.nodes[0]
         with node.connect() as connection:
             assert connection.command(*ADDITION) == COUNT

@@ -11,7 +11,7 @@ import subprocess
 import sys
 import time
 
-from harness import BINARY, Cluster, run_tests, wait_until
+from harness import BINARY, WAIT_SECONDS, Cluster, run_tests, wait_until
 from members import (address, check, commit, gramme_cluster, grow, plan, read_all, refusal, shrink, stage, told,
                      wait_for_newcomers, wait_settled)
 from test_edited_disk import edit_store
@@ -61,7 +61,7 @@ def test_staged_changes_are_known_everywhere_and_commits_want_what_was_seen():
                 except Exception as error:  # a reply that says so
                     assert "already" in str(error), error
         fourth.process.send_signal(signal.SIGTERM)
-        assert fourth.process.wait(15) == 0
+        assert fourth.process.wait(WAIT_SECONDS) == 0
 
 
 def test_a_node_that_is_alone_at_its_host_is_named_by_that():
@@ -93,7 +93,7 @@ def test_an_aborted_change_leaves_all_as_it_was():
         found = read_all(first, keys, 3)
         assert all(found[key] == key.replace("key", "value") for key in keys)
         check(first)
-        assert newcomer.process.wait(20) in (0, 3), newcomer.log_text()[-1500:]
+        assert newcomer.process.wait(WAIT_SECONDS) in (0, 3), newcomer.log_text()[-1500:]
 
 
 def test_who_may_not_join_is_told_why():
@@ -110,7 +110,7 @@ def test_who_may_not_join_is_told_why():
                           (other_shape, "the cluster was created with 16"),
                           (other_keyspaces, "keyspaces in this configuration differ")):
             node.start()
-            assert node.process.wait(15) == 3, node.log_text()
+            assert node.process.wait(WAIT_SECONDS) == 3, node.log_text()
             assert why in node.log_text(), node.log_text()
 
 
@@ -177,7 +177,7 @@ def test_a_wiped_founder_learns_what_it_missed():
         founder.kill()
         founder.start()
         cluster.wait_ready(nodes=[founder])
-        assert told(founder)["version"] == told(members[1])["version"]
+        wait_until(lambda: told(founder)["version"] == told(members[1])["version"], "it has the membership")
         with founder.connect() as connection:
             assert all(connection.command("GET", key) == key.encode() for key in keys)
         gramme_cluster("wait-healthy", address(founder))
@@ -191,7 +191,7 @@ def test_a_damaged_membership_record_is_never_served_from():
         assert newcomer.stop() == 0
         edit_store(cluster, newcomer, ("flip-metadata", "membership"))
         newcomer.start()
-        assert newcomer.process.wait(15) == 1, newcomer.log_text()
+        assert newcomer.process.wait(WAIT_SECONDS) == 1, newcomer.log_text()
         assert "level=error" in newcomer.log_text()
         edit_store(cluster, newcomer, ("remove-metadata", "membership"))
         newcomer.start()
@@ -206,7 +206,7 @@ def test_the_shape_of_a_cluster_cannot_be_configured_away():
         assert node.stop() == 0
         node.rewrite_config(("partitions 16", "partitions 32"))
         node.start()
-        assert node.process.wait(15) == 3, node.log_text()
+        assert node.process.wait(WAIT_SECONDS) == 3, node.log_text()
         assert "the cluster was created with 16" in node.log_text()
 
 
@@ -227,23 +227,26 @@ def test_watching_changes_nothing():
         newcomer.start()
         wait_for_newcomers([first], [newcomer])
         stage(first, "join", newcomer.id)
+        newcomer.pause()  # so that the change cannot end before it is watched
         version = commit(first)
         master, slave = pty.openpty()
         on_terminal = subprocess.Popen([BINARY, "cluster", "watch", address(first)], stdout=slave, stderr=slave)
         in_lines = subprocess.Popen([BINARY, "cluster", "watch", address(first)], stdout=subprocess.PIPE, text=True)
         os.close(slave)
         try:
-            drawn = read_until(master, b"partitions left", 15)
+            drawn = read_until(master, b"partitions left", WAIT_SECONDS)
             assert b"\033[K" in drawn, drawn
+            first_line = in_lines.stdout.readline()
+            newcomer.resume()
             on_terminal.kill()  # the terminal is gone: the change goes on
             wait_settled(first, version)
-            assert in_lines.wait(15) == 0
+            assert in_lines.wait(WAIT_SECONDS) == 0
         finally:
             for watcher in (on_terminal, in_lines):
                 watcher.kill()
                 watcher.wait()
         lines = in_lines.stdout.read().splitlines()
-        assert any("joint" in line for line in lines) and "rest" in lines[-1], lines
+        assert ("joint" in first_line or "gathering" in first_line) and "rest" in lines[-1], lines
         os.close(master)
         check(first)
 
@@ -252,7 +255,7 @@ def test_check_finds_what_is_wrong():
     with Cluster(3, settings={"partitions": 16, "storage": "memory"}) as cluster:
         first, second, third = cluster.nodes
         check(first)
-        third.kill()
+        cluster.kill(third)
         code, text = refusal("check", "--json", address(first))
         found = json.loads(text)
         assert code == 1 and not found["ok"] and any("is unreachable" in line for line in found["findings"]), text

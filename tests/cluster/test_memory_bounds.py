@@ -104,10 +104,7 @@ def test_a_command_that_reads_many_large_values_from_other_nodes():
         for node in cluster.nodes:
             with node.connect(120) as client:
                 client.command("SETRANGE", "large", 2 * MIB, "x")
-                # On a busy machine the only replica can be silent for long enough to fail a read with NOQUORUM. Its
-                # answers are then still queued when the next attempt begins, so the limit has room for two attempts.
-                exists = [["EXISTS", *["large"] * 400]]
-                wait_until(lambda: pipeline(client, exists) == [400], "EXISTS counts every key")
+                assert client.command("EXISTS", *["large"] * 400) == 400
         peaks = [peak_mib_of(node) for node in cluster.nodes]
         assert max(peaks) <= LIMIT_MIB, peaks
 

@@ -59,7 +59,7 @@ def test_documents():
         assert ask(node, f"http://{node.host}/state.json").status == 200
         assert ask(node, "http://elsewhere.example/state.json", {"Host": node.host}).status == 421
         ring = json.loads(ask(node, "/ring.json").body)
-        assert ring["members"] == [node.id] and ring["owners"] == [[0]] * 1024
+        assert ring["members"] == [node.id] and ring["owners"] == [[0]] * 64
 
 
 def test_a_node_serves_without_its_page():

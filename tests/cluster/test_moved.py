@@ -96,12 +96,12 @@ def test_a_cluster_client_follows_a_death_and_a_return():
     with MovedCluster(4) as cluster:
         def client_new():
             running = [ClusterNode("127.0.0.1", moved_port(node)) for node in cluster.nodes if node.is_running()]
-            return RedisCluster(startup_nodes=running, socket_timeout=5, cluster_error_retry_attempts=10)
+            return RedisCluster(startup_nodes=running, socket_timeout=60, cluster_error_retry_attempts=10)
         client = client_new()
         keys = [f"user:{number}" for number in range(200)]
         for key in keys:
             assert client.set(key, key)
-        cluster.nodes[3].kill()
+        cluster.kill(cluster.nodes[3])
         wait_until(lambda: all(ask(moved_port(cluster.nodes[0]), "GET", key) is not None for key in keys[:20]),
                    "another owner is named")
 

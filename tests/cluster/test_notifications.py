@@ -1,13 +1,11 @@
 #!/usr/bin/python3
-"""Keyspace notifications on real nodes. A busy machine can look like a failure, after which events may be lost or
-repeated, so a test that counts events gets a few attempts."""
+"""Keyspace notifications on real nodes."""
 
 import contextlib
-import functools
 import sys
 import time
 
-from harness import Cluster, ReplyError, encode, replies, run_tests_on, wait_until
+from harness import PATIENT, Cluster, ReplyError, encode, replies, run_tests_on, wait_until
 from regions import RegionCluster
 from subscriber import Subscriber, set_events
 
@@ -16,17 +14,9 @@ SETTINGS = {"shards": 2, "partitions": 64, "deadline-ms": 10000, "moved-port-off
             "notify-keyspace-events": "Kl"}
 
 
-def with_attempts(test):
-    @functools.wraps(test)
-    def attempt(cluster):
-        for left in (2, 1, 0):
-            try:
-                return test(cluster, f"{test.__name__}:{left}:")
-            except (AssertionError, ReplyError) as error:
-                print(f"     attempt failed: {error}")
-                if left == 0:
-                    raise
-    return attempt
+def with_prefix(test):
+    """Gives the test a key prefix of its own."""
+    return lambda cluster: test(cluster, f"{test.__name__}:")
 
 
 def run(node, *commands):
@@ -64,9 +54,10 @@ def test_the_setting_belongs_to_the_cluster(cluster):
             node.kill()
     cluster.start()
     wait_until(lambda: all(setting_of(node) == "gxE" for node in cluster.nodes), "the setting has survived")
+    cluster.wait_in_sync()
 
 
-@with_attempts
+@with_prefix
 def test_every_subscriber_gets_each_event_once(cluster, prefix):
     """A cluster client subscribes at the second port of every node, and gets each event from one of them."""
     set_events(cluster.nodes[1], "EA")
@@ -86,7 +77,7 @@ def test_every_subscriber_gets_each_event_once(cluster, prefix):
         assert all(share.messages for share in shares)
 
 
-@with_attempts
+@with_prefix
 def test_commands_that_take_several_steps(cluster, prefix):
     node = cluster.nodes[0]
     a, b, c, big, other = names(prefix, 5)
@@ -117,7 +108,7 @@ def test_commands_that_take_several_steps(cluster, prefix):
         check(["DEL", a, b, big, other], ("del", a), ("del", big), ("del", other))
 
 
-@with_attempts
+@with_prefix
 def test_fields_expire(cluster, prefix):
     """The large hash keeps its expiry times in a tree. The small one ends with its last field."""
     node = cluster.nodes[0]
@@ -129,17 +120,18 @@ def test_fields_expire(cluster, prefix):
     set_events(node, "EA")
     with Subscriber(cluster.nodes[1].port) as subscriber:
         run(node, *[["HPEXPIRE", key, ms, "FIELDS", 1, field] for key in (small, large)
-                    for field, ms in (("a", 400), ("b", 1200), ("c", 800))], ["HPERSIST", large, "FIELDS", 1, "c"])
-        subscriber.await_keys("hexpired", [large])
-        run(node, ["HGETDEL", large, "FIELDS", 1, "c"])
+                    for field, ms in (("c", 800000), ("a", 200))])
+        subscriber.await_keys("hexpired", [small, large])
+        run(node, ["HPERSIST", large, "FIELDS", 1, "c"], ["HGETDEL", large, "FIELDS", 1, "c"],
+            *[["HPEXPIRE", key, 200, "FIELDS", 1, "b"] for key in (large, small)])
         subscriber.await_keys("del", [small])
         expire_more(node, prefix, subscriber)
-        for key, expected in ((small, "hexpire hexpire hexpired hexpired del"),
-                              (large, "hexpire hexpire hexpire hpersist hexpired hdel hexpired")):
+        for key, expected in ((small, "hexpire hexpired hexpire hexpired del"),
+                              (large, "hexpire hexpire hexpired hpersist hdel hexpire hexpired")):
             assert [event for event, name in subscriber.events() if name == key] == expected.split(), key
 
 
-@with_attempts
+@with_prefix
 def test_a_field_that_is_replaced_just_after_its_expiry(cluster, prefix):
     """Most of the writes come before the announcer's next tick. A field that is replaced in time raises nothing."""
     node = cluster.nodes[0]
@@ -189,7 +181,7 @@ class SpringSessions:
         self.save(session, 0)
 
 
-@with_attempts
+@with_prefix
 def test_spring_session(cluster, prefix):
     node = cluster.nodes[1]
     set_events(node, "")
@@ -197,20 +189,21 @@ def test_spring_session(cluster, prefix):
     with Subscriber(node.port, "__keyevent@0__:del", "__keyevent@0__:expired",
                     prefix + "event:0:created:*") as listener:
         for session in ("active", "leaves", "anonymous"):
-            sessions.save(session, 2, is_new=True)
+            sessions.save(session, 600, is_new=True)
         sessions.save("active", 1800)
         sessions.delete("leaves")
         sessions.change_id("anonymous", "idle")
+        sessions.save("idle", 1)
         listener.await_keys("expired", [sessions.shadow("idle")])
         expire_more(node, "spring", listener)
         assert [event for event in listener.events() if event[1].startswith(prefix)] == [
             ("del", sessions.shadow("leaves")), ("expired", sessions.shadow("idle"))]
         assert sum(":created:" in channel for channel, _ in listener.messages) == 3
         assert run(node, ["HGETALL", sessions.hash("idle")], ["SREM", sessions.index, "idle"],
-                   ["SMEMBERS", sessions.index]) == [[b"maxInactiveInterval", b"2"], 1, [b"active"]]
+                   ["SMEMBERS", sessions.index]) == [[b"maxInactiveInterval", b"1"], 1, [b"active"]]
 
 
-@with_attempts
+@with_prefix
 def test_expiry_outlives_a_node(cluster, prefix):
     """The keys are older than the setting. They expire while a node is dead, and after it has returned."""
     node, victim = cluster.nodes[:2]
@@ -232,7 +225,7 @@ def test_expiry_outlives_a_node(cluster, prefix):
         assert subscriber.keys("expired") == sorted(keys)
 
 
-@with_attempts
+@with_prefix
 def test_each_evicted_key_is_announced_once(cluster, prefix):
     """The first keys are older than the policy, so a delete evicts them. Replicas drop the others by themselves."""
     node = cluster.nodes[0]
@@ -253,11 +246,12 @@ def test_each_evicted_key_is_announced_once(cluster, prefix):
             run(node, ["CONFIG", "SET", "maxmemory", 0, "maxmemory-policy", "noeviction"])
 
 
-@with_attempts
+@with_prefix
 def test_regions(_, prefix):
     settings = {"shards": 2, "partitions": 16, "deadline-ms": 10000, "keyspace home:": "home-region east"}
     sizes = {"east": 2, "west": 3}
-    with RegionCluster(sizes, replicas=2, settings=settings) as cluster, contextlib.ExitStack() as stack:
+    with RegionCluster(sizes, replicas=2, settings=settings, timeouts=PATIENT) as cluster, \
+            contextlib.ExitStack() as stack:
         east = cluster.regions["east"][0]
         set_events(east, "EAm")
         subscribers = [stack.enter_context(Subscriber(node.port)) for node in cluster.nodes]

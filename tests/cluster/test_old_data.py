@@ -278,8 +278,7 @@ def opens_whole(name):
                    "hints are home")
         if data is Histories:
             await_purge(cluster, LIVE_KEYS)
-        cluster.nodes[0].kill()
-        time.sleep(1)
+        cluster.kill(cluster.nodes[0])
         data.check(cluster.nodes[3])  # the one that was down has it all
         if data is not Data:
             data.grow(cluster.nodes[3])

@@ -12,7 +12,7 @@ import sys
 import redis
 from redis.cluster import ClusterNode, RedisCluster
 
-from harness import BINARY, Cluster, Resp, encode, free_ports, replies, run_tests, wait_until
+from harness import BINARY, WAIT_SECONDS, Cluster, Resp, encode, free_ports, replies, run_tests, wait_until
 
 OFFSET = 8  # within the ports that the harness keeps for one cluster
 SETTINGS = {"moved-port-offset": OFFSET, "answers-for": "cluster", "partitions": 256}
@@ -20,7 +20,8 @@ SETTINGS = {"moved-port-offset": OFFSET, "answers-for": "cluster", "partitions":
 
 class OneAddress(Cluster):
     def __init__(self, nodes, **settings):
-        super().__init__(nodes, settings={**SETTINGS, **settings}, room=OFFSET)
+        super().__init__(nodes, settings={**SETTINGS, **settings}, room=OFFSET, start=False)
+        self.start()
 
 
 def fill(node, keys):
@@ -34,7 +35,7 @@ def wait_informed(cluster):
 
 
 def client_of(node):
-    return redis.Redis(port=node.port, socket_timeout=10)
+    return redis.Redis(port=node.port, socket_timeout=60)
 
 
 def told(node, count):
@@ -182,7 +183,7 @@ def test_dev_clears_by_pattern():
                 assert left == 0, f"{left} of 300 are left, without an error"
         finally:
             dev.send_signal(signal.SIGINT)
-            dev.wait(20)
+            dev.wait(WAIT_SECONDS)
             dev.stdout.close()
 
 

@@ -4,7 +4,6 @@
 import socket
 import sys
 import threading
-import time
 
 import redis
 from redis.cluster import ClusterNode, RedisCluster
@@ -57,8 +56,9 @@ def test_whoever_listens_at_any_node_is_told():
             by_pattern = [Listener(node, patterns=["n*s"]) for node in nodes]
             deaf = Listener(nodes[1], ["other"])
             wait_until(lambda: is_heard(nodes, listeners + by_pattern, "news"), "all listen")
-            time.sleep(0.2)
+            nodes[0].ask("PUBLISH", "news", "last probe")
             for listener in listeners + by_pattern:
+                wait_until(lambda: (b"news", b"last probe") in listener.told, "the probes have arrived")
                 listener.told.clear()
             for index in range(300):
                 with nodes[index % 3].connect() as connection:
@@ -127,9 +127,9 @@ def test_cluster_clients_publish_and_listen():
         client = RedisCluster(startup_nodes=[ClusterNode(nodes[0].host, nodes[0].port)])
         listener = client.pubsub(node=ClusterNode(nodes[1].host, nodes[1].port), host=nodes[1].host, port=nodes[1].port)
         listener.subscribe("news")
-        assert listener.get_message(timeout=5)["type"] == "subscribe"
+        assert listener.get_message(timeout=60)["type"] == "subscribe"
         client.publish("news", "hello")
-        message = listener.get_message(timeout=5)
+        message = listener.get_message(timeout=60)
         assert message["type"] == "message" and message["data"] == b"hello", message
         listener.close()
         client.close()

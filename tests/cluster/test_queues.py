@@ -168,9 +168,6 @@ def done_once(kind):
         work = Work(cluster, kind)
         done = work.finish(work.is_done)
         again = {job: times for job, times in done.items() if times > 1}
-        if any("event=peer-silent" in node.log_text() for node in cluster.nodes):
-            print(f"     this machine is so busy that a node was given up: {len(again)} jobs done again")
-            return
         assert not again, again
         assert work.lost_answers(work.all()) == 0
         assert not any(lengths(cluster, "jobs", *(f"working:{number}" for number in range(CONSUMERS))))

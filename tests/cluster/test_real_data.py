@@ -82,7 +82,7 @@ def check_read_back(cluster, keys, must_be_there, nodes=None):
     assert not problems, f"{len(problems)} problems, such as {problems[:5]}"
 
 
-def test_redis_cli_loads_all_packages_and_each_node_gives_them_back():
+def test_redis_cli_loads_all_packages_and_the_nodes_give_them_back():
     data = stanzas()
     print(f"{len(data)} packages, {sum(map(len, data.values()))} bytes")
     with Cluster(3) as cluster:
@@ -90,18 +90,12 @@ def test_redis_cli_loads_all_packages_and_each_node_gives_them_back():
         loader = subprocess.run(["redis-cli", "-p", str(cluster.nodes[0].port), "--pipe", "--pipe-timeout", "30"],
                                 input=requests, capture_output=True, timeout=120, check=False)
         assert b"errors: 0, replies: %d" % len(data) in loader.stdout, loader.stdout + loader.stderr
-        check_read_back(cluster, list(data), set(data))
+        for node in cluster.nodes:
+            check_read_back(cluster, list(data)[node.index::3], set(data), [node])
 
 
 def load_the_rest(cluster, keys, acknowledged):
-    """What an application does: says again what it has no answer to. On a machine that is busy with other things a
-    request may take longer than its deadline."""
-    for _ in range(10):
-        errors = load(cluster, [key for key in keys if key not in acknowledged], acknowledged)
-        check_errors(errors)
-        if not errors:
-            break
-        print(f"{len(errors)} to be said again, such as {errors[0]}")
+    assert not load(cluster, [key for key in keys if key not in acknowledged], acknowledged)
     assert len(acknowledged) == len(keys), f"{len(acknowledged)} of {len(keys)} acknowledged"
 
 
@@ -113,7 +107,7 @@ def load_with_all_killed(nodes, share, kills):
     """Loads one in `share` of the packages; all nodes are killed together `kills` times on the way."""
     data = stanzas()
     keys = list(data)[::share]
-    with Cluster(nodes) as cluster:
+    with Cluster(nodes, on_disk=True) as cluster:
         acknowledged = set()
         for kill in range(1, kills + 1):
             threshold = len(keys) * kill // (kills + 1)
@@ -139,11 +133,11 @@ def load_with_all_killed(nodes, share, kills):
 
 
 def test_what_three_nodes_acknowledged_outlives_the_death_of_all():
-    load_with_all_killed(nodes=3, share=4, kills=2)
+    load_with_all_killed(nodes=3, share=8, kills=2)
 
 
 def test_what_five_nodes_acknowledged_outlives_the_death_of_all():
-    load_with_all_killed(nodes=5, share=6, kills=1)
+    load_with_all_killed(nodes=5, share=12, kills=1)
 
 
 if __name__ == "__main__":

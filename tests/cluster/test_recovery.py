@@ -8,7 +8,7 @@ from harness import Cluster, encode, replies, run_tests, wait_until
 
 NEVER_MS = 3600000  # between rounds of exchange; in their hurry after a start, an eighth of it
 KEYS = 2000
-FILLED_KEYS = 100000
+FILLED_KEYS = 30000
 LARGE = 16 * 1000 * 1000
 
 

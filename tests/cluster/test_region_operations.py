@@ -19,7 +19,7 @@ from test_worst_days import KEYS, insist, missing, wait_healthy, write
 
 MANUAL = Path(ROOT, "docs/operations/regions.md").read_text(encoding="utf-8")
 HOSTS = [f"10.{region}.0.{node}" for region in (0, 1) for node in (1, 2, 3)]
-SMALL = "partitions 16\nshards 1\ndeadline-ms 5000\n"
+SMALL = "partitions 16\nshards 1\ndeadline-ms 10000\n"
 
 
 def commands_of(heading):
@@ -171,7 +171,7 @@ def test_a_region_is_lost():
 
 def test_wait_and_restore_outlive_a_home_region():
     names = "east", "west", "north", "south"
-    with RegionCluster(dict.fromkeys(names, 1), 1, 0, {"partitions": 16, "shards": 1, "deadline-ms": 5000}) as cluster:
+    with RegionCluster(dict.fromkeys(names, 1), 1, 0, {"partitions": 16, "shards": 1}) as cluster:
         east, south = cluster.nodes[::3]
         wait_healthy(east)
         insist(east, ("GRAMME.KEYSPACE", "SET", "north:", "home-region", "north", "write-scope", "all-regions"))

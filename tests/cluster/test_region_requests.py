@@ -11,7 +11,6 @@ from regions import RegionCluster, ask
 
 SETTINGS = {
     "shards": 2,
-    "deadline-ms": 5000,
     "keyspace all:": "write-scope all-regions",
     "keyspace home:": "home-region east",
     "keyspace loose:": "Home-Region EAST home-unreachable local",

@@ -5,7 +5,7 @@ import contextlib
 import os
 import sys
 
-from harness import ReplyError, encode, eventually, run_tests
+from harness import ReplyError, encode, eventually, run_tests, wait_until
 from members import told, wait_for_newcomers
 from regions import RegionCluster, ask
 
@@ -119,7 +119,7 @@ def test_a_write_that_was_evicted_during_a_separation_removes_the_older_value():
         separate_and_wait(cluster)
         for key in keys:
             ask(east, "SET", key, "n" * VALUE_BYTES)
-        assert ask(east, "EXISTS", *keys) < len(keys) / 2
+        wait_until(lambda: ask(east, "EXISTS", *keys) < len(keys) / 2, "most keys are evicted")
         ask(east, "DEL", *[key for key in keys if ask(east, "EXISTS", key)])  # so that west has no need to evict
         with east.connect(SECONDS) as connection:
             connection.command("SET", "last", 1)

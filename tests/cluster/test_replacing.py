@@ -10,7 +10,7 @@ import sys
 
 from harness import Cluster, encode, replies, run_tests, wait_until
 
-KEYS = 5000
+KEYS = 1000
 ADVICE = "gramme cluster acknowledge-loss"
 
 

@@ -172,7 +172,7 @@ def test_the_log_names_the_client_of_each_flush():
     with Cluster(2, settings={"replicas": 2}) as cluster, cluster.nodes[0].connect() as client:
         node = cluster.nodes[0]
         run(node, [["ACL", "SETUSER", "ada", "on", "nopass", "~*", "+@all"]])
-        cluster.nodes[1].kill()
+        cluster.kill(cluster.nodes[1])
         for command in ["AUTH", "ada", "x"], ["CLIENT", "SETNAME", 'job"7'], ["SELECT", 12], ["MULTI"], ["FLUSHDB"]:
             client.command(*command)
         client.send(b"EXEC\r\n")

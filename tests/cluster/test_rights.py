@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 from command_examples import ON_KEYS, WITHOUT_KEYS
-from harness import Cluster, ReplyError, Resp, die_with_parent, encode, free_ports, run_tests, wait_until
+from harness import WAIT_SECONDS, Cluster, ReplyError, Resp, die_with_parent, encode, free_ports, run_tests, wait_until
 from test_monitor import login as http_login, state
 
 MARK = "hush"
@@ -173,7 +173,7 @@ def test_a_monitor_is_closed_when_its_user_loses_keys():
     with node_with_users() as (node, admin, _), login(node, "reader") as reader:
         assert reader.command("MONITOR") == "OK"
         admin.command("ACL", "SETUSER", "reader", "resetkeys", "%R~own:*")
-        assert reader.closed_within(10)
+        assert reader.closed_within(WAIT_SECONDS)
 
 
 def redis_command_names(folder):

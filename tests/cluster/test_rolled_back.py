@@ -5,7 +5,7 @@ import shutil
 import sys
 import time
 
-from harness import Cluster, run_tests, wait_until
+from harness import WAIT_SECONDS, Cluster, run_tests, wait_until
 
 KEYS = 300
 REMEMBERED_S = 13  # by then the others have heard of a later bound and written it down
@@ -46,7 +46,7 @@ def put_back(cluster):
 
 
 def values_through(node, name):
-    with node.connect(20) as connection:
+    with node.connect() as connection:
         return [connection.command("GET", f"{name}:{number}") for number in range(KEYS)]
 
 
@@ -59,10 +59,10 @@ def test_a_node_that_was_put_back_stops_and_says_what_to_do():
         third = cluster.nodes[2]
         put_back(cluster)
         third.start()
-        assert third.process.wait(20) == 1
+        assert third.process.wait(WAIT_SECONDS) == 1
         assert "event=data-rolled-back" in third.log_text() and "move the data folder aside" in third.log_text()
         third.start()  # it knows by itself now
-        assert third.process.wait(5) == 1
+        assert third.process.wait(WAIT_SECONDS) == 1
         assert third.log_text().count("event=data-rolled-back") == 2
         for node in cluster.nodes[:2]:
             assert values_through(node, "deleted") == [None] * KEYS

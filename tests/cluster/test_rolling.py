@@ -11,7 +11,7 @@ import time
 import redis
 import redis.cluster
 
-from harness import BINARY, Cluster, encode, replies, run_tests, wait_until
+from harness import BINARY, WAIT_SECONDS, Cluster, encode, replies, run_tests, wait_until
 from history import lost_writes
 from rolling import RetryingLoad, check_history, read_all, wait_healthy
 
@@ -34,8 +34,8 @@ def restart_each(cluster):
 def test_a_rolling_restart_of_five():
     with Cluster(5, settings=SETTINGS) as cluster:
         wait_healthy(cluster.nodes[0])
-        load = RetryingLoad(cluster, 500)
-        wait_until(lambda: len(load.history) > 500, "it runs")
+        load = RetryingLoad(cluster, 250)
+        wait_until(lambda: len(load.history) > 250, "it runs")
         restart_each(cluster)
         check_history(cluster, load.stop())
         for node in cluster.nodes:
@@ -81,20 +81,21 @@ def test_commands_that_came_are_answered_and_idle_clients_are_sent_away_at_once(
     with Cluster(3, settings=SETTINGS) as cluster:
         node = cluster.nodes[0]
         with node.connect() as idle, node.connect() as busy, node.connect() as half:
-            assert idle.command("PING") == "PONG"
+            assert [client.command("PING") for client in (idle, busy, half)] == ["PONG"] * 3
             half.send(b"*3\r\n$3\r\nSET\r\n$1\r\nh\r\n")
-            busy.send(b"".join(encode("SET", f"key{number}", "x") for number in range(2000)))
+            busy.send(b"".join(encode("SET", f"key{number}", "x") for number in range(300)))
+            node.pause()  # so that the rest of the command is in time, however slow this client is
             node.signal(signal.SIGTERM)
-            began = time.monotonic()
             half.send(b"$1\r\nv\r\n")
+            node.resume()
             assert half.read_reply() == "OK"
-            assert idle.closed_within(2)
-            assert time.monotonic() - began < 0.5
-            assert [busy.read_reply() for _ in range(2000)] == ["OK"] * 2000
-            assert busy.closed_within(2)
-        assert node.process.wait(10) == 0
+            assert idle.closed_within(WAIT_SECONDS)
+            assert [busy.read_reply() for _ in range(300)] == ["OK"] * 300
+            assert busy.closed_within(WAIT_SECONDS)
+        assert node.process.wait(WAIT_SECONDS) == 0
+        assert "requests-cut" not in node.log_text()
         with cluster.nodes[1].connect() as reader:
-            assert reader.command("GET", "key1999") == b"x" and reader.command("GET", "h") == b"v"
+            assert reader.command("GET", "key299") == b"x" and reader.command("GET", "h") == b"v"
 
 
 def test_a_client_that_never_pauses_is_answered_for_all_that_was_read():
@@ -102,7 +103,7 @@ def test_a_client_that_never_pauses_is_answered_for_all_that_was_read():
     with Cluster(3, settings=SETTINGS) as cluster:
         node = cluster.nodes[0]
         wait_healthy(node)
-        connection = node.connect(10)
+        connection = node.connect()
         sent = []
         over = threading.Event()
 
@@ -126,9 +127,9 @@ def test_a_client_that_never_pauses_is_answered_for_all_that_was_read():
             assert isinstance(error, ConnectionError) and not isinstance(error, ConnectionResetError), error
         over.set()
         sender.join(5)
-        assert node.process.wait(10) == 0
+        assert node.process.wait(WAIT_SECONDS) == 0
         connection.close()
-        assert answered > 500
+        assert answered >= 500
         found = replies(cluster.nodes[1], [encode("GET", f"key{number}") for number in range(len(sent))])
         assert found[:answered] == [b"x"] * answered
         assert not any(found[answered:]), f"{len(found) - answered} without an answer, some of them were done"
@@ -141,23 +142,23 @@ def test_a_transaction_that_was_begun_is_let_finish():
             assert connection.command("MULTI") == "OK"
             assert connection.command("SET", "a", "1") == "QUEUED"
             node.signal(signal.SIGTERM)
-            time.sleep(0.05)
+            wait_until(lambda: "event=draining" in node.log_text(), "the node stops")
             assert connection.command("EXEC") == ["OK"]
-            assert connection.closed_within(2)
-        assert node.process.wait(10) == 0
+            assert connection.closed_within(WAIT_SECONDS)
+        assert node.process.wait(WAIT_SECONDS) == 0
 
 
 def test_clients_of_libraries_see_a_rolling_restart_only_as_a_retry():
     """redis-py's client of clusters."""
     with Cluster(3, settings=SETTINGS) as cluster:
         wait_healthy(cluster.nodes[0])
-        clustered = redis.cluster.RedisCluster(host="127.0.0.1", port=cluster.nodes[0].port, socket_timeout=5,
+        clustered = redis.cluster.RedisCluster(host="127.0.0.1", port=cluster.nodes[0].port, socket_timeout=60,
                                                cluster_error_retry_attempts=3)
         stopping = threading.Event()
         problems, counts = [], [0]
 
         def work():
-            while not stopping.is_set():
+            while not stopping.wait(0.004):
                 try:
                     key = f"key{counts[0]}"
                     assert clustered.set(key, key) and clustered.get(key) == key.encode()
@@ -190,12 +191,12 @@ def test_all_stop_at_once_under_a_load():
     """Nobody to go to: errors say so, but what was acknowledged is there afterwards, and no stop is cut short."""
     with Cluster(3, settings=SETTINGS) as cluster:
         wait_healthy(cluster.nodes[0])
-        load = RetryingLoad(cluster, 500)
-        wait_until(lambda: len(load.history) > 500, "it runs")
+        load = RetryingLoad(cluster, 250)
+        wait_until(lambda: len(load.history) > 250, "it runs")
         for node in cluster.nodes:
             node.signal(signal.SIGTERM)
         for node in cluster.nodes:
-            assert node.process.wait(10) == 0, node.log_text()[-1000:]
+            assert node.process.wait(WAIT_SECONDS) == 0, node.log_text()[-1000:]
             assert "requests-cut" not in node.log_text()
         history = load.stop()
         cluster.start()

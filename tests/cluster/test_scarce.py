@@ -44,7 +44,7 @@ def is_full(node):
 
 
 def refusal(node, *words):
-    with node.connect(10) as connection:
+    with node.connect() as connection:
         connection.send(encode(*words))
         return str(connection.read_reply(errors_raise=False))
 
@@ -56,7 +56,7 @@ def test_a_full_disk_refuses_values_and_takes_them_again():
         disk.does("full")
         wait_until(lambda: is_full(node), "it knows")
         wait_until(lambda: "disk is full" in refusal(node, "SET", "key1", "v"), "it says so")
-        with node.connect(10) as connection:
+        with node.connect() as connection:
             assert connection.command("DEL", "key2") == 1, "what gives room is taken"
             assert len(connection.command("GET", "key3")) == 100
         disk.does("work")

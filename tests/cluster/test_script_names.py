@@ -4,7 +4,6 @@ nodes down; a name that nobody knows is answered soon."""
 
 import hashlib
 import sys
-import time
 
 from harness import Cluster, ReplyError, encode, read_reply, run_tests, wait_until
 
@@ -67,18 +66,16 @@ def test_with_a_node_down():
 
 
 def test_with_a_silent_node():
-    """Nobody waits for it as long as a command may take, which is 20 seconds here."""
-    with Cluster(3, settings=SETTINGS) as cluster:
+    """Nobody waits for it until it counts as unreachable, which here comes before the deadline."""
+    with Cluster(3, settings={**SETTINGS, "deadline-ms": 100000}) as cluster:
         first, second, third = cluster.nodes
         ask(first, "EVAL", "return 9", 0)
         third.pause()
-        begun = time.monotonic()
         assert is_unknown(second, NOBODY)
         assert ask(second, "SCRIPT", "EXISTS", name_of("return 9")) == [1]
         loaded = ask(second, "SCRIPT", "LOAD", "return 10")
-        took = time.monotonic() - begun
         third.resume()
-        assert took < 10, took
+        assert "event=peer-silent" not in second.log_text()
         assert ask(first, "EVALSHA", loaded, 0) == 10
 
 

@@ -9,7 +9,7 @@ import socket
 import sys
 import time
 
-from harness import Cluster, encode, run_tests, wait_until
+from harness import WAIT_SECONDS, Cluster, encode, run_tests
 
 MIB = 1024 * 1024
 IN_MEMORY = {"storage": "memory", "durability": "none"}
@@ -40,11 +40,7 @@ def test_all_is_written_before_any_reply_is_read():
 def test_large_values_in_one_pipeline():
     value = b"x" * (8 * MIB)
     with one_of_three() as node, node.connect(timeout=60) as client:
-        def is_written():
-            client.send(encode("SET", "large", value))
-            return client.read_reply(errors_raise=False) == "OK"
-
-        wait_until(is_written, "a large value is written")
+        assert client.command("SET", "large", value) == "OK"
         client.send(encode("GET", "large") * 12)
         for _ in range(12):
             assert client.read_reply() == value
@@ -61,7 +57,7 @@ def test_a_client_that_sends_no_more_is_answered():
             assert client.read_reply() == value
             time.sleep(0.02 if index % 2 == 0 else 0)
         assert client.read_reply() == "PONG"
-        assert client.closed_within(5)
+        assert client.closed_within(WAIT_SECONDS)
 
 
 def test_what_is_too_large_is_refused_in_words():
@@ -90,7 +86,7 @@ def test_the_last_error_reaches_a_client_that_is_still_writing():
         for _ in range(60):
             client.send(b"x" * MIB)
         assert str(client.read_reply(errors_raise=False)) == "ERR Protocol error: invalid bulk length"
-        assert client.closed_within(5)
+        assert client.closed_within(WAIT_SECONDS)
 
 
 def test_other_protocols_run_no_command():
@@ -110,11 +106,11 @@ def test_other_protocols_run_no_command():
         with node.connect() as client:
             client.send(encode("PING") + requests[0] + b"SET evil 1\r\n")
             assert client.read_reply() == "PONG"
-            assert client.closed_within(5)
+            assert client.closed_within(WAIT_SECONDS)
         with node.connect() as client:
             client.send(b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03")
             assert "TLS" in str(client.read_reply(errors_raise=False))
-            assert client.closed_within(5)
+            assert client.closed_within(WAIT_SECONDS)
         with node.connect() as client:
             assert client.command("GET", "evil") is None
             assert client.command("SET", "line", "GET / HTTP/1.1") == "OK"

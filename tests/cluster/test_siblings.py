@@ -4,7 +4,6 @@ was replaced comes back, and no key has more siblings than were written side by 
 
 import shutil
 import sys
-import time
 
 from harness import Cluster, run_tests, wait_until
 from history import FAILED, IN_DOUBT, OK, Load
@@ -22,19 +21,21 @@ SETTINGS = {"durability": "sync", "exchange-period-ms": PERIOD_S * 1000}
 def test_one_killed_and_a_cut_leave_the_siblings_that_they_should():
     with LinkedCluster(5, SETTINGS) as cluster:
         load = SiblingLoad(cluster, RATE)
-        time.sleep(2)
+        load.advance(RATE)
         cluster.nodes[2].kill()
         load.lives[2] += 1
         load.nodes = [0, 1, 3, 4]
         cluster.links.cut([0, 1], [3, 4])
-        time.sleep(4)
+        for index in load.nodes:
+            cluster.nodes[index].wait_reachable(2)
+        load.advance(RATE)
         cluster.links.heal()
         cluster.nodes[2].start()
         cluster.wait_ready()
         load.nodes = [0, 1, 2, 3, 4]
-        time.sleep(1)
+        load.advance(RATE)
         history = load.stop()
-        settle(cluster, period_s=PERIOD_S)
+        settle(cluster)
         values, keys = check_siblings(cluster, history)
         print(f"     {values} values of {keys} keys; {told(history)}")
 
@@ -52,16 +53,16 @@ def test_what_two_disks_of_three_keep_outlives_the_death_of_all_and_the_third_di
     """G14: at W=2 of N=3 one disk may go with the processes."""
     with Cluster(3, settings=SETTINGS) as cluster:
         loads = [SiblingLoad(cluster, RATE), Load(cluster, RATE)]
-        time.sleep(2)
+        loads[0].advance(RATE)
         kill_all(cluster, loads)
         cluster.start()
         wait_until(lambda: all(met_all(node) for node in cluster.nodes), "the owners met")
-        time.sleep(1)
+        loads[0].advance(RATE)
         kill_all(cluster, loads)
         shutil.rmtree(cluster.nodes[1].folder)
         cluster.start()
         histories = [load.stop() for load in loads]
-        settle(cluster, period_s=PERIOD_S)
+        settle(cluster)
         wait_until(lambda: all(met_all(node) for node in cluster.nodes), "the wiped node is filled")
         values, keys = check_siblings(cluster, histories[0])
         check(cluster, histories[1])

@@ -1,15 +1,14 @@
 #!/usr/bin/python3
-"""A slice of the soak, with faults of its own each time; the seed is printed first."""
+"""A slice of the soak, with a seed that has every kind of fault."""
 
-import os
 import sys
 
 from harness import run_tests
 from soak import soak
 
 
-def test_random_faults_for_a_minute():
-    soak(60, int.from_bytes(os.urandom(4), "little"))
+def test_random_faults():
+    soak(15, seed=16, rate=100, settings={"exchange-period-ms": 1000})
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ import sys
 from harness import Cluster, run_tests_on, wait_until
 from rolling import wait_healthy
 from subscriber import Subscriber
-from test_tracking import Client, undisturbed
+from test_tracking import Client
 
 SHARDS = (17, 2, 19)
 SETTINGS = {"storage": "memory", "partitions": 16, "deadline-ms": 10000, "notify-keyspace-events": "E$"}
@@ -27,7 +27,6 @@ def test_every_shard_becomes_ready(cluster):
     wait_healthy(cluster.nodes[0])
 
 
-@undisturbed
 def test_every_shard_has_transactions_events_and_tracking(cluster):
     node, other, _ = cluster.nodes
     keys = [f"key{number}" for number in range(SHARDS[0])]

@@ -13,14 +13,14 @@ import sys
 import threading
 
 from certificates import Authority
-from harness import Cluster, ReplyError, Resp, encode, run_tests, wait_until
+from harness import WAIT_SECONDS, Cluster, ReplyError, Resp, encode, run_tests, wait_until
 from test_loading import LOADING, start_held
 
 
 class TlsResp(Resp):
     """A connection by TLS. A stream that ends without TLS' own last word is an error to it, as to most clients."""
 
-    def __init__(self, node, context, timeout=10.0):
+    def __init__(self, node, context, timeout=WAIT_SECONDS):
         plain = socket.create_connection((node.host, node.port), timeout)
         plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.socket = context.wrap_socket(plain, server_hostname="localhost", suppress_ragged_eofs=False)
@@ -52,7 +52,7 @@ def test_one_port_speaks_both():
         for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
             with TlsResp(node, authority.context(version=version)) as connection:
                 assert connection.command("GET", "k") == b"v"
-                assert node.info()["gramme_tls_connections"] == "1"
+                wait_until(lambda: node.info()["gramme_tls_connections"] == "1", "only this connection is counted")
         wait_until(lambda: node.info()["gramme_tls_connections"] == "0", "the connections are gone")
         assert 360 < int(node.info()["gramme_tls_days_left"]) <= 365
 
@@ -75,7 +75,7 @@ def test_a_connection_ends_with_the_last_word_of_tls():
             assert connection.command("PING") == "PONG"
             node.signal(signal.SIGTERM)
             assert connection.file.read() == b""
-        assert node.process.wait(15) == 0
+        assert node.process.wait(WAIT_SECONDS) == 0
 
 
 def test_a_plain_client_is_told_to_speak_tls():
@@ -87,7 +87,7 @@ def test_a_plain_client_is_told_to_speak_tls():
                 raise AssertionError(connection.read_reply())
             except ReplyError as error:
                 assert "connect with --tls" in str(error)
-            assert connection.closed_within(5)
+            assert connection.closed_within(WAIT_SECONDS)
         assert redis_cli(node, "--tls", "--cacert", authority.certificate, "GET", "k") == ""
         assert re.search(r'event=client-refused address=127.0.0.1:\d+ why="TLS: the client did not use TLS', node.log_text())
 
@@ -228,7 +228,7 @@ def test_who_goes_away_while_greeting_is_forgotten():
             greeter.socket.sendall(greeter.say()[:count])
             greeter.socket.close()
         wait_until(lambda: node.info()["connected_clients"] == "1", "nobody is left")
-        assert int(node.info()["gramme_tls_handshakes_failed"]) == 3
+        wait_until(lambda: node.info()["gramme_tls_handshakes_failed"] == "3", "each failure is counted")
 
 
 def serial_shown(node, authority):
@@ -273,16 +273,16 @@ def test_certificates_are_renewed_under_load():
         with concurrent.futures.ThreadPoolExecutor(len(counts)) as pool:
             loads = [pool.submit(load, number) for number in range(len(counts))]
             try:
-                for _ in range(10):
+                for turn in range(6):
                     begun = sum(counts)
                     authority.sign("server")
                     node.signal(signal.SIGHUP)
+                    wait_until(lambda: node.log_text().count("event=certificate-renewed ") > turn, "it is renewed")
                     wait_until(lambda begun=begun: sum(counts) > begun + 100, "the load goes on")
             finally:
                 over.set()
             for future in loads:
                 future.result(30)
-        assert node.log_text().count("event=certificate-renewed ") > 5
 
 
 def test_a_node_that_loads_says_so_inside():

@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 from certificates import Authority
-from harness import BINARY, Cluster, run_tests, wait_until
+from harness import BINARY, WAIT_SECONDS, Cluster, run_tests, wait_until
 
 
 @contextlib.contextmanager
@@ -57,7 +57,7 @@ def test_nodes_speak_tls_alone():
         cluster.start()
         for node in cluster.nodes:
             writes(node)
-            assert int(node.info()["gramme_tls_connections"]) >= 8, "two lanes to each shard of each peer"
+            wait_until(lambda: int(node.info()["gramme_tls_connections"]) >= 8, "two lanes to each shard of each peer")
             assert int(node.info()["gramme_tls_handshakes_failed"]) == 0, node.log_text()
 
 
@@ -80,7 +80,7 @@ def test_tls_is_turned_on_without_a_pause():
                 wait_until(lambda node=node: node.is_ready() and reaches_all(node), f"{node.index} is back: {peers}")
                 writes(node, f"{peers}-{node.index}")
         for node in cluster.nodes:
-            assert int(node.info()["gramme_tls_connections"]) >= 4
+            wait_until(lambda: int(node.info()["gramme_tls_connections"]) >= 4, "all links use TLS")
 
 
 def test_a_node_joins_a_cluster_that_speaks_tls_alone():
@@ -102,6 +102,7 @@ def test_a_node_joins_a_cluster_that_speaks_tls_alone():
             assert told.returncode == 0, (words, told.stdout, told.stderr)
             return told.stdout
 
+        wait_until(lambda: node.id[:8] in gramme("status"), "the member knows of the new node")
         gramme("join", node.id[:8])
         gramme("commit", re.search("gramme cluster commit ([0-9a-f]+)", gramme("plan"))[1])
         wait_until(lambda: "event=ready members=4" in node.log_text(), "it is a member")
@@ -127,6 +128,7 @@ def test_a_node_that_speaks_no_tls_is_kept_out():
         for node in cluster.nodes[:2]:
             wait_until(lambda node=node: says(node, "greeting-refused", "the peer does not use TLS") or
                        says(node, "peer-refused", "check that its tls-peers setting accepts TLS"), "the others say so")
+            node.wait_reachable(2)
             writes(node)
         assert "event=link-up" not in plain.log_text()
 
@@ -139,7 +141,7 @@ def test_a_node_does_not_start_with_the_name_of_another():
                       authority.sign("client")):
             configure(node, authority, "require", files)
             node.start()
-            assert node.process.wait(10) == 3
+            assert node.process.wait(WAIT_SECONDS) == 3
             assert f"{files[0]}: it does not name this node" in node.log_text()
             told = subprocess.run([BINARY, "check-config", node.config], capture_output=True, text=True, check=False)
             assert told.returncode == 3 and f"{files[0]}: it does not name this node" in told.stderr, told.stderr

@@ -1,13 +1,12 @@
 #!/usr/bin/python3
 """CLIENT TRACKING across real nodes with different numbers of shards. The last test kills a node."""
 
-import functools
 import itertools
 import sys
 import time
 
-from harness import Cluster, ReplyError, Resp, encode, read_reply, run_tests_on, wait_until
-from regions import PASSING, RegionCluster, ask
+from harness import Cluster, Resp, encode, read_reply, run_tests_on, wait_until
+from regions import RegionCluster, ask
 
 NUMBERS = itertools.count()
 MODES = ((), ("BCAST",))
@@ -15,10 +14,6 @@ MODES = ((), ("BCAST",))
 
 class Flushed(Exception):
     """The whole cache was invalidated."""
-
-
-class BrokenGuarantee(Exception):
-    """A failure that a busy machine cannot explain, so the test is not repeated."""
 
 
 class Push(list):
@@ -72,23 +67,6 @@ class Client(Resp):
             pass
 
 
-def undisturbed(test):
-    """On a busy machine, nodes lose contact, which flushes caches, and slow replicas cause extra invalidations."""
-    @functools.wraps(test)
-    def repeated(*arguments):
-        for attempt in range(5):
-            try:
-                return test(*arguments)
-            except (Flushed, AssertionError) as error:
-                print("repeating after", repr(error))
-            except ReplyError as error:
-                if not str(error).startswith(PASSING + ("INDOUBT", "ERR The client ID")):
-                    raise
-            time.sleep(attempt)
-        return test(*arguments)
-    return repeated
-
-
 def new_keys(count):
     return [f"key:{next(NUMBERS)}" for _ in range(count)]
 
@@ -98,7 +76,6 @@ def run(client, commands, key):
         client.command(*(word.replace("KEY", key) for word in command.split()))
 
 
-@undisturbed
 def check_invalidation(cluster, mode, before, read, change):
     (key,) = new_keys(1)
     with cluster.nodes[1].connect() as writer:
@@ -109,15 +86,16 @@ def check_invalidation(cluster, mode, before, read, change):
             client.command("PING")
             client.invalidated.clear()  # BCAST may report a write from just before it began
             run(client, read + ";PING", key)
+            if change == "PING" and time.monotonic() - began > 0.9:
+                return  # the key may have expired before the read, and then no invalidation is due
             assert key not in client.invalidated, (mode, read)
-            assert change != "PING" or time.monotonic() - began < 0.9, "the key may have expired before the read"
             run(writer, change, key)
             client.expect(key)
 
 
 def is_replicated(cluster, key):
     (copies,) = cluster.nodes[0].explain([key])
-    return len({copy["status"] for copy in copies if copy["role"] == b"owner"}) == 1
+    return len({copy.get("context") for copy in copies if copy["role"] == b"owner"}) == 1
 
 
 def test_every_kind_of_read_and_change(cluster):
@@ -142,17 +120,14 @@ def test_every_kind_of_read_and_change(cluster):
         check_invalidation(cluster, mode, *case)
 
 
-@undisturbed
 def test_own_writes_invalidate_before_the_next_reply(cluster):
     for mode, write in itertools.product(MODES, ("SET KEY 1", "INCR KEY", "MSET KEY 1 a 2", "SADD KEY 1")):
         with Client(cluster.nodes[0], *mode) as client:
             (key,) = new_keys(1)
             run(client, f"TYPE KEY;{write};ECHO next", key)
-            if key not in client.invalidated:
-                raise BrokenGuarantee(mode, write)
+            assert key in client.invalidated, (mode, write)
 
 
-@undisturbed
 def check_not_invalidated(cluster, options, commands):
     key, marker = new_keys(2)
     with Client(cluster.nodes[0], *options) as client:
@@ -170,7 +145,6 @@ def test_options_suppress_invalidations(cluster):
     check_not_invalidated(cluster, (), "GET KEY;RESET;HELLO 3;CLIENT TRACKING ON;SET KEY 1")
 
 
-@undisturbed
 def test_a_blocked_client_gets_invalidations(cluster):
     for mode in MODES:
         key, queue = new_keys(2)
@@ -183,7 +157,6 @@ def test_a_blocked_client_gets_invalidations(cluster):
             assert client.read_reply() == [queue.encode(), b"1"]
 
 
-@undisturbed
 def test_a_redirect_reaches_any_node(cluster):
     ids = set()
     for node in cluster.nodes * 2:
@@ -217,7 +190,6 @@ def test_bad_options_are_refused(cluster):
         assert client.command("CLIENT", "GETREDIR") == -1
 
 
-@undisturbed
 def test_broadcasts_hide_keys_that_the_user_may_not_access(cluster):
     ask(cluster.nodes[0], "ACL", "SETUSER", "reader", "on", "nopass", "+@all", "~open:*", "%W~secret:*")
     with Client(cluster.nodes[0], "BCAST") as client:
@@ -225,11 +197,9 @@ def test_broadcasts_hide_keys_that_the_user_may_not_access(cluster):
         for key in ("secret:1", "open:1"):
             ask(cluster.nodes[0], "SET", key, 1)
         client.command("PING")
-        if "secret:1" in client.expect("open:1"):
-            raise BrokenGuarantee("the user saw the name of a forbidden key")
+        assert "secret:1" not in client.expect("open:1"), "the user saw the name of a forbidden key"
 
 
-@undisturbed
 def test_a_full_table_invalidates_its_oldest_keys(cluster):
     node, keys = cluster.nodes[2], new_keys(30)
     ask(node, "CONFIG", "SET", "tracking-table-max-keys", 10)
@@ -242,7 +212,6 @@ def test_a_full_table_invalidates_its_oldest_keys(cluster):
                "the replicas have dropped their watches")
 
 
-@undisturbed
 def test_a_flush_empties_the_caches(cluster):
     for mode in MODES:
         with Client(cluster.nodes[0], *mode) as client:
@@ -266,7 +235,6 @@ def test_a_write_in_another_region(_):
         check_not_invalidated(regions, ("NOLOOP",), "GET KEY;GRAMME.PUT KEY 1 SCOPE all-regions")
 
 
-@undisturbed
 def open_dependent_clients(cluster):
     reader, subscriber = Client(cluster.nodes[0]), Client(cluster.nodes[0], "BCAST")
     reader.command("MGET", *new_keys(20))
@@ -288,4 +256,4 @@ def test_the_loss_of_a_node_flushes_or_closes(cluster):
 
 if __name__ == "__main__":
     SHARDS = {0: {"shards": 2}, 1: {"shards": 3}}
-    sys.exit(run_tests_on(Cluster(4, settings={"partitions": 64}, node_settings=SHARDS), globals()))
+    sys.exit(run_tests_on(Cluster(4, settings={"write-quorum": 3}, node_settings=SHARDS), globals()))

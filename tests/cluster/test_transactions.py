@@ -7,7 +7,7 @@ import random
 import sys
 import threading
 
-from harness import Cluster, ReplyError, encode, run_tests, wait_until
+from harness import SHIPPED, Cluster, ReplyError, encode, run_tests, wait_until
 
 ACCOUNTS = 6
 MONEY = 100
@@ -118,6 +118,11 @@ def total(node, names):
     return sum(replies[1::2])
 
 
+def await_all_money(cluster, names):
+    for node in cluster.nodes:
+        wait_until(lambda: sum(map(int, node.ask("MGET", *names))) == ACCOUNTS * MONEY, "all the money")
+
+
 def work(cluster, names, meanwhile, kinds=INCREMENTING):
     workers = [Worker(cluster, names, number, kinds) for number in range(WORKERS)]
     for worker in workers:
@@ -177,13 +182,12 @@ def test_money_survives_faults():
                 cluster.wait_ready(nodes=[node])
 
         work(cluster, names, disturb)
-        for node in cluster.nodes:
-            wait_until(lambda node=node: total(node, names) == ACCOUNTS * MONEY, "all the money")
+        await_all_money(cluster, names)
 
 
 def test_who_stood_still_does_no_harm():
     """Its transactions are over when it wakes, and so are the keys that it held."""
-    with Cluster() as cluster:
+    with Cluster(timeouts=SHIPPED) as cluster:
         names = open_accounts(cluster, "{bank}%d")
 
         def pause(workers):
@@ -194,8 +198,7 @@ def test_who_stood_still_does_no_harm():
                 cluster.nodes[turn % 3].resume()
 
         work(cluster, names, pause)
-        for node in cluster.nodes:
-            wait_until(lambda node=node: total(node, names) == ACCOUNTS * MONEY, "all the money")
+        await_all_money(cluster, names)
 
 
 def test_only_writes_need_a_write_quorum():

@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 
-from harness import ROOT, Cluster, ReplyError, run_tests, wait_until
+from harness import DETECTING, ROOT, WAIT_SECONDS, Cluster, ReplyError, run_tests, wait_until
 
 KEYS = 200
 
@@ -52,7 +52,7 @@ def failing_disk(cluster, node):
 
 
 def write(node, name="k"):
-    with node.connect(20) as connection:
+    with node.connect() as connection:
         for number in range(KEYS):
             assert connection.command("SET", f"{name}:{number}", f"{name} {number}") == "OK"
 
@@ -69,7 +69,7 @@ def test_a_disk_that_is_slow_full_or_broken():
         wait_until(lambda: write(asked) or is_healthy(asked), "it is well again")
         does[slow]("enospc")
         does[broken]("eio")
-        with asked.connect(20) as connection:
+        with asked.connect() as connection:
             with contextlib.suppress(ReplyError):  # it is the last write that they are asked for
                 connection.command("GRAMME.PUT", "k", "v", "W", "3")
         said = [f"{address(slow)} has a full disk", f"{address(broken)} has a storage failure"]
@@ -166,7 +166,7 @@ def test_a_change_that_waits_names_who_is_away():
 
 
 def values_through(node, name):
-    with node.connect(20) as connection:
+    with node.connect() as connection:
         return [connection.command("GET", f"{name}:{number}") for number in range(KEYS)]
 
 
@@ -189,9 +189,10 @@ def find_folder(node):
 
 def test_nodes_whose_disks_are_not_mounted_stop_and_lose_nothing():
     """Two of three at once, while nobody is there who could tell them, and what only they have is at stake."""
-    with Cluster(3) as cluster:
+    with Cluster(3, timeouts=DETECTING) as cluster:
         first, *others = cluster.nodes
         first.pause()
+        others[0].wait_reachable(2)
         write(others[0], "late")
         for node in others:
             cluster.write_config(node, {"empty-folder": "stop"})
@@ -199,7 +200,7 @@ def test_nodes_whose_disks_are_not_mounted_stop_and_lose_nothing():
         for _ in range(2):
             for node in others:
                 node.start()
-                assert node.process.wait(20) == 1
+                assert node.process.wait(WAIT_SECONDS) == 1
         first.resume()
         for node in others:
             assert node.log_text().count("level=error event=data-folder-empty") == 2, node.log_text()[-2000:]
@@ -220,7 +221,7 @@ def test_a_node_whose_data_is_lost_is_refilled_at_a_word():
         shutil.rmtree(lost.folder)
         cluster.write_config(lost, {"empty-folder": "stop"})
         lost.start()
-        assert lost.process.wait(20) == 1 and "start it with 'empty-folder refill'" in lost.log_text()
+        assert lost.process.wait(WAIT_SECONDS) == 1 and "start it with 'empty-folder refill'" in lost.log_text()
         cluster.write_config(lost, {"empty-folder": "refill"})
         lost.start()
         cluster.wait_ready()
@@ -236,9 +237,10 @@ def test_a_node_whose_data_is_lost_is_refilled_at_a_word():
 
 def test_a_folder_that_is_suddenly_empty():
     """As of a disk that was not mounted. Two of three, so that what only they have is at stake."""
-    with Cluster(3) as cluster:
+    with Cluster(3, timeouts=DETECTING) as cluster:
         first, *others = cluster.nodes
         first.pause()
+        others[0].wait_reachable(2)
         write(others[0], "late")
         for node in others:
             node.kill()

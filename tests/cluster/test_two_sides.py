@@ -27,6 +27,10 @@ class TwoSides:
         found = self.found()
         return all(found[0]) and all(each == found[0] for each in found)
 
+    def replicas_agree(self, keys):
+        return all(len({copy.get("context") for copy in copies if copy["role"] == b"owner"}) == 1
+                   for copies in self.cluster.nodes[0].explain(keys))
+
     def cut(self):
         self.cluster.links.cut([0, 1], [2, 3])
         wait_until(lambda: all(node.info("cluster")["gramme_members_reachable"] == "2" for node in self.cluster.nodes),
@@ -50,7 +54,7 @@ def begin(*lines, settings=None):
     sides = TwoSides(LinkedCluster(4, settings=settings or READS_ONE))
     for line in lines:
         sides.say(0, line)
-    wait_until(sides.all_show_the_same, "all owners have seen it")
+    wait_until(lambda: sides.replicas_agree([line.split()[1] for line in lines]), "all owners have seen it")
     return sides
 
 

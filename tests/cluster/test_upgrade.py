@@ -5,7 +5,7 @@ by side, and links between them speak what both know."""
 import os
 import sys
 
-from harness import BINARY, Cluster, run_tests, wait_until
+from harness import BINARY, Cluster, run_tests
 from rolling import RetryingLoad, check_history, wait_healthy
 
 NEXT = os.path.join(os.path.dirname(BINARY), "gramme-next")
@@ -47,8 +47,8 @@ def test_up_and_down_under_a_load():
     with Cluster(5, settings=SETTINGS) as cluster:
         wait_healthy(cluster.nodes[0])
         check_links(cluster)
-        load = RetryingLoad(cluster, 300)
-        wait_until(lambda: len(load.history) > 300, "it runs")
+        load = RetryingLoad(cluster, 150)
+        load.advance(150)
         change_each(cluster, cluster.nodes, NEXT)
         change_each(cluster, cluster.nodes[::-1], BINARY)
         check_history(cluster, load.stop())
@@ -61,15 +61,13 @@ def test_a_mixed_cluster_loses_a_node_and_mends():
     with Cluster(5, settings=SETTINGS) as cluster:
         wait_healthy(cluster.nodes[0])
         change_each(cluster, cluster.nodes[:2], NEXT)
-        load = RetryingLoad(cluster, 300)
-        wait_until(lambda: len(load.history) > 300, "it runs")
+        load = RetryingLoad(cluster, 150)
+        load.advance(150)
         for victim in (cluster.nodes[1], cluster.nodes[4]):
             load.nodes = [node.index for node in cluster.nodes if node is not victim]
-            count = len(load.history)
-            wait_until(lambda: len(load.history) > count + 60, "its last operations are over")  # pylint: disable=cell-var-from-loop
+            load.drain()
             victim.kill()
-            count = len(load.history)
-            wait_until(lambda: len(load.history) > count + 300, "it goes on")  # pylint: disable=cell-var-from-loop
+            load.advance(150)
             victim.start()
             cluster.wait_ready(30, [victim])
             wait_healthy(victim)

@@ -4,8 +4,9 @@ were away then; without a majority nothing changes."""
 
 import contextlib
 import sys
+import time
 
-from harness import Cluster, ReplyError, run_tests, wait_until
+from harness import WAIT_SECONDS, Cluster, ReplyError, run_tests, wait_until
 from members import grow, shrink
 
 SETTINGS = {"shards": 2, "partitions": 16}
@@ -13,7 +14,7 @@ CONNECTIONS = 4  # so that some are at each shard
 
 
 def command(node, *words):
-    with node.connect(10) as connection:
+    with node.connect() as connection:
         return connection.command(*words)
 
 
@@ -39,13 +40,16 @@ def login(node, name, password="secret"):
 def opens(node, name, password="secret"):
     """False when the node says so; while nobody listens there it is asked again."""
     while True:
+        assert node.is_running()
         with contextlib.suppress(OSError):
             try:
                 login(node, name, password).close()
                 return True
             except ReplyError as error:
-                assert str(error).startswith("WRONGPASS"), error
-                return False
+                if not str(error).startswith("LOADING"):
+                    assert str(error).startswith("WRONGPASS"), error
+                    return False
+        time.sleep(0.01)
 
 
 def make(node, name):
@@ -62,7 +66,7 @@ def test_who_is_off_at_one_node_leaves_the_others():
         assert command(first, "ACL", "SETUSER", "ann", "off") == "OK"
         assert not opens(third, "ann")
         for guest in guests:
-            assert guest.closed_within(1), "a session of a user who is off lives on"
+            assert guest.closed_within(WAIT_SECONDS), "a session of a user who is off lives on"
             guest.close()
         assert {node.info("cluster")["gramme_users_version"] for node in cluster.nodes} == {"2"}
 
@@ -84,8 +88,7 @@ def test_without_a_majority_nothing_changes():
     with Cluster(3, settings=SETTINGS) as cluster:
         first, second, third = cluster.nodes
         make(first, "ann")
-        for node in (second, third):
-            node.kill()
+        cluster.kill(second, third)
         wait_until(lambda: (refusal(first, "ACL", "SETUSER", "ann", "off") or "").startswith("NOQUORUM"),
                    "a change is refused for certain")
         assert opens(first, "ann")

@@ -11,7 +11,7 @@ from harness import Cluster, ReplyError, encode, replies, run_tests, wait_until
 from members import Refused, address, commit, gramme_cluster, grow, refusal, stage, told
 from test_collected_backups import collect
 
-SETTINGS = {"partitions": 16, "deadline-ms": 5000}
+SETTINGS = {"partitions": 16}
 KEYS = [f"key{number}" for number in range(200)]
 
 

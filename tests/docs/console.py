@@ -30,7 +30,7 @@ import tty
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "cluster"))
 
-from harness import BINARY, PORT_OFFSETS, ROOT, ReplyError, Resp, eventually, free_ports  # noqa: E402
+from harness import BINARY, DETECTING, PORT_OFFSETS, ROOT, ReplyError, Resp, eventually, free_ports  # noqa: E402
 
 NODES = 3
 DOCUMENTED_PORT = 7001
@@ -150,7 +150,7 @@ class Session:
         self.foreground = Terminal()
         self.background = Terminal()
         environment = {"PATH": f"{programs}:{os.environ['PATH']}", "HOME": self.folder, "LANG": "C.UTF-8",
-                       "TERM": "dumb"}
+                       "TERM": "dumb", "GRAMME_EXTRA_SILENCE_MS": str(DETECTING.extra_silence_ms)}
         self.shell = subprocess.Popen(["bash"], stdin=subprocess.PIPE, stdout=self.foreground.writer,
                                       stderr=self.foreground.writer, cwd=self.folder, env=environment, text=True,
                                       start_new_session=True)
