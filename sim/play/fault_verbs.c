@@ -108,7 +108,11 @@ static void delay(struct player *player, struct view *line) {
     }
 }
 
-/* The build collects MESSAGE_KINDS, a text of NAME=NUMBER pairs, from the headers in src/wire. */
+/* The build collects these NAME=NUMBER pairs from the headers in src/wire. Linters run without them. */
+#ifndef MESSAGE_KINDS
+#define MESSAGE_KINDS ""
+#endif
+
 static uint8_t take_message_kind(struct player *player, struct view *line) {
     const struct view name = play_take_word(line);
     for (struct view kinds = VIEW(MESSAGE_KINDS); kinds.size > 0;) {
