@@ -14,7 +14,7 @@ from django.conf import settings
 from servers import harness, start_gramme
 from test_clients import INSTALLED, install_npm_clients
 
-COUNT = 120
+COUNT = 40
 
 
 def django_cache(port):

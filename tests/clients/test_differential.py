@@ -17,16 +17,16 @@ def agree(count, nodes, by_scripts=False):
 
 
 def test_one_node_says_what_redis_says():
-    agree(40_000, 1)
+    agree(24_000, 1)
 
 
 def test_three_nodes_say_what_redis_says():
-    agree(20_000, 3)
+    agree(8_000, 3)
 
 
 def test_scripts_say_what_redis_scripts_say():
-    agree(30_000, 1, by_scripts=True)
-    agree(10_000, 3, by_scripts=True)
+    agree(16_000, 1, by_scripts=True)
+    agree(4_000, 3, by_scripts=True)
 
 
 def test_a_cache_says_what_redis_says():

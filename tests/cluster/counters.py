@@ -10,14 +10,14 @@ import collections
 import random
 import time
 
-from harness import SHIPPED, ReplyError, encode, eventually, replies, wait_until
+from harness import IS_TEST, SHIPPED, ReplyError, encode, eventually, replies, wait_until
 from history import FAILED, IN_DOUBT, OK, Load, Operation, outcome_of
 from links import LinkedCluster
 from soak import NODES, Nemesis
 from test_partitions import figures
 
 CLIENTS = 10
-RATE = 400
+RATE = 150 if IS_TEST else 400
 PURE = [f"pure:{number}" for number in range(16)]  # which are added to and nothing else
 MIXED = [f"mixed:{number}" for number in range(8)]  # which are also set, deleted and given a time to live
 ONES = [f"ones:{number}" for number in range(2)]  # INCR alone

@@ -59,7 +59,7 @@ static int write_error(int file) {
     int number = 0;
     (void)snprintf(link, sizeof(link), "/proc/self/fd/%d", file);
     bool has_path = file > STDERR_FILENO && readlink(link, path, sizeof(path) - 1) > 0 && path[0] == '/';
-    if (!has_path || strncmp(path, "/dev/", 5) == 0) {
+    if (!has_path || (strncmp(path, "/dev/", 5) == 0 && strncmp(path, "/dev/shm/", 9) != 0)) {
         return 0;
     }
     read_state(state);

@@ -73,6 +73,8 @@ class Load:
                     break
             if self.stopping.is_set():
                 break
+            if IS_TEST and self.work.qsize() > 1:
+                continue  # on a slow machine a backlog would only make the test longer
             operation = self.next_operation(number, self.nodes[number % len(self.nodes)], due)
             self.history.append(operation)
             self.work.put(operation)

@@ -62,10 +62,9 @@ def read_all(cluster, keys):
     """What is there of each key, by a node that is not asked for all of them."""
     final = {}
     for index, node in enumerate(cluster.nodes):
-        with node.connect() as connection:
-            for key in keys[index::len(cluster.nodes)]:
-                value = connection.command("GET", key)
-                final[key] = None if value is None else value.decode()
+        share = keys[index::len(cluster.nodes)]
+        for key, value in zip(share, node.ask_all([("GET", key) for key in share])):
+            final[key] = None if value is None else value.decode()
     return final
 
 

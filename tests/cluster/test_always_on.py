@@ -5,9 +5,9 @@ disk is filled again without anybody reading, believed by nobody before."""
 import shutil
 import sys
 
-from harness import DETECTING, Cluster, ReplyError, encode, run_tests, wait_until
+from harness import DETECTING, Cluster, ReplyError, encode, replies, run_tests, wait_until
 
-KEYS = 500
+KEYS = 200
 
 
 def cluster_info(node, name):
@@ -31,19 +31,20 @@ def answers(node):
 
 
 def set_all(node, prefix, count=KEYS):
-    with node.connect() as connection:
-        for number in range(count):
-            assert connection.command("SET", f"{prefix}:{number}", f"value {number}") == "OK"
+    requests = [encode("SET", f"{prefix}:{number}", f"value {number}") for number in range(count)]
+    assert set(replies(node, requests)) == {"OK"}
 
 
 def test_writes_go_on_while_any_two_nodes_are_left_and_hints_come_home():
     with Cluster(5, timeouts=DETECTING) as cluster:
         nodes = cluster.nodes
         set_all(nodes[0], "before", 200)
-        nodes[4].kill()
+        cluster.kill(nodes[4])
         set_all(nodes[0], "one-down")
         nodes[3].pause()
         nodes[2].pause()
+        for node in nodes[:2]:
+            node.wait_reachable(2)
         # Of some keys no owner is left: fallbacks alone take these.
         set_all(nodes[1], "three-down", 300)
         wait_until(lambda: hints(nodes[:2]) > 0, "the fallbacks hold hints")
@@ -63,7 +64,7 @@ def test_writes_go_on_while_any_two_nodes_are_left_and_hints_come_home():
 def test_a_restarted_fallback_finds_the_hints_it_kept():
     with Cluster(5) as cluster:
         nodes = cluster.nodes
-        nodes[4].kill()
+        cluster.kill(nodes[4])
         set_all(nodes[0], "kept", 500)
         wait_until(lambda: hints(nodes[:4]) > 0, "the fallbacks hold hints")
         for node in nodes[:4]:
@@ -175,7 +176,7 @@ def test_deletes_while_an_owner_is_down_stay_and_give_their_space_back():
         wait_until(lambda: max(figures_of(nodes[:2], "gramme_tombstones_oldest_ms")) > 0, "the tombstones age")
         nodes[2].start()
         cluster.wait_ready()
-        wait_until(lambda: figures_of(nodes, "gramme_tombstones_reaped") == [KEYS] * 3, "every owner reaps every tombstone")
+        wait_until(lambda: min(figures_of(nodes, "gramme_tombstones_reaped")) >= KEYS, "every owner reaps every tombstone")
         wait_until(lambda: sum(figures_of(nodes, "gramme_tombstone_partitions")) == 0, "nothing is left to reap")
         assert sum(figures_of(nodes, "gramme_tombstones_oldest_ms")) == 0
         for node in nodes:

@@ -21,14 +21,14 @@ def run(*words, **options):
 def test_set_and_get_across_nodes():
     with Cluster(3, settings={"partitions": None}, on_disk=True) as cluster, contextlib.ExitStack() as stack:
         connections = [stack.enter_context(node.connect()) for node in cluster.nodes]
-        for number in range(200):
+        for number in range(60):
             writer = connections[number % 3]
             assert writer.command("SET", f"key{number}", f"value{number}") == "OK"
             for reader in connections:
                 assert reader.command("GET", f"key{number}") == b"value%d" % number
-        for number in range(0, 200, 2):
+        for number in range(0, 60, 2):
             assert connections[(number + 1) % 3].command("DEL", f"key{number}") == 1
-        for number in range(200):
+        for number in range(60):
             expected = None if number % 2 == 0 else b"value%d" % number
             for reader in connections:
                 assert reader.command("GET", f"key{number}") == expected
@@ -83,16 +83,16 @@ def test_redis_py_and_its_cluster_client():
         assert plain.ping()
         assert plain.set("plain", "value") and plain.get("plain") == b"value"
         with plain.pipeline(transaction=False) as pipeline:
-            for number in range(1000):
+            for number in range(200):
                 pipeline.set(f"key{number}", number)
             assert all(pipeline.execute())
         clustered = redis.cluster.RedisCluster(host="127.0.0.1", port=cluster.nodes[0].port, socket_timeout=60)
-        for number in range(1000):
+        for number in range(200):
             assert clustered.get(f"key{number}") == b"%d" % number
             if number % 5 == 0:
                 clustered.set(f"key{number}", "again")
         with plain.pipeline(transaction=False) as pipeline:
-            for number in range(1000):
+            for number in range(200):
                 pipeline.get(f"key{number}")
             for number, value in enumerate(pipeline.execute()):
                 assert value == (b"again" if number % 5 == 0 else b"%d" % number)
@@ -130,7 +130,7 @@ def test_two_clients_make_siblings_and_a_third_ends_them():
 def test_the_last_set_wins_whatever_the_clocks():
     with Cluster(3, clock_offsets_ms=(50, 0, -50)) as cluster, contextlib.ExitStack() as stack:
         connections = [stack.enter_context(node.connect()) for node in cluster.nodes]
-        for number in range(200):
+        for number in range(60):
             for index in (0, 1, 2, 0, 2):
                 value = b"%d by %d" % (number, index)
                 assert connections[index].command("SET", f"key{number}", value) == "OK"

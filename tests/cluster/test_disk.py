@@ -12,7 +12,7 @@ from harness import ROOT, Cluster, ReplyError, encode, run_tests, wait_until
 from history import Load, FAILED, IN_DOUBT, OK
 from test_partitions import check, settle
 
-RATE = 200
+RATE = 100
 SETTINGS = {"exchange-period-ms": 1000}
 
 

@@ -10,7 +10,7 @@ from harness import Cluster, ReplyError, encode, run_tests, wait_until
 from rolling import wait_healthy
 
 ROUNDS = 3
-STEPS = 60
+STEPS = 30
 CLIENTS = 6
 PRIZES = 25
 

@@ -74,9 +74,7 @@ def test_a_node_that_is_alone_at_its_host_is_named_by_that():
 def test_an_aborted_change_leaves_all_as_it_was():
     with Cluster(3, room=1, settings={"partitions": 64, "storage": "memory"}) as cluster:
         first = cluster.nodes[0]
-        with first.connect() as connection:
-            for number in range(2000):
-                connection.command("SET", f"key{number}", f"value{number}")
+        first.ask_all([("SET", f"key{number}", f"value{number}") for number in range(2000)])
         newcomer = cluster.add_node([first], newcomer_settings("memory"))
         newcomer.start()
         wait_for_newcomers([first], [newcomer])

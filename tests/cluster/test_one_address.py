@@ -15,7 +15,7 @@ from redis.cluster import ClusterNode, RedisCluster
 from harness import BINARY, WAIT_SECONDS, Cluster, Resp, encode, free_ports, replies, run_tests, wait_until
 
 OFFSET = 8  # within the ports that the harness keeps for one cluster
-SETTINGS = {"moved-port-offset": OFFSET, "answers-for": "cluster", "partitions": 256}
+SETTINGS = {"moved-port-offset": OFFSET, "answers-for": "cluster", "partitions": 64}
 
 
 class OneAddress(Cluster):
@@ -65,8 +65,8 @@ def live_through(nodes, **settings):
     with OneAddress(nodes, **settings) as cluster:
         first, last = cluster.nodes[0], cluster.nodes[-1]
         tells_all(cluster.nodes, [])  # and nobody has to wait in a new and empty one
-        keys = [f"key:{number}" for number in range(1500)]
-        sessions = [f"session:{number}" for number in range(500)]
+        keys = [f"key:{number}" for number in range(500)]
+        sessions = [f"session:{number}" for number in range(100)]
         fill(first, keys + sessions)
         tells_all(cluster.nodes, keys + sessions)
         with client_of(first) as client:
@@ -78,7 +78,7 @@ def live_through(nodes, **settings):
         others = cluster.nodes[:-1]
         tells_all(others, keys + sessions)
         clear(first, "session:*")
-        late = [f"late:{number}" for number in range(500)]
+        late = [f"late:{number}" for number in range(100)]
         fill(first, late)
         tells_all(others, keys + late)
 

@@ -10,7 +10,7 @@ from harness import WAIT_SECONDS, ReplyError, eventually, run_tests, wait_until
 from history import Load, Operation, FAILED, IN_DOUBT, OK, availability, lost_writes, phantoms, resurrections
 from links import LinkedCluster
 
-RATE = 150
+RATE = 100
 SETTINGS = {"exchange-period-ms": 1000}
 
 

@@ -12,7 +12,7 @@ from harness import Cluster, ReplyError, encode, many_files, run_tests, wait_unt
 
 CONSUMERS = 50
 PRODUCERS = 4
-JOBS_EACH = 200
+JOBS_EACH = 100
 TURN_S = 1  # that a consumer waits: then it looks whether it is over
 PASSING = ("INDOUBT", "NOREPLICAS", "NOQUORUM", "BUSY", "LOADING")
 

@@ -134,9 +134,7 @@ def test_one_dies_in_the_middle():
     with Cluster(4, settings={"storage": "rocksdb", "partitions": PARTITIONS}) as cluster:
         first, second = cluster.nodes[:2]
         keys = [f"key-{index}" for index in range(2000)]
-        with first.connect() as connection:
-            for key in keys:
-                connection.command("SET", key, key)
+        first.ask_all([("SET", key, key) for key in keys])
         raise_quorums(first, 3)
         stage(first, "replicas", "4")
         second.pause()  # so that the change cannot end before the kill

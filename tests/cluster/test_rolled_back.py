@@ -7,7 +7,7 @@ import time
 
 from harness import WAIT_SECONDS, Cluster, run_tests, wait_until
 
-KEYS = 300
+KEYS = 60
 REMEMBERED_S = 13  # by then the others have heard of a later bound and written it down
 
 

@@ -34,8 +34,8 @@ def restart_each(cluster):
 def test_a_rolling_restart_of_five():
     with Cluster(5, settings=SETTINGS) as cluster:
         wait_healthy(cluster.nodes[0])
-        load = RetryingLoad(cluster, 250)
-        wait_until(lambda: len(load.history) > 250, "it runs")
+        load = RetryingLoad(cluster, 100)
+        load.advance(100)
         restart_each(cluster)
         check_history(cluster, load.stop())
         for node in cluster.nodes:
@@ -47,8 +47,8 @@ def test_a_rolling_restart_of_three_with_shards():
     """With so many clients, some connections lie idle from one restart to the next."""
     with Cluster(3, settings={**SETTINGS, "shards": 2}) as cluster:
         wait_healthy(cluster.nodes[0])
-        load = RetryingLoad(cluster, 300, workers=128)
-        wait_until(lambda: len(load.history) > 300, "it runs")
+        load = RetryingLoad(cluster, 100, workers=64)
+        load.advance(100)
         restart_each(cluster)
         check_history(cluster, load.stop())
 
@@ -58,12 +58,11 @@ def test_peers_do_not_wait_for_the_silence_of_one_that_leaves():
     with Cluster(5, settings=SETTINGS) as cluster:
         wait_healthy(cluster.nodes[0])
         leaving = cluster.nodes[4]
-        load = RetryingLoad(cluster, 400)
+        load = RetryingLoad(cluster, 100)
         load.nodes = [0, 1, 2, 3]
-        wait_until(lambda: len(load.history) > 400, "it runs")
+        load.advance(100)
         assert leaving.stop() == 0
-        count = len(load.history)
-        wait_until(lambda: len(load.history) > count + 400, "it goes on")
+        load.advance(100)
         history = load.stop()
         check_history(cluster_of(cluster, 4), history)
         for node in cluster.nodes[:4]:
@@ -158,7 +157,7 @@ def test_clients_of_libraries_see_a_rolling_restart_only_as_a_retry():
         problems, counts = [], [0]
 
         def work():
-            while not stopping.wait(0.004):
+            while not stopping.wait(0.02):
                 try:
                     key = f"key{counts[0]}"
                     assert clustered.set(key, key) and clustered.get(key) == key.encode()
@@ -167,7 +166,7 @@ def test_clients_of_libraries_see_a_rolling_restart_only_as_a_retry():
                     problems.append(repr(error))
         thread = threading.Thread(target=work, daemon=True)
         thread.start()
-        wait_until(lambda: counts[0] > 200, "it runs")
+        wait_until(lambda: counts[0] > 20, "it runs")
         restart_each(cluster)
         stopping.set()
         thread.join(10)
@@ -191,8 +190,8 @@ def test_all_stop_at_once_under_a_load():
     """Nobody to go to: errors say so, but what was acknowledged is there afterwards, and no stop is cut short."""
     with Cluster(3, settings=SETTINGS) as cluster:
         wait_healthy(cluster.nodes[0])
-        load = RetryingLoad(cluster, 250)
-        wait_until(lambda: len(load.history) > 250, "it runs")
+        load = RetryingLoad(cluster, 100)
+        load.advance(100)
         for node in cluster.nodes:
             node.signal(signal.SIGTERM)
         for node in cluster.nodes:

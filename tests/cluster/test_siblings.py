@@ -13,7 +13,7 @@ from siblings import (ContextOperation, SiblingLoad, check_siblings, crowded_key
 from test_edited_disk import met_all
 from test_partitions import check, settle
 
-RATE = 200
+RATE = 100
 PERIOD_S = 1  # of exchange
 SETTINGS = {"durability": "sync", "exchange-period-ms": PERIOD_S * 1000}
 

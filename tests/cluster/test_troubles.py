@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 
-from harness import DETECTING, ROOT, WAIT_SECONDS, Cluster, ReplyError, run_tests, wait_until
+from harness import DETECTING, ROOT, WAIT_SECONDS, Cluster, ReplyError, encode, replies, run_tests, wait_until
 
 KEYS = 200
 
@@ -52,9 +52,7 @@ def failing_disk(cluster, node):
 
 
 def write(node, name="k"):
-    with node.connect() as connection:
-        for number in range(KEYS):
-            assert connection.command("SET", f"{name}:{number}", f"{name} {number}") == "OK"
+    assert set(replies(node, [encode("SET", f"{name}:{number}", f"{name} {number}") for number in range(KEYS)])) == {"OK"}
 
 
 def test_a_disk_that_is_slow_full_or_broken():

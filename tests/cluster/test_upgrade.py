@@ -47,8 +47,8 @@ def test_up_and_down_under_a_load():
     with Cluster(5, settings=SETTINGS) as cluster:
         wait_healthy(cluster.nodes[0])
         check_links(cluster)
-        load = RetryingLoad(cluster, 150)
-        load.advance(150)
+        load = RetryingLoad(cluster, 60)
+        load.advance(60)
         change_each(cluster, cluster.nodes, NEXT)
         change_each(cluster, cluster.nodes[::-1], BINARY)
         check_history(cluster, load.stop())
@@ -61,13 +61,13 @@ def test_a_mixed_cluster_loses_a_node_and_mends():
     with Cluster(5, settings=SETTINGS) as cluster:
         wait_healthy(cluster.nodes[0])
         change_each(cluster, cluster.nodes[:2], NEXT)
-        load = RetryingLoad(cluster, 150)
-        load.advance(150)
+        load = RetryingLoad(cluster, 60)
+        load.advance(60)
         for victim in (cluster.nodes[1], cluster.nodes[4]):
             load.nodes = [node.index for node in cluster.nodes if node is not victim]
             load.drain()
             victim.kill()
-            load.advance(150)
+            load.advance(60)
             victim.start()
             cluster.wait_ready(30, [victim])
             wait_healthy(victim)

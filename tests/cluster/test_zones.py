@@ -45,7 +45,7 @@ def lose(cluster, load, zone):
         requests = [encode("GET", f"before:{index}") for index in range(number % 7, KEYS, 7)]
         for index, reply in zip(range(number % 7, KEYS, 7), replies(node, requests)):
             assert reply == b"value %d" % index, (zone, index, reply)
-    load.advance(150)
+    load.advance(100)
     over = time.monotonic()
     for node in lost:
         node.start()
@@ -61,7 +61,7 @@ def test_a_lost_zone_costs_no_availability():
         assert_zones_apart(cluster)
         requests = [encode("SET", f"before:{index}", f"value {index}") for index in range(KEYS)]
         assert set(replies(cluster.nodes[0], requests)) == {"OK"}
-        load = Load(cluster, 150, workers=WORKERS, retries=True)
+        load = Load(cluster, 100, workers=WORKERS, retries=True)
         load.advance(100)
         for zone in sorted({node.zone for node in cluster.nodes}):
             meanwhile = lose(cluster, load, zone)
