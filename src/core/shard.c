@@ -498,7 +498,7 @@ static void answer(struct shard *shard, const struct origin *origin, const struc
         answer_client(shard, origin->token, result);
         break;
     case ORIGIN_RELAY:
-        router_on_stand_in_answer(shard, origin->token, result);
+        write_lines_on_result(shard, shard->self, origin->token, result);
         break;
     case ORIGIN_CENSUS:
         census_answered(shard, origin->token, result);

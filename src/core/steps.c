@@ -7,6 +7,7 @@
 #include "coordinator/node_reads.h"
 #include "coordinator/read_batch.h"
 #include "coordinator/router.h"
+#include "coordinator/write_leases.h"
 #include "core/health.h"
 #include "core/shard.h"
 #include "core/steps.h"
@@ -69,6 +70,7 @@
 #include "wire/catch_up_message.h"
 #include "wire/eviction_message.h"
 #include "wire/fence_message.h"
+#include "wire/lease_message.h"
 #include "wire/missed_message.h"
 #include "wire/publish_message.h"
 #include "wire/removal_message.h"
@@ -152,6 +154,8 @@ static void on_alarm_of_waiting_client(struct shard *shard, struct alarm *alarm)
         expiry_announcer_on_alarm(shard);
     } else if (alarm->kind == ALARM_WAIT) {
         waits_on_alarm(shard, alarm);
+    } else if (alarm->kind == ALARM_WRITE_LINE) {
+        write_lines_on_alarm(shard, alarm);
     } else if (alarm->kind == ALARM_TRACKING) {
         tracking_settle(shard);
     } else if (alarm->kind == ALARM_HELD_REPLIES) {
@@ -200,6 +204,7 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
     case ALARM_WAIT:
     case ALARM_HELD_REPLIES:
     case ALARM_TRACKING:
+    case ALARM_WRITE_LINE:
     case ALARM_REMOTE_COPIES:
         on_alarm_of_waiting_client(shard, alarm);
         break;
@@ -395,6 +400,12 @@ static void receive_of_members(struct shard *shard, const struct source *source,
 
 static void receive_of_keys(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
     switch (kind) {
+    case MESSAGE_RENEW_LEASE:
+        write_lines_on_renewal(shard, source, body);
+        break;
+    case MESSAGE_LEASE_RENEWED:
+        write_leases_on_renewed(shard, source, body);
+        break;
     case MESSAGE_EVICTED:
         eviction_on_notice(shard, body);
         break;

@@ -7,6 +7,7 @@
 #include "wire/farewell_message.h"
 #include "wire/filling_message.h"
 #include "wire/group_message.h"
+#include "wire/lease_message.h"
 #include "wire/membership_message.h"
 #include "wire/publish_message.h"
 
@@ -474,6 +475,10 @@ static void print_word_of_members(struct rig *rig, const struct frame *frame) {
     case MESSAGE_CATCH_UP:
     case MESSAGE_CATCH_UP_ANSWER:
         print_format(&rig->log, frame->kind == MESSAGE_CATCH_UP ? "catch-up request" : "catch-up answer");
+        break;
+    case MESSAGE_RENEW_LEASE:
+    case MESSAGE_LEASE_RENEWED:
+        print_format(&rig->log, frame->kind == MESSAGE_RENEW_LEASE ? "renew lease" : "lease renewed");
         break;
     case MESSAGE_STILL_WORKING:
         print_format(&rig->log, "still working");

@@ -110,9 +110,9 @@ static void a_node_whose_clock_is_off_hands_writes_to_another(void **state) {
     struct rig *rig = with_offsets(61000, 61000);
     client_of(rig, 0, "SET k v");
     client_of(rig, 1, "SET k v NX");
-    says(rig, "B: operation set k v, hopped");
+    says(rig, "B: operation set k v, hopped", "B: operation setnx k v, hopped");
     answer(rig, 'B', "done");
-    says(rig, "B: operation setnx k v, hopped", "client: OK");
+    says(rig, "client: OK");
     rig_free(rig);
     rig = with_offsets(-61000, -61000);
     client(rig, "SET k v");

@@ -19,7 +19,7 @@ static void a_read_goes_to_the_fastest_owner(void **state) {
     rig_free(rig);
 }
 
-static void a_write_goes_to_the_fastest_owner(void **state) {
+static void a_write_goes_to_the_coordinator(void **state) {
     (void)state;
     struct rig *rig = outside();
     client(rig, "SET j v");
@@ -47,12 +47,12 @@ static void conditional_writes_go_to_the_first_owner(void **state) {
     rig_free(rig);
 }
 
-static void an_owner_itself_forwards_conditional_writes_too(void **state) {
+static void a_replica_forwards_writes_to_the_coordinator(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
     rig_key(rig, "j", "CAB");
     client(rig, "SET j v");
-    says(rig, "disk: write j a1=v", "B: put j a1=v, name what you keep", "C: put j a1=v, name what you keep");
+    says(rig, "C: operation set j v, hopped");
     client_of(rig, 1, "SET j v NX");
     says(rig, "C: operation setnx j v, hopped");
     rig_free(rig);
@@ -165,21 +165,23 @@ static void a_conditional_write_whose_target_falls_silent_ends_with_its_time(voi
     rig_free(rig);
 }
 
-/* One that is tried again must not overtake a later one, so the later one waits; reads pass by. */
-static void writes_of_one_key_are_forwarded_one_after_the_other(void **state) {
+/* The retry of the first SET would otherwise overwrite the second. */
+static void sets_of_one_key_are_retried_in_their_order(void **state) {
     (void)state;
     struct rig *rig = outside();
-    rig_key(rig, "i", "BCD");
-    client_of(rig, 0, "SET j one");
-    client_of(rig, 1, "SET j two");
-    client_of(rig, 2, "GET j");
-    client_of(rig, 3, "SET i other");
-    /* The queue counts: B is quicker, but has something to do already. */
-    says(rig, "B: operation set j one, hopped", "C: operation get j, hopped", "B: operation set i other, hopped");
+    client(rig, "SET j one");
+    client(rig, "SET j two");
+    says(rig, "B: operation set j one, hopped", "B: operation set j two, hopped");
+    answer(rig, 'B', "noreplicas");
+    says_nothing(rig);
     answer(rig, 'B', "done");
-    says(rig, "B: operation set j two, hopped", "client: OK");
-    answer_nth(rig, 'B', 2, "done");
-    says(rig, "client 1: OK");
+    says(rig, "C: operation set j one, hopped", "C: operation set j two, hopped");
+    answer_nth(rig, 'B', 0, "noreplicas"); /* duplicates */
+    answer_nth(rig, 'B', 1, "done");
+    answer(rig, 'C', "done");
+    says(rig, "client: OK");
+    answer(rig, 'C', "busy");
+    says(rig, "client: -INDOUBT...");
     rig_free(rig);
 }
 
@@ -204,18 +206,13 @@ static void of_many_writes_of_one_key_all_go_at_once(void **state) {
     rig_free(rig);
 }
 
-/* It may be tried again, and must not overtake what follows it then. */
-static void a_set_among_many_stays_in_line(void **state) {
+/* A write that cannot be repeated may wait for a paused coordinator until its deadline. */
+static void a_set_does_not_wait_for_other_forwarded_writes(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.members = 4, .shard_count = 2});
-    rig_key_of_shard(rig, "j", "BCD", 0);
-    ask_by_mail(rig, 1, "setnx j v");
-    ask_by_mail(rig, 8, "set j v");
-    says(rig, "B: operation setnx j v, hopped");
-    ask_by_mail(rig, 1, "del j");
-    says(rig, "B: operation del j, hopped");
-    answer(rig, 'B', "unchanged");
-    says(rig, "C: operation set j v, hopped", "shard 1: result unchanged");
+    struct rig *rig = outside();
+    client_of(rig, 0, "DEL j");
+    client_of(rig, 1, "SET j v");
+    says(rig, "B: operation del j, hopped", "B: operation set j v, hopped");
     rig_free(rig);
 }
 
@@ -240,9 +237,9 @@ static void many_waiting_writes_end_together(void **state) {
     enum { WRITES = 20000 };
     struct rig *rig = rig_new((struct rig_options){.members = 4, .shard_count = 2, .max_requests = WRITES + 1});
     rig_key_of_shard(rig, "j", "BCD", 0);
-    for (int i = 0; i < WRITES; i++) {
-        mail_operates(rig, 1, "set j v");
-    }
+    mail_operates(rig, 1, "set j v");
+    pass_ms(rig, 100); /* the others no longer follow it */
+    ask_by_mail(rig, WRITES - 1, "set j v");
     says(rig, "B: operation set j v, hopped");
     peer_dies(rig, 'C');
     peer_dies(rig, 'D');
@@ -649,9 +646,9 @@ int main(void) {
         cmocka_unit_test(who_was_suspended_is_served_again),
         cmocka_unit_test(a_set_that_two_were_asked_for_is_done_when_both_have_answered),
         cmocka_unit_test(a_read_goes_to_the_fastest_owner),
-        cmocka_unit_test(a_write_goes_to_the_fastest_owner),
+        cmocka_unit_test(a_write_goes_to_the_coordinator),
         cmocka_unit_test(conditional_writes_go_to_the_first_owner),
-        cmocka_unit_test(an_owner_itself_forwards_conditional_writes_too),
+        cmocka_unit_test(a_replica_forwards_writes_to_the_coordinator),
         cmocka_unit_test(a_read_whose_target_is_lost_goes_to_another),
         cmocka_unit_test(a_read_whose_target_is_slow_goes_to_another_too),
         cmocka_unit_test(a_set_whose_target_is_lost_is_tried_again_later),
@@ -659,9 +656,9 @@ int main(void) {
         cmocka_unit_test(a_conditional_write_whose_target_is_lost_is_in_doubt),
         cmocka_unit_test(so_are_a_delete_a_put_with_a_context_and_an_expire),
         cmocka_unit_test(a_conditional_write_whose_target_falls_silent_ends_with_its_time),
-        cmocka_unit_test(writes_of_one_key_are_forwarded_one_after_the_other),
+        cmocka_unit_test(sets_of_one_key_are_retried_in_their_order),
         cmocka_unit_test(of_many_writes_of_one_key_all_go_at_once),
-        cmocka_unit_test(a_set_among_many_stays_in_line),
+        cmocka_unit_test(a_set_does_not_wait_for_other_forwarded_writes),
         cmocka_unit_test(a_waiting_write_past_its_deadline_did_nothing),
         cmocka_unit_test(many_waiting_writes_end_together),
         cmocka_unit_test(a_conditional_write_waits_for_its_one_target),

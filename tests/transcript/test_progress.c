@@ -4,9 +4,17 @@
 #include "shared/shard_state.h"
 #include "wire/moving_message.h"
 
+static struct rig *coordinating_all(void) {
+    struct rig *rig = rig_new((struct rig_options){0});
+    rig_key(rig, "j", "ABC");
+    rig_key(rig, "l", "ABC");
+    rig_key(rig, "m", "ABC");
+    return rig;
+}
+
 static void a_write_waits_while_the_disk_moves(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = coordinating_all();
     client_of(rig, 0, "SET j one");
     client_of(rig, 1, "SET l two");
     client(rig, "SET k v");
@@ -25,7 +33,7 @@ static void a_write_waits_while_the_disk_moves(void **state) {
 
 static void a_write_waits_while_an_owner_stores_what_it_had_before(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = coordinating_all();
     client_of(rig, 1, "SET j one");
     client(rig, "SET k v");
     disk_done(rig);
@@ -125,7 +133,7 @@ static void others_are_told_while_the_disk_moves_and_no_longer(void **state) {
 
 static void it_ends_a_deadline_after_the_last_that_moved(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = coordinating_all();
     client_of(rig, 1, "SET j one");
     client(rig, "SET k v");
     disk_done(rig);
@@ -141,7 +149,7 @@ static void it_ends_a_deadline_after_the_last_that_moved(void **state) {
 
 static void it_ends_after_some_deadlines_whatever_moves(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = coordinating_all();
     client(rig, "SET k v");
     disk_done(rig);
     for (size_t other = 1; other <= DEADLINES_MOST * 5 / 4; other++) {
@@ -200,7 +208,7 @@ static void who_is_heard_on_its_bulk_link_first_is_answered_there(void **state) 
 
 static void large_values_take_turns_and_small_ones_pass(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = coordinating_all();
     client_of(rig, 0, "SET k %s", "x*12000000");
     rig_forget(rig);
     client_of(rig, 1, "SET l %s", "y*12000000");
@@ -219,7 +227,7 @@ static void large_values_take_turns_and_small_ones_pass(void **state) {
 
 static void a_read_with_large_arguments_takes_no_turn(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = coordinating_all();
     client_of(rig, 0, "SET k %s", "x*12000000");
     client_of(rig, 1, "SET l %s", "y*12000000");
     rig_forget(rig);
@@ -232,7 +240,7 @@ static void a_read_with_large_arguments_takes_no_turn(void **state) {
 
 static void what_follows_on_the_key_of_one_that_waits_stays_behind_it(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = coordinating_all();
     client_of(rig, 0, "SET k %s", "x*12000000");
     client_of(rig, 1, "SET l %s", "y*12000000");
     rig_forget(rig);
@@ -250,7 +258,7 @@ static void what_follows_on_the_key_of_one_that_waits_stays_behind_it(void **sta
 /* Its turn ends with what it was taken for, though the value is longer by then. */
 static void a_turn_is_over_when_a_value_has_grown(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+    struct rig *rig = coordinating_all();
     disk_holds(rig, "k", "b1=x*3000000");
     client(rig, "APPEND k %s", "x*1500000");
     answer(rig, 'B', "same");

@@ -14,6 +14,7 @@
 #include "coordinator/read_batch.h"
 #include "coordinator/router_choice.h"
 #include "coordinator/versioning.h"
+#include "coordinator/write_leases.h"
 #include "links/progress.h"
 #include "members/clock_bound.h"
 
@@ -79,6 +80,7 @@ void coordinator_begin(struct shard *shard, const struct operation *operation, c
     if (lock != NULL) {
         request->was_queued = true;
         list_push_back(&lock->queue, &request->waiting);
+        write_leases_on_queued(shard, request);
     } else {
         request_enter(shard, request);
     }
@@ -326,7 +328,8 @@ static void on_deadline(struct shard *shard, struct request *request) {
         } else if (request->state == REQUEST_READING && request->wait == WAIT_NONE) {
             read_on_hedge(shard, request); /* a replica may have become reachable since the last hedge */
         }
-    } else if (key_lock_holder_is_idle(request) || request->state == REQUEST_DEFERRED) {
+    } else if (key_lock_holder_is_idle(request) || request->state == REQUEST_DEFERRED ||
+               (request->state == REQUEST_QUEUED && write_lease_is_held(shard, request))) {
         request_finish_with(shard, request, OUTCOME_BUSY, "");
     } else {
         request_fail(shard, request);
@@ -334,6 +337,7 @@ static void on_deadline(struct shard *shard, struct request *request) {
 }
 
 void coordinator_tick(struct shard *shard) {
+    write_leases_tick(shard);
     long_locks_attend_queues(shard);
 }
 

@@ -116,8 +116,7 @@ static void release_key(struct shard *shard, struct view key) {
 }
 
 bool request_is_local(const struct request *request) {
-    const struct origin *origin = &request->origin;
-    return origin->kind != ORIGIN_RELAY && origin->source.lane == NULL && request->operation.stamp_ms == 0;
+    return request->origin.source.lane == NULL && request->operation.stamp_ms == 0;
 }
 
 /* The deadline starts again, because the request was waiting behind work that made progress. */

@@ -149,7 +149,8 @@ static bool is_about_to_time_out(const struct shard *shard, const struct request
 /* A client of this node is answered by its request itself, which can therefore go on waiting. A transaction may have
  * other keys locked, and must not. */
 static bool may_wait_longer(const struct request *queued) {
-    bool is_of_client = queued->origin.kind == ORIGIN_CLIENT || queued->origin.kind == ORIGIN_MESSAGE;
+    bool is_of_client = queued->origin.kind == ORIGIN_CLIENT || queued->origin.kind == ORIGIN_MESSAGE ||
+                        queued->origin.kind == ORIGIN_RELAY;
     return is_of_client && request_is_local(queued) && !request_has(queued, OPERATION_WAITS | OPERATION_HOLD);
 }
 

@@ -29,8 +29,8 @@ struct relay {
     struct instant deadline;
     uint32_t margin_ms;         /* by which the coordinator's deadline is earlier */
     uint32_t distance_ms;       /* the round trips between regions that its answer takes */
-    struct operation operation; /* its views lie in `encoded` */
-    struct blob encoded;
+    struct operation operation; /* its views lie in `bytes` */
+    struct blob bytes;
     struct partition partition;
     struct ring *ring; /* retained: places are those of its lists */
     bool by_mail;
@@ -38,17 +38,11 @@ struct relay {
     uint32_t to_shard;          /* mail */
     struct member_index target; /* link */
     uint32_t tries;
-    struct instant retry_at; /* a SET: not before */
     /* Tries by place in the preference list, bit i for the i-th: sent at all; sent, and neither answered nor lost. */
     uint64_t tried;
     uint64_t open;
-    bool stood_in;               /* was coordinated here, by a fallback */
-    bool is_uncertain;           /* a try was lost, or ended in doubt: it may have landed */
-    bool met_full_disk;          /* of an owner, that turned it away */
-    bool is_pipelined;           /* a SET that is in flight together with another of its key, so it has only one try */
-    bool is_done;                /* a SET, by one try; another may yet take effect */
-    uint64_t latest;             /* try: those before it can have no more effect */
-    struct instant effect_until; /* of a try that was lost */
+    bool is_uncertain;  /* a try was lost, or ended in doubt: it may have landed */
+    bool met_full_disk; /* of an owner, that turned it away */
 };
 
 void router_init(struct shard *shard) {
@@ -58,6 +52,7 @@ void router_init(struct shard *shard) {
     list_init(&router->active);
     list_init(&router->ready);
     pool_init(&router->relay_pool, sizeof(struct relay), 128);
+    write_lines_init(shard);
 }
 
 void router_release(struct shard *shard) {
@@ -65,6 +60,7 @@ void router_release(struct shard *shard) {
     while ((node = list_take_first(&shard->router->active)) != NULL) {
         ring_free(CONTAINER_OF(node, struct relay, active)->ring);
     }
+    write_lines_release(shard);
     map_release(&shard->router->relays);
     map_release(&shard->router->writes);
     pool_release(&shard->router->relay_pool);
@@ -84,9 +80,9 @@ static struct relay *relay_new(struct shard *shard, const struct operation *oper
     relay->counts = (operation->flags & OPERATION_WAITS) == 0;
     list_init(&relay->waiting);
     relay->deadline = instant_after_ms(shard_now(shard), operation->deadline_ms);
-    relay->encoded = operation_keep(shard, operation, &relay->operation);
+    relay->bytes = operation_keep(shard, operation, &relay->operation);
     if (relay->counts) {
-        load_began(shard, relay->encoded.size);
+        load_began(shard, relay->bytes.size);
     }
     map_insert(&router->relays, &relay->node, relay->id);
     list_push_back(&router->active, &relay->active);
@@ -121,10 +117,10 @@ static void relay_free(struct shard *shard, struct relay *relay) {
     list_remove(&relay->active);
     timers_cancel(&shard->timers, &relay->alarm.timer);
     if (relay->counts) {
-        load_ended(shard, relay->encoded.size);
+        load_ended(shard, relay->bytes.size);
     }
     ring_free(relay->ring);
-    blob_give(&shard->blobs, &relay->encoded);
+    blob_give(&shard->blobs, &relay->bytes);
     pool_give(&router->relay_pool, relay);
 }
 
@@ -190,14 +186,10 @@ static struct relay *relay_find(const struct shard *shard, uint64_t id) {
     return node == NULL ? NULL : CONTAINER_OF(node, struct relay, node);
 }
 
-/* Doing it twice does no harm: a read, what is merged, or a SET that says the same thing again. */
-static bool operation_may_repeat(const struct operation *operation) {
-    const uint32_t conditions = OPERATION_READS | OPERATION_TOMBSTONE;
-    return (operation->kind == OPERATION_READ && (operation->flags & OPERATION_WAITS) == 0) ||
-           operation->kind == OPERATION_INSPECT ||
-           (operation->kind == OPERATION_RESTORE && (operation->flags & conditions) == 0) ||
-           (operation->kind == OPERATION_PUT && (operation->flags & OPERATION_PLAIN) != 0 &&
-            (operation->flags & conditions) == 0);
+/* A read may be at several replicas at once, unless it blocks a client there. */
+static bool may_hedge(const struct relay *relay) {
+    return !relay->by_mail && relay->operation.kind == OPERATION_READ &&
+           (relay->operation.flags & OPERATION_WAITS) == 0;
 }
 
 static uint64_t relay_left_ms(const struct shard *shard, const struct relay *relay) {
@@ -213,41 +205,23 @@ static uint32_t relay_left_before_ms(const struct shard *shard, const struct rel
 
 /* Each owner gets one: all but the last may decline. */
 static bool relay_has_tries_left(const struct relay *relay) {
-    if (relay->is_pipelined) {
-        return relay->tries == 0;
-    }
     return relay->tries < RELAY_TRIES || relay->tries < ring_replica_count(relay->ring);
 }
 
 /* When to look at the relay again if no answer comes. */
-static void relay_arm(struct shard *shard, struct relay *relay, const struct operation *operation) {
+static void relay_arm(struct shard *shard, struct relay *relay) {
     struct instant due = instant_after_ms(relay->deadline, relay->by_mail ? RELAY_GRACE_MS : 0);
     struct instant next = instant_after_ms(shard_now(shard), RELAY_PATIENCE_MS + relay->distance_ms);
-    if (operation_is_write(operation)) {
-        next = relay->retry_at;
-    }
-    bool may_go_elsewhere = !relay->by_mail && operation->kind != OPERATION_INSPECT && operation_may_repeat(operation);
-    if (may_go_elsewhere && relay_has_tries_left(relay) && next.ns < due.ns && next.ns > shard_now(shard).ns) {
+    if (may_hedge(relay) && relay_has_tries_left(relay) && next.ns < due.ns) {
         due = next;
     }
     timers_schedule(&shard->timers, &relay->alarm.timer, due);
 }
 
-/* A plain SET that is forwarded is good for so long at one coordinator; a large one is longer on its way. */
-static uint64_t try_ms(const struct relay *relay) {
-    return RELAY_TRY_MS + progress_pace_ms(relay->encoded.size);
-}
-
 /* False when the target is out of reach after all. */
 static bool relay_send(struct shard *shard, struct relay *relay) {
     struct operation operation = relay->operation;
-    uint64_t left_ms = relay_left_ms(shard, relay);
-    bool is_brief = !relay->by_mail && operation_is_write(&operation) && operation_may_repeat(&operation);
     operation.deadline_ms = relay_left_before_ms(shard, relay, relay->margin_ms);
-    if (is_brief) { /* one that was forwarded to this node keeps the limit that its first sender relies on */
-        uint64_t limit_ms = operation.stamp_ms != 0 ? operation.stamp_ms : left_ms - relay->distance_ms;
-        operation.stamp_ms = (uint32_t)(limit_ms < try_ms(relay) ? limit_ms : try_ms(relay));
-    }
     if (!relay->by_mail && shard->peers[relay->target.value].version < PROTOCOL_WITH_EDITS) {
         operation.flags &= ~(uint32_t)OPERATION_GIVES_WAY;
     }
@@ -256,7 +230,7 @@ static bool relay_send(struct shard *shard, struct relay *relay) {
     }
     bool lets_go = operation.kind == OPERATION_SETTLE && settle_lets_go(operation.value);
     /* Delegated operations must keep their order, so large ones do not take the bulk channel. */
-    size_t bytes = (operation.flags & OPERATION_DELEGATED) != 0 ? 0 : relay->encoded.size;
+    size_t bytes = (operation.flags & OPERATION_DELEGATED) != 0 ? 0 : relay->bytes.size;
     struct buffer *output = relay->by_mail ? mail_output(shard, relay->to_shard)
                             : lets_go      ? lane_output_even_silent(shard, relay->target, relay->partition)
                                            : lane_output(shard, relay->target, relay->partition, bytes);
@@ -272,8 +246,7 @@ static bool relay_send(struct shard *shard, struct relay *relay) {
     };
     message_encode_operation(output, &message);
     relay->tries++;
-    relay->retry_at = instant_after_ms(shard_now(shard), try_ms(relay) + RELAY_TRY_MARGIN_MS + relay->distance_ms);
-    relay_arm(shard, relay, &operation);
+    relay_arm(shard, relay);
     return true;
 }
 
@@ -282,19 +255,24 @@ static bool is_disowned(const struct relay *relay) {
     return relay->origin.kind == ORIGIN_NOBODY;
 }
 
+struct result relay_refusal(const struct shard *shard, const struct operation *operation, bool met_full_disk) {
+    if (met_full_disk || !load_fits_disk(shard, operation)) {
+        return (struct result){.outcome = OUTCOME_REFUSED, .detail = VIEW(DISK_FULL_DETAIL)};
+    }
+    bool lacks_region = write_scope_is_unreachable(shard, operation);
+    return (struct result){.outcome = OUTCOME_NOREPLICAS,
+                           .detail = lacks_region ? VIEW(WRITE_SCOPE_REFUSAL) : VIEW("")};
+}
+
 /* The relay's operation cannot be carried further. */
 static void relay_give_up(struct shard *shard, struct relay *relay) {
-    struct operation operation = relay->operation;
-    struct result result = {.outcome = OUTCOME_NOREPLICAS};
-    if (!operation_is_write(&operation)) {
+    struct result result = {.outcome = OUTCOME_INDOUBT};
+    if (!operation_is_write(&relay->operation)) {
         result.outcome = OUTCOME_NOQUORUM;
     } else if (relay->is_uncertain || relay->open != 0) {
         shard->router->in_doubt += is_disowned(relay) ? 0 : 1;
-        result.outcome = OUTCOME_INDOUBT;
-    } else if (relay->met_full_disk || !load_fits_disk(shard, &operation)) {
-        result = (struct result){.outcome = OUTCOME_REFUSED, .detail = VIEW(DISK_FULL_DETAIL)};
-    } else if (write_scope_is_unreachable(shard, &operation)) {
-        result.detail = VIEW(WRITE_SCOPE_REFUSAL);
+    } else {
+        result = relay_refusal(shard, &relay->operation, relay->met_full_disk);
     }
     relay_finish(shard, relay, &result);
 }
@@ -310,37 +288,22 @@ static void relay_end_here(struct shard *shard, struct relay *relay) {
 }
 
 static bool relay_may_end_as_fallback(const struct shard *shard, const struct relay *relay) {
-    return !relay->is_pipelined && !relay_leaves_region(shard, relay) &&
-           router_may_stand_in(shard, &relay->operation, relay->partition);
+    return !relay_leaves_region(shard, relay) && router_may_stand_in(shard, &relay->operation, relay->partition);
 }
 
-static bool relay_may_stand_in(const struct shard *shard, const struct relay *relay,
-                               const struct operation *operation) {
-    return !relay->stood_in && relay_left_ms(shard, relay) > 0 && shard_now(shard).ns >= relay->retry_at.ns &&
-           operation_may_repeat(operation) && relay_may_end_as_fallback(shard, relay);
-}
-
-/* No owner is in reach, and an earlier try of this SET may have landed, but can have no more effect: it is tried once
- * more here, by a fallback, as at another owner. */
-static void relay_stand_in(struct shard *shard, struct relay *relay) {
-    struct operation operation = relay->operation;
-    struct origin origin = {.kind = ORIGIN_RELAY, .token = relay->id};
-    relay->stood_in = true;
-    operation.deadline_ms = relay_left_before_ms(shard, relay, relay->distance_ms);
-    timers_schedule(&shard->timers, &relay->alarm.timer, instant_after_ms(relay->deadline, RELAY_GRACE_MS));
-    coordinator_begin(shard, &operation, &origin, relay->partition);
-}
-
-/* The owners that it knows of were tried, and no try is open: those of a later ring may be others. */
-static bool relay_takes_later_ring(const struct shard *shard, struct relay *relay) {
+/* The owners that it knows of were tried, and no try is open: those of a later ring may be others. A replica may be
+ * asked again, so the relay takes a new id, which a duplicate of an earlier refusal does not have. */
+static bool relay_takes_later_ring(struct shard *shard, struct relay *relay) {
     struct ring *latest = region_ring(shard, ring_home(relay->ring));
-    if (relay->ring == latest || relay->is_pipelined || relay->open != 0 ||
-        (relay->operation.flags & OPERATION_DELEGATED) != 0) {
+    if (relay->ring == latest || relay->open != 0 || (relay->operation.flags & OPERATION_DELEGATED) != 0) {
         return false;
     }
     ring_free(relay->ring);
     relay->ring = ring_retain(latest);
     relay->tried = 0;
+    relay->id = shard->next_request++;
+    map_remove(&shard->router->relays, &relay->node);
+    map_insert(&shard->router->relays, &relay->node, relay->id);
     return true;
 }
 
@@ -364,8 +327,7 @@ static void relay_try(struct shard *shard, struct relay *relay) {
             return;
         }
         if (relay_send(shard, relay)) {
-            relay->latest = UINT64_C(1) << place;
-            relay->open |= relay->latest;
+            relay->open |= UINT64_C(1) << place;
             shard->peers[relay->target.value].relays_open++;
             shard->router->retried += is_retry ? 1 : 0;
             return;
@@ -377,8 +339,6 @@ static void relay_try(struct shard *shard, struct relay *relay) {
     } else if (relay_left_ms(shard, relay) > 0 && (is_certain || !operation_is_write(&operation)) &&
                relay_may_end_as_fallback(shard, relay)) {
         relay_end_here(shard, relay);
-    } else if (relay_may_stand_in(shard, relay, &operation)) {
-        relay_stand_in(shard, relay);
     } else {
         relay_give_up(shard, relay);
     }
@@ -428,45 +388,20 @@ static void let_go(struct shard *shard, const struct relay *relay, const struct 
     buffer_release(&message);
 }
 
-/* A SET that was tried at two owners is done at one. Its client is told when the other try can have no more effect: it
- * would come behind what that client writes next. */
-static bool relay_awaits_others(struct shard *shard, struct relay *relay) {
-    struct instant until = (relay->open & relay->latest) != 0 ? relay->retry_at : relay->effect_until;
-    until = until.ns < relay->deadline.ns ? until : relay->deadline;
-    if (shard_now(shard).ns >= until.ns) {
-        return false;
-    }
-    relay->is_done = true;
-    timers_schedule(&shard->timers, &relay->alarm.timer, until);
-    return true;
-}
-
-static void relay_finish_done(struct shard *shard, struct relay *relay) {
-    uint8_t regions = relay->distance_ms > 0 ? (uint8_t)(1U << region_serving(relay->ring).value) : 0;
-    relay_finish(shard, relay, &(struct result){.outcome = OUTCOME_DONE, .regions = regions});
-}
-
 /* A try came to nothing that is known of: another now, later, or never. */
 static void relay_lost(struct shard *shard, struct relay *relay, uint64_t try) {
     struct operation operation = relay->operation;
-    if (relay->is_done) {
-        return; /* who fell silent may go on */
-    }
     if ((operation.flags & OPERATION_HOLD) != 0 && peer_is_silent(shard, relay->target, relay->partition)) {
         relay_disown(shard, relay);
         return;
     }
     relay_close(shard, relay, try);
-    relay->effect_until = try == relay->latest ? relay->retry_at : relay->effect_until;
     relay->is_uncertain = true;
     if (operation.kind == OPERATION_READ) {
         relay_try(shard, relay);
-    } else if (operation.kind == OPERATION_INSPECT || !operation_may_repeat(&operation)) {
+    } else {
         relay_give_up(shard, relay);
-    } else if (shard_now(shard).ns >= relay->retry_at.ns) {
-        relay_try(shard, relay);
     }
-    /* Else a SET whose try may still be alive: its alarm is set for when it can't be. */
 }
 
 /* ---- forwarding ---- */
@@ -492,82 +427,51 @@ static bool is_crowded(const struct relay *leader) {
     return leader->is_crowded || count == LINE_MOST;
 }
 
-/* It goes at once, behind those that stand in line and would otherwise see all others pass them. Only a SET stays, with
- * what is behind it. The last to go leads, so the crowd lasts for as long as others come while it is under way. */
+/* Sends all writes that wait in line, and then this one. The last to go leads, so the crowd lasts for as long as others
+ * come while it is under way. */
 static void relay_join_crowd(struct shard *shard, struct relay *leader, struct relay *relay) {
     struct router *router = shard->router;
-    struct list_node *node;
-    while ((node = list_first(&leader->waiting)) != NULL) {
-        if (operation_may_repeat(&CONTAINER_OF(node, struct relay, waits)->operation)) {
-            break;
-        }
-        list_remove(node);
-        list_push_back(&router->ready, node);
-    }
-    if (node == NULL) {
-        leader->leads = false;
-        map_remove(&router->writes, &leader->write);
-        relay->leads = true;
-        relay->is_crowded = true;
-        map_insert(&router->writes, &relay->write, leader->write.hash);
-    }
+    list_append(&router->ready, &leader->waiting);
+    leader->leads = false;
+    map_remove(&router->writes, &leader->write);
+    relay->leads = true;
+    relay->is_crowded = true;
+    map_insert(&router->writes, &relay->write, leader->write.hash);
     list_push_back(&router->ready, &relay->waits);
     router_send_ready(shard);
 }
 
-/* Small messages on one connection keep their order. */
-static bool may_pipeline(const struct shard *shard, const struct relay *leader, const struct relay *next) {
-    return leader->tries == 1 && leader->open != 0 && next->ring == leader->ring && next->distance_ms > 0 &&
-           leader->encoded.size < BULK_BYTES && next->encoded.size < BULK_BYTES &&
-           peer_is_reachable(shard, leader->target, leader->partition);
-}
-
-/* SETs that each waited for a long round trip would time out in line, so they follow the first to its coordinator. */
-static void pipeline_line(struct shard *shard, struct view key) {
-    for (struct relay *leader; (leader = write_under_way(shard, key)) != NULL && !list_empty(&leader->waiting);) {
-        struct relay *next = CONTAINER_OF(list_first(&leader->waiting), struct relay, waits);
-        if (!may_pipeline(shard, leader, next)) {
-            return;
-        }
-        leader->is_pipelined = true;
-        next->is_pipelined = true;
-        next->tried = ~leader->latest;
-        relay_step_aside(shard, leader);
-    }
-}
-
-/* Forwards, writes of one key one after the other. SETs would otherwise overtake each other: a session has several
- * under way, and they may go to different owners, and be tried again. Of all others only the first is in doubt when its
- * owner dies; but where many want the same key they go at once, and the owner does scripts that wait for it as one.
+/* Forwards the writes of one key one after the other, so that only the first is in doubt if the coordinator dies. If
+ * many wait for the same key they all go at once, and the coordinator batches them.
  * What is to hold the key stands in line there, where all can see who waits for whom.
  * A step of a move skips the line, because the push at its head may be waiting for that move (held_replies.h). */
 void relay_to_replica(struct shard *shard, const struct operation *operation, const struct origin *origin,
                       struct partition partition, struct ring *ring) {
+    if (operation_is_repeatable_write(operation)) {
+        write_lines_add(shard, operation, origin, partition, ring);
+        return;
+    }
     struct relay *relay = relay_new(shard, operation, origin, partition);
     if (shipping_is_on(shard)) {
         ring_free(relay->ring);
         relay->ring = ring_retain(ring);
         relay_allow_for_distance(shard, relay, region_serving(ring));
     }
-    relay->deadline = instant_after_ms(relay->deadline, progress_pace_ms(relay->encoded.size));
+    relay->deadline = instant_after_ms(relay->deadline, progress_pace_ms(relay->bytes.size));
     shard->router->forwarded++;
     if (!operation_is_write(operation) || operation->kind == OPERATION_MERGE ||
-        (operation->flags & (OPERATION_HOLD | OPERATION_FOR_MOVE)) != 0 ||
-        (relay->distance_ms > 0 && !operation_may_repeat(operation))) {
+        (operation->flags & (OPERATION_HOLD | OPERATION_FOR_MOVE)) != 0 || relay->distance_ms > 0) {
         relay_try(shard, relay);
         return;
     }
     struct relay *leader = write_under_way(shard, operation->key);
-    if (leader != NULL && !operation_may_repeat(operation) && is_crowded(leader)) {
+    if (leader != NULL && is_crowded(leader)) {
         relay_join_crowd(shard, leader, relay);
         return;
     }
     if (leader != NULL) {
         list_push_back(&leader->waiting, &relay->waits);
         timers_schedule(&shard->timers, &relay->alarm.timer, relay->deadline);
-        if (relay->distance_ms > 0) {
-            pipeline_line(shard, arena_copy(&shard->scratch, operation->key));
-        }
         return;
     }
     relay->leads = true;
@@ -579,7 +483,7 @@ void router_forward_to(struct shard *shard, const struct operation *operation, c
                        struct partition partition, struct member_index replica) {
     const struct member_index *replicas = ring_preference(shard->ring, partition);
     struct relay *relay = relay_new(shard, operation, origin, partition);
-    relay->deadline = instant_after_ms(relay->deadline, progress_pace_ms(relay->encoded.size));
+    relay->deadline = instant_after_ms(relay->deadline, progress_pace_ms(relay->bytes.size));
     relay->tried = UINT64_MAX;
     for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
         relay->tried ^= member_index_equal(replicas[place], replica) ? UINT64_C(1) << place : 0;
@@ -643,17 +547,11 @@ static void relay_take_result(struct shard *shard, struct relay *relay, uint64_t
     bool is_in_doubt = is_write && result->outcome == OUTCOME_INDOUBT;
     relay->is_uncertain = relay->is_uncertain || is_in_doubt;
     bool is_done = !did_nothing && !is_in_doubt;
-    bool may_repeat = is_write && operation_may_repeat(&operation);
-    if ((relay->is_done || is_done) && may_repeat && relay_awaits_others(shard, relay)) {
-        return;
-    }
-    if (relay->is_done) {
-        relay_finish_done(shard, relay);
-    } else if (is_done) {
+    if (is_done) {
         relay_finish(shard, relay, result);
     } else if (relay->open != 0) {
         return; /* another try may still succeed */
-    } else if (result->outcome == OUTCOME_NOREPLICAS && (!relay->is_uncertain || operation_may_repeat(&operation))) {
+    } else if (result->outcome == OUTCOME_NOREPLICAS && (!relay->is_uncertain || may_hedge(relay))) {
         relay->met_full_disk = relay->met_full_disk || view_equal(result->detail, VIEW(DISK_FULL_DETAIL));
         if (relay_takes_later_ring(shard, relay)) {
             relay->tries = 1; /* whom it asked may be an owner no more */
@@ -666,29 +564,21 @@ static void relay_take_result(struct shard *shard, struct relay *relay, uint64_t
     }
 }
 
-void router_on_stand_in_answer(struct shard *shard, uint64_t id, const struct result *result) {
-    struct relay *relay = relay_find(shard, id);
-    if (relay == NULL) {
-        return; /* given up at its deadline */
-    }
-    if (outcome_did_nothing(result->outcome) || result->outcome == OUTCOME_NOQUORUM) {
-        relay_give_up(shard, relay); /* here nothing was done; of the earlier tries that is not certain */
-    } else {
-        relay_finish(shard, relay, result);
-    }
-}
-
 void router_on_result(struct shard *shard, const struct source *source, struct view body) {
     struct message_result message;
     if (!message_decode_result(body, &message)) {
         return;
     }
-    struct relay *relay = relay_find(shard, message.request);
-    if (relay == NULL || relay->by_mail != (source->lane == NULL)) {
-        return; /* answered already */
+    const struct peer *peer = source->lane != NULL ? source->lane->peer : NULL;
+    if (peer != NULL && message.result.regions == 0 && !ring_is_local(shard->ring, peer->member)) {
+        message.result.regions = (uint8_t)(1U << ring_region_of(shard->ring, peer->member).value);
     }
-    if (!relay->by_mail && message.result.regions == 0 && !ring_is_local(shard->ring, source->lane->peer->member)) {
-        message.result.regions = (uint8_t)(1U << ring_region_of(shard->ring, source->lane->peer->member).value);
+    struct relay *relay = relay_find(shard, message.request);
+    if (relay == NULL && peer != NULL) {
+        write_lines_on_result(shard, peer->member, message.request, &message.result);
+    }
+    if (relay == NULL || relay->by_mail != (peer == NULL)) {
+        return;
     }
     bool is_single = relay->by_mail || relay_inspects(relay, source->lane->peer->member);
     uint64_t try = is_single ? 0 : relay_open_try(relay, source->lane->peer->member);
@@ -724,8 +614,7 @@ void router_on_still_working(struct shard *shard, const struct source *source, s
     uint64_t id;
     uint32_t extra_ms;
     struct relay *relay = message_decode_still_working(body, &id, &extra_ms) ? relay_find(shard, id) : NULL;
-    if (relay == NULL || relay->by_mail != (source->lane == NULL) ||
-        (!relay->by_mail && operation_may_repeat(&relay->operation))) {
+    if (relay == NULL || relay->by_mail != (source->lane == NULL) || may_hedge(relay)) {
         return;
     }
     relay_renew(shard, relay, extra_ms);
@@ -746,11 +635,12 @@ static bool may_be_done_yet(const struct shard *shard, const struct relay *relay
     bool is_hold = (operation.flags & OPERATION_HOLD) != 0;
     bool is_decided =
         operation.kind == OPERATION_MERGE || (operation.kind == OPERATION_SETTLE && operation.offset == SETTLE_DECIDED);
-    return operation_is_write(&operation) && !is_hold && !is_decided && !operation_may_repeat(&operation) &&
-           relay_left_ms(shard, relay) > 0 && peer_is_silent(shard, member, relay->partition);
+    return operation_is_write(&operation) && !is_hold && !is_decided && relay_left_ms(shard, relay) > 0 &&
+           peer_is_silent(shard, member, relay->partition);
 }
 
 void router_peer_lost(struct shard *shard, struct member_index member) {
+    write_lines_peer_lost(shard, member);
     /* An ending relay may start others: by id, from a list made first. */
     struct router *router = shard->router;
     uint64_t *ids = ARENA_ARRAY(&shard->scratch, uint64_t, router->relays.size);
@@ -775,25 +665,20 @@ void router_peer_lost(struct shard *shard, struct member_index member) {
 /* Another shard of this process always answers: by the rule of links/progress.h, which knows what moves there. */
 static bool relay_is_being_done(const struct shard *shard, const struct relay *relay,
                                 const struct operation *operation) {
-    uint64_t most_ms =
-        3 * DEADLINES_MOST * (uint64_t)operation->deadline_ms + 2 * progress_pace_ms(relay->encoded.size);
+    uint64_t most_ms = 3 * DEADLINES_MOST * (uint64_t)operation->deadline_ms + 2 * progress_pace_ms(relay->bytes.size);
     return relay->by_mail && shard_now(shard).ns < instant_after_ms(relay->deadline, most_ms).ns;
 }
 
 void router_on_alarm(struct shard *shard, struct alarm *alarm) {
     struct relay *relay = CONTAINER_OF(alarm, struct relay, alarm);
     struct operation operation = relay->operation;
-    if (relay->is_done) {
-        relay_finish_done(shard, relay);
-        return;
-    }
     if (relay_is_being_done(shard, relay, &operation)) {
         timers_schedule(&shard->timers, &relay->alarm.timer, instant_after_ms(shard_now(shard), PROGRESS_LOOK_MS));
         return;
     }
     bool is_over = shard_now(shard).ns >= relay->deadline.ns;
     relay->is_uncertain = relay->by_mail || relay->tries > 0;
-    if (!is_over && !relay->by_mail && operation_may_repeat(&operation)) {
+    if (!is_over && may_hedge(relay)) {
         relay_try(shard, relay);
     } else {
         relay_give_up(shard, relay);

@@ -13,5 +13,7 @@ void relay_to_member(struct shard *shard, const struct operation *operation, con
 /* `hopped`: another node has forwarded the operation to this one. */
 void relay_to_shard(struct shard *shard, const struct operation *operation, const struct origin *origin,
                     struct partition partition, uint32_t to_shard, bool hopped);
+/* The result of a write that no replica has taken. */
+struct result relay_refusal(const struct shard *shard, const struct operation *operation, bool met_full_disk);
 
 #endif

@@ -4,20 +4,7 @@
 #include "replica/cache_usage.h"
 #include "replica/label.h"
 #include "replica/long_tasks.h"
-
-static void copy_operation(struct shard *shard, struct request *request, const struct operation *operation) {
-    request->bytes = blob_take(&shard->blobs, operation->key.size + operation->value.size + operation->context.size);
-    request->operation = *operation;
-    struct view *views[] = {&request->operation.key, &request->operation.value, &request->operation.context};
-    size_t position = 0;
-    for (size_t i = 0; i < sizeof(views) / sizeof(views[0]); i++) {
-        if (views[i]->size > 0) {
-            memcpy(request->bytes.data + position, views[i]->data, views[i]->size);
-            views[i]->data = request->bytes.data + position;
-            position += views[i]->size;
-        }
-    }
-}
+#include "shared/kept_operation.h"
 
 static void use_ring(struct request *request, struct ring *ring) {
     uint32_t other_replicas;
@@ -90,7 +77,7 @@ struct request *request_new(struct shard *shard, const struct operation *operati
     request->deadline.kind = ALARM_REQUEST_DEADLINE;
     request->hedge.kind = ALARM_REQUEST_HEDGE;
     list_init(&request->write.followers);
-    copy_operation(shard, request, operation);
+    request->bytes = operation_keep(shard, operation, &request->operation);
     use_ring(request, shard->ring);
     if (writes_unlocked(request)) {
         ++*unlocked_writes_near(shard, request);

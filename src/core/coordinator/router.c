@@ -118,6 +118,11 @@ static void route_to_thread(struct shard *shard, const struct operation *operati
 static void route_by_owner(struct shard *shard, const struct operation *operation, const struct origin *origin,
                            struct partition partition) {
     int place = router_choose_owner(shard, shard->ring, operation, partition, 0);
+    /* A later replica that coordinates a SET keeps it in a line, because the first may be back for the next SET. */
+    if (operation_is_repeatable_write(operation) && (place > 0 || write_lines_have(shard, operation->key))) {
+        write_lines_add(shard, operation, origin, partition, shard->ring);
+        return;
+    }
     if (place < 0 && router_may_stand_in(shard, operation, partition)) {
         coordinator_begin(shard, operation, origin, partition);
         return;

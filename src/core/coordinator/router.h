@@ -1,20 +1,17 @@
-/* The router: takes an operation to the one place that coordinates it, and its result back. Any node takes any request;
- * a node that owns no replica of the key forwards once (Dynamo, section 6.4, with the ring known to servers and
- * clients).
+/* The router takes an operation to the node and shard that coordinate it, and its result back. Any node accepts any
+ * request, and forwards it at most once (Dynamo, section 6.4). router_choice.h says where to.
  *
- *      session's shard --mail--> partition's shard --+-- owner: coordinate here
- *                                                    +-- not an owner: link to the best owner in reach (`hopped`)
+ *      session's shard --mail--> partition's shard --+-- coordinate here
+ *                                                    +-- peer channel to a replica (`hopped`)
  *
- * An operation on its way elsewhere is a relay. When its target goes out of reach or is slow, a read goes to another
- * owner at once. A plain SET may go to another owner too, but not before the first try can have no more effect: a
- * SET that waited in a stopped process and then came alive would replace what was written, and answered, since. So
- * each try of a SET is good for RELAY_TRY_MS only: its coordinator stamps nothing after that (it still answers for
- * what it stamped), and does not begin what is older on arrival (ages are told by the sender's monotonic clock); and
- * the next try waits RELAY_TRY_MARGIN_MS more. For the same reason a SET that is done by one try is answered when no
- * other can have an effect any more. Any other write is tried once. It ends in doubt when its target is gone, and
- * where that has merely fallen silent when its time is over: nothing comes of it any more then, so what its client
- * writes next stays. Meanwhile other writes of the key go by another owner. A HOLD is answered at once when its
- * target falls silent, and its relay stays: if the key is held after all, it lets go of it. */
+ * An operation on its way elsewhere is a relay. If its target is slow or becomes unreachable:
+ *
+ * - A read also goes to another replica.
+ * - A plain SET goes to another replica when its lease has ended (write_lines.h).
+ * - Any other write is tried once. It is in doubt at once if the connection breaks. If the target is only silent, the
+ *   reply waits for the deadline, so that the write cannot take effect after the client's next one. Meanwhile other
+ *   writes of the key use another replica.
+ * - A HOLD is answered as soon as its target is silent. Its relay stays, to release a lock that is granted later. */
 #ifndef GRAMME_CORE_COORDINATOR_ROUTER_H
 #define GRAMME_CORE_COORDINATOR_ROUTER_H
 
@@ -23,6 +20,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
+#include "coordinator/write_lines.h"
 #include "shared/alarm.h"
 #include "shared/origin.h"
 
@@ -33,14 +31,11 @@ struct router {
     struct list ready; /* relays that lead the writes of their key now, and are to be sent */
     bool is_sending;
     struct pool relay_pool;
+    struct write_lines lines;
     uint64_t forwarded, retried, in_doubt;
 };
 
-enum {
-    RELAY_PATIENCE_MS = 150,   /* before a read is tried at another owner too */
-    RELAY_TRY_MS = 250,        /* a plain SET that is forwarded is good for so long at one coordinator */
-    RELAY_TRY_MARGIN_MS = 100, /* error of the age that the coordinator sees */
-};
+enum { RELAY_PATIENCE_MS = 150 }; /* before a read is tried at another replica too */
 
 void router_init(struct shard *shard);
 void router_release(struct shard *shard);
@@ -66,8 +61,6 @@ void router_ask_shard(struct shard *shard, const struct operation *operation, co
 
 /* Answers an ORIGIN_MESSAGE. */
 void router_send_result(struct shard *shard, const struct origin *origin, const struct result *result);
-/* Answers an ORIGIN_RELAY. */
-void router_on_stand_in_answer(struct shard *shard, uint64_t id, const struct result *result);
 
 void router_on_operation(struct shard *shard, const struct source *source, struct view body);
 /* A long write (long_writes.h) tells its sender regularly that it is making progress, and gets another deadline each

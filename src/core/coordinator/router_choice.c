@@ -24,6 +24,22 @@ static bool operation_is_conditional(const struct operation *operation) {
             (operation->flags & OPERATION_READS) != 0);
 }
 
+static bool is_plain_set(const struct operation *operation) {
+    return operation->kind == OPERATION_PUT &&
+           (operation->flags & (OPERATION_PLAIN | OPERATION_READS | OPERATION_TOMBSTONE)) == OPERATION_PLAIN;
+}
+
+bool operation_is_repeatable_write(const struct operation *operation) {
+    return is_plain_set(operation) ||
+           (operation->kind == OPERATION_RESTORE && (operation->flags & OPERATION_READS) == 0);
+}
+
+/* The delta of a redo record goes where its key's lock most likely is. */
+static bool needs_first_replica(const struct operation *operation) {
+    return operation_is_conditional(operation) || operation->kind == OPERATION_MERGE ||
+           (is_plain_set(operation) && !MUTANT(SET_ANYWHERE));
+}
+
 bool router_may_read(const struct shard *shard) {
     return !shard->is_rolled_back && roster_has_heard(shard);
 }
@@ -64,8 +80,7 @@ int router_choose_owner(const struct shard *shard, const struct ring *ring, cons
             (is_self ? !may_coordinate(shard, operation) : !understands(shard, list[place], operation))) {
             continue;
         }
-        /* A delta goes where its key's lock most likely is. */
-        if (operation_is_conditional(operation) || operation->kind == OPERATION_MERGE || is_self) {
+        if (needs_first_replica(operation) || is_self) {
             return place;
         }
         if (chosen < 0 || cost_of(shard, list[place]) < cost_of(shard, list[chosen])) {

@@ -1,16 +1,20 @@
-/* Decides which node coordinates an operation. */
+/* Decides which node coordinates an operation. The writes of a key go to its first reachable replica, whose lock puts
+ * them in one order. Any replica can coordinate a read, or a write that only adds versions beside those that it has
+ * not seen, such as GRAMME.PUT. */
 #ifndef GRAMME_CORE_COORDINATOR_ROUTER_CHOICE_H
 #define GRAMME_CORE_COORDINATOR_ROUTER_CHOICE_H
 
 #include "shared/origin.h"
 
 bool operation_is_write(const struct operation *operation);
+/* Whether the write may be tried at a second node although the first may have applied it (write_lines.h). */
+bool operation_is_repeatable_write(const struct operation *operation);
 /* Returns the coordinator's index in the preference list, or -1. `tried` has a bit for each index to leave out. */
 int router_choose_owner(const struct shard *shard, const struct ring *ring, const struct operation *operation,
                         struct partition partition, uint64_t tried);
 /* The place of the first reachable replica that can serve pages, or -1. */
 int router_choose_old_release(const struct shard *shard, struct partition partition);
-/* Whether this node coordinates the partition's conditional writes, as far as it knows. */
+/* Whether this node coordinates the partition's writes, as far as it knows. */
 bool router_is_first(const struct shard *shard, struct partition partition);
 /* False if this node must not assign versions, because its clock is off or its store has failed. */
 bool router_may_stamp(const struct shard *shard);

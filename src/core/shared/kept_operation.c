@@ -3,11 +3,16 @@
 #include "shared/shard_state.h"
 
 struct blob operation_keep(struct shard *shard, const struct operation *operation, struct operation *ret_kept) {
-    buffer_clear(&shard->encoded);
-    operation_encode(&shard->encoded, operation);
-    struct blob encoded = blob_copy(&shard->blobs, buffer_view(&shard->encoded));
-    struct reader reader = reader_of(blob_view(&encoded));
-    bool is_ours = operation_decode(&reader, ret_kept);
-    ENSURE(is_ours);
-    return encoded;
+    struct blob bytes = blob_take(&shard->blobs, operation->key.size + operation->value.size + operation->context.size);
+    *ret_kept = *operation;
+    struct view *views[] = {&ret_kept->key, &ret_kept->value, &ret_kept->context};
+    size_t position = 0;
+    for (size_t i = 0; i < sizeof(views) / sizeof(views[0]); i++) {
+        if (views[i]->size > 0) {
+            memcpy(bytes.data + position, views[i]->data, views[i]->size);
+            views[i]->data = bytes.data + position;
+            position += views[i]->size;
+        }
+    }
+    return bytes;
 }

@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "coordinator/commit.h"
 #include "coordinator/router.h"
+#include "coordinator/write_leases.h"
 #include "coordinator/write_scope.h"
 #include "links/progress.h"
 #include "members/flush.h"
@@ -18,7 +19,7 @@
 
 /* Without a record, a SETTLE is valid for less time than a paused holder counts as reachable (links/lane.h). After
  * that time another node may lock the key. */
-enum { SETTLE_MS = RELAY_TRY_MS };
+enum { SETTLE_MS = WRITE_LEASE_MS };
 /* A SETTLE must fit into one message. */
 enum { SETTLE_BYTES_MAX = LIMIT_MESSAGE_BYTES - 1024 * 1024 };
 /* A batch is written in one step, so a larger one would keep other clients waiting. A commit sends about this much at
