@@ -62,14 +62,6 @@ gramme_layer(tracking SOURCE src/core/tracking DEPENDS coordinator)
 gramme_layer(core FLAT DEPENDS transactions upgrade tracking)
 gramme_layer(store DEPENDS shared)
 
-# The tests of threads link these, and hardly run them: to optimise them would take longer than all of those tests.
-if(GRAMME_SANITIZE STREQUAL thread)
-    foreach(layer users http rdb types script front links replica members repair queues regions coordinator queries
-            transactions upgrade tracking core)
-        target_compile_options(gramme_${layer} PRIVATE -O0)
-    endforeach()
-endif()
-
 gramme_layer(sim SOURCE sim DEPENDS core store PACKAGES m)
 gramme_main(gramme-sim SOURCE sim/main.c LAYER sim)
 include(cmake/message_kinds.cmake)

@@ -3,6 +3,7 @@
 
 # These have a BUDGET (budget.h), and the label `long`. All others take longer to be optimised than to run.
 set(GRAMME_LONG_TESTS
+    core/test_gossip_rounds sim/test_forced_removal tree/test_model
     ring/test_ring_changes ring/test_ring_history sim/test_seeds
     transcript/test_large transcript/test_soak types/test_collection)
 

@@ -92,6 +92,23 @@ def test_a_cached_result_does_not_hide_a_changed_header():
         assert list(lint(tree)) == ["clang-tidy"], "a failure is not cached as clean"
 
 
+def test_since_skips_only_files_whose_inputs_are_unchanged():
+    def output():
+        return subprocess.run([ROOT / "scripts/lint", "--root", tree, "--since", "HEAD"], capture_output=True,
+                              text=True, check=False).stdout
+
+    with tempfile.TemporaryDirectory() as tree:
+        write(tree, {EXEMPT_LIST: "", ".clang-tidy": "", "src/inner.h": "", "src/outer.h": '#include "inner.h"\n',
+                     "src/includes.c": '#include "outer.h"\n' + C_LINT_ERROR, "src/alone.c": C_LINT_ERROR})
+        identity = ["-c", "user.name=test", "-c", "user.email=test@example.org", "-c", "commit.gpgsign=false"]
+        for words in (["init"], ["add", "."], [*identity, "commit", "--message=Release"]):
+            subprocess.run(["git", *words], cwd=tree, capture_output=True, check=True)
+        write(tree, {"src/inner.h": "typedef int count;\n"})
+        assert set(re.findall(r"(\w+)\.c:", output())) == {"includes"}
+        write(tree, {".clang-tidy": "# changed\n"})
+        assert set(re.findall(r"(\w+)\.c:", output())) == {"includes", "alone"}
+
+
 def test_the_exempt_list_may_only_shrink():
     def commit_list(text):
         write(tree, {EXEMPT_LIST: text})

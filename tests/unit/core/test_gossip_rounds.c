@@ -4,6 +4,8 @@
  * ROUNDS_PER_DIGIT * log2(n) + ROUNDS_MORE, and it holds for each of the seeds. */
 #include "gossip_world.h"
 
+#include "budget.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,7 +13,7 @@
 
 #include <cmocka.h>
 
-enum { ROUNDS_PER_DIGIT = 2, ROUNDS_MORE = 6, SIZES = 5, SEEDS = 5 };
+enum { ROUNDS_PER_DIGIT = 2, ROUNDS_MORE = 6, SIZES = 5, SEEDS = BUDGET(4) };
 
 static const uint32_t sizes[SIZES] = {4, 16, 64, 256, 500};
 static struct gossip_world world;

@@ -1,6 +1,8 @@
 /* Runs random calls on trees and on sorted arrays, and compares every result. */
 #include "tree_rig.h"
 
+#include "budget.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,7 +14,7 @@
 #include "base/rng.h"
 
 #ifndef SEEDS
-#define SEEDS 12
+#define SEEDS BUDGET(12)
 #endif
 
 enum { ENTRIES_MAX = 400, CALLS = 2000, CALLS_PER_FOREST_MAX = 300, LONG_PREFIX_BYTES = 200 };
