@@ -52,7 +52,7 @@ bool new_nodes_add(struct new_nodes *nodes, const char *address, uint16_t usual_
     }
     struct new_node *node = &nodes->nodes[nodes->count++];
     bool is_zone = nodes->zone == NULL && strlen(host) < sizeof(node->zone);
-    (void)snprintf(node->zone, sizeof(node->zone), "%s",
+    (void)snprintf(node->zone, sizeof(node->zone), "%.*s", (int)sizeof(node->zone) - 1,
                    is_zone               ? host
                    : nodes->zone != NULL ? nodes->zone
                                          : "default");
@@ -322,7 +322,8 @@ static int name_folders(struct new_nodes *nodes, const char *folder) {
         char path[2 * PATH_MAX];
         struct new_node *node = &nodes->nodes[i];
         name_folder(nodes, i);
-        (void)snprintf(node->config_path, sizeof(node->config_path), "%.*s/gramme.conf", PATH_MAX - 16, node->folder);
+        (void)snprintf(path, sizeof(path), "%s", node->folder);
+        (void)snprintf(node->config_path, sizeof(node->config_path), "%.*s/gramme.conf", PATH_MAX - 16, path);
         (void)snprintf(path, sizeof(path), "%s%s", node->staged, node->config_path);
         if (access(path, F_OK) == 0) {
             return new_nodes_fail(nodes, EXIT_CODE_FAILURE, "%.4000s already exists and will not be overwritten%s",
