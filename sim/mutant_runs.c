@@ -193,6 +193,10 @@ static const uint8_t region_faults[MUTANT_COUNT] = {
 
 /* A scenario finds its bug at once, and goes on finding it when the code changes. Such a bug needs no row above. */
 static const char *const scenario_paths[MUTANT_COUNT] = {
+    [MUTANT_BACKUP_UNPAUSED] = "tests/scenarios/backup/commits_wait.scenario",
+    [MUTANT_BACKUP_UNDRAINED] = "tests/scenarios/backup/commit_under_way.scenario",
+    [MUTANT_BACKUP_IGNORES_LAG] = "tests/scenarios/backup/other_region.scenario",
+    [MUTANT_RESTORE_IS_NEWEST] = "tests/scenarios/backup/restore_gives_way.scenario",
     [MUTANT_READ_ONE] = "tests/scenarios/replication/read_asks_a_quorum.scenario",
 };
 

@@ -53,6 +53,10 @@ struct orset *parts_open_written(const struct node *node, struct view key, const
     return open_part(source, object);
 }
 
+struct orset *parts_open_durable(const struct node *node, struct view key, const struct object *object) {
+    return open_part(new_source(node, key), object);
+}
+
 static uint64_t digest_with(uint64_t digest, struct view key, struct cell cell) {
     digest = hash64(key, digest);
     for (uint32_t i = 0; i < cell.count; i++) {

@@ -10,6 +10,8 @@ bool parts_is_node_record(struct view leaf_key);
 
 /* Opens the object's part with the tree nodes as the node has written them (sim/disk_watch.h). */
 struct orset *parts_open_written(const struct node *node, struct view key, const struct object *object);
+/* Opens it with the tree nodes that would survive a crash. */
+struct orset *parts_open_durable(const struct node *node, struct view key, const struct object *object);
 
 /* What reading all trees of one part has found. */
 struct part_survey {

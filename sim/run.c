@@ -472,11 +472,13 @@ static void run_workloads(const struct run_options *options, struct run_result *
     if (run->region_plan.has_local_faults && run->plan.has_bank) {
         ambush_start(&run->ambush, &run->nemesis, &run->history, options->seed);
     }
+    bank_backups_start(run, options);
     if (run->regions != NULL) {
         region_run_faults(run->regions, options->time_ns);
     } else {
         pass(run, options->time_ns);
     }
+    bank_backups_stop(run);
     if (!run->world.failed) {
         heal(run, ret_result);
     }

@@ -4,6 +4,7 @@
 
 #include "sim/account.h"
 #include "sim/ambush.h"
+#include "sim/bank_backups.h"
 #include "sim/bank_check.h"
 #include "sim/client.h"
 #include "sim/convergence.h"
@@ -32,6 +33,7 @@ struct run {
     struct guests guests;
     struct upgrades upgrades;
     struct bank bank;
+    struct bank_backups backups;
     struct groups groups;
     struct ambush ambush;
     struct redo_check redo_check;

@@ -54,10 +54,7 @@ static void expand(struct player *player, struct view line, struct buffer *text)
 
 static const struct verb *take_verb(struct view *line) {
     static const struct verb *const tables[] = {
-        play_cluster_verbs,
-        play_client_verbs,
-        play_fault_verbs,
-        NULL,
+        play_backup_verbs, play_cluster_verbs, play_client_verbs, play_fault_verbs, NULL,
     };
     for (size_t i = 0; tables[i] != NULL; i++) {
         for (const struct verb *verb = tables[i]; verb->name != NULL; verb++) {
@@ -168,6 +165,7 @@ static void read_file(struct player *player, struct buffer *text) {
 static void player_free(struct player *player) {
     world_close_trace(&player->world);
     if (player->cluster.node_count > 0) {
+        sim_backup_release(&player->backup);
         steward_stop(&player->steward);
         cluster_release(&player->cluster);
     }

@@ -2,6 +2,7 @@
 #ifndef GRAMME_SIM_PLAY_PLAYER_H
 #define GRAMME_SIM_PLAY_PLAYER_H
 
+#include "sim/backup.h"
 #include "sim/run.h"
 
 enum { PLAY_NAMES_MAX = 64, PLAY_CONNECTIONS_MAX = 8, PLAY_PATIENCE_MS = 180000 };
@@ -29,6 +30,7 @@ struct player {
     struct world world;
     struct cluster cluster; /* has no nodes before the verb `nodes` */
     struct steward steward;
+    struct sim_backup backup;
     struct play_node_name names[PLAY_NAMES_MAX];
     uint32_t name_count;
     struct play_variable variables[PLAY_NAMES_MAX];
@@ -44,6 +46,7 @@ struct verb {
 };
 
 /* Each table ends with a row that has no name. */
+extern const struct verb play_backup_verbs[];
 extern const struct verb play_cluster_verbs[];
 extern const struct verb play_client_verbs[];
 extern const struct verb play_fault_verbs[];

@@ -145,6 +145,10 @@
     X(ALL_REGIONS_IS_LOCAL, "all-regions-is-local", "write-scope all-regions waits for one region")                    \
     X(HOME_IS_IGNORED, "home-is-ignored", "every region coordinates a key that has a home region")                     \
     X(REQUESTS_LEAVE_REGION, "requests-leave-region", "a healthy region forwards its requests")                        \
+    X(BACKUP_UNPAUSED, "backup-unpaused", "a backup keeps its first snapshots, although transactions commit")          \
+    X(BACKUP_UNDRAINED, "backup-undrained", "a backup does not wait for the commits that are under way")               \
+    X(BACKUP_IGNORES_LAG, "backup-ignores-lag", "a backup does not wait for the commits of other regions")             \
+    X(RESTORE_IS_NEWEST, "restore-is-newest", "a restored collection wins over a client's concurrent write")           \
     X(MERGE_IS_SILENT, "merge-is-silent", "a repair changes a copy without invalidating client caches")                \
     X(TRACKING_IGNORES_GAP, "tracking-ignores-gap", "a lost invalidation does not flush client caches")                \
     X(WATCH_IS_UNCHECKED, "watch-is-unchecked", "a replica does not compare a new watch with its copy")                \

@@ -17,6 +17,7 @@ static int run_restore(const struct command *command, int argc, char **argv) {
     login_take_flag(&argc, argv);
     run.options.json = options_take_flag(&argc, argv, "--json");
     run.options.accepts_missing = options_take_flag(&argc, argv, "--accept-missing");
+    run.options.ignores_unseen = options_take_flag(&argc, argv, "--ignore-unseen");
     run.options.replaces = options_take_flag(&argc, argv, "--replace");
     run.options.sets_settings = options_take_flag(&argc, argv, "--settings");
     enum options_status parsed = options_parse(command, options, argc, argv, folders, LIMIT_MEMBERS, &count);
@@ -71,7 +72,9 @@ const struct command command_restore = {
             "  --settings        also set users, keyspaces and functions as in the backup\n"
             "  --accept-missing  exit with 0 even if something is missing; keys that the\n"
             "                    cluster refuses are still an error\n"
-            "  --timeout S       seconds for which to retry a failing write (default: 60)\n"
+            "  --ignore-unseen   do not wait for unreachable nodes and regions; this can hide\n"
+            "                    writes that only they have\n"
+            "  --timeout S       seconds to wait for those, or to retry a write (default: 60)\n"
             "  --json            print the result and what is missing as JSON\n" LOGIN_HELP "\n"
             "Exit codes: 0 everything was restored, 1 the restore is incomplete, 2 usage\n"
             "error, 4 the cluster is unreachable.\n",

@@ -75,6 +75,7 @@
 #include "tracking/transport.h"
 #include "tracking/watchers.h"
 #include "transactions/atomic_batch.h"
+#include "transactions/commit_pause.h"
 #include "transactions/runners.h"
 #include "transactions/script.h"
 #include "transactions/transactions.h"
@@ -565,6 +566,7 @@ static struct shard_calls calls_up(void) {
                                 .atomic_batch_continues = atomic_batch_continue,
                                 .apply_script = script_apply,
                                 .scripts_ended = script_end_batch,
+                                .poll_commits = commit_pause_poll,
                                 .list = census_asked,
                                 .await_copies = remote_copies_await,
                                 .shipped = write_scope_on_receipt,

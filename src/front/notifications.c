@@ -50,6 +50,7 @@ static const struct label {
     {"copy", KEY_EVENT_COPY_TO, KEY_EVENT_DEL},
     {"restore", KEY_EVENT_RESTORE, KEY_EVENT_DEL},
     {"restore-asking", KEY_EVENT_RESTORE, KEY_EVENT_DEL},
+    {"gramme.restore", KEY_EVENT_RESTORE, KEY_EVENT_DEL},
     {"msetnx", KEY_EVENT_SET, KEY_EVENT_DEL},
     {"sort", KEY_EVENT_SORTSTORE, KEY_EVENT_DEL},
     {"sinterstore", KEY_EVENT_SINTERSTORE, KEY_EVENT_DEL},

@@ -33,6 +33,7 @@ enum thread_question {
     THREAD_KILL_FUNCTIONS,
     THREAD_LONG_FUNCTION,  /* commands/functions.h */
     THREAD_LIBRARY_WANTED, /* likewise */
+    THREAD_COMMITS,        /* a commit_poll; the shard answers, not its front (queries/commit_polls.h) */
 };
 
 /* The session came by the port whose clients know one address: what it asks is answered for the whole cluster. The

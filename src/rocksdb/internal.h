@@ -5,6 +5,7 @@
 
 #include "base/rng.h"
 #include "rocksdb/backup/snapshots.h"
+#include "rocksdb/backup/staged_checkpoint.h"
 #include "rocksdb/journal.h"
 #include "rocksdb/rocksdb_leaf.h"
 #include "rocksdb/summary_file.h"
@@ -50,6 +51,7 @@ struct rocksdb_leaf {
     struct buffer summary_log; /* from the opening until the store takes it */
     struct reclaim reclaim;
     struct snapshots snapshots;
+    struct staged_checkpoint staged;
     struct work_queue writes;
     struct work_queue reads;
     pthread_t writer;
@@ -178,6 +180,10 @@ char *rocksdb_leaf_background_error(struct rocksdb_leaf *leaf);
 /* Describes an errno in the form of RocksDB's errors; 0 is no error. */
 char *rocksdb_leaf_error(const char *what, int number);
 void rocksdb_leaf_close_database(struct rocksdb_leaf *leaf);
+
+/* Takes `table`, and sets the table format that the oldest supported RocksDB reads. All options that write tables need
+ * this, because the default of a newer RocksDB would tie data folders and backups to that version. */
+void rocksdb_use_table_options(rocksdb_options_t *options, rocksdb_block_based_table_options_t *table);
 
 /* Of a number that RocksDB tells of each family. */
 uint64_t rocksdb_leaf_sum(const struct rocksdb_leaf *leaf, const char *property);

@@ -60,6 +60,7 @@ void rocksdb_leaf_stop_reclaiming(struct rocksdb_leaf *leaf) {
 void rocksdb_leaf_reclaim_space(struct rocksdb_leaf *leaf) {
     struct reclaim *reclaim = &leaf->reclaim;
     snapshots_close_idle(&leaf->snapshots);
+    staged_checkpoint_delete_if_idle(leaf);
     reclaim->has_thread = reclaim->has_thread && pthread_tryjoin_np(reclaim->thread, NULL) != 0;
     if (reclaim->has_thread || rocksdb_leaf_file_bytes(leaf) < FILE_BYTES_MIN || rocksdb_leaf_is_full(leaf) ||
         rocksdb_leaf_has_failed(leaf)) {

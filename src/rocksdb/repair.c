@@ -1,5 +1,6 @@
 #include "rocksdb/repair.h"
 
+#include "rocksdb/backup/files.h"
 #include "rocksdb/cursor.h"
 #include "rocksdb/journal_files.h"
 #include "rocksdb/metadata_copy.h"
@@ -20,22 +21,10 @@ enum {
 
 /* ---- snapshots ---- */
 
-static void remove_snapshot(const char *path) {
-    DIR *folder = opendir(path);
-    if (folder == NULL) {
-        return;
-    }
-    for (const struct dirent *entry = readdir(folder); entry != NULL; entry = readdir(folder)) {
-        (void)unlinkat(dirfd(folder), entry->d_name, 0);
-    }
-    closedir(folder);
-    (void)rmdir(path);
-}
-
 /* A snapshot consists of hard links. An interrupted repair may have left one. */
 static char *make_snapshot(struct rocksdb_leaf *leaf, char ret_path[PATH_SIZE]) {
     (void)snprintf(ret_path, PATH_SIZE, "%s/repair", leaf->path);
-    remove_snapshot(ret_path);
+    files_remove_folder(ret_path);
     return rocksdb_leaf_link_files(leaf, ret_path);
 }
 
@@ -208,7 +197,7 @@ static char *remove_table(struct rocksdb_leaf *leaf, struct tables *tables, stru
     }
     char *error = make_snapshot(leaf, path);
     error = error == NULL ? make_redundant(leaf, path, tables, table) : error;
-    remove_snapshot(path);
+    files_remove_folder(path);
     return error == NULL ? remove_selected(leaf, tables) : error;
 }
 
@@ -266,7 +255,7 @@ static char *find_unopenable(struct rocksdb_leaf *leaf, struct tables *tables, s
         rocksdb_free(error);
         error = NULL;
     }
-    remove_snapshot(path);
+    files_remove_folder(path);
     if (error == NULL && unknown_formats > 1) {
         return strdup("they were written by a newer RocksDB; start the build of Gramme that wrote them");
     }

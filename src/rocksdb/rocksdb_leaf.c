@@ -114,6 +114,13 @@ static void compress_last_level(rocksdb_options_t *options) {
     rocksdb_options_set_bottommost_compression(options, rocksdb_lz4_compression);
 }
 
+void rocksdb_use_table_options(rocksdb_options_t *options, rocksdb_block_based_table_options_t *table) {
+    enum { TABLE_FORMAT_OF_ROCKSDB_7 = 5 };
+    rocksdb_block_based_options_set_format_version(table, TABLE_FORMAT_OF_ROCKSDB_7);
+    rocksdb_options_set_block_based_table_factory(options, table);
+    rocksdb_block_based_options_destroy(table);
+}
+
 /* There is no block cache. Keys are ordered by their hashes, so a hot record's neighbours are cold, and the memory is
  * better spent on the record cache. Filters and indexes stay in memory, so most missing keys need no read. */
 static void set_table_format(rocksdb_options_t *options, double bloom_bits_per_key) {
@@ -121,8 +128,7 @@ static void set_table_format(rocksdb_options_t *options, double bloom_bits_per_k
     rocksdb_block_based_options_set_no_block_cache(table, 1);
     rocksdb_block_based_options_set_block_restart_interval(table, RESTART_INTERVAL);
     rocksdb_block_based_options_set_filter_policy(table, rocksdb_filterpolicy_create_bloom_full(bloom_bits_per_key));
-    rocksdb_options_set_block_based_table_factory(options, table);
-    rocksdb_block_based_options_destroy(table);
+    rocksdb_use_table_options(options, table);
 }
 
 /* A large value rests in a file of its own kind, and its key among the others. In one block with small neighbours it
@@ -393,6 +399,7 @@ static void start_thread(pthread_t *thread, void *(*body)(void *leaf), struct ro
 
 static void free_leaf(struct rocksdb_leaf *leaf) {
     snapshots_release(&leaf->snapshots);
+    pthread_mutex_destroy(&leaf->staged.mutex);
     rocksdb_leaf_close_database(leaf);
     if (leaf->journal.path[0] != '\0') {
         journal_close(&leaf->journal);
@@ -451,6 +458,7 @@ static struct rocksdb_leaf *new_leaf(const char *path, const struct rocksdb_leaf
     work_queue_init(&leaf->reads);
     init_locks(leaf);
     snapshots_init(&leaf->snapshots);
+    pthread_mutex_init(&leaf->staged.mutex, NULL);
     (void)snprintf(leaf->path, sizeof(leaf->path), "%s", path);
     configure_access(leaf);
     if (!configure_database(leaf, ret_text)) {

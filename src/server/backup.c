@@ -2,6 +2,7 @@
 
 #include "base/ensure.h"
 #include "rocksdb/backup/snapshots.h"
+#include "rocksdb/backup/staged_checkpoint.h"
 #include "server/folder.h"
 #include "server/node_leaf.h"
 
@@ -20,6 +21,7 @@ struct backup {
     struct ring *ring; /* when it began */
     uint64_t token;
     struct instant since;
+    uint64_t checkpoint; /* the id of a staged one, or 0 */
     char path[PATH_SIZE];
     char partial[PATH_SIZE];
     char problem[PATH_SIZE + NODE_LEAF_TEXT_SIZE + 64]; /* an error line; empty: it was made */
@@ -88,7 +90,9 @@ static bool fill(struct backup *backup) {
     char text[NODE_LEAF_TEXT_SIZE];
     time_t began = time(NULL);
     (void)snprintf(inside, sizeof(inside), "%s/db", backup->partial);
-    if (!node_leaf_copy(backup->loop->node->leaf, inside, text)) {
+    struct node_leaf *leaf = backup->loop->node->leaf;
+    if (backup->checkpoint != 0 ? !staged_checkpoint_move(node_leaf_engine(leaf), backup->checkpoint, inside, text)
+                                : !node_leaf_copy(leaf, inside, text)) {
         fail(backup, "cannot copy the database", text);
         return false;
     }
@@ -119,6 +123,14 @@ static void make(uv_work_t *work) {
     }
     if (!is_made) {
         folder_remove(backup->partial);
+    }
+}
+
+static void stage(uv_work_t *work) {
+    struct backup *backup = work->data;
+    char error[ROCKSDB_LEAF_TEXT_BYTES];
+    if (!staged_checkpoint_make(node_leaf_engine(backup->loop->node->leaf), backup->checkpoint, error)) {
+        fail(backup, "cannot copy the database", error);
     }
 }
 
@@ -166,17 +178,20 @@ static void made(uv_work_t *work, int status) {
     struct backup *backup = work->data;
     unsigned long long ms = (loop_now(backup->loop).ns - backup->since.ns) / NS_PER_MS;
     ENSURE(status == 0); /* the work is never cancelled */
-    if (backup->problem[0] == '\0') {
-        log_event(CONFIG_LOG_INFO, "backup-made", "path=\"%s\" ms=%llu", backup->path, ms);
-    } else {
+    if (backup->problem[0] != '\0') {
         log_event(CONFIG_LOG_ERROR, "backup-failed", "path=\"%s\" why=\"%s\"", backup->path, backup->problem);
+    } else if (backup->path[0] != '\0') {
+        log_event(CONFIG_LOG_INFO, "backup-made", "path=\"%s\" ms=%llu", backup->path, ms);
     }
     atomic_store(&backup->loop->node->is_backing_up, false);
     answer_and_free(backup);
 }
 
-const char *backup_begin(struct loop *loop, struct view path, uint64_t token) {
+const char *backup_begin(struct loop *loop, struct view argument, uint64_t token) {
     struct node *node = loop->node;
+    const uint8_t *slash = memchr(argument.data, '/', argument.size);
+    const size_t digits = slash != NULL ? (size_t)(slash - argument.data) : argument.size;
+    const struct view path = view_slice(argument, digits, argument.size - digits);
     if (node_leaf_engine(node->leaf) == NULL) {
         return IN_MEMORY;
     }
@@ -190,8 +205,11 @@ const char *backup_begin(struct loop *loop, struct view path, uint64_t token) {
     (void)snprintf(backup->path, sizeof(backup->path), "%.*s", (int)path.size, (const char *)path.data);
     (void)snprintf(backup->partial, sizeof(backup->partial), "%.*s.partial-%016llx%08x", (int)path.size,
                    (const char *)path.data, (unsigned long long)node->run, atomic_fetch_add(&node->backups, 1));
-    log_event(CONFIG_LOG_INFO, "backup-begun", "path=\"%s\"", backup->path);
-    int status = uv_queue_work(&loop->uv, &backup->work, make, made);
+    (void)view_to_uint64(view_slice(argument, 0, digits), &backup->checkpoint);
+    if (path.size > 0) {
+        log_event(CONFIG_LOG_INFO, "backup-begun", "path=\"%s\"", backup->path);
+    }
+    int status = uv_queue_work(&loop->uv, &backup->work, path.size > 0 ? make : stage, made);
     ENSURE(status == 0);
     return NULL;
 }

@@ -15,8 +15,10 @@
 /* The store may hold collection parts, which releases before 0.3.0 would skip as damaged. */
 #define BACKUP_FORMAT_WITH_TREES "gramme-backup 2"
 
-/* As driver->backup (shared/driver.h): NULL, and shard_backup_done() follows; or why not. One at a time. */
-const char *backup_begin(struct loop *loop, struct view path, uint64_t token);
+/* As driver->backup (shared/driver.h): NULL, and shard_backup_done() follows; or why not. One at a time.
+ * The argument is an absolute path, the decimal id of a checkpoint to stage, or such an id and then the path to move
+ * that checkpoint to (rocksdb/backup/staged_checkpoint.h). */
+const char *backup_begin(struct loop *loop, struct view argument, uint64_t token);
 /* Serves GRAMME.SNAPSHOT (rocksdb/backup/snapshots.h) in the same way. OPEN is answered with the manifest. */
 const char *backup_serve(struct loop *loop, struct view argument, uint64_t token);
 

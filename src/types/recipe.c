@@ -29,6 +29,7 @@ void recipe_encode(struct buffer *buffer, const struct recipe *recipe) {
     write_u8(buffer, (uint8_t)recipe->protocol);
     write_u8(buffer, (uint8_t)recipe->element_kind);
     write_varint(buffer, recipe->expires_at_ms);
+    write_varint(buffer, recipe->backdated_to.value);
     write_views(buffer, recipe->sources, recipe->source_count);
     write_views(buffer, recipe->arguments, recipe->argument_count);
     write_bytes(buffer, recipe->elements);
@@ -40,6 +41,7 @@ struct recipe recipe_decode(struct view bytes, struct arena *arena) {
     recipe.protocol = read_u8(&reader);
     recipe.element_kind = (enum value_type)read_u8(&reader);
     recipe.expires_at_ms = read_varint(&reader);
+    recipe.backdated_to.value = read_varint(&reader);
     recipe.sources = read_views(&reader, arena, &recipe.source_count);
     recipe.arguments = read_views(&reader, arena, &recipe.argument_count);
     recipe.elements = read_bytes(&reader, reader_left(&reader));
@@ -163,8 +165,7 @@ enum value_type recipe_run_command(const struct recipe *recipe, struct type_call
     return write.kind;
 }
 
-struct operation recipe_write(struct view key, enum value_type kind, struct view elements, uint64_t expires_at_ms,
-                              struct buffer *value, struct arena *arena) {
+struct element_write recipe_changes(enum value_type kind, struct view elements, struct arena *arena) {
     struct element_write write = {.kind = kind};
     struct reader reader = reader_of(elements);
     for (struct listed_element element; element_list_next(&reader, &element);) {
@@ -172,6 +173,12 @@ struct operation recipe_write(struct view key, enum value_type kind, struct view
         write.changes[write.count++] = (struct element_change){
             .name = element.name, .bytes = element.bytes, .verb = ELEMENT_SET, .expires_at_ms = element.expires_at.ms};
     }
+    return write;
+}
+
+struct operation recipe_write(struct view key, enum value_type kind, struct view elements, uint64_t expires_at_ms,
+                              struct buffer *value, struct arena *arena) {
+    const struct element_write write = recipe_changes(kind, elements, arena);
     if (write.count == 0) {
         const uint32_t deletes = OPERATION_PLAIN | OPERATION_TOMBSTONE | OPERATION_IF_PRESENT;
         return (struct operation){.kind = OPERATION_PUT, .flags = deletes, .key = key};

@@ -20,8 +20,9 @@ struct recipe {
     enum recipe_kind kind;
     const struct view *sources; /* stored names */
     size_t source_count;
-    uint64_t expires_at_ms;       /* of the new collection; 0: never */
-    const struct view *arguments; /* COMMAND */
+    uint64_t expires_at_ms;          /* of the new collection; 0: never */
+    struct hybrid_time backdated_to; /* or 0 (wire/restore_message.h) */
+    const struct view *arguments;    /* COMMAND */
     size_t argument_count;
     int protocol;
     enum value_type element_kind; /* ELEMENTS */
@@ -57,6 +58,8 @@ struct recipe_size recipe_least_size(const struct recipe *recipe, const uint64_t
 enum value_type recipe_run_command(const struct recipe *recipe, struct type_call *call, struct buffer *elements);
 /* Appends all of a collection to a list of elements. */
 void recipe_list_elements(const struct collection *collection, struct buffer *elements);
+/* The changes that set the listed elements. */
+struct element_write recipe_changes(enum value_type kind, struct view elements, struct arena *arena);
 /* The single operation that replaces the key with the listed elements. Its value is written to the buffer. */
 struct operation recipe_write(struct view key, enum value_type kind, struct view elements, uint64_t expires_at_ms,
                               struct buffer *value, struct arena *arena);

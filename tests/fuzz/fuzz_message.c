@@ -4,6 +4,7 @@
 #include "base/ensure.h"
 #include "base/limits.h"
 #include "ring/keyspace.h"
+#include "wire/commit_poll.h"
 #include "wire/catch_up_message.h"
 #include "wire/compare_message.h"
 #include "wire/consensus_message.h"
@@ -344,7 +345,19 @@ static void check_script_report(struct view bytes) {
     }
 }
 
+static void check_commit_poll(struct view body) {
+    struct commit_poll poll;
+    struct commit_report report;
+    struct commit_summary summary;
+    ENSURE(!commit_poll_decode(body, &poll) || poll.verb < POLL_VERB_COUNT);
+    ENSURE(!commit_report_decode(body, &report) || report.shard_count > 0);
+    if (commit_summary_decode(body, &summary)) {
+        (void)commit_summary_covers(&summary, (struct node_id){{0}});
+    }
+}
+
 static void check_operation(struct view body) {
+    check_commit_poll(body);
     struct message_operation message;
     check_script_report(body);
     struct shipping_poll poll;

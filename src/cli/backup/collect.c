@@ -1,14 +1,13 @@
 /* `gramme backup --to`. */
 #include "cli/backup/actions.h"
 #include "cli/backup/coverage.h"
+#include "cli/backup/history.h"
 #include "cli/backup/node_copy.h"
 #include "cli/backup/repository.h"
 #include "cli/login.h"
 #include "cli/remote/remote.h"
 #include "cli/troubles.h"
-#include "rocksdb/small_file.h"
 #include "server/backup.h"
-#include "wire/member_record.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -30,8 +29,7 @@ struct collector {
 static void add_members(struct collector *collector, char *text, struct view asked_node) {
     for (const char *line; (line = information_next_member_in(&text, collector->options->scope)) != NULL;) {
         struct node_copy copy = {.node = information_field(line, "id"), .timeout_s = collector->job->timeout_s};
-        struct node_id id;
-        if (node_id_from_text(copy.node.text, &id) &&
+        if (node_id_from_text(copy.node.text, &copy.cut.id) &&
             address_parse(information_field(line, "address").text, &copy.address)) {
             copy.route =
                 view_equal(asked_node, view_of_string(copy.node.text)) ? collector->options->address : copy.address;
@@ -65,43 +63,14 @@ static bool find_members(struct collector *collector) {
            job_fail(job, "%s reports no members; check that it is a Gramme node", address->text);
 }
 
-struct values {
-    struct view *items;
-    size_t count;
-};
-
-/* That value of each node's manifest. A folder that another program has named after its time has none. */
-static struct values read_manifests(struct collector *collector, const struct stored_backup *backup, const char *name) {
-    struct node_folders folders = {0};
-    node_folders_of_backup(&folders, backup->path);
-    struct values values = {ARENA_ARRAY(&collector->arena, struct view, folders.count), folders.count};
-    for (size_t i = 0; i < folders.count; i++) {
-        struct buffer manifest = {0};
-        (void)small_file_read(folders.paths[i], BACKUP_MANIFEST, &manifest);
-        values.items[i] = arena_copy(&collector->arena, manifest_value(buffer_view(&manifest), name));
-        buffer_release(&manifest);
-    }
-    arena_release(&folders.arena);
-    return values;
-}
-
-static bool values_have(struct values values, struct view wanted) {
-    for (size_t i = 0; i < values.count; i++) {
-        if (view_equal(values.items[i], wanted)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* With two clusters in one repository, a restore could take the backup of one for that of the other. */
 static bool check_cluster(struct collector *collector) {
     const struct repository *repository = &collector->repository;
-    struct values ids = {0};
+    struct manifest_values ids = {0};
     for (size_t i = repository->count; i > 0 && ids.count == 0; i--) {
-        ids = read_manifests(collector, &repository->backups[i - 1], "cluster-id");
+        ids = history_read_manifests(&repository->backups[i - 1], "cluster-id", &collector->arena);
     }
-    return ids.count == 0 || values_have(ids, collector->cluster_id) ||
+    return ids.count == 0 || manifest_values_have(ids, collector->cluster_id) ||
            job_fail(collector->job, "%s has the backups of another cluster; choose another folder", repository->path);
 }
 
@@ -123,10 +92,32 @@ static uint64_t copied_bytes(const struct collector *collector) {
     return bytes;
 }
 
+static void open_snapshots(struct collector *collector) {
+    const struct cut_plan plan = {
+        .job = collector->job,
+        .nodes = ARENA_ARRAY(&collector->arena, struct cut_node *, collector->count),
+        .count = collector->count,
+        .command = VIEW("GRAMME.SNAPSHOT"),
+        .copies_all_regions = collector->options->scope == MEMBERS_ALL,
+    };
+    struct buffer notes = {0};
+    for (size_t i = 0; i < collector->count; i++) {
+        plan.nodes[i] = &collector->copies[i].cut;
+    }
+    cut_add_to_manifest(&notes, cut_take(&plan));
+    if (plan.copies_all_regions) {
+        manifest_add_number(&notes, "all-regions", 1);
+    }
+    for (size_t i = 0; i < collector->count; i++) {
+        collector->copies[i].notes = arena_copy(&collector->arena, buffer_view(&notes));
+    }
+    buffer_release(&notes);
+}
+
 static void copy_nodes(struct collector *collector, const struct stored_backup *backup) {
     enum { POLL_MS = 20 };
     pthread_barrier_t start;
-    pthread_barrier_init(&start, NULL, (unsigned)collector->count);
+    pthread_barrier_init(&start, NULL, (unsigned)collector->count + 1);
     for (size_t i = 0; i < collector->count; i++) {
         struct node_copy *copy = &collector->copies[i];
         copy->folder = backup_path(backup->path, copy->node.text);
@@ -137,6 +128,9 @@ static void copy_nodes(struct collector *collector, const struct stored_backup *
         int error = pthread_create(&copy->thread, NULL, node_copy_run, copy);
         ENSURE(error == 0);
     }
+    (void)pthread_barrier_wait(&start);
+    open_snapshots(collector);
+    (void)pthread_barrier_wait(&start);
     for (size_t i = 0; i < collector->count; i++) {
         while (pthread_tryjoin_np(collector->copies[i].thread, NULL) != 0) {
             if (isatty(STDERR_FILENO) != 0) {
@@ -146,17 +140,6 @@ static void copy_nodes(struct collector *collector, const struct stored_backup *
         }
     }
     pthread_barrier_destroy(&start);
-}
-
-static bool reports_lost_data(const struct backup_reader *reader) {
-    for (size_t i = 0; i < backup_reader_count(reader); i++) {
-        struct reader record = reader_of(buffer_view(&backup_reader_folder(reader, i)->metadata.data_loss));
-        struct loss_report loss;
-        if (reader_left(&record) > 0 && loss_report_decode(&record, &loss) && loss_report_is_open(loss)) {
-            return true;
-        }
-    }
-    return false;
 }
 
 /* Opens the backup as a restore would. It stays partial if it has nothing to restore. */
@@ -169,7 +152,7 @@ static enum backup_state judge(struct collector *collector, const struct stored_
         folders.count > 0 ? backup_reader_open(folders.paths, folders.count, &collector->report, error) : NULL;
     if (reader != NULL) {
         backup_coverage_free(backup_coverage_new(reader, &collector->report));
-        collector->has_lost_data = reports_lost_data(reader);
+        collector->has_lost_data = history_reports_lost_data(reader);
         backup_reader_close(reader);
         state = restore_report_is_complete(&collector->report) ? BACKUP_COMPLETE : BACKUP_INCOMPLETE;
     } else {
@@ -179,25 +162,9 @@ static enum backup_state judge(struct collector *collector, const struct stored_
     return state;
 }
 
-/* A cluster that was created again can have its old ids, but every data folder gets a random store id. Adds a backup's
- * stores to those of the later backups, unless they have none in common. */
-static bool extend_history(struct collector *collector, struct values *later, struct values stores) {
-    bool is_related = later->count == 0;
-    for (size_t i = 0; i < stores.count; i++) {
-        is_related = is_related || values_have(*later, stores.items[i]);
-    }
-    for (size_t i = 0; is_related && i < stores.count; i++) {
-        if (!values_have(*later, stores.items[i])) {
-            later->items = arena_grow(&collector->arena, later->items, later->count, sizeof(*later->items));
-            later->items[later->count++] = stores.items[i];
-        }
-    }
-    return is_related;
-}
-
 static void remove_old_backups(struct collector *collector) {
     struct repository *repository = &collector->repository;
-    struct values history = {0};
+    struct manifest_values history = {0};
     json_t *unrelated = NULL;
     uint32_t kept = 0;
     if (collector->has_lost_data) {
@@ -209,11 +176,11 @@ static void remove_old_backups(struct collector *collector) {
     for (size_t i = repository->count; i > 0; i--) {
         struct stored_backup *backup = &repository->backups[i - 1];
         const char *path = backup->path;
-        const struct values stores = read_manifests(collector, backup, "store");
+        const struct manifest_values stores = history_read_manifests(backup, "store", &collector->arena);
         if (stores.count == 0) {
             continue;
         }
-        if (!extend_history(collector, &history, stores)) {
+        if (!history_extend(&history, stores, &collector->arena)) {
             unrelated = unrelated != NULL ? unrelated
                                           : restore_report_add(&collector->report, FINDING_NOTE, "cluster-rebuilt",
                                                                "--keep leaves these backups for you to delete, because "

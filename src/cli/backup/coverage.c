@@ -1,6 +1,7 @@
 #include "cli/backup/coverage.h"
 
 #include "base/heap.h"
+#include "cli/backup/cut.h"
 #include "members/roster.h"
 #include "ring/regions.h"
 
@@ -19,7 +20,8 @@ struct backup_coverage {
     enum member_state *states; /* by position in the ring */
     uint32_t write_quorum;
     bool is_quorum_assumed;
-    json_t *lost_keys; /* findings, made when they get their first item */
+    bool has_several_regions; /* that are serving */
+    json_t *lost_keys;        /* findings, made when they get their first item */
     json_t *outdated_keys;
 };
 
@@ -107,8 +109,10 @@ static struct replicas replicas_of(const struct backup_coverage *coverage, struc
     return replicas;
 }
 
+/* If no replica is missing, a write that all of them have lost can still be in another region. */
 static bool may_lack_writes(const struct backup_coverage *coverage, struct replicas replicas) {
-    return replicas.missing > 0 && replicas.missing + replicas.unreliable >= coverage->write_quorum;
+    return (replicas.missing > 0 || coverage->has_several_regions) &&
+           replicas.missing + replicas.unreliable >= coverage->write_quorum;
 }
 
 static bool is_in_state(const struct backup_coverage *coverage, struct member_index member, enum member_state state) {
@@ -166,23 +170,23 @@ static void name_members(const struct backup_coverage *coverage, enum member_sta
 static void report_members(struct backup_coverage *coverage) {
     struct restore_report *report = coverage->report;
     uint32_t missing = count_members(coverage, MEMBER_MISSING);
-    if (missing == 0) {
-        return;
-    }
     uint32_t total = missing + count_members(coverage, MEMBER_BACKED_UP) + count_members(coverage, MEMBER_CATCHING_UP) +
                      count_members(coverage, MEMBER_DEAD);
     bool lacks_writes = report_partitions(coverage) || missing >= coverage->write_quorum;
-    name_members(coverage, MEMBER_MISSING,
-                 restore_report_add(report, lacks_writes ? FINDING_MISSING : FINDING_NOTE, "nodes",
-                                    "%u of %u nodes have no readable backup among these folders, %s", missing, total,
-                                    lacks_writes ? "and may hold acknowledged writes that the others lack"
-                                                 : "but the others hold every acknowledged write"));
+    if (missing > 0) {
+        name_members(coverage, MEMBER_MISSING,
+                     restore_report_add(report, lacks_writes ? FINDING_MISSING : FINDING_NOTE, "nodes",
+                                        "%u of %u nodes have no readable backup among these folders, %s", missing,
+                                        total,
+                                        lacks_writes ? "and may hold acknowledged writes that the others lack"
+                                                     : "but the others hold every acknowledged write"));
+    }
     if (lacks_writes && count_members(coverage, MEMBER_CATCHING_UP) > 0) {
         name_members(coverage, MEMBER_CATCHING_UP,
                      restore_report_add(report, FINDING_NOTE, "nodes-catching-up",
                                         "these nodes were still catching up, so their backups cannot replace others"));
     }
-    if (!lacks_writes && coverage->is_quorum_assumed) {
+    if (missing > 0 && !lacks_writes && coverage->is_quorum_assumed) {
         (void)restore_report_add(report, FINDING_NOTE, "write-quorum-assumed",
                                  "backups made before 0.3.0 do not record write-quorum, so the default of %u is "
                                  "assumed; if it was lower, restore the folders of all nodes",
@@ -206,6 +210,24 @@ static bool is_covered(const struct backup_coverage *coverage) {
     return count_members(coverage, MEMBER_MISSING) < coverage->write_quorum;
 }
 
+/* With --regions, the operator has asked for the writes that have not left their region yet. */
+static void report_other_region(struct backup_coverage *coverage, const struct backup_reader *reader,
+                                struct region region) {
+    const bool is_wanted = manifest_number(buffer_view(&backup_reader_folder(reader, 0)->manifest), "all-regions") != 0;
+    (void)restore_report_add(
+        coverage->report, is_wanted ? FINDING_MISSING : FINDING_NOTE, "other-region",
+        "this is a backup of region %s; it may lack the writes of region %s that had not arrived there yet",
+        ring_region_name(coverage->ring, ring_home(coverage->ring)), ring_region_name(coverage->ring, region));
+}
+
+static uint32_t count_serving_regions(const struct ring *ring) {
+    uint32_t count = 0;
+    for (struct region region = {0}; region.value < ring_region_count(ring); region.value++) {
+        count += ring_region_state(ring, region) == REGION_SERVING ? 1 : 0;
+    }
+    return count;
+}
+
 /* Prefers a region whose backups are complete, and then the one with the most backups. */
 static void choose_region(struct backup_coverage *coverage, const struct backup_reader *reader) {
     enum { COVERED_SCORE = 2 * LIMIT_MEMBERS };
@@ -214,18 +236,16 @@ static void choose_region(struct backup_coverage *coverage, const struct backup_
     for (struct region region = {0}; region.value < ring_region_count(coverage->ring); region.value++) {
         if (ring_region_state(coverage->ring, region) == REGION_SERVING) {
             look_from(coverage, region, reader);
-            scores[region.value] =
-                1 + count_members(coverage, MEMBER_BACKED_UP) + (is_covered(coverage) ? COVERED_SCORE : 0);
+            scores[region.value] = 1 + count_members(coverage, MEMBER_BACKED_UP) +
+                                   count_members(coverage, MEMBER_CATCHING_UP) +
+                                   (is_covered(coverage) ? COVERED_SCORE : 0);
             best = scores[region.value] > scores[best.value] ? region : best;
         }
     }
     look_from(coverage, best, reader);
     for (struct region region = {0}; region.value < ring_region_count(coverage->ring); region.value++) {
         if (region.value != best.value && scores[region.value] > 0 && scores[region.value] < COVERED_SCORE) {
-            (void)restore_report_add(
-                coverage->report, FINDING_NOTE, "other-region",
-                "this is a backup of region %s; it may lack the writes of region %s that had not arrived there yet",
-                ring_region_name(coverage->ring, best), ring_region_name(coverage->ring, region));
+            report_other_region(coverage, reader, region);
         }
     }
 }
@@ -255,6 +275,7 @@ struct backup_coverage *backup_coverage_new(const struct backup_reader *reader, 
     struct backup_coverage *coverage = heap_take_zeroed(sizeof(*coverage));
     coverage->report = report;
     coverage->ring = newest_ring(reader);
+    cut_add_to_report(report, cut_of_manifest(buffer_view(&backup_reader_folder(reader, 0)->manifest)));
     if (coverage->ring == NULL) {
         report_member_count(report, reader);
         return coverage;
@@ -264,6 +285,7 @@ struct backup_coverage *backup_coverage_new(const struct backup_reader *reader, 
         struct member_index member = ring_nth_by_id(coverage->ring, i);
         coverage->states[member.value] = state_of(coverage->ring, member, reader);
     }
+    coverage->has_several_regions = count_serving_regions(coverage->ring) > 1;
     choose_region(coverage, reader);
     report_members(coverage);
     return coverage;

@@ -3,10 +3,10 @@
  * A write is acknowledged by W nodes, which can be any members because of hinted handoff. So the backups are complete
  * if fewer than W members have none, where W is the smallest write quorum of any keyspace. A replica that was catching
  * up, or had been declared dead, may have lost a write that it acknowledged. It counts as absent in each partition that
- * also lacks a backup.
+ * also lacks a backup, and in all partitions if another region may have that write.
  *
  * Every region has all keys, so one region that meets this rule makes the backups complete. Only a note then mentions
- * the writes that the other regions had not shipped yet. */
+ * the writes that the other regions had not shipped yet, unless the backup was taken with --regions. */
 #ifndef GRAMME_CLI_BACKUP_COVERAGE_H
 #define GRAMME_CLI_BACKUP_COVERAGE_H
 

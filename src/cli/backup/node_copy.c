@@ -8,6 +8,7 @@
 #include "server/backup.h"
 #include "server/clock.h"
 #include "server/folder.h"
+#include "wire/resp_writer.h"
 
 #include <errno.h>
 #include <netinet/tcp.h>
@@ -41,6 +42,13 @@ static bool fail_to_write(struct transfer *transfer, const char *reason) {
     return fail(transfer, "cannot write to %s: %s", transfer->copy->folder.text, reason);
 }
 
+static bool fail_as_refused(struct transfer *transfer, struct view error) {
+    if (view_starts_with(error, VIEW("ERR unknown command"))) {
+        return fail(transfer, "it runs a release before 0.3.0; use 'gramme backup --cluster' until it is upgraded");
+    }
+    return fail(transfer, "it %s", trouble_of_error(error).text);
+}
+
 /* ---- requests ---- */
 
 /* Returns NULL on a failure. */
@@ -59,11 +67,7 @@ static const struct resp_reply *ask(struct transfer *transfer, int timeout_ms, c
             break;
         }
     }
-    if (view_starts_with(reply->text, VIEW("ERR unknown command"))) {
-        fail(transfer, "it runs a release before 0.3.0; use 'gramme backup --cluster' until it is upgraded");
-    } else {
-        fail(transfer, "it %s", trouble_of_error(reply->text).text);
-    }
+    fail_as_refused(transfer, reply->text);
     return NULL;
 }
 
@@ -193,13 +197,26 @@ static bool copy_records(struct transfer *transfer) {
     return status == SYNC_WRONG_PAGE ? fail(transfer, "its data was damaged on the way") : status == SYNC_DONE;
 }
 
-static bool copy_snapshot(struct transfer *transfer) {
-    const struct resp_reply *reply = ask_snapshot(transfer, (struct snapshot_request){.verb = SNAPSHOT_OPEN});
+static void join_cut(struct transfer *transfer) {
+    struct cut_node *cut = &transfer->copy->cut;
     struct buffer request = {0};
-    if (reply == NULL) {
-        return false;
+    snapshot_request_encode(&request, &(struct snapshot_request){.verb = SNAPSHOT_OPEN, .id = transfer->snapshot});
+    resp_write_command(&cut->request, WORDS(VIEW("GRAMME.SNAPSHOT"), buffer_view(&request)));
+    buffer_release(&request);
+    cut->client = &transfer->client;
+    cut->state = CUT_NODE_READY;
+}
+
+static bool copy_snapshot(struct transfer *transfer) {
+    const struct cut_node *cut = &transfer->copy->cut;
+    const struct resp_reply *reply;
+    struct buffer request = {0};
+    if (cut->state != CUT_NODE_READY) {
+        return cut->state == CUT_NODE_REFUSED ? fail_as_refused(transfer, buffer_view(&cut->reply))
+                                              : fail(transfer, "%s", transfer->client.error);
     }
-    buffer_append_view(&transfer->manifest, reply->text);
+    buffer_append_view(&transfer->manifest, buffer_view(&cut->reply));
+    buffer_append_view(&transfer->manifest, transfer->copy->notes);
     bool is_copied = copy_records(transfer);
     snapshot_request_encode(&request, &(struct snapshot_request){.verb = SNAPSHOT_CLOSE, .id = transfer->snapshot});
     if (transfer->client.descriptor >= 0) {
@@ -236,12 +253,19 @@ void *node_copy_run(void *copy) {
     struct transfer transfer = {.copy = copy, .snapshot = random_number()};
     client_init(&transfer.client);
     bool is_prepared = prepare(&transfer);
+    if (is_prepared) {
+        join_cut(&transfer);
+    }
+    (void)pthread_barrier_wait(transfer.copy->start);
     (void)pthread_barrier_wait(transfer.copy->start);
     if (!is_prepared || !copy_snapshot(&transfer) || !finish(&transfer)) {
         ENSURE(transfer.copy->error[0] != '\0');
         close_mirror(&transfer);
         folder_remove(transfer.copy->folder.text);
     }
+    transfer.copy->cut.client = NULL;
+    buffer_release(&transfer.copy->cut.request);
+    buffer_release(&transfer.copy->cut.reply);
     client_release(&transfer.client);
     compressor_release(&transfer.compressor);
     buffer_release(&transfer.manifest);

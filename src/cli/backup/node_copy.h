@@ -1,9 +1,12 @@
-/* Copies one node into a folder on this machine. Each node has a thread, and the threads open their snapshots together.
+/* Copies one node into a folder on this machine. Each node has a thread, which waits at `start` twice: when
+ * it has prepared `cut`, and until the caller has opened all snapshots and has set `notes`.
+ *
  * Invariant: the folder gets its manifest last, after everything else is durable. A failed copy leaves no folder. */
 #ifndef GRAMME_CLI_BACKUP_NODE_COPY_H
 #define GRAMME_CLI_BACKUP_NODE_COPY_H
 
 #include "cli/address.h"
+#include "cli/backup/cut.h"
 #include "cli/backup/family_sync.h"
 #include "cli/backup/manifest.h"
 #include "cli/information.h"
@@ -19,6 +22,8 @@ struct node_copy {
     uint32_t timeout_s;
     pthread_barrier_t *start;
     pthread_t thread;
+    struct cut_node cut;
+    struct view notes; /* lines for the manifest */
 
     _Atomic uint64_t copied_bytes; /* requests and replies */
     struct sync_totals totals;

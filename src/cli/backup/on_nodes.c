@@ -1,8 +1,11 @@
 /* `gramme backup` without --to: each node writes a checkpoint on its own machine. */
 #include "cli/backup/actions.h"
+#include "cli/backup/cut.h"
 #include "cli/backup/manifest.h"
 #include "cli/information.h"
 #include "cli/login.h"
+#include "cli/random_number.h"
+#include "cli/remote/remote.h"
 #include "cli/troubles.h"
 #include "server/client.h"
 #include "wire/resp_writer.h"
@@ -24,6 +27,7 @@ struct copy {
     struct client client;
     struct address address;
     char path[PATH_SIZE];
+    struct cut_node cut;
     bool is_asked;
     bool is_made;
     char why[CLIENT_ERROR_SIZE];
@@ -53,17 +57,6 @@ static void take_field(struct view manifest, const char *name, char field[FIELD_
     snprintf(field, FIELD_SIZE, "%.*s", (int)value.size, (const char *)value.data);
 }
 
-static void copy_ask(struct copy *copy) {
-    const struct view words[] = {VIEW("GRAMME.BACKUP"), view_of_string(copy->path)};
-    struct buffer request;
-    client_init(&copy->client);
-    buffer_init(&request);
-    resp_write_command(&request, words, 2);
-    copy->is_asked = login_connect(&copy->client, &copy->address, ASK_MS) &&
-                     client_send(&copy->client, buffer_view(&request), ASK_MS);
-    buffer_release(&request);
-}
-
 /* The reason is at the end of the error. The path before it may contain any words. */
 static bool blames_read_only_disk(struct view error) {
     const char *reason = strerrordesc_np(EROFS);
@@ -71,26 +64,89 @@ static bool blames_read_only_disk(struct view error) {
     return error.size >= size && memcmp(error.data + error.size - size, reason, size) == 0;
 }
 
+static void take_refusal(struct copy *copy, struct view error) {
+    int size = error.size < sizeof(copy->why) ? (int)error.size : (int)sizeof(copy->why) - 1;
+    snprintf(copy->why, sizeof(copy->why), "%.*s", size, (const char *)error.data);
+    for (char *at = copy->why; *at != '\0'; at++) {
+        *at = (char)(*at >= ' ' && *at < 0x7f && *at != '"' && *at != '\\' ? *at : '?');
+    }
+    size = (int)strlen(copy->why);
+    (void)snprintf(copy->why + size, sizeof(copy->why) - (size_t)size, "%s",
+                   blames_read_only_disk(error) ? READ_ONLY_ADVICE : trouble_advice(error));
+}
+
+static bool copy_connect(struct copy *copy, struct view checkpoint) {
+    client_init(&copy->client);
+    copy->cut.client = &copy->client;
+    resp_write_command(&copy->cut.request, WORDS(VIEW("GRAMME.BACKUP"), VIEW("STAGE"), checkpoint));
+    copy->cut.state = login_connect(&copy->client, &copy->address, ASK_MS) ? CUT_NODE_READY : CUT_NODE_DISCONNECTED;
+    return copy->cut.state == CUT_NODE_READY;
+}
+
+/* A node of release 0.3.0 or earlier has staged nothing, and makes its checkpoint now. The manifest cannot record an
+ * inconsistent cut, so no folder is written for one. */
+static void copy_ask(struct copy *copy, struct view checkpoint, enum cut_verdict verdict) {
+    const struct view words[] = {VIEW("GRAMME.BACKUP"), view_of_string(copy->path), VIEW("FROM"), checkpoint};
+    struct cut_node *cut = &copy->cut;
+    if (cut->state == CUT_NODE_REFUSED && verdict != CUT_UNCHECKED) {
+        take_refusal(copy, buffer_view(&cut->reply));
+    } else if (cut->state == CUT_NODE_READY && verdict == CUT_INCONSISTENT) {
+        snprintf(copy->why, sizeof(copy->why), "transactions kept committing");
+    } else if (cut->state != CUT_NODE_DISCONNECTED) {
+        buffer_clear(&cut->request);
+        resp_write_command(&cut->request, words, cut->state == CUT_NODE_READY ? 4 : 2);
+        copy->is_asked = client_send(&copy->client, buffer_view(&cut->request), ASK_MS);
+    }
+}
+
 static void copy_await(struct copy *copy, uint32_t timeout_s) {
     const struct resp_reply *reply;
-    if (!copy->is_asked || !client_receive(&copy->client, (int)timeout_s * 1000, &reply)) {
-        snprintf(copy->why, sizeof(copy->why), "%s", copy->client.error);
-    } else if (reply->kind == RESP_REPLY_BULK) {
+    const bool is_answered = copy->is_asked && client_receive(&copy->client, (int)timeout_s * 1000, &reply);
+    if (is_answered && reply->kind == RESP_REPLY_BULK) {
         copy->is_made = true;
         take_field(reply->text, "records-about", copy->records);
         take_field(reply->text, "node-id", copy->node);
-    } else {
-        int size = reply->text.size < sizeof(copy->why) ? (int)reply->text.size : (int)sizeof(copy->why) - 1;
-        snprintf(copy->why, sizeof(copy->why), "%.*s", size, (const char *)reply->text.data);
-        for (char *at = copy->why; *at != '\0'; at++) {
-            *at = (char)(*at >= ' ' && *at < 0x7f && *at != '"' && *at != '\\' ? *at : '?');
-        }
-        size = (int)strlen(copy->why);
-        bool is_shut_out = blames_read_only_disk(reply->text);
-        (void)snprintf(copy->why + size, sizeof(copy->why) - (size_t)size, "%s",
-                       is_shut_out ? READ_ONLY_ADVICE : trouble_advice(reply->text));
+    } else if (is_answered) {
+        take_refusal(copy, reply->text);
+    } else if (copy->why[0] == '\0') {
+        snprintf(copy->why, sizeof(copy->why), "%s", copy->client.error);
     }
+    buffer_release(&copy->cut.request);
+    buffer_release(&copy->cut.reply);
     client_release(&copy->client);
+}
+
+/* Returns whether any node was reachable. */
+static bool make_copies(struct job *job, struct copies *copies, enum member_scope scope) {
+    struct arena arena = {0};
+    const struct cut_plan plan = {
+        .job = job,
+        .nodes = ARENA_ARRAY(&arena, struct cut_node *, copies->count),
+        .count = copies->count,
+        .command = VIEW("GRAMME.BACKUP"),
+        .copies_all_regions = scope == MEMBERS_ALL,
+    };
+    char checkpoint[32];
+    bool is_reached = false;
+    snprintf(checkpoint, sizeof(checkpoint), "%llu", (unsigned long long)(random_number() >> 1 | 1));
+    for (size_t i = 0; i < copies->count; i++) {
+        is_reached |= copy_connect(&copies->items[i], view_of_string(checkpoint));
+        plan.nodes[i] = &copies->items[i].cut;
+    }
+    const enum cut_verdict verdict = cut_take(&plan);
+    for (size_t i = 0; i < copies->count; i++) {
+        copy_ask(&copies->items[i], view_of_string(checkpoint), verdict);
+    }
+    for (size_t i = 0; i < copies->count; i++) {
+        copy_await(&copies->items[i], job->timeout_s);
+    }
+    struct restore_report report;
+    restore_report_init(&report);
+    cut_add_to_report(&report, verdict);
+    restore_report_print(&report, job->command);
+    restore_report_release(&report);
+    arena_release(&arena);
+    return is_reached;
 }
 
 /* Each member, and a folder of its own in `folder`. False, and said so, when the node does not tell of them. */
@@ -110,6 +166,7 @@ static bool find_members(const struct command *command, const struct address *ad
         struct address member;
         if (address_parse(information_field(line, "address").text, &member)) {
             struct copy *copy = copies_add(copies, &member);
+            (void)node_id_from_text(information_field(line, "id").text, &copy->cut.id);
             snprintf(copy->path, sizeof(copy->path), "%s/%s", folder, information_field(line, "id").text);
         }
     }
@@ -153,15 +210,7 @@ void backup_on_nodes(struct job *job, const struct backup_options *options) {
         job->exit_code = EXIT_CODE_UNREACHABLE;
         return;
     }
-    /* All at once: the closer together they are made, the less changed between them. */
-    for (size_t i = 0; i < copies.count; i++) {
-        copy_ask(&copies.items[i]);
-    }
-    bool is_reached = false;
-    for (size_t i = 0; i < copies.count; i++) {
-        is_reached = is_reached || copies.items[i].is_asked;
-        copy_await(&copies.items[i], job->timeout_s);
-    }
+    const bool is_reached = make_copies(job, &copies, options->scope);
     int code = print_copies(job->command, &copies, options->json);
     free(copies.items);
     job->exit_code = is_reached ? code : EXIT_CODE_UNREACHABLE;

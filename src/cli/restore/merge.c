@@ -1,4 +1,5 @@
-/* Merges the keys of a backup into another cluster with their original versions, and reads a sample back. */
+/* Merges the keys of a backup into another cluster with their original versions, and reads a sample back. A key that
+ * was deleted in that cluster would not come back in this way, so it is rewritten afterwards. */
 #include "cli/restore/pages.h"
 #include "cli/restore/run.h"
 #include "cli/restore/shown_key.h"
@@ -28,9 +29,11 @@ struct merger {
     struct restore_run *run;
     struct rng rng;
     struct sampled sample[SAMPLE];
-    struct arena arena; /* of the key at hand */
-    bool has_part;      /* the cluster has been sent a collection part for that key */
-    json_t *orphans;    /* the finding; NULL until there is one */
+    struct arena arena;         /* of the key at hand */
+    bool has_part;              /* the cluster has been sent a collection part for that key */
+    json_t *orphans;            /* the finding; NULL until there is one */
+    struct partition partition; /* of the key at hand */
+    bool is_checked;            /* likewise */
     struct buffer encoded;
     uint64_t sampled; /* the keys that the sample was drawn from */
 };
@@ -46,8 +49,13 @@ static struct view encode(struct merger *merger, const struct object *object) {
     return buffer_view(&merger->encoded);
 }
 
+static bool send_encoded(struct merger *merger, struct view key, struct view object) {
+    return restore_add(&merger->run->sender,
+                       &(struct restore_request){merger->partition, merger->is_checked, key, object});
+}
+
 static bool send_object(struct merger *merger, struct view key, const struct object *object) {
-    return restore_add(&merger->run->sender, key, encode(merger, object));
+    return send_encoded(merger, key, encode(merger, object));
 }
 
 /* Counters stand at events that the vector covers, with their resets. A string of the same actor would seem to be
@@ -146,15 +154,19 @@ static void keep_sample(struct merger *merger, struct view key, const struct obj
     }
 }
 
-/* Each step waits for the one before it, and a refused step ends the key. */
+static uint64_t count_unmerged(const struct restore *sender) {
+    return sender->failed + sender->deleted.count + sender->kept.count;
+}
+
+/* Each step waits for the one before it, and a step that is not merged ends the key. */
 static bool send_steps(struct merger *merger, struct view key, struct restore_collection *collection) {
     const struct object nothing = object_empty();
     uint32_t steps = restore_collection_steps(collection);
     if (steps > 1 && !restore_flush(&merger->run->sender)) {
         return false;
     }
-    uint64_t failed = merger->run->sender.failed;
-    for (uint32_t i = 0; i < steps && merger->run->sender.failed == failed; i++) {
+    const uint64_t unmerged = count_unmerged(&merger->run->sender);
+    for (uint32_t i = 0; i < steps && count_unmerged(&merger->run->sender) == unmerged; i++) {
         struct update step;
         if (!restore_collection_next(collection, &step)) {
             restore_fail_key(&merger->run->sender, key, VIEW("a backup became unreadable during the restore"));
@@ -223,14 +235,15 @@ static bool send_living(struct merger *merger, struct view key, const struct obj
         keep_sample(merger, key, &alive, now);
     }
     struct view bytes = encode(merger, &alive);
-    return bytes.size <= LIMIT_RESTORED_BYTES ? restore_add(&merger->run->sender, key, bytes)
-                                              : send_values(merger, key, &alive);
+    return bytes.size <= LIMIT_RESTORED_BYTES ? send_encoded(merger, key, bytes) : send_values(merger, key, &alive);
 }
 
 static bool send_key(struct merger *merger, const struct backup_key *key) {
     struct wall_time now = {unix_time_ms()};
     arena_reset(&merger->arena);
     merger->has_part = false;
+    merger->partition = key->partition;
+    merger->is_checked = merger->run->is_checked && !page_is(key->name);
     if (page_is(key->name)) {
         return send_if_orphan(merger, key, now);
     }
@@ -288,11 +301,25 @@ static bool ask_for(struct merger *merger, const struct sampled *sampled, const 
            restore_ask(&merger->run->sender, request, 2, ret_reply);
 }
 
+static bool is_among(const struct declined_keys *keys, const struct sampled *sampled) {
+    struct reader reader = reader_of(buffer_view(&keys->requests));
+    for (struct restore_request request; restore_request_read(&reader, &request);) {
+        if (view_equal(request.key, buffer_view(&sampled->key))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void verify(struct merger *merger) {
-    merger->run->verified_of = merger->sampled < SAMPLE ? merger->sampled : SAMPLE;
+    const struct restore *sender = &merger->run->sender;
     json_t *finding = NULL;
-    for (uint64_t i = 0; i < merger->run->verified_of; i++) {
+    for (uint64_t i = 0; i < merger->sampled && i < SAMPLE; i++) {
         const struct resp_reply *reply;
+        if (is_among(&sender->kept, &merger->sample[i]) || is_among(&sender->deleted, &merger->sample[i])) {
+            continue;
+        }
+        merger->run->verified_of++;
         if (ask_for(merger, &merger->sample[i], &reply) && holds(reply, &merger->sample[i])) {
             merger->run->verified++;
             continue;
@@ -313,6 +340,12 @@ bool restore_by_merging(struct restore_run *run) {
     bool is_sent = send_all_keys(merger);
     run->left_out = run->keys - run->restored;
     verify(merger);
+    const uint64_t declined = run->sender.deleted.count + run->sender.kept.count;
+    const uint64_t values = run->values; /* which include those of the deleted keys */
+    run->restored -= declined < run->restored ? declined : run->restored;
+    run->kept = run->sender.kept.count;
+    is_sent = is_sent && (run->sender.deleted.count == 0 || restore_deleted_keys(run));
+    run->values = values;
     for (size_t i = 0; i < SAMPLE; i++) {
         buffer_release(&merger->sample[i].key);
     }

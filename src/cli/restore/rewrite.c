@@ -1,9 +1,11 @@
 /* Writes the keys of a backup as new versions, while clients use the cluster.
  *
  * Invariant: without --replace, a key is written only if its coordinator finds it missing, and then as a whole. So a
- * restore can be repeated, and never adds to a counter or a list. */
+ * restore can be repeated, and never adds to a counter or a list. The key gets the timestamp of the restore's
+ * start, so a write that the coordinator has not seen wins over it (barrier.h). */
 #include "cli/random_number.h"
 #include "cli/remote/topology.h"
+#include "cli/restore/barrier.h"
 #include "cli/restore/pages.h"
 #include "cli/restore/run.h"
 #include "cli/restore/shown_key.h"
@@ -11,10 +13,13 @@
 #include "ring/database.h"
 #include "server/clock.h"
 #include "types/redis_payload.h"
+#include "types/stream_groups.h"
 #include "version/object_codec.h"
 #include "version/shown.h"
+#include "wire/restore_message.h"
+#include "wire/transfer_message.h"
 
-enum { BATCH_KEYS = 512, BATCH_VALUES = 8192, BATCH_BYTES = 2 * 1024 * 1024, SMALL_COLLECTION_ELEMENTS = 4096 };
+enum { BATCH_KEYS = 512, BATCH_VALUES = 8192, BATCH_BYTES = 2 * 1024 * 1024 };
 
 /* The keys of its requests are stored names. */
 struct batch {
@@ -153,31 +158,57 @@ static void write_string(struct rewriter *rewriter, struct view key, const struc
 
 /* ---- collections ---- */
 
-static void dump(struct rewriter *rewriter, struct collection *elements) {
+/* For a cluster that cannot take a list of elements, and for a collection of release 0.2.0 that is too long for one. */
+static void write_dump(struct rewriter *rewriter, struct view key, struct collection *elements,
+                       struct wall_time expires_at) {
     buffer_clear(&rewriter->payload);
     redis_payload_write(&rewriter->payload, &(struct redis_value){.collection = elements, .keeps_statistics = true});
-}
-
-static void write_dump(struct rewriter *rewriter, struct view key, uint32_t elements, struct wall_time expires_at) {
     const struct view words[] = {VIEW("RESTORE"),
                                  database_strip(key),
                                  pipeline_number(&batch_of(rewriter, key)->pipeline, expires_at.ms),
                                  buffer_view(&rewriter->payload),
                                  VIEW("ABSTTL"),
                                  VIEW("REPLACE")};
-    add_request(rewriter, key, elements, words, rewriter->staging.replaces ? 6 : 5);
+    add_request(rewriter, key, elements->count, words, rewriter->staging.replaces ? 6 : 5);
+}
+
+/* Returns false if the collection is too large for one command. */
+static bool write_elements(struct rewriter *rewriter, struct view key, struct collection *elements,
+                           struct wall_time expires_at) {
+    struct pipeline *pipeline = &batch_of(rewriter, key)->pipeline;
+    const bool replaces = rewriter->staging.replaces;
+    buffer_clear(&rewriter->payload);
+    const struct item_list list = collection_list(elements);
+    for (uint32_t i = 0; i < list.count; i++) {
+        const struct item *item = list.items[i];
+        element_list_add_expiring(&rewriter->payload, item->name, element_bytes_for_copy(elements->source, item),
+                                  item->expires_at);
+    }
+    if (buffer_size(&rewriter->payload) > RESTORE_ELEMENTS_BYTES_MAX || elements->count > RESTORE_ELEMENTS_MAX) {
+        return false;
+    }
+    if (!rewriter->run->is_checked) {
+        write_dump(rewriter, key, elements, expires_at);
+        return true;
+    }
+    const struct view words[] = {VIEW("GRAMME.RESTORE"),
+                                 database_strip(key),
+                                 buffer_view(&rewriter->payload),
+                                 replaces ? VIEW("REPLACE") : VIEW("NX"),
+                                 pipeline_number(pipeline, elements->kind),
+                                 pipeline_number(pipeline, expires_at.ms),
+                                 pipeline_number(pipeline, replaces ? 0 : rewriter->staging.time.value)};
+    add_request(rewriter, key, elements->count, words, sizeof(words) / sizeof(words[0]));
+    return true;
 }
 
 static void write_collection(struct rewriter *rewriter, struct view key, struct restore_collection *collection) {
     struct restore_run *run = rewriter->run;
     struct update step;
-    if (restore_collection_steps(collection) == 1 &&
-        restore_collection_count(collection) <= SMALL_COLLECTION_ELEMENTS &&
+    if (restore_collection_steps(collection) == 1 && restore_collection_count(collection) <= RESTORE_ELEMENTS_MAX &&
         restore_collection_next(collection, &step)) {
         struct collection *elements = restore_collection_elements(collection);
-        dump(rewriter, elements);
-        if (buffer_size(&rewriter->payload) <= BATCH_BYTES) {
-            write_dump(rewriter, key, elements->count, restore_collection_facts(collection).expires_at);
+        if (write_elements(rewriter, key, elements, restore_collection_facts(collection).expires_at)) {
             return;
         }
     }
@@ -230,8 +261,9 @@ static void write_key(struct rewriter *rewriter, const struct backup_key *key) {
         run->left_out += restore_is_key(key) ? 1 : 0;
     } else if (value_is_element(shown.value)) {
         struct collection *elements = collection_of(&shown.values, value_kind(shown.value), now, &rewriter->arena);
-        dump(rewriter, elements);
-        write_dump(rewriter, key->name, elements->count, shown.value->expiry.at);
+        if (!write_elements(rewriter, key->name, elements, shown.value->expiry.at)) {
+            write_dump(rewriter, key->name, elements, shown.value->expiry.at);
+        }
     } else {
         write_string(rewriter, key->name, &shown, now);
     }
@@ -254,22 +286,49 @@ static bool choose_time(struct rewriter *rewriter, uint64_t flushed_ms) {
     return true;
 }
 
-bool restore_by_rewriting(struct restore_run *run, uint64_t flushed_ms) {
-    struct rewriter rewriter = {.run = run, .actor = random_number()};
-    rewriter.staging = (struct staging){.remote = &rewriter.remote, .replaces = run->options.replaces};
-    if (remote_open_gramme(&rewriter.remote, &run->job, &run->options.address) && choose_time(&rewriter, flushed_ms)) {
-        staging_clean_up(&rewriter.remote);
+static void begin(struct rewriter *rewriter, struct restore_run *run, uint64_t flushed_ms) {
+    *rewriter = (struct rewriter){.run = run, .actor = random_number()};
+    rewriter->staging = (struct staging){.remote = &rewriter->remote, .replaces = run->options.replaces};
+    if (remote_open_gramme(&rewriter->remote, &run->job, &run->options.address) && choose_time(rewriter, flushed_ms) &&
+        (!run->is_checked || run->options.ignores_unseen || barrier_await(run))) {
+        staging_clean_up(&rewriter->remote);
     }
+}
+
+static bool finish(struct rewriter *rewriter) {
+    for (size_t i = 0; i < DATABASE_COUNT; i++) {
+        send_batch(rewriter, &rewriter->batches[i]);
+        pipeline_release(&rewriter->batches[i].pipeline);
+    }
+    rewriter->run->sender.again += rewriter->remote.writes_in_doubt;
+    remote_close(&rewriter->remote);
+    arena_release(&rewriter->arena);
+    buffer_release(&rewriter->payload);
+    return job_ok(&rewriter->run->job);
+}
+
+bool restore_by_rewriting(struct restore_run *run, uint64_t flushed_ms) {
+    struct rewriter rewriter;
+    begin(&rewriter, run, flushed_ms);
     for (struct backup_key key; job_ok(&run->job) && restore_next_key(run, &key);) {
         write_key(&rewriter, &key);
     }
-    for (size_t i = 0; i < DATABASE_COUNT; i++) {
-        send_batch(&rewriter, &rewriter.batches[i]);
-        pipeline_release(&rewriter.batches[i].pipeline);
+    return finish(&rewriter);
+}
+
+bool restore_deleted_keys(struct restore_run *run) {
+    struct reader deleted = reader_of(buffer_view(&run->sender.deleted.requests));
+    struct arena arena = {0};
+    struct rewriter rewriter;
+    begin(&rewriter, run, 0);
+    for (struct restore_request request; job_ok(&run->job) && restore_request_read(&deleted, &request);) {
+        arena_reset(&arena);
+        const struct backup_key key = backup_reader_find(run->reader, request.partition, request.key, &arena);
+        if (key.intact_copies == 0) {
+            restore_fail_key(&run->sender, key.name, VIEW("a backup became unreadable during the restore"));
+        }
+        write_key(&rewriter, &key);
     }
-    run->sender.again += rewriter.remote.writes_in_doubt;
-    remote_close(&rewriter.remote);
-    arena_release(&rewriter.arena);
-    buffer_release(&rewriter.payload);
-    return job_ok(&run->job);
+    arena_release(&arena);
+    return finish(&rewriter);
 }

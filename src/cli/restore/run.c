@@ -1,7 +1,9 @@
 #include "cli/restore/run.h"
 
+#include "cli/backup/history.h"
 #include "cli/backup/repository.h"
 #include "cli/remote/remote.h"
+#include "cli/restore/barrier.h"
 #include "cli/restore/settings.h"
 #include "ring/database.h"
 #include "ring/page.h"
@@ -112,12 +114,13 @@ static bool write_keys(struct restore_run *run, bool is_same_cluster) {
     uint64_t flushed_ms = restore_ask_info(&run->sender, "gramme_flush_floor_ms");
     bool rewrites = is_same_cluster || flushed_ms != 0 || run->options.replaces;
     run->coverage = backup_coverage_new(run->reader, &run->report);
+    run->is_checked = barrier_is_supported(run);
     bool is_sent = rewrites ? restore_by_rewriting(run, flushed_ms) : restore_by_merging(run);
     backup_coverage_free(run->coverage);
     if (!is_sent) {
         (void)restore_report_add(&run->report, FINDING_MISSING, "interrupted",
-                                 "the cluster stopped accepting keys%s%s. It is safe to run the restore again",
-                                 rewrites ? "" : ": ", rewrites ? "" : run->sender.client.error);
+                                 "the restore stopped before its last key%s%s. It is safe to run it again",
+                                 job_ok(&run->job) ? ": " : "", job_ok(&run->job) ? run->sender.client.error : "");
     } else if (run->keys == run->left_out && is_filtered(&run->options)) {
         (void)restore_report_add(&run->report, FINDING_MISSING, "no-keys",
                                  "the backup has no live key that matches; --prefix is not a pattern, and a key that "
@@ -171,6 +174,7 @@ void restore_run(struct restore_run *run, const char *const *arguments, size_t c
     } else {
         if (folders.chosen != NULL) {
             command_complain(run->job.command, "using the newest complete backup, %s", folders.chosen);
+            history_check_newest(arguments[0], run->reader, &run->report, &run->job);
         }
         run->shows_progress = isatty(STDERR_FILENO) != 0 || !run->options.json;
         restore_init(&run->sender, &run->options.address, &run->report, run->job.timeout_s);

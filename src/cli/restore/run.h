@@ -15,6 +15,7 @@ struct restore_options {
     bool replaces;
     bool sets_settings;
     bool accepts_missing;
+    bool ignores_unseen; /* skips the barrier (barrier.h) */
     bool json;
 };
 
@@ -26,6 +27,7 @@ struct restore_run {
     struct restore_report report;
     struct restore sender;
     bool shows_progress;
+    bool is_checked; /* the cluster supports the barrier, and all of wire/restore_message.h */
 
     uint64_t keys;     /* that the options select */
     uint64_t left_out; /* deleted or expired in the backup */
@@ -49,5 +51,7 @@ bool restore_is_key(const struct backup_key *key);
  * cluster that has never seen those. The second writes them as new versions, which no earlier DEL or flush covers. */
 bool restore_by_merging(struct restore_run *run);
 bool restore_by_rewriting(struct restore_run *run, uint64_t flushed_ms);
+/* Rewrites only the keys that a merge has found deleted. */
+bool restore_deleted_keys(struct restore_run *run);
 
 #endif

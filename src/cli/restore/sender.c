@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 enum {
-    ASK_MS = 10000,
+    ASK_MS = 30000,
     WINDOW_REQUESTS = 256,
     WINDOW_BYTES = 4 * 1024 * 1024,
     PAUSE_FIRST_MS = 20,
@@ -39,6 +39,8 @@ void restore_release(struct restore *restore) {
     buffer_release(&restore->batch);
     buffer_release(&restore->left);
     buffer_release(&restore->requests);
+    buffer_release(&restore->deleted.requests);
+    buffer_release(&restore->kept.requests);
     free(restore->nodes);
 }
 
@@ -113,7 +115,8 @@ static bool starts_with(struct view text, const char *start) {
 
 /* Nothing was done, or it may have been: both are good reasons to say it again. */
 static bool may_be_sent_again(struct view error) {
-    return starts_with(error, "BUSY") || starts_with(error, "NOREPLICAS") || starts_with(error, "INDOUBT");
+    return starts_with(error, "BUSY") || starts_with(error, "NOREPLICAS") || starts_with(error, "INDOUBT") ||
+           starts_with(error, "NOQUORUM");
 }
 
 void restore_fail_key(struct restore *restore, struct view key, struct view why) {
@@ -130,21 +133,41 @@ void restore_fail_key(struct restore *restore, struct view key, struct view why)
     finding_add_item(restore->refused, finding_key(key));
 }
 
+static void write_request(struct buffer *requests, const struct restore_request *request) {
+    write_u16(requests, request->partition.value);
+    write_u8(requests, request->is_checked);
+    write_sized(requests, request->key);
+    write_sized(requests, request->object);
+}
+
+bool restore_request_read(struct reader *requests, struct restore_request *ret_request) {
+    ret_request->partition.value = read_u16(requests);
+    ret_request->is_checked = read_u8(requests) != 0;
+    ret_request->key = read_sized(requests);
+    ret_request->object = read_sized(requests);
+    return !requests->failed;
+}
+
+/* The requests for one key follow each other. */
+static void decline(struct declined_keys *keys, const struct restore_request *request) {
+    struct reader reader = reader_of(buffer_view(&keys->requests));
+    struct restore_request last;
+    reader.position = keys->last;
+    if (!restore_request_read(&reader, &last) || !view_equal(last.key, request->key)) {
+        keys->last = buffer_size(&keys->requests);
+        keys->count++;
+        write_request(&keys->requests, &(struct restore_request){.partition = request->partition, .key = request->key});
+    }
+}
+
 static bool send_batch(struct restore *restore) {
     struct reader reader = reader_of(buffer_view(&restore->batch));
     buffer_clear(&restore->requests);
-    while (reader_left(&reader) > 0) {
-        struct view words[] = {VIEW("GRAMME.RESTORE"), read_sized(&reader), {0}};
-        words[2] = read_sized(&reader);
-        resp_write_command(&restore->requests, words, 3);
+    for (struct restore_request request; restore_request_read(&reader, &request);) {
+        const struct view words[] = {VIEW("GRAMME.RESTORE"), request.key, request.object, VIEW("CHECKED")};
+        resp_write_command(&restore->requests, words, request.is_checked ? 4 : 3);
     }
     return client_send(&restore->client, buffer_view(&restore->requests), ASK_MS);
-}
-
-static void send_again(struct restore *restore, struct view key, struct view object) {
-    write_sized(&restore->left, key);
-    write_sized(&restore->left, object);
-    restore->again++;
 }
 
 /* What is to be sent again is left; true when anything was taken. */
@@ -153,20 +176,23 @@ static bool receive_batch(struct restore *restore, bool is_sent) {
     bool is_any = false;
     uint32_t left = 0;
     buffer_clear(&restore->left);
-    while (reader_left(&reader) > 0) {
+    for (struct restore_request request; restore_request_read(&reader, &request);) {
         const struct resp_reply *reply = NULL;
-        struct view key = read_sized(&reader);
-        struct view object = read_sized(&reader);
         is_sent = is_sent && client_receive(&restore->client, ASK_MS, &reply);
         bool is_error = reply != NULL && is_sent && reply->kind == RESP_REPLY_ERROR;
         if (!is_sent || (is_error && may_be_sent_again(reply->text))) {
-            send_again(restore, key, object);
+            write_request(&restore->left, &request);
+            restore->again++;
             left++;
             continue;
         }
         is_any = true;
-        if (is_error) {
-            restore_fail_key(restore, key, reply->text);
+        if (reply_has_code(reply, "DELETED")) {
+            decline(&restore->deleted, &request);
+        } else if (is_error) {
+            restore_fail_key(restore, request.key, reply->text);
+        } else if (!view_equal(reply->text, VIEW("OK"))) {
+            decline(&restore->kept, &request);
         }
     }
     if (!is_sent) {
@@ -202,9 +228,8 @@ bool restore_flush(struct restore *restore) {
     return true;
 }
 
-bool restore_add(struct restore *restore, struct view key, struct view object) {
-    write_sized(&restore->batch, key);
-    write_sized(&restore->batch, object);
+bool restore_add(struct restore *restore, const struct restore_request *request) {
+    write_request(&restore->batch, request);
     restore->count++;
     bool is_full = restore->count >= WINDOW_REQUESTS || buffer_size(&restore->batch) >= WINDOW_BYTES;
     return !is_full || restore_flush(restore);

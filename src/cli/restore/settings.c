@@ -276,7 +276,18 @@ static void change_keyspace(struct restore *sender, const struct keyspace *keysp
            WORDS(VIEW("GRAMME.KEYSPACE"), VIEW("SET"), keyspace_prefix(keyspace)));
 }
 
-static void set_keyspace(struct restore *sender, const struct keyspace *keyspace, enum keyspace_part part) {
+/* A cluster with fewer members than N has quorums that it would refuse in a command. Where the backup asks for all the
+ * replicas that there are, such a quorum stays, because it applies once the cluster has grown. */
+static int print_quorum(char *text, const char *name, uint8_t quorum, const struct resp_reply *inherited,
+                        uint64_t replicas) {
+    enum { OPTION_SIZE = 32 };
+    const bool stays = quorum == replicas && reply_field(inherited, name)->integer > quorum;
+    return stays ? 0 : snprintf(text, OPTION_SIZE, "%s %u ", name, quorum);
+}
+
+/* `inherited` has the options that the keyspace keeps or gets if a command leaves them out. */
+static void set_keyspace(struct restore *sender, const struct keyspace *keyspace, enum keyspace_part part,
+                         const struct resp_reply *inherited, uint64_t replicas) {
     char text[240];
     if (part == KEYSPACE_REGIONS) {
         const struct region_options *options = &keyspace->regions;
@@ -290,11 +301,12 @@ static void set_keyspace(struct restore *sender, const struct keyspace *keyspace
         (void)snprintf(text, sizeof(text), "maxmemory %llu maxmemory-policy %s",
                        (unsigned long long)keyspace->max_bytes, policy_names[keyspace->policy]);
     } else {
-        (void)snprintf(
-            text, sizeof(text),
-            "read-quorum %u write-quorum %u primary-read-quorum %u primary-write-quorum %u conflict %s durability %s",
-            keyspace->read_quorum, keyspace->write_quorum, keyspace->primary_read_quorum,
-            keyspace->primary_write_quorum, conflict_names[keyspace->conflict], durability_names[keyspace->durability]);
+        int size = print_quorum(text, "read-quorum", keyspace->read_quorum, inherited, replicas);
+        size += print_quorum(text + size, "write-quorum", keyspace->write_quorum, inherited, replicas);
+        (void)snprintf(text + size, sizeof(text) - (size_t)size,
+                       "primary-read-quorum %u primary-write-quorum %u conflict %s durability %s",
+                       keyspace->primary_read_quorum, keyspace->primary_write_quorum,
+                       conflict_names[keyspace->conflict], durability_names[keyspace->durability]);
     }
     change_keyspace(sender, keyspace, text);
 }
@@ -321,7 +333,7 @@ static void restore_keyspaces(const struct restore_settings *settings, enum keys
     const struct keyspace_table *table = backup_reader_keyspaces(settings->reader);
     const struct replica_counts replicas = {
         .before = manifest_number(buffer_view(&backup_reader_folder(settings->reader, 0)->manifest), "replicas"),
-        .now = restore_ask_info(settings->sender, "gramme_replicas"),
+        .now = restore_ask_info(settings->sender, "gramme_replicas_effective"),
     };
     struct arena arena = {0};
     const struct resp_reply present =
@@ -329,10 +341,12 @@ static void restore_keyspaces(const struct restore_settings *settings, enum keys
     json_t *finding = NULL;
     for (size_t i = 0; table != NULL && i < table->count; i++) {
         const struct keyspace keyspace = adapt(table->keyspaces[i], replicas);
-        bool differs = !is_equivalent(find_keyspace(&present, &keyspace), &keyspace, part);
+        const struct resp_reply *found = find_keyspace(&present, &keyspace);
+        bool differs = !is_equivalent(found, &keyspace, part);
         if ((settings->mode == SETTINGS_OVERWRITE && (differs || part != KEYSPACE_REGIONS)) ||
             (differs && settings->mode == SETTINGS_ADD && is_lacking(&present, table, i, part))) {
-            set_keyspace(settings->sender, &keyspace, part);
+            set_keyspace(settings->sender, &keyspace, part, found != &reply_null ? found : reply_item(&present, 1),
+                         replicas.now);
         } else if (differs) {
             const char *kind = part == KEYSPACE_BUDGET ? "budgets" : "keyspaces";
             finding = finding != NULL ? finding : report_differences(settings, kind, table->version > 0);

@@ -4,6 +4,7 @@
 #include "ring/database.h"
 #include "server/clock.h"
 #include "version/object_codec.h"
+#include "wire/restore_message.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -149,6 +150,7 @@ enum staging_outcome staging_restore(struct staging *staging, struct view stored
         return STAGING_KEPT;
     }
     name_temporary_key(&temporary, stored_key);
+    buffer_append_view(&temporary, staging->replaces ? VIEW("") : VIEW(RESTORE_BACKDATED_SUFFIX));
     key.temporary = database_strip(buffer_view(&temporary));
     const struct resp_reply *listed =
         remote_ask(staging->remote, NULL, 0, WORDS(VIEW("SADD"), VIEW(STAGING_LIST), buffer_view(&temporary)));

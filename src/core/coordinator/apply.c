@@ -11,6 +11,7 @@
 #include "version/shown.h"
 #include "wire/edit.h"
 #include "wire/limit_errors.h"
+#include "wire/restore_message.h"
 
 enum {
     CONDITIONS = OPERATION_IF_ABSENT | OPERATION_IF_PRESENT | OPERATION_EXPIRY_NONE | OPERATION_EXPIRY_SOME |
@@ -331,6 +332,7 @@ static struct result evaluate_command(const struct object *object, const struct 
         effect->kind = is_for_part ? EFFECT_COLLECTION : EFFECT_ELEMENTS;
         effect->grows = collection_grew(call.collection) && !drains_stream(command);
         effect->wakes_all = call.wakes_all;
+        effect->backdated_to = operation_backdated_to(operation);
         effect->past = follows != NULL ? *follows : context_empty();
         if (object->context.greatest.value > effect->past.greatest.value) {
             effect->past.greatest = object->context.greatest;
@@ -388,7 +390,7 @@ static bool has_only_strings(const struct object *object) {
     return object->value_count > 0 && object->value_count <= LIMIT_SIBLINGS && object->collection == NULL;
 }
 
-/* GRAMME.RESTORE NX replaces what has been deleted or has expired. A plain SET takes no lock, so one can be concurrent
+/* GRAMME.RESTORE NX replaces what has been deleted or has expired. A SET in another region can be concurrent
  * with it. The values therefore get the earliest possible timestamps, from the start of the restore on, and lose to
  * that SET. The actor depends on the timestamp, so that a retry cannot give one dot two meanings. */
 static struct object as_new_versions(const struct object *restored, const struct object *object, struct arena *arena) {
@@ -406,6 +408,22 @@ static struct object as_new_versions(const struct object *restored, const struct
         context.greatest = hybrid_time_max(context.greatest, time);
     }
     return (struct object){.context = context, .values = values, .value_count = restored->value_count};
+}
+
+/* A list or a number that was written entirely after the backup may be a copy of the backup's, under other dots. */
+static bool may_double(const struct object *object, const struct object *restored, struct wall_time now) {
+    const struct collection_part *part = object->collection;
+    const uint64_t backed_up = object_greatest_time(restored).value;
+    bool is_newer = part != NULL && part->oldest.value > backed_up;
+    bool adds_up = is_newer && part->kind == VALUE_ITEM;
+    for (uint32_t i = 0; i < object->value_count; i++) {
+        const struct value *value = &object->values[i];
+        is_newer |= value->type == VALUE_STRING && value_is_live(value, now) && value->time.value > backed_up;
+    }
+    for (uint32_t i = 0; i < restored->value_count; i++) {
+        adds_up |= value_is_counter(&restored->values[i]);
+    }
+    return is_newer && adds_up;
 }
 
 /* Actors are random numbers, so the dots of another cluster identify its writes here too. A record that is restored
@@ -436,6 +454,14 @@ static struct result evaluate_restore(const struct object *object, const struct 
     }
     if (object_is_placeholder(restored) || lifetime_is_over(restored->lifetime)) {
         return (struct result){.outcome = OUTCOME_DONE}; /* the key had been evicted */
+    }
+    if (has(operation, OPERATION_CHECKED) && !object_is_absent(object) && !object_is_placeholder(object)) {
+        if (!object_has_live(object, env->now) && !object_awaits_pages(object)) {
+            return refused(RESTORE_KEY_IS_DELETED);
+        }
+        if (may_double(object, restored, env->now)) {
+            return (struct result){.outcome = OUTCOME_UNCHANGED};
+        }
     }
     if (has(operation, OPERATION_IF_ABSENT)) {
         if (object_has_live(object, env->now) || object_awaits_pages(object)) {

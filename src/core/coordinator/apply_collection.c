@@ -1,5 +1,6 @@
 #include "coordinator/apply_collection.h"
 
+#include "base/mutant.h"
 #include "base/name_index.h"
 #include "orset/merge.h"
 #include "orset/part_values.h"
@@ -188,6 +189,19 @@ static void write_effect(struct orset_write *write, struct effect *effect, struc
     orset_command_end(write);
 }
 
+struct hybrid_time collection_write_time(const struct object *object, struct hybrid_time assigned,
+                                         struct hybrid_time backdated_to, struct hybrid_time flushed_until) {
+    if (backdated_to.value == 0 || MUTANT(RESTORE_IS_NEWEST)) {
+        return assigned;
+    }
+    struct hybrid_time past = hybrid_time_max(object_greatest_time(object), flushed_until);
+    if (object->collection != NULL && expiry_is_due(object->collection->expires_at, hybrid_time_wall(assigned))) {
+        past = hybrid_time_max(past, hybrid_time_of_wall((struct wall_time){object->collection->expires_at.ms + 1}));
+    }
+    const struct hybrid_time earliest = hybrid_time_max(backdated_to, (struct hybrid_time){past.value + 1});
+    return earliest.value < assigned.value ? earliest : assigned;
+}
+
 bool collection_apply_effect(struct draft *draft, struct effect *effect, const struct apply_env *env) {
     struct object *object = &draft->object;
     struct stamp *stamp = &draft->stamp;
@@ -195,7 +209,8 @@ bool collection_apply_effect(struct draft *draft, struct effect *effect, const s
     const bool has_counters = object_has_element_counters(object);
     struct orset *set = effect->view != NULL && !has_counters ? effect->view : open_prepared(object, env);
     struct hybrid_time greatest = set->header.state.registers.greatest;
-    struct hybrid_time time = {stamp->time.value > greatest.value ? stamp->time.value : greatest.value + 1};
+    struct hybrid_time time = collection_write_time(object, stamp->time, effect->backdated_to, set->floor);
+    time.value = time.value > greatest.value ? time.value : greatest.value + 1;
     /* A transaction's version is assigned when it locks the key, which is before it runs. */
     struct wall_time born = env->now.ms < hybrid_time_wall(time).ms ? env->now : hybrid_time_wall(time);
     struct orset_write write = orset_write_begin(set, collection_next_dot(set, stamp->dot.actor), born);
@@ -221,6 +236,6 @@ bool collection_apply_effect(struct draft *draft, struct effect *effect, const s
         *object = elements_remove_counters(object, &effect->elements, env->arena);
     }
     object->mark = was_absent || stamp->mark < object->mark ? stamp->mark : object->mark;
-    stamp->time = time;
+    stamp->time = hybrid_time_max(stamp->time, time);
     return true;
 }

@@ -26,5 +26,9 @@ bool collection_is_affected(const struct object *object, const struct effect *ef
 /* `object` has the effect on its values already. Adds the effect on the part. `stamp` may have to move a little later.
  */
 bool collection_apply_effect(struct draft *draft, struct effect *effect, const struct apply_env *env);
+/* The assigned timestamp, unless the write is backdated. It is then still later than the key's writes and its expiry.
+ */
+struct hybrid_time collection_write_time(const struct object *object, struct hybrid_time assigned,
+                                         struct hybrid_time backdated_to, struct hybrid_time flushed_until);
 
 #endif

@@ -6,6 +6,7 @@
 #include "front/threads.h"
 #include "links/gateway.h"
 #include "links/lane.h"
+#include "queries/commit_polls.h"
 #include "regions/shipping_report.h"
 #include "replica/trees.h"
 #include "ring/slot.h"
@@ -211,6 +212,7 @@ struct thread_rule {
     bool needs_all;    /* ... and then nobody is */
     bool takes_first;
     bool reaches_all_regions;
+    bool awaits_all_regions;
 };
 
 static const struct thread_rule thread_rules[] = {
@@ -224,6 +226,7 @@ static const struct thread_rule thread_rules[] = {
     {.question = THREAD_LONG_FUNCTION, .protocol = PROTOCOL_WITH_TABLES, .takes_first = true},
     {.question = THREAD_LIBRARY_WANTED, .protocol = PROTOCOL_WITH_TABLES, .takes_first = true},
     {.question = THREAD_SHIPPING, .protocol = PROTOCOL_WITH_REGIONS},
+    {.question = THREAD_COMMITS, .protocol = PROTOCOL_WITH_COMMIT_POLLS, .awaits_all_regions = true},
 };
 
 static const struct thread_rule *rule_of(struct view text) {
@@ -516,6 +519,9 @@ static void conclude(struct shard *shard, struct census *census) {
     if (census->is_for_other) {
         struct view answers = arena_copy(&shard->scratch, buffer_view(&census->answers));
         end(shard, census, &(struct result){.outcome = OUTCOME_DONE, .object = answers});
+    } else if (census->question == SHARE_THREADS && census->text.data[0] == THREAD_COMMITS) {
+        struct view summary = commit_polls_summarize(shard, buffer_view(&census->answers));
+        end(shard, census, &(struct result){.outcome = OUTCOME_DONE, .object = summary});
     } else if (census->question == SHARE_THREADS) {
         answer(shard, census, &(struct listing_answer){.keys = buffer_view(&census->answers)});
     } else {
@@ -574,6 +580,8 @@ static void answer_question(struct shard *shard, const struct share_ask *ask, co
     bool is_known = rule_of(ask->text) != NULL;
     if (is_known && ask->text.data[0] == THREAD_SHIPPING) {
         shipping_report_write(shard, view_slice(ask->text, 1, ask->text.size - 1), &answer);
+    } else if (is_known && ask->text.data[0] == THREAD_COMMITS) {
+        commit_polls_report(shard, view_slice(ask->text, 1, ask->text.size - 1), &answer);
     } else if (is_known) {
         is_known = front_asked(shard->front, ask->text, shard_now(shard), shard_wall(shard), &shard->scratch, &answer);
     }
@@ -641,7 +649,7 @@ static void ask_all_threads(struct shard *shard, struct census *census, struct r
     for (size_t index = 0; index < ring_member_count(census->ring); index++) {
         struct member_index member = {(uint16_t)index};
         bool is_self = member_index_equal(member, shard->self);
-        if (ring_region_of(census->ring, member).value == region.value &&
+        if ((rule->awaits_all_regions || ring_region_of(census->ring, member).value == region.value) &&
             (is_self || (peer_is_alive(shard, member) && speaks(shard, member, rule->protocol)))) {
             ask_member(shard, census, member, &ask);
         }
@@ -683,7 +691,8 @@ static void begin(struct shard *shard, const struct operation *operation, const 
     census->database = ask->database;
     census->most = ask->question == LISTING_RANDOM ? 1 : ask->most;
     if (question == SHARE_THREADS) {
-        census->text = blob_copy(&shard->blobs, ask->text);
+        const bool polls_commits = ask->text.data[0] == THREAD_COMMITS;
+        census->text = blob_copy(&shard->blobs, polls_commits ? commit_polls_add_region(shard, ask->text) : ask->text);
         send_to_other_regions(shard, census);
         ask_all_threads(shard, census, ring_home(shard->ring));
         return;

@@ -163,6 +163,7 @@ static void strike_off(struct shard *shard, const struct hint_delivery *delivery
         storage->remove(storage->self, STORAGE_HINTS, delivery->partition, key, DURABILITY_INTERVAL, 0);
     if (status != STORAGE_ERROR) {
         hint_count_dropped(shard, delivery->partition);
+        shard->hint_count->handed_off++;
         trace_hint(shard, TRACE_HINT_GONE, key, delivery->owner, NULL);
     }
 }
@@ -172,6 +173,10 @@ static void delivery_settle(struct shard *shard, struct hint_delivery *delivery)
     struct copy copy;
     if (replica_family(shard, delivery->partition) != STORAGE_HINTS) {
         delivery_end(shard, delivery); /* this node holds the partition now: the hint becomes its own data */
+        return;
+    }
+    if (shard_now(shard).ns < shard->hint_count->kept_until.ns) {
+        delivery_end(shard, delivery); /* a later sweep delivers it again */
         return;
     }
     switch (replica_load(shard, delivery->partition, blob_view(&delivery->key), &copy)) {

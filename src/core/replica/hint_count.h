@@ -34,8 +34,9 @@ struct hint_count {
     uint32_t uncounted;                /* partitions */
     uint32_t old_partitions;           /* those that may hold hints labelled below `expected` */
     uint64_t expected;                 /* none that is labelled below comes any more */
-    uint64_t stored, lost;
-    struct instant none_at; /* the last heartbeat at which none was held, or the start */
+    uint64_t stored, lost, handed_off;
+    struct instant kept_until; /* a backup is opening its snapshots (transactions/commit_pause.h) */
+    struct instant none_at;    /* the last heartbeat at which none was held, or the start */
 };
 
 void hint_count_init(struct shard *shard);

@@ -144,6 +144,7 @@ static void store(struct shard *shard, const struct redo_piece *piece, struct vi
     struct kept_redo *record = keep(shard, piece, bytes, partition);
     record->sender = origin->source.lane != NULL ? origin->source.lane->peer->member : shard->self;
     postpone(shard, record);
+    shard->redo_log->stored_pieces++;
     enum outcome outcome = is_complete(record) ? OUTCOME_DONE : OUTCOME_UNCHANGED;
     if (outcome == OUTCOME_DONE) {
         shard_trace_redo(shard, TRACE_REDO_STORED, record->id.run, record->id.number);

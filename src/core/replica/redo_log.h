@@ -45,6 +45,7 @@ struct redo_log {
     uint32_t scanned_partitions; /* the scan after a start has passed this many */
     uint64_t scan_from;
     bool is_scanning;
+    uint64_t stored_pieces;
 };
 
 void redo_log_init(struct shard *shard);

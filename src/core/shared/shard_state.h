@@ -18,6 +18,7 @@
 #include "version/clock.h"
 #include "wire/frame.h"
 #include "wire/message.h"
+#include "wire/commit_poll.h"
 
 struct copy;
 struct draft;
@@ -56,6 +57,8 @@ struct shard_calls {
     bool (*apply_script)(struct shard *shard, struct request *request, const struct copy *copy, struct draft *draft,
                          struct result *ret_result);
     void (*scripts_ended)(struct shard *shard);
+    /* A commit poll has reached this shard (transactions/commit_pause.h). */
+    struct commit_activity (*poll_commits)(struct shard *shard, enum poll_verb verb, uint32_t pause_ms);
     /* Serves OPERATION_LIST (queries/census.h). */
     void (*list)(struct shard *shard, const struct operation *operation, const struct origin *origin);
     /* Serves OPERATION_WAIT (queries/remote_copies.h). */

@@ -12,6 +12,7 @@
 #include "replica/unsynced_batches.h"
 #include "wire/group_message.h"
 #include "wire/limit_errors.h"
+#include "wire/restore_message.h"
 
 struct atomic_batch {
     struct map_node node;
@@ -174,17 +175,20 @@ static bool was_rewritten(const struct object *read, const struct object *now) {
 
 /* The first half of installing a staged tree: an ordinary write that clears the key and sets its new type and TTL.
  * Returns the tree's id, or 0 if that fails. */
-static uint64_t clear_for_staged_tree(struct draft *draft, struct view value, const struct apply_env *env) {
+static uint64_t clear_for_staged_tree(struct draft *draft, const struct operation *operation,
+                                      const struct apply_env *env) {
     struct install_request install;
-    if (!install_request_decode(value, &install)) {
+    if (!install_request_decode(operation->value, &install)) {
         return 0;
     }
     struct effect clear = {.kind = EFFECT_COLLECTION, .elements = {.kind = install.kind, .replaces_all = true}};
+    clear.backdated_to = operation_backdated_to(operation);
     if (!apply_effect(draft, &clear, env)) {
         return 0;
     }
     struct orset *set = part_open(&draft->object, env->trees, env->arena);
-    staged_announce(set, draft->stamp.time, install.kind, install.expires_at);
+    const struct hybrid_time after_clear = {set->header.state.registers.greatest.value + 1};
+    staged_announce(set, after_clear, install.kind, install.expires_at);
     draft->stamp.time.value++;
     draft->object = part_commit(&draft->object, set);
     return install.tree;
@@ -215,7 +219,7 @@ static bool replay(struct shard *shard, const struct held_message *granted, stru
         rng_init(&rng, seed);
         env.arena = workspace_arena(workspace);
         if ((operation.flags & OPERATION_IN_STEPS) != 0) {
-            change->staged_tree = clear_for_staged_tree(draft, operation.value, &env);
+            change->staged_tree = clear_for_staged_tree(draft, &operation, &env);
         } else {
             (void)apply(draft, &operation, &env);
         }

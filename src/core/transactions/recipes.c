@@ -2,6 +2,7 @@
 
 #include "coordinator/apply_collection.h"
 #include "types/bounded_source.h"
+#include "wire/restore_message.h"
 #include "wire/transfer_message.h"
 
 struct following {
@@ -104,6 +105,7 @@ static enum recipe_end follow(struct following *following, const struct operatio
     struct buffer value = {0};
     ret_result->write = recipe_write(operation->key, kind, buffer_view(&following->elements),
                                      following->recipe->expires_at_ms, &value, env->arena);
+    operation_backdate(&ret_result->write, following->recipe->backdated_to);
     ret_result->write.event = operation->event;
     ret_result->write.value = arena_copy(env->arena, ret_result->write.value);
     buffer_release(&value);

@@ -462,6 +462,7 @@ static void check_write_scope(struct shard *shard, struct transaction *transacti
 void transaction_commit_begin(struct shard *shard, struct transaction *transaction) {
     struct transaction_commit *commit = &transaction->commit;
     transaction->phase = PHASE_COMMITTING;
+    shard->transactions->commits++;
     commit->stage = STAGE_UNRECORDED;
     if (keeps_record(shard, transaction)) {
         check_before_deciding(shard, transaction);

@@ -17,7 +17,8 @@ struct transactions {
     struct alarm turn; /* for them */
     struct pool pool;
     struct pool key_pool;
-    uint64_t begun, begun_anew, transfers, node_requests;
+    struct instant paused_until; /* commit_pause.h */
+    uint64_t commits, begun, begun_anew, transfers, node_requests;
 };
 
 #endif

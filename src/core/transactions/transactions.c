@@ -12,6 +12,7 @@
 #include "shared/kept_operation.h"
 #include "shared/shard_state.h"
 #include "transactions/atomic_batch.h"
+#include "transactions/commit_pause.h"
 #include "transactions/lock_leases.h"
 #include "transactions/no_op_keys.h"
 #include "transactions/runners.h"
@@ -280,7 +281,7 @@ static void go_on_restarting(struct shard *shard, struct transaction *transactio
     if (!unlock_some(shard, transaction)) {
         return;
     }
-    if (transaction->must_rest || transaction->leases.awaited > 0) {
+    if (transaction->must_rest || transaction->leases.awaited > 0 || commit_pause_holds_back(shard, transaction)) {
         transaction->must_rest = false;
         sleep_for(shard, transaction, REST_MS);
     } else if (transaction->must_restart && transaction_left_ms(shard, transaction) == 0) {
@@ -368,6 +369,12 @@ static void finish_run(struct shard *shard, struct transaction *transaction) {
 
 /* ---- running ---- */
 
+static bool must_await_backup(const struct shard *shard, struct transaction *transaction) {
+    const struct scripting *scripting = transaction_run_scripting(transaction);
+    return (scripting->run.logged_bytes > 0 || scripting->run.transfer.kind != 0) &&
+           commit_pause_holds_back(shard, transaction);
+}
+
 /* A transaction that finds no free runner gives up its locks, because the runners may be waiting for them. */
 static void run(struct shard *shard, struct transaction *transaction, uint64_t slice_end_ns) {
     if (flush_was_under_way(shard, transaction->flush_words) ||
@@ -377,12 +384,14 @@ static void run(struct shard *shard, struct transaction *transaction, uint64_t s
     }
     uint32_t key_count = transaction->key_count;
     enum run_state state = transaction_run_resume(shard, transaction, slice_end_ns);
+    /* A short run waits for a backup without its locks, so that it holds up no other command. */
+    const bool awaits_backup = state == RUN_FINISHED && must_await_backup(shard, transaction);
     if (state == RUN_REFUSED) {
         end_with(shard, transaction, OUTCOME_REFUSED, buffer_view(&transaction_run_scripting(transaction)->refusal));
-    } else if (state == RUN_MET_FLUSH) {
+    } else if (state == RUN_MET_FLUSH || (awaits_backup && !transaction->leases.is_long)) {
         rest_and_restart(shard, transaction);
-    } else if (state == RUN_FINISHED &&
-               (lock_leases_are_being_renewed(transaction) || lock_leases_reserve_commit_time(shard, transaction))) {
+    } else if (state == RUN_FINISHED && (awaits_backup || lock_leases_are_being_renewed(transaction) ||
+                                         lock_leases_reserve_commit_time(shard, transaction))) {
         sleep_for(shard, transaction, 1);
     } else if (state == RUN_FINISHED) {
         finish_run(shard, transaction);
@@ -669,6 +678,8 @@ void transactions_on_alarm(struct shard *shard, struct alarm *alarm) {
     if (transaction->is_resting) {
         transaction->is_resting = false;
         go_on(shard, transaction);
+    } else if (commit_pause_holds_back(shard, transaction)) {
+        timers_schedule(&shard->timers, &alarm->timer, instant_after_ms(shard_now(shard), REST_MS));
     } else if (transfer_begin_round(shard, transaction->transfer)) {
         end_transfer_round(shard, transaction);
     }

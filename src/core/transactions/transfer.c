@@ -9,6 +9,7 @@
 #include "transactions/transfer_sources.h"
 #include "version/shown.h"
 #include "wire/limit_errors.h"
+#include "wire/restore_message.h"
 #include "wire/transfer_message.h"
 #include "coordinator/write_scope.h"
 
@@ -215,7 +216,9 @@ static uint16_t holder_run_tag(const struct transfer_lock *lock) {
  * TTL is due, or they would outlive it. */
 static struct append_request first_append(struct shard *shard, const struct transfer *transfer,
                                           const struct transfer_lock *destination) {
-    struct hybrid_time time = destination->held.stamp.time;
+    struct hybrid_time time =
+        collection_write_time(&destination->object, destination->held.stamp.time, transfer->sources.recipe.backdated_to,
+                              floor_of_key(&shard->floor, destination->key));
     const struct dot of_new_writer = {actor_of_run(holder_run_tag(destination), rng_next(&shard->rng)) | 1, 1};
     uint64_t expires_at_ms = transfer->sources.recipe.expires_at_ms;
     uint64_t born_ms = transfer->sources.now.ms;
@@ -488,6 +491,9 @@ void transfer_write_change(struct shard *shard, const struct transfer *transfer,
     } else {
         write =
             recipe_write(write.key, sources->kind, elements, sources->recipe.expires_at_ms, &value, &shard->scratch);
+    }
+    if (sources->recipe.backdated_to.value != 0) {
+        operation_backdate(&write, transfer->append.time);
     }
     change_add(changes, 0, &write);
     buffer_release(&value);

@@ -1,8 +1,14 @@
 /* The commands behind `gramme backup` and `gramme restore`. */
 #include "front/commands/commands.h"
+#include "front/threads.h"
 #include "ring/database.h"
 #include "ring/page.h"
+#include "types/fill.h"
+#include "types/recipe.h"
+#include "wire/commit_poll.h"
 #include "wire/message.h"
+#include "wire/restore_message.h"
+#include "wire/transfer_message.h"
 
 enum { PATH_BYTES_MOST = 1024 };
 
@@ -57,19 +63,61 @@ static void submit_backup(struct call *call, enum backup_kind kind, struct view 
     front->port.backup(front->port.self, kind, argument, flight_begin(&front->flights, pending, 0));
 }
 
-void run_gramme_backup(struct call *call) {
-    uint8_t clean[PATH_BYTES_MOST];
-    struct view path = path_clean(call->arguments[1], clean);
+static void finish_poll(struct answer *answer) {
+    if (answer_is_good(answer)) {
+        resp_write_bulk(answer->reply, answer->result->object);
+    }
+}
+
+static const struct pending_kind poll_kind = {.finish = finish_poll, .is_alone = true};
+
+/* Returns false if the command is not a commit poll. */
+static bool submit_poll(struct call *call) {
+    for (unsigned verb = 0; call->count == 2 && verb < POLL_VERB_COUNT; verb++) {
+        if (call_is(call, 1, poll_verb_name((enum poll_verb)verb))) {
+            const uint8_t question[] = {THREAD_COMMITS, (uint8_t)verb};
+            call_ask_all_threads(call, &poll_kind, 0, view_of(question, sizeof(question)));
+            return true;
+        }
+    }
+    return false;
+}
+
+enum { ID_DIGITS_MAX = 20 };
+
+/* The driver gets the id of the checkpoint, which may be empty, and then the path. */
+static void submit_to_folder(struct call *call, struct view id) {
+    uint8_t argument[ID_DIGITS_MAX + PATH_BYTES_MOST];
+    struct view path = path_clean(call->arguments[1], argument + id.size);
     if (call->arguments[1].size > PATH_BYTES_MOST || !path_is_plain(path)) {
         call_error(call, VIEW("ERR the backup folder must be an absolute path of at most 1024 bytes, without '.' or "
                               "'..' components, double quotes or control characters"));
         return;
     }
-    submit_backup(call, BACKUP_TO_FOLDER, path);
+    memcpy(argument, id.data, id.size);
+    submit_backup(call, BACKUP_TO_FOLDER, view_of(argument, id.size + path.size));
+}
+
+/* GRAMME.BACKUP path [FROM id] | STAGE id | PEEK | PAUSE | RESUME */
+void run_gramme_backup(struct call *call) {
+    const struct view last = call->arguments[call->count - 1];
+    uint64_t id;
+    const bool ends_with_id = last.size <= ID_DIGITS_MAX && view_to_uint64(last, &id) && id != 0;
+    if (call->count == 3 && call_is(call, 1, VIEW("stage")) && ends_with_id) {
+        submit_backup(call, BACKUP_TO_FOLDER, last);
+    } else if (call->count == 4 && call_is(call, 2, VIEW("from")) && ends_with_id) {
+        submit_to_folder(call, last);
+    } else if (call->count > 2) {
+        call_error(call, VIEW("ERR wrong number of arguments for 'gramme.backup' command"));
+    } else if (!submit_poll(call)) {
+        submit_to_folder(call, VIEW(""));
+    }
 }
 
 void run_gramme_snapshot(struct call *call) {
-    submit_backup(call, BACKUP_TO_CLIENT, call->arguments[1]);
+    if (!submit_poll(call)) {
+        submit_backup(call, BACKUP_TO_CLIENT, call->arguments[1]);
+    }
 }
 
 /* ---- GRAMME.RESTORE ---- */
@@ -84,15 +132,53 @@ static void finish_restore(struct answer *answer) {
 
 static const struct pending_kind restore_kind = {.finish = finish_restore};
 
-/* GRAMME.RESTORE key object [NX] */
+static void finish_elements(struct answer *answer) {
+    if (view_equal(answer->result->object, VIEW(":0\r\n"))) {
+        resp_write_null(answer->reply, answer->pending->protocol);
+    } else if (answer_is_good(answer)) {
+        const bool is_written = view_equal(answer->result->object, VIEW(":1\r\n"));
+        resp_write_raw(answer->reply, is_written ? VIEW("+OK\r\n") : answer->result->object);
+    }
+}
+
+static const struct pending_kind elements_kind = {.finish = finish_elements};
+
+/* The elements keep their names, so two restores that do not see each other write the same list. */
+static void restore_elements(struct call *call) {
+    struct buffer *encoded = &call->front->encoding;
+    uint64_t kind;
+    uint64_t expires_at_ms;
+    uint64_t count;
+    struct hybrid_time time;
+    if (!view_to_uint64(call->arguments[4], &kind) || kind < VALUE_FIELD || kind > VALUE_ENTRY ||
+        !view_to_uint64(call->arguments[5], &expires_at_ms) || !view_to_uint64(call->arguments[6], &time.value) ||
+        call->arguments[2].size > RESTORE_ELEMENTS_BYTES_MAX ||
+        !element_list_check(call->arguments[2], (enum value_type)kind, &count) || count > RESTORE_ELEMENTS_MAX) {
+        call_error(call, VIEW("ERR the payload is not a valid record from a Gramme backup"));
+        return;
+    }
+    const struct element_write write = recipe_changes((enum value_type)kind, call->arguments[2], call->turn->arena);
+    buffer_clear(encoded);
+    type_fill_encode(encoded, &write, expires_at_ms, call_is(call, 3, VIEW("nx")));
+    struct operation operation = {
+        .kind = OPERATION_PUT, .flags = OPERATION_ON_TYPE, .key = call->arguments[1], .value = buffer_view(encoded)};
+    operation_backdate(&operation, time);
+    call_submit(call, &elements_kind, 0, &operation);
+}
+
+/* GRAMME.RESTORE key object [NX | CHECKED]
+ * GRAMME.RESTORE key elements NX | REPLACE kind expiry-time timestamp */
 void run_gramme_restore(struct call *call) {
     const struct front_port *port = &call->front->port;
-    bool if_absent = call->count > 3;
-    if (call->count > 4 || (if_absent && !call_is(call, 3, VIEW("nx")))) {
+    const bool if_absent = call->count == 4 && call_is(call, 3, VIEW("nx"));
+    const bool is_checked = call->count == 4 && call_is(call, 3, VIEW("checked"));
+    const bool has_elements = call->count == 7 && (call_is(call, 3, VIEW("nx")) || call_is(call, 3, VIEW("replace")));
+    if (call->count > 3 && !if_absent && !is_checked && !has_elements) {
         call_syntax_error(call);
         return;
     }
-    if (if_absent && !port->all_speak(port->self, PROTOCOL_WITH_TREES)) {
+    if (call->count > 3 &&
+        !port->all_speak(port->self, if_absent ? PROTOCOL_WITH_TREES : PROTOCOL_WITH_CHECKED_RESTORES)) {
         call_error(call, VIEW("ERR a member of the cluster runs a version that cannot restore deleted keys; upgrade "
                               "all nodes first"));
         return;
@@ -106,9 +192,13 @@ void run_gramme_restore(struct call *call) {
         call_error(call, VIEW("ERR the record belongs to a paged collection: use `gramme restore` of this release"));
         return;
     }
+    if (has_elements) {
+        restore_elements(call);
+        return;
+    }
     struct operation operation = {
         .kind = OPERATION_RESTORE,
-        .flags = if_absent ? OPERATION_IF_ABSENT : 0,
+        .flags = (if_absent ? OPERATION_IF_ABSENT : 0) | (is_checked ? OPERATION_CHECKED : 0),
         .key = call->arguments[1],
         .value = call->arguments[2],
     };

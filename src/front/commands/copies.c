@@ -18,6 +18,7 @@
 #include "version/object_codec.h"
 #include "version/shown.h"
 #include "wire/limit_errors.h"
+#include "wire/restore_message.h"
 
 enum copy_flag {
     COPY_DELETES_SOURCE = 1 << 0,
@@ -111,6 +112,13 @@ static void keep_collection(struct answer *answer, struct copy_chain *chain, con
     chain->state = COPY_WRITING;
 }
 
+static bool is_backdated(const struct front *front, struct view source) {
+    const struct view suffix = VIEW(RESTORE_BACKDATED_SUFFIX);
+    return source.size >= suffix.size &&
+           view_equal(view_slice(source, source.size - suffix.size, suffix.size), suffix) &&
+           front->port.all_speak(front->port.self, PROTOCOL_WITH_CHECKED_RESTORES);
+}
+
 /* Only a transaction meets a collection part here. It has locked the source, so the deletion needs no context. */
 static void keep_recipe(struct answer *answer, struct copy_chain *chain, const struct value *shown) {
     struct buffer *encoded = &answer->front->encoding;
@@ -118,9 +126,12 @@ static void keep_recipe(struct answer *answer, struct copy_chain *chain, const s
     pending_add_piece(answer->front, answer->pending, (struct view){0});
     chain->position = answer->pending->pieces_bytes;
     buffer_clear(encoded);
-    recipe_encode(
-        encoded, &(struct recipe){
-                     .kind = RECIPE_COPY, .sources = &source, .source_count = 1, .expires_at_ms = shown->expiry.at.ms});
+    recipe_encode(encoded,
+                  &(struct recipe){.kind = RECIPE_COPY,
+                                   .sources = &source,
+                                   .source_count = 1,
+                                   .expires_at_ms = shown->expiry.at.ms,
+                                   .backdated_to = {is_backdated(answer->front, source) ? shown->time.value : 0}});
     pending_add_piece(answer->front, answer->pending, buffer_view(encoded));
     chain->collection_flag = OPERATION_BY_RECIPE;
     chain->count = 1;

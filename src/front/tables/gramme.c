@@ -78,15 +78,17 @@ static const struct command gramme_rows[] = {
      "Returns this node's view as JSON, including staged changes. It does not wait for other members.",
      PARENT_OF(members_table)},
 
-    {"gramme.backup", run_gramme_backup, 2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
+    {"gramme.backup", run_gramme_backup, -2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
      "Copies this node's data to a new folder on its machine", "O(N) for N data files",
-     "Takes an absolute path. This is an admin command. To back up all nodes, run `gramme backup --to`.", LEAF},
+     "Takes an absolute path. This is an admin command. Prefer `gramme backup`, which uses further arguments to keep "
+     "transactions whole.",
+     LEAF},
     {"gramme.snapshot", run_gramme_snapshot, 2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.3.0",
      "Sends this node's data to a client that collects a backup", "O(N) for N records",
      "Used by `gramme backup --to`. This admin command reads all keys, whatever the user's key patterns are.", LEAF},
     {"gramme.restore", run_gramme_restore, -3, COMMAND_WRITE | COMMAND_DENYOOM | COMMAND_ADMIN, GROUP_SERVER,
      ONE_KEY(KEY_RW | KEY_UPDATE), NULL, "0.1.0", "Merges one record from a backup into a key", COST_CONSTANT,
-     "Used by `gramme restore`. Restoring the same record twice has no further effect. With `NX`, it writes a string "
+     "Used by `gramme restore`. Restoring the same record twice has no further effect. With `NX`, it writes the key "
      "as a new version, and returns null if the key exists.",
      LEAF},
 };

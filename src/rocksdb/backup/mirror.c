@@ -1,16 +1,13 @@
 #include "rocksdb/backup/mirror.h"
 
 #include "base/heap.h"
+#include "rocksdb/backup/files.h"
 #include "rocksdb/internal.h"
 
-#include <dirent.h>
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
-#include <sys/sendfile.h>
 #include <unistd.h>
 
-enum { TABLE_BYTES = 256 * 1024 * 1024, OPEN_FILES_MAX = 64, COPY_BYTES = 1 << 30 };
+enum { TABLE_BYTES = 256 * 1024 * 1024, OPEN_FILES_MAX = 64 };
 
 struct mirror {
     rocksdb_options_t *options;
@@ -23,50 +20,6 @@ struct mirror {
     char *error;
 };
 
-/* Returns 0 or an errno. */
-static int copy_file(const char *from, const char *to) {
-    int source = open(from, O_RDONLY | O_CLOEXEC);
-    if (source < 0) {
-        return errno;
-    }
-    int target = open(to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    ssize_t count = -1;
-    while (target >= 0 && (count = sendfile(target, source, NULL, COPY_BYTES)) > 0) {
-    }
-    int error = count < 0 ? errno : 0;
-    if (target >= 0 && close(target) != 0) {
-        error = errno;
-    }
-    close(source);
-    return error;
-}
-
-/* Tables never change, so they can be shared. A file system without hard links gets copies. */
-static char *inherit_file(const char *previous, const char *path, const char *name) {
-    char from[ROCKSDB_LEAF_PATH_BYTES];
-    char to[ROCKSDB_LEAF_PATH_BYTES];
-    bool is_table = strstr(name, ".sst") != NULL;
-    if (!is_table && strcmp(name, "CURRENT") != 0 && !view_starts_with(view_of_string(name), VIEW("MANIFEST-"))) {
-        return NULL;
-    }
-    (void)snprintf(from, sizeof(from), "%s/%s", previous, name);
-    (void)snprintf(to, sizeof(to), "%s/%s", path, name);
-    return is_table && link(from, to) == 0 ? NULL : rocksdb_leaf_error(from, copy_file(from, to));
-}
-
-static char *inherit_files(const char *previous, const char *path) {
-    DIR *folder = opendir(previous);
-    if (folder == NULL) {
-        return rocksdb_leaf_error(previous, errno);
-    }
-    char *error = NULL;
-    for (const struct dirent *entry; error == NULL && (entry = readdir(folder)) != NULL;) {
-        error = inherit_file(previous, path, entry->d_name);
-    }
-    closedir(folder);
-    return error;
-}
-
 struct mirror *mirror_open(const char *path, const char *previous) {
     enum { LOG_LEVEL_ERROR = 3 };
     struct mirror *mirror = heap_take_zeroed(sizeof(*mirror));
@@ -78,9 +31,10 @@ struct mirror *mirror_open(const char *path, const char *previous) {
     rocksdb_options_set_compression(options, rocksdb_zstd_compression);
     rocksdb_options_set_max_open_files(options, OPEN_FILES_MAX);
     rocksdb_options_set_info_log_level(options, LOG_LEVEL_ERROR);
+    rocksdb_use_table_options(options, rocksdb_block_based_options_create());
     mirror->options = options;
     (void)snprintf(mirror->table_path, sizeof(mirror->table_path), "%s/incoming", path);
-    mirror->error = previous != NULL ? inherit_files(previous, path) : NULL;
+    mirror->error = previous != NULL ? files_copy_database(previous, path, FILES_TABLES_AND_MANIFEST) : NULL;
     if (mirror->error == NULL) {
         mirror->database = rocksdb_open_column_families(options, path, MARK_FAMILY, rocksdb_family_names,
                                                         family_options, mirror->families, &mirror->error);

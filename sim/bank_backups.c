@@ -1,0 +1,56 @@
+#include "sim/bank_backups.h"
+
+#include "sim/run_state.h"
+#include "sim/run_watch.h"
+
+#include <stdio.h>
+
+enum { PERIOD_MS_MAX = 3000, GAP_MS_MAX = 30 };
+
+static void judge(struct run *run) {
+    const struct sim_backup *backup = &run->backups.backup;
+    if (backup->cut.verdict != CUT_CONSISTENT || backup->missing_nodes > 0 || backup->contents.is_damaged) {
+        return;
+    }
+    world_trace(&run->world, "a backup is checked after %u pauses", backup->cut.attempt);
+    for (uint32_t branch = 0; branch < BANK_BRANCHES; branch++) {
+        char prefix[32];
+        (void)snprintf(prefix, sizeof(prefix), "account:%u:", branch);
+        const int64_t total = backup_contents_sum(&backup->contents, view_of_string(prefix), &run->world.scratch);
+        if (total != 0) {
+            run_report(run, "G21: the accounts of branch %u add up to %lld in a backup", branch, (long long)total);
+        }
+    }
+}
+
+static void on_next(struct world *world, struct world_event *event) {
+    struct run *run = CONTAINER_OF(event, struct run, backups.next);
+    struct bank_backups *backups = &run->backups;
+    struct node *asked = &run->cluster.nodes[rng_below(&backups->rng, run->cluster.node_count)];
+    if (backups->backup.cut.state == CUT_DONE) {
+        judge(run);
+        sim_backup_release(&backups->backup);
+    }
+    if (backups->backup.plan.asked == NULL && node_takes_part(asked)) {
+        const uint32_t gap_ms = (uint32_t)rng_below(&backups->rng, GAP_MS_MAX);
+        sim_backup_start(&backups->backup, (struct sim_backup_plan){asked, VIEW("account:"), gap_ms, true});
+    }
+    world_schedule(world, event, 1 + rng_below(&backups->rng, PERIOD_MS_MAX * NS_PER_MS));
+}
+
+/* sim/backup_contents.h cannot read the collections of release 0.2.0. With regions and no local faults, requests must
+ * not wait for another region (sim/regions/locality.h), which a paused transaction does. */
+void bank_backups_start(struct run *run, const struct run_options *options) {
+    const bool has_old_formats = run->plan.has_upgrade && run->plan.old_protocol == PROTOCOL_OF_RELEASE_0_2;
+    rng_init(&run->backups.rng, hash64(VIEW("backups"), options->seed));
+    run->backups.next.happen = on_next;
+    if (run->plan.has_bank && !options->is_basic && !has_old_formats &&
+        (run->regions == NULL || run->region_plan.has_local_faults) && rng_below(&run->backups.rng, 2) == 0) {
+        world_schedule(&run->world, &run->backups.next, NS_PER_S);
+    }
+}
+
+void bank_backups_stop(struct run *run) {
+    world_cancel(&run->world, &run->backups.next);
+    sim_backup_release(&run->backups.backup);
+}

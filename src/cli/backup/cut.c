@@ -1,0 +1,134 @@
+#include "cli/backup/cut.h"
+
+#include "cli/backup/manifest.h"
+#include "cli/remote/remote.h"
+#include "server/clock.h"
+
+enum { BUSY_DELAY_MS = 100 };
+
+static int timeout_ms(const struct cut_plan *plan) {
+    return (int)plan->job->timeout_s * 1000;
+}
+
+static void poll_through(const struct cut_plan *plan, struct cut_node *node, enum poll_verb verb,
+                         struct commit_summary *sum) {
+    const struct resp_reply *reply;
+    struct commit_summary summary;
+    if (!client_ask(node->client, WORDS(plan->command, poll_verb_name(verb)), timeout_ms(plan), &reply)) {
+        node->state = CUT_NODE_DISCONNECTED;
+    } else if (reply->kind == RESP_REPLY_BULK && commit_summary_decode(reply->text, &summary)) {
+        commit_summary_add(sum, &summary);
+        for (size_t i = 0; i < plan->count; i++) {
+            plan->nodes[i]->is_polled |= commit_summary_covers(&summary, plan->nodes[i]->id);
+        }
+        node->is_polled |= node_id_equal(node->id, (struct node_id){{0}});
+    } else {
+        sum->has_old_member |= reply_has_code(reply, "ERR");
+    }
+}
+
+/* One node polls all that it can reach, so a second is asked only during a network partition. */
+static struct commit_summary poll_all(const struct cut_plan *plan, enum poll_verb verb) {
+    struct commit_summary sum = {0};
+    for (size_t i = 0; i < plan->count; i++) {
+        plan->nodes[i]->is_polled = false;
+    }
+    for (size_t i = 0; i < plan->count; i++) {
+        if (plan->nodes[i]->state == CUT_NODE_READY && !plan->nodes[i]->is_polled) {
+            poll_through(plan, plan->nodes[i], verb, &sum);
+        }
+    }
+    for (size_t i = 0; i < plan->count; i++) {
+        sum.local.is_committing |= plan->nodes[i]->state == CUT_NODE_READY && !plan->nodes[i]->is_polled;
+    }
+    return sum;
+}
+
+static void request_snapshot(struct cut_node *node) {
+    if (node->state == CUT_NODE_READY && !client_send(node->client, buffer_view(&node->request), REMOTE_REPLY_MS)) {
+        node->state = CUT_NODE_DISCONNECTED;
+    }
+}
+
+static void await_snapshot(const struct cut_plan *plan, struct cut_node *node) {
+    const int64_t deadline_ms = clock_now_ms() + timeout_ms(plan);
+    while (node->state == CUT_NODE_READY) {
+        const struct resp_reply *reply;
+        if (!client_receive(node->client, timeout_ms(plan), &reply)) {
+            node->state = CUT_NODE_DISCONNECTED;
+        } else if (reply_has_code(reply, "BUSY") && clock_now_ms() < deadline_ms) {
+            job_sleep(plan->job, BUSY_DELAY_MS);
+            request_snapshot(node);
+        } else {
+            buffer_clear(&node->reply);
+            buffer_append_view(&node->reply, reply->text);
+            node->state = reply_is_error(reply) ? CUT_NODE_REFUSED : CUT_NODE_READY;
+            return;
+        }
+    }
+}
+
+static void open_snapshots(const struct cut_plan *plan) {
+    for (size_t i = 0; i < plan->count; i++) {
+        request_snapshot(plan->nodes[i]);
+    }
+    for (size_t i = 0; i < plan->count; i++) {
+        await_snapshot(plan, plan->nodes[i]);
+    }
+}
+
+enum cut_verdict cut_take(const struct cut_plan *plan) {
+    struct backup_cut cut = {.copies_all_regions = plan->copies_all_regions};
+    while (cut.state != CUT_DONE) {
+        job_sleep(plan->job, cut.delay_ms);
+        if (cut.state == CUT_SNAPSHOTTING) {
+            open_snapshots(plan);
+            backup_cut_snapshots_opened(&cut);
+        } else {
+            const int64_t sent_ms = clock_now_ms();
+            const struct commit_summary summary = poll_all(plan, cut.verb);
+            backup_cut_polled(&cut, &summary, (struct poll_times){sent_ms, clock_now_ms()});
+        }
+    }
+    return cut.verdict;
+}
+
+/* ---- the verdict ---- */
+
+static const struct {
+    const char *name;
+    enum finding_weight weight;
+    const char *message;
+} flaws[CUT_CONSISTENT] = {
+    [CUT_INCONSISTENT] = {"inconsistent", FINDING_MISSING,
+                          "the backup may have a part of a transaction, because commits did not end or the nodes were "
+                          "too slow while they were paused; take another backup when the cluster is healthy"},
+    [CUT_UNCHECKED] = {"unchecked", FINDING_NOTE,
+                       "the backup may have a part of a transaction, because a node ran release 0.3.0 or earlier"},
+    [CUT_CONSISTENT_IN_REGION] = {"region", FINDING_NOTE,
+                                  "the backup may have a part of a transaction from another region, which was "
+                                  "unreachable or behind; a backup with --regions avoids that"},
+};
+
+void cut_add_to_manifest(struct buffer *manifest, enum cut_verdict verdict) {
+    if (verdict < CUT_CONSISTENT) {
+        buffer_append_view(manifest, VIEW("cut "));
+        buffer_append_view(manifest, view_of_string(flaws[verdict].name));
+        buffer_append_byte(manifest, '\n');
+    }
+}
+
+enum cut_verdict cut_of_manifest(struct view manifest) {
+    for (unsigned verdict = 0; verdict < CUT_CONSISTENT; verdict++) {
+        if (view_equal(manifest_value(manifest, "cut"), view_of_string(flaws[verdict].name))) {
+            return (enum cut_verdict)verdict;
+        }
+    }
+    return CUT_CONSISTENT;
+}
+
+void cut_add_to_report(struct restore_report *report, enum cut_verdict verdict) {
+    if (verdict < CUT_CONSISTENT) {
+        (void)restore_report_add(report, flaws[verdict].weight, "transactions", "%s", flaws[verdict].message);
+    }
+}

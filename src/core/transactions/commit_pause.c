@@ -1,0 +1,44 @@
+#include "transactions/commit_pause.h"
+
+#include "base/mutant.h"
+#include "replica/hint_count.h"
+#include "replica/redo_log.h"
+#include "shared/shard_state.h"
+#include "transactions/atomic_batch.h"
+#include "transactions/transaction_keys.h"
+
+static bool runs_commit(const struct shard *shard) {
+    const struct list *all = &shard->transactions->all;
+    for (const struct list_node *node = list_first(all); node != NULL; node = list_next(all, node)) {
+        const struct transaction *transaction = CONTAINER_OF(node, struct transaction, all);
+        /* A transfer pauses only between its rounds, and any round may end in its commit. */
+        if (transaction->phase == PHASE_COMMITTING ||
+            (transaction->phase == PHASE_TRANSFERRING && !timer_is_scheduled(&transaction->alarm.timer))) {
+            return true;
+        }
+    }
+    return shard->redos->by_id.size > 0;
+}
+
+/* Lock holders and keepers report too, because the node that runs a transaction may be unreachable. */
+struct commit_activity commit_pause_poll(struct shard *shard, enum poll_verb verb, uint32_t pause_ms) {
+    const uint64_t counts[] = {shard->options.shard_index, shard->transactions->commits, shard->atomic_batches->written,
+                               shard->redo_log->stored_pieces, shard->hint_count->handed_off};
+    const bool is_committing = runs_commit(shard) || shard->atomic_batches->map.size > 0 || !redo_log_is_empty(shard);
+    if (verb != POLL_PEEK) {
+        shard->transactions->paused_until = instant_after_ms(shard_now(shard), verb == POLL_PAUSE ? pause_ms : 0);
+        shard->hint_count->kept_until = shard->transactions->paused_until;
+    }
+    return (struct commit_activity){
+        .fingerprint = hash64(view_of(counts, sizeof(counts)), shard->options.run),
+        .is_committing = is_committing && !MUTANT(BACKUP_UNDRAINED),
+    };
+}
+
+bool commit_pause_holds_back(const struct shard *shard, const struct transaction *transaction) {
+    /* A transfer has two deadlines to make progress, whatever its operation's deadline is. */
+    const uint32_t reserve_ms =
+        transaction->transfer != NULL ? shard->options.deadline_ms : transaction->operation.deadline_ms / 2;
+    return shard_now(shard).ns < shard->transactions->paused_until.ns &&
+           transaction_left_ms(shard, transaction) > reserve_ms;
+}

@@ -1,0 +1,69 @@
+#include "rocksdb/backup/files.h"
+
+#include "rocksdb/internal.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/sendfile.h>
+#include <unistd.h>
+
+enum { COPY_BYTES = 1 << 30 };
+
+/* Returns 0 or an errno. */
+static int copy_file(const char *from, const char *to) {
+    int source = open(from, O_RDONLY | O_CLOEXEC);
+    if (source < 0) {
+        return errno;
+    }
+    int target = open(to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    ssize_t count = -1;
+    while (target >= 0 && (count = sendfile(target, source, NULL, COPY_BYTES)) > 0) {
+    }
+    int error = count < 0 ? errno : 0;
+    if (target >= 0 && close(target) != 0) {
+        error = errno;
+    }
+    close(source);
+    return error;
+}
+
+/* Tables never change, so they can be shared. A file system without hard links gets copies. */
+static char *link_or_copy(const char *from_folder, const char *to_folder, const char *name, enum file_choice choice) {
+    char from[ROCKSDB_LEAF_PATH_BYTES];
+    char to[ROCKSDB_LEAF_PATH_BYTES];
+    bool is_table = strstr(name, ".sst") != NULL;
+    bool is_manifest = strcmp(name, "CURRENT") == 0 || view_starts_with(view_of_string(name), VIEW("MANIFEST-"));
+    if (choice == FILES_ALL ? name[0] == '.' : !is_table && !is_manifest) {
+        return NULL;
+    }
+    (void)snprintf(from, sizeof(from), "%s/%s", from_folder, name);
+    (void)snprintf(to, sizeof(to), "%s/%s", to_folder, name);
+    return is_table && link(from, to) == 0 ? NULL : rocksdb_leaf_error(from, copy_file(from, to));
+}
+
+char *files_copy_database(const char *from_folder, const char *to_folder, enum file_choice choice) {
+    DIR *folder = opendir(from_folder);
+    if (folder == NULL) {
+        return rocksdb_leaf_error(from_folder, errno);
+    }
+    char *error = NULL;
+    for (const struct dirent *entry; error == NULL && (entry = readdir(folder)) != NULL;) {
+        error = link_or_copy(from_folder, to_folder, entry->d_name, choice);
+    }
+    closedir(folder);
+    return error;
+}
+
+void files_remove_folder(const char *path) {
+    DIR *folder = opendir(path);
+    if (folder == NULL) {
+        return;
+    }
+    for (const struct dirent *entry = readdir(folder); entry != NULL; entry = readdir(folder)) {
+        (void)unlinkat(dirfd(folder), entry->d_name, 0);
+    }
+    closedir(folder);
+    (void)rmdir(path);
+}

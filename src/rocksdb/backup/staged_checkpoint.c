@@ -1,0 +1,71 @@
+#include "rocksdb/backup/staged_checkpoint.h"
+
+#include "rocksdb/backup/files.h"
+#include "rocksdb/internal.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+enum { IDLE_MS_MAX = 5 * 60 * 1000 };
+
+struct staged_path {
+    char text[ROCKSDB_LEAF_PATH_BYTES + 32];
+};
+
+static struct staged_path path_of(const struct rocksdb_leaf *leaf, const char *suffix) {
+    struct staged_path path;
+    (void)snprintf(path.text, sizeof(path.text), "%s/staged-backup%s", leaf->path, suffix);
+    return path;
+}
+
+static void discard(struct rocksdb_leaf *leaf) {
+    files_remove_folder(path_of(leaf, "").text);
+    files_remove_folder(path_of(leaf, ".tmp").text); /* where RocksDB builds it */
+    leaf->staged.id = 0;
+    leaf->staged.delete_at.ns = UINT64_MAX;
+}
+
+bool staged_checkpoint_make(struct rocksdb_leaf *leaf, uint64_t id, char ret_error[ROCKSDB_LEAF_TEXT_BYTES]) {
+    pthread_mutex_lock(&leaf->staged.mutex);
+    discard(leaf);
+    const bool is_made = rocksdb_leaf_checkpoint(leaf, path_of(leaf, "").text, ret_error);
+    leaf->staged.id = is_made ? id : 0;
+    leaf->staged.delete_at = instant_after_ms(instant_now(), IDLE_MS_MAX);
+    pthread_mutex_unlock(&leaf->staged.mutex);
+    return is_made;
+}
+
+static char *move_folder(const char *from, const char *to) {
+    if (rename(from, to) == 0) {
+        return NULL;
+    }
+    return mkdir(to, 0700) == 0 ? files_copy_database(from, to, FILES_ALL) : rocksdb_leaf_error(to, errno);
+}
+
+bool staged_checkpoint_move(struct rocksdb_leaf *leaf, uint64_t id, const char *path,
+                            char ret_error[ROCKSDB_LEAF_TEXT_BYTES]) {
+    pthread_mutex_lock(&leaf->staged.mutex);
+    const bool is_staged = leaf->staged.id == id;
+    char *error = NULL;
+    if (is_staged) {
+        error = move_folder(path_of(leaf, "").text, path);
+        discard(leaf);
+    }
+    pthread_mutex_unlock(&leaf->staged.mutex);
+    const bool is_moved = is_staged && error == NULL;
+    (void)snprintf(ret_error, ROCKSDB_LEAF_TEXT_BYTES, "%s",
+                   error != NULL ? error : "its checkpoint has expired, or another backup has replaced it");
+    rocksdb_free(error);
+    return is_moved;
+}
+
+void staged_checkpoint_delete_if_idle(struct rocksdb_leaf *leaf) {
+    if (pthread_mutex_trylock(&leaf->staged.mutex) != 0) {
+        return;
+    }
+    if (leaf->staged.delete_at.ns <= instant_now().ns) {
+        discard(leaf);
+    }
+    pthread_mutex_unlock(&leaf->staged.mutex);
+}
