@@ -59,7 +59,7 @@ static void note_clocks(struct client *client) {
 }
 
 /* How an operation ends whose answer never came. */
-static void client_end_without_answer(struct client *client) {
+static void client_end_without_answer(struct client *client, enum op_outcome outcome) {
     struct history *history = client->workload->history;
     struct op_record *operation = &history->operations[client->operation];
     if (!client->is_busy) {
@@ -69,8 +69,8 @@ static void client_end_without_answer(struct client *client) {
     client->is_listing = false;
     world_cancel(client->workload->world, &client->timeout);
     note_clocks(client);
-    history_end(history, client->operation, OP_IN_DOUBT, client->workload->world->now);
-    transaction_ended(client, operation, OP_IN_DOUBT);
+    history_end(history, client->operation, outcome, client->workload->world->now);
+    transaction_ended(client, operation, outcome);
 }
 
 static void client_ended(struct sim_session *session) {
@@ -78,7 +78,7 @@ static void client_ended(struct sim_session *session) {
     buffer_clear(&client->input);
     resp_reader_init(&client->reader);
     client->ahead_failed = true;
-    client_end_without_answer(client);
+    client_end_without_answer(client, queue_was_abandoned(client) ? OP_FAILED : OP_IN_DOUBT);
     client_schedule_next(client, client_think(client));
 }
 
@@ -123,7 +123,7 @@ static void client_time_out(struct world *world, struct world_event *event) {
     client_violate_unless(client->workload, is_owed ? EXCUSE_NONE : EXCUSE_PAUSED_NODE, "G19", operation,
                           "no answer long after the deadline, from a node that is up");
     node_session_close(&client->session);
-    client_end_without_answer(client);
+    client_end_without_answer(client, OP_IN_DOUBT);
     client_schedule_next(client, client_think(client));
 }
 

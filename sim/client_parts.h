@@ -37,6 +37,8 @@ void transaction_ended(struct client *client, struct op_record *operation, enum 
 /* client_queues.c: the next operation on queues, and its answer. False: it is none on a queue. */
 void queue_begin(struct client *client, uint32_t key);
 void queue_ask(struct client *client, uint32_t key, enum operation_name name);
+/* After the connection has ended: the node closed it because the client had hung up, so no item may have been taken. */
+bool queue_was_abandoned(struct client *client);
 bool queue_take_answer(struct client *client, struct op_record *operation, const struct resp_reply *reply);
 
 /* client_collections.c */

@@ -26,7 +26,30 @@ static void ask_discard(struct client *client) {
     blob_give(&client->workload->world->blobs, &client->moved_item);
 }
 
+/* Some clients hang up right after sending, and some while they are blocked. */
+static void plan_hang_up(struct client *client) {
+    enum { HANG_UPS_PER_MILLION = 250000, DELAY_MS_MAX = 100 };
+    if (client->workload->has_all_commands && rng_chance(&client->rng, HANG_UPS_PER_MILLION)) {
+        const uint64_t delay_ms = rng_chance(&client->rng, 500000) ? 0 : rng_below(&client->rng, DELAY_MS_MAX);
+        client->session.hangs_up_at = instant_after_ms(client->workload->world->now, delay_ms);
+        client->must_move = true;
+    }
+}
+
+bool queue_was_abandoned(struct client *client) {
+    if (!client->is_busy || client->session.hangs_up_at.ns == 0) {
+        return false;
+    }
+    const struct op_record *operation = &client->workload->history->operations[client->operation];
+    const bool is_up = client->workload->cluster->nodes[operation->node].is_up;
+    if (is_up && operation->name != OP_AWAIT_ITEM && operation->name != OP_MOVE) {
+        client_violate(client->workload, "G22", operation, "a command was dropped because its client had hung up");
+    }
+    return is_up;
+}
+
 void queue_begin(struct client *client, uint32_t key) {
+    plan_hang_up(client);
     if (client->moved_item.size > 0 && rng_chance(&client->rng, 500000)) {
         ask_discard(client);
     } else {
@@ -78,6 +101,10 @@ static void take_item(struct client *client, struct op_record *operation, struct
         client_violate(client->workload, "G3", operation, "an item that nobody pushed");
     } else if (push->outcome == OP_FAILED) {
         client_violate(client->workload, "G3", operation, "an item whose push was said to have certainly failed");
+    } else if (client->session.has_blocked && client->session.hangs_up_at.ns != 0 &&
+               client->session.hangs_up_at.ns < push->start.ns) {
+        client_violate(client->workload, "G22", operation,
+                       "a blocked client took an item that was pushed after it hung up");
     }
     history_add_read(history, client->operation, id);
 }

@@ -23,6 +23,9 @@ struct sim_session {
     struct node *node; /* NULL once the connection is gone */
     uint32_t shard;
     struct session *session;
+    /* When the client hangs up; 0: never. The node learns of it only by asking, and `received` still gets replies. */
+    struct instant hangs_up_at;
+    bool has_blocked; /* since the client last sent something */
     bool is_dirty;
     struct list_node dirty;
     struct list_node all; /* of its shard */

@@ -210,9 +210,16 @@ static void carry_mail(struct world *world, struct world_event *event) {
 
 /* ---- the shard's driver ---- */
 
+static enum client_presence driver_session_presence(void *self, const struct session *session) {
+    const struct sim_shard *shard = self;
+    const struct instant at = ((const struct sim_session *)session_handle(session))->hangs_up_at;
+    return at.ns != 0 && at.ns <= shard->node->cluster->world->now.ns ? CLIENT_HUNG_UP : CLIENT_CONNECTED;
+}
+
 static void driver_session_wake(void *self, struct session *session) {
     struct sim_shard *shard = self;
     struct sim_session *handle = session_handle(session);
+    handle->has_blocked |= session_sleeps(session);
     if (!handle->is_dirty) {
         handle->is_dirty = true;
         list_push_back(&shard->dirty_sessions, &handle->dirty);
@@ -321,6 +328,7 @@ bool node_session_open(struct node *node, uint32_t shard, struct sim_session *se
     struct sim_shard *at = &node->shards[shard % node->shard_count];
     session->node = node;
     session->shard = at->index;
+    session->hangs_up_at = (struct instant){0};
     session->is_dirty = false;
     session->dirty = (struct list_node){0};
     session->all = (struct list_node){0};
@@ -334,6 +342,7 @@ void node_session_send(struct sim_session *session, struct view bytes) {
     struct node *node = session->node;
     struct sim_shard *shard = &node->shards[session->shard];
     world_note(node->cluster->world, "request", node->index, session->shard, bytes);
+    session->has_blocked = false;
     shard_session_input(shard->shard, session->session, bytes, node_moment(node));
     turn_end(shard);
 }
@@ -392,6 +401,7 @@ static void start_release(struct start *start) {
 static struct shard_driver driver_of(struct sim_shard *shard) {
     return (struct shard_driver){.self = shard,
                                  .session_wake = driver_session_wake,
+                                 .session_presence = driver_session_presence,
                                  .link_dial = driver_link_dial,
                                  .link_wake = driver_link_wake,
                                  .link_close = driver_link_close,

@@ -61,6 +61,7 @@
     X(GROUP_IN_PIECES, "group-in-pieces", "the keys of a group are sent to its owners one by one")                     \
     X(HOLD_OUTLIVES_ITSELF, "hold-outlives-itself", "keys are written though another may have held them since")        \
     X(RIDERS_TOLD_EARLY, "riders-told-early", "who is written with another is answered before that is durable")        \
+    X(ABSENT_WORKER_TAKES, "absent-worker-takes", "a blocked client that has hung up still takes an item")             \
     X(MOVE_TAKES_FIRST, "move-takes-first", "an item is taken from its old list before it is in the new one")          \
     X(SET_ANYWHERE, "set-anywhere", "any replica coordinates a plain SET, whoever has locked the key")                 \
     X(LIST_ANYWHERE, "list-anywhere", "commands on lists go to any owner, not to the first in reach")                  \

@@ -162,6 +162,11 @@ static void port_session_wake(void *self, struct session *session) {
     shard->options.driver.session_wake(shard->options.driver.self, session);
 }
 
+static enum client_presence port_session_presence(void *self, const struct session *session) {
+    const struct shard_driver *driver = &((struct shard *)self)->options.driver;
+    return driver->session_presence != NULL ? driver->session_presence(driver->self, session) : CLIENT_CONNECTED;
+}
+
 static void port_configuration(void *self, void (*emit)(void *context, struct view name, struct view value),
                                void *context) {
     struct shard *shard = self;
@@ -260,6 +265,7 @@ static void shard_open_front(struct shard *shard) {
         .expect = shard->options.storage.expect != NULL ? port_expect : NULL,
         .is_crowded = port_is_crowded,
         .session_wake = port_session_wake,
+        .session_presence = port_session_presence,
         .cluster_command = cluster_view_command,
         .moved = cluster_view_moved,
         .information = shard_information,

@@ -471,6 +471,12 @@ static void run_handler(struct call *call) {
     }
 }
 
+/* A blocking read is not useless, because it holds back the commands behind it. */
+static bool is_useless_read(const struct call *call) {
+    return call->session->skips_reads && call->session->batch == NULL &&
+           (call->command->flags & (COMMAND_READONLY | COMMAND_BLOCKING)) == COMMAND_READONLY;
+}
+
 static void call_dispatch(struct call *call) {
     if (!call_resolve(call)) {
         return;
@@ -501,7 +507,7 @@ static void call_dispatch(struct call *call) {
         batch_queue(call);
         return;
     }
-    if (must_wait_for_push(call)) {
+    if (is_useless_read(call) || must_wait_for_push(call)) {
         return;
     }
     call->did_run = true;

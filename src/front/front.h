@@ -48,6 +48,8 @@ struct front_port {
     /* The session's output went from empty to non-empty, it wants to be closed after its output (session_output()), or
      * it can go on with input that it kept (front_resume()). */
     void (*session_wake)(void *self, struct session *session);
+    /* The state of the connection at this moment, even if its input is not being read. May be NULL. */
+    enum client_presence (*session_presence)(void *self, const struct session *session);
     /* INFO sections and CLUSTER replies come from the shard, which knows the ring: appends a complete RESP reply
      * (cluster; the arguments begin with CLUSTER) or "name:value\r\n" lines (information). False: no such subcommand.
      */

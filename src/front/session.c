@@ -158,7 +158,8 @@ static enum input_step input_run_next(struct front *front, struct session *sessi
     if (buffer_size(&session->told) > 0) {
         subscriptions_tell_due(front, session, session->received_bytes - (input->size - consumed));
     }
-    if (status == RESP_COMMAND && consumed < input->size) {
+    session->has_more = consumed < input->size;
+    if (status == RESP_COMMAND && session->has_more) {
         expect_more(front, session, expected, view_slice(*input, consumed, input->size - consumed));
     }
     if (status == RESP_COMMAND && !call_run(front, session, command.arguments, command.count, turn)) {
@@ -283,6 +284,10 @@ struct session *front_open(struct front *front, void *handle, const struct clien
 
 void session_redirect(struct session *session) {
     session->redirects = true;
+}
+
+void session_skip_reads(struct session *session) {
+    session->skips_reads = true;
 }
 
 void session_guard(struct session *session) {

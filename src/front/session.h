@@ -13,6 +13,9 @@ bool session_has_more(const struct session *session);
  * what its client wrote before should come soon. */
 bool session_listens_meanwhile(const struct session *session);
 
+/* No reply can reach the client any more. The commands that it sent still run, except those that only read. */
+void session_skip_reads(struct session *session);
+
 /* Of one that wants to be closed: the protocol that the client speaks instead of RESP, "HTTP"; or NULL. */
 const char *session_foreign_protocol(const struct session *session);
 struct view session_address(const struct session *session);

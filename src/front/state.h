@@ -195,7 +195,7 @@ struct session {
     bool is_running;  /* inside the loop that runs its commands: results that come now are not the last word */
     bool is_closing;  /* begins no more commands */
     bool is_overflown;
-    bool has_more;      /* stopped with input that could be run later */
+    bool has_more;      /* there is input behind the last command that began */
     bool waits_paused;  /* the next command begins when the pause is over */
     bool waits_alone;   /* the next command begins when none is in flight */
     size_t line_bytes;  /* of operations that stand in lines (busy_key) */
@@ -205,6 +205,7 @@ struct session {
     uint64_t pushed_hash; /* of the key of the last list push that may still be in flight; 0: none */
     bool was_told_to_close;
     bool refused_input; /* session_wants_input() was false */
+    bool skips_reads;   /* session_skip_reads() */
     bool speaks_http;
     bool has_looked_up;        /* its next command has asked for what it needs to know (lookup.h, passwords.h) */
     bool is_on_copies;         /* its commands run by front_call(), and none waits, */

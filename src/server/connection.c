@@ -9,6 +9,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -69,8 +70,22 @@ static void session_end(struct connection *connection) {
     if (!connection->ending) {
         connection->ending = true;
         connection->ending_since = loop_now(connection->loop);
+        connection->loop->has_work = true;
         connection_mark_dirty(connection);
     }
+}
+
+/* The socket has failed. Returns false if that ends the connection, as it does for a link. */
+static bool connection_break(struct connection *connection) {
+    if (connection->session == NULL) {
+        connection_lose(connection);
+        return false;
+    }
+    connection->is_broken = true;
+    session_skip_reads(connection->session);
+    connection->loop->has_work = true;
+    connection_mark_dirty(connection);
+    return true;
 }
 
 static void session_take(struct connection *connection, struct view bytes) {
@@ -123,13 +138,9 @@ static void on_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buffer) 
     }
     if (count < 0) {
         encryption_lose(connection);
-    }
-    if (count == UV_EOF && connection->session != NULL) {
-        connection_end_input(connection);
-        return;
-    }
-    if (count < 0) {
-        connection_lose(connection);
+        if (count == UV_EOF || connection_break(connection)) {
+            connection_end_input(connection);
+        }
         return;
     }
     connection->used = true;
@@ -292,8 +303,7 @@ static void on_written(uv_write_t *write, int status) {
     if (connection->closing) {
         return;
     }
-    if (status < 0) {
-        connection_lose(connection);
+    if (status < 0 && !connection_break(connection)) {
         return;
     }
     connection->used = true;
@@ -307,12 +317,12 @@ bool connection_send(struct connection *connection, struct buffer *output) {
     struct view bytes = buffer_view(output);
     ENSURE(bytes.data != NULL);
     uv_buf_t piece = uv_buf_init((char *)(uintptr_t)bytes.data, (unsigned)bytes.size);
-    int sent = uv_try_write(stream, &piece, 1);
+    int sent = connection->is_broken ? UV_EPIPE : uv_try_write(stream, &piece, 1);
     if (sent > 0) {
         buffer_consume(output, (size_t)sent);
     } else if (sent < 0 && sent != UV_EAGAIN) {
-        connection_lose(connection);
-        return false;
+        buffer_clear(output);
+        return connection_break(connection);
     }
     if (buffer_size(output) == 0) {
         buffer_shrink(output, KEEP_OUTPUT_BYTES);
@@ -328,8 +338,7 @@ bool connection_send(struct connection *connection, struct buffer *output) {
     connection->writing = true;
     if (uv_write(&connection->write, stream, &piece, 1, on_written) != 0) {
         connection->writing = false;
-        connection_lose(connection);
-        return false;
+        return connection_break(connection);
     }
     return true;
 }
@@ -341,6 +350,17 @@ static bool is_drained(struct connection *connection) {
     bool is_known = uv_fileno((const uv_handle_t *)&connection->socket, &descriptor) == 0 &&
                     ioctl(descriptor, FIONREAD, &waiting) == 0;
     return !is_known || waiting == 0;
+}
+
+enum client_presence connection_presence(struct connection *connection) {
+    struct pollfd state = {.events = POLLRDHUP};
+    if (uv_fileno((const uv_handle_t *)&connection->socket, &state.fd) == 0) {
+        (void)poll(&state, 1, 0);
+    }
+    if (connection->is_broken || (state.revents & (POLLHUP | POLLERR)) != 0) {
+        return is_drained(connection) ? CLIENT_GONE : CLIENT_HUNG_UP;
+    }
+    return connection->hears_nothing || state.revents != 0 ? CLIENT_HUNG_UP : CLIENT_CONNECTED;
 }
 
 /* The end of our stream leaves after all that was written. The session is over. */
@@ -494,6 +514,10 @@ void connections_tidy(struct loop *loop) {
         if (takes_too_long(connection)) {
             encryption_lose(connection);
             connection_lose(connection);
+        } else if (connection->ending) {
+            /* After CLIENT REPLY OFF, no output signals that the last command has ended. */
+            connection_mark_dirty(connection);
+            loop->has_work = true;
         }
         connection->used = false;
         /* Losing one closes no other at once: their nodes stay until their close callbacks. */

@@ -9,6 +9,9 @@
  * from under the client's eyes. So its stream ends behind that reply, and what it still sends is thrown away, until it
  * closes its end too or has had time to.
  *
+ * A client may also leave before its commands have run. Neither the end of its stream nor a reset ends the session: the
+ * rest of the input is read and run, and replies that cannot be sent are discarded.
+ *
  * What holds: at most one write is under way on a connection, so bytes leave in order; what the core appends meanwhile
  * stays in its buffer, where its limits count it; no event of a connection reaches the core after the core or this
  * layer gave it up, however late libuv's callbacks come. */
@@ -51,6 +54,7 @@ struct connection {
     bool ending;        /* that, or the session wants to be closed: parted with once it is answered */
     bool draining;      /* of a node that stops: is parted with at the next moment between two commands */
     bool parting;       /* no session any more: it was told the end, and what it still sends is thrown away */
+    bool is_broken;     /* a client's socket has failed, so output is discarded */
     bool closing;
     bool used;                   /* since the last housekeeping */
     struct instant ending_since; /* or since the client last took some of the output; parting: since it began */
@@ -75,6 +79,8 @@ void connection_start_reading(struct connection *connection);
 void connection_stop_reading(struct connection *connection);
 /* The other end will send no more. */
 void connection_end_input(struct connection *connection);
+/* Asks the kernel, because the end of the stream may be behind input that has not been read. */
+enum client_presence connection_presence(struct connection *connection);
 /* Sends what it can at once and the rest when the socket takes it; only while nothing is under way. False when the
  * connection is lost. */
 bool connection_send(struct connection *connection, struct buffer *output);

@@ -65,6 +65,11 @@ struct moment loop_step(struct loop *loop) {
 
 /* ---- what the shard asks of its driver ---- */
 
+static enum client_presence driver_session_presence(void *self, const struct session *session) {
+    (void)self;
+    return connection_presence(session_handle(session));
+}
+
 static void driver_session_wake(void *self, struct session *session) {
     (void)self;
     connection_mark_dirty(session_handle(session));
@@ -712,6 +717,7 @@ void loop_init(struct loop *loop, struct node *node, uint32_t index, struct leaf
     complete.driver = (struct shard_driver){
         .self = loop,
         .session_wake = driver_session_wake,
+        .session_presence = driver_session_presence,
         .link_dial = driver_link_dial,
         .link_wake = driver_link_wake,
         .link_close = driver_link_close,

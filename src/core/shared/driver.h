@@ -42,6 +42,8 @@ struct shard_driver {
     void *self;
     /* The session has output, or wants to be closed: flush by the end of the turn. */
     void (*session_wake)(void *self, struct session *session);
+    /* See struct front_port. May be NULL. */
+    enum client_presence (*session_presence)(void *self, const struct session *session);
     /* Connect to a peer's address, which is valid during the call: answered by shard_link_connected() or
      * shard_link_closed(). */
     void (*link_dial)(void *self, struct link *link, const char *address);

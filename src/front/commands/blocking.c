@@ -1,6 +1,7 @@
 #include "front/commands/blocking.h"
 
 #include "base/float_text.h"
+#include "base/mutant.h"
 #include "types/type_call.h"
 #include "wire/message.h"
 
@@ -48,6 +49,32 @@ bool blocking_skips_reply(struct answer *answer) {
            port->all_speak(port->self, PROTOCOL_WITH_MOVE_WAITS);
 }
 
+/* ---- clients that have left ---- */
+
+enum client_presence blocking_client_presence(const struct front *front, const struct pending *pending) {
+    const struct front_port *port = &front->port;
+    return port->session_presence != NULL ? port->session_presence(port->self, pending->session) : CLIENT_CONNECTED;
+}
+
+static bool has_lost_client(const struct front *front, struct pending *pending) {
+    const struct blocking *blocking = blocking_of(pending);
+    if (pending->session == NULL) {
+        return true;
+    }
+    if (!blocking->may_wait || MUTANT(ABSENT_WORKER_TAKES)) {
+        return false;
+    }
+    const enum client_presence presence = blocking_client_presence(front, pending);
+    return blocking->turn > 0 ? presence != CLIENT_CONNECTED : presence == CLIENT_GONE && !pending->session->has_more;
+}
+
+bool blocking_check_abandoned(const struct front *front, struct pending *pending) {
+    struct blocking *blocking = blocking_of(pending);
+    blocking->is_abandoned = blocking->is_abandoned || has_lost_client(front, pending);
+    blocking->is_over = blocking->is_over || blocking->is_abandoned;
+    return blocking->is_abandoned;
+}
+
 /* ---- being told ---- */
 
 static struct pending *find_blocked(const struct front *front, uint64_t session_id) {
@@ -77,7 +104,8 @@ static void gather_told(struct answer *answer) {
     struct blocking *blocking = pending == NULL ? NULL : blocking_of(pending);
     bool is_there = !view_equal(answer->result->object, VIEW(":0\r\n"));
     bool went_on = blocking == NULL || blocking->turn != answer->pending->option;
-    answer->pending->option = went_on && is_there && answer->result->outcome == OUTCOME_DONE ? 1 : 0;
+    bool is_unwanted = went_on || blocking_check_abandoned(front, pending);
+    answer->pending->option = is_unwanted && is_there && answer->result->outcome == OUTCOME_DONE ? 1 : 0;
     if (went_on) {
         return;
     }
@@ -88,7 +116,7 @@ static void gather_told(struct answer *answer) {
         blocking->was_woken = blocking->was_woken || is_there || blocking->left == 0;
     } else if (is_there || blocking->left == 0) {
         blocking->turn++;
-        blocking->is_over = !is_there && is_late(front, blocking);
+        blocking->is_over = blocking->is_abandoned || (!is_there && is_late(front, blocking));
         go_on(front, pending, answer);
     }
 }
@@ -150,7 +178,7 @@ static const struct pending_kind report_kind = {.finish = finish_told, .outlives
 
 void blocking_report_done(struct answer *answer, struct view key) {
     const struct blocking *blocking = blocking_of(answer->pending);
-    if (!blocking->must_report) {
+    if (!blocking->must_report && !blocking->is_abandoned) {
         return;
     }
     const struct operation report = {
@@ -247,6 +275,10 @@ bool blocking_end(struct front *front, uint64_t session_id, bool with_error, con
 }
 
 bool blocking_was_refused(struct answer *answer) {
+    if (blocking_of(answer->pending)->is_abandoned) {
+        answer->pending->session->is_closing = true;
+        return true;
+    }
     if (blocking_of(answer->pending)->is_refused) {
         answer_error(answer, VIEW("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
     }

@@ -6,8 +6,11 @@
  *                 +-- asleep: nothing is in flight for it; each key's first owner in reach was asked to tell when
  *                     there is something, for a moment at a time (queues/waits.h)
  *
- * From its first sleep on the session is blocked, as CLIENT LIST and INFO tell it. It begins no other command; when it
- * closes, its command is gone and takes nothing more. One whose node has no room for its questions ends with -BUSY. */
+ * From its first sleep on the session is blocked, as CLIENT LIST and INFO tell it. It begins no other command. A
+ * command whose node has no room for its questions ends with -BUSY.
+ *
+ * A command is *abandoned* if it has blocked and its client has hung up, or if it is the last command of a client that
+ * is gone. It then takes nothing and has no reply, and the commands behind it never run. */
 #ifndef GRAMME_FRONT_COMMANDS_BLOCKING_H
 #define GRAMME_FRONT_COMMANDS_BLOCKING_H
 
@@ -22,6 +25,7 @@ struct blocking {
     bool is_move;        /* BLMOVE or BRPOPLPUSH */
     bool is_over;        /* its time, or somebody ended it (CLIENT UNBLOCK), ... */
     bool is_refused;     /* ... with an error */
+    bool is_abandoned;   /* ... or without a reply */
     bool is_asking;      /* inside blocking_begin() */
     bool was_woken;      /* meanwhile */
     bool has_failed;     /* a question of this turn */
@@ -50,6 +54,10 @@ bool blocking_begin(struct answer *answer, const struct view *keys, uint32_t cou
 /* The same with a question for each key: a command on a collection, encoded, that replies 0 when there is nothing. */
 bool blocking_begin_with(struct answer *answer, const struct view *keys, const struct view *questions, uint32_t count);
 
+enum client_presence blocking_client_presence(const struct front *front, const struct pending *pending);
+/* Call before each step that takes something. If the command is abandoned, `is_over` is set too. */
+bool blocking_check_abandoned(const struct front *front, struct pending *pending);
+
 /* Whether the reply says that a key holds another type, and the command has already blocked. Such a key counts as
  * empty: as in Redis, the type matters only when the command arrives. */
 bool blocking_skips_reply(struct answer *answer);
@@ -59,10 +67,12 @@ static inline uint32_t blocking_step_flags(const struct blocking *blocking) {
     return blocking->must_report ? OPERATION_FOR_MOVE : 0;
 }
 
-/* From the last next(), for each key: tells the key's coordinator that the command is done, if it asked to be told. */
+/* From the last next(), for each key: tells the key's coordinator that the command is done, if it asked to be told
+ * or the command was abandoned. The coordinator then wakes the next client. */
 void blocking_report_done(struct answer *answer, struct view key);
 
-/* From finish(), when nothing came: true, with the error written, if somebody ended it so. */
+/* From finish(), when nothing came: true if the usual reply must not be written. CLIENT UNBLOCK's error has then been
+ * written, or the command was abandoned and the session is closing. */
 bool blocking_was_refused(struct answer *answer);
 
 /* CLIENT UNBLOCK: false when the client does not wait. What it may be taking at this moment it still gets. */

@@ -209,20 +209,13 @@ static struct operation step_of_list(struct answer *answer, const struct move *m
                         move->state != MOVE_LEAVE);
 }
 
-/* Its client went away: what has begun to move goes all the way, and nothing else begins to. */
-static void move_alone(struct move *move) {
-    if (move->state == MOVE_NOTHING || (move->state == MOVE_PUSH && move->is_of_set)) {
-        move->state = MOVE_OVER;
-    } else if (move->state == MOVE_PUSH) {
-        move->state = MOVE_LEAVE;
-    }
-}
-
 static bool next_move(struct answer *answer, struct operation *ret_operation) {
     struct pending *pending = answer->pending;
     struct move *move = move_of(pending);
-    if (pending->session == NULL) {
-        move_alone(move);
+    /* Once an element has been pushed, the move is completed even without a client. */
+    bool may_give_up = move->state == MOVE_OFFER || move->state == MOVE_NOTHING || move->state == MOVE_PUSH;
+    if (may_give_up && blocking_check_abandoned(answer->front, pending)) {
+        move->state = move->state == MOVE_PUSH && !move->is_of_set ? MOVE_LEAVE : MOVE_OVER;
     }
     if (move->state == MOVE_NOTHING) {
         struct view from = arena_copy(answer->arena, names_of(answer).from);
@@ -231,8 +224,10 @@ static bool next_move(struct answer *answer, struct operation *ret_operation) {
             return false;
         }
     }
-    if (move->state == MOVE_OVER || move->blocking.is_over) {
-        blocking_report_done(answer, arena_copy(answer->arena, names_of(answer).from));
+    if (move->state == MOVE_OVER || (move->state == MOVE_OFFER && move->blocking.is_over)) {
+        if (!move->is_of_set) {
+            blocking_report_done(answer, arena_copy(answer->arena, names_of(answer).from));
+        }
         return false;
     }
     *ret_operation = move->is_of_set ? step_of_set(answer, move->state) : step_of_list(answer, move);
@@ -247,7 +242,7 @@ static void finish_move(struct answer *answer) {
     if (!answer_all_good(answer)) {
         return;
     }
-    if (answer->pending->pieces_bytes > 0) {
+    if (answer->pending->pieces_bytes > 0 && !blocking_of(answer->pending)->is_abandoned) {
         answer_relay(answer, names_of(answer).reply);
     } else if (blocking_was_refused(answer)) {
         return;

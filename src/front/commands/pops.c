@@ -156,8 +156,11 @@ static struct operation step_with_item(struct answer *answer, const struct pops 
 static bool next_pop(struct answer *answer, struct operation *ret_operation) {
     struct pending *pending = answer->pending;
     struct pops *pops = pops_of(pending);
-    if (pending->session == NULL) { /* what was offered is for others, if it is still there */
-        pops->state = pops->state == POP_TAKE ? POP_LEAVE : pops->state == POP_ASK ? POP_OVER : pops->state;
+    /* An item that may have been removed already must go to a client that may still read. */
+    bool may_give_up =
+        pops->state == POP_ASK || (pops->state == POP_TAKE && (!pops->may_be_taken || pending->session == NULL));
+    if (may_give_up && blocking_check_abandoned(answer->front, pending)) {
+        pops->state = pops->state == POP_TAKE ? POP_LEAVE : POP_OVER;
     }
     if (pops->state == POP_TAKE || pops->state == POP_LEAVE) {
         *ret_operation = step_with_item(answer, pops);
@@ -181,7 +184,7 @@ static bool next_pop(struct answer *answer, struct operation *ret_operation) {
             return false;
         }
     }
-    for (uint32_t i = 0; pops->blocking.must_report && i < pops->count; i++) {
+    for (uint32_t i = 0; (pops->blocking.must_report || pops->blocking.is_abandoned) && i < pops->count; i++) {
         blocking_report_done(answer, arena_copy(answer->arena, key_at(answer, i).key));
     }
     return false;
@@ -192,7 +195,7 @@ static void finish_pop(struct answer *answer) {
     if (!answer_all_good(answer)) {
         return;
     }
-    if (reader_left(&pieces) > 0) {
+    if (reader_left(&pieces) > 0 && !blocking_of(answer->pending)->is_abandoned) {
         answer_relay(answer, read_sized(&pieces));
     } else if (!blocking_was_refused(answer)) {
         resp_write_null_array(answer->reply, answer->pending->protocol);

@@ -172,6 +172,9 @@ static bool wait_for_entries(struct answer *answer, const struct reads *reads) {
 
 static bool next_read(struct answer *answer, struct operation *ret_operation) {
     struct reads *reads = reads_of(answer->pending);
+    if (reads->found == 0 && blocking_check_abandoned(answer->front, answer->pending)) {
+        return false;
+    }
     while ((reads->phase == READS_CHECKING || reads->phase == READS_READING) && !reads->blocking.is_over &&
            answer->pending->tally.failed == 0) {
         if (ask_next_key(answer, reads, ret_operation)) {

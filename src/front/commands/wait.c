@@ -35,10 +35,20 @@ static void gather_copies(struct answer *answer) {
                               wait->remote_copies >= wait->question.remote_copies;
 }
 
+/* WAIT takes nothing, so a client that may still read gets its reply, unless it would wait without a limit. */
+static bool is_in_vain(const struct answer *answer) {
+    const enum client_presence presence = blocking_client_presence(answer->front, answer->pending);
+    return presence == CLIENT_GONE || (presence == CLIENT_HUNG_UP && wait_of(answer->pending)->blocking.until.ns == 0);
+}
+
 static bool ask_for_copies(struct answer *answer, struct operation *ret_operation) {
     struct wait *wait = wait_of(answer->pending);
     const uint64_t until_ns = wait->blocking.until.ns != 0 ? wait->blocking.until.ns : UINT64_MAX;
     if (wait->blocking.is_over || answer->front->now.ns >= until_ns) {
+        return false;
+    }
+    if (answer->pending->answered > 0 && is_in_vain(answer)) {
+        wait->blocking.is_abandoned = true;
         return false;
     }
     const uint64_t left_ms = (until_ns - answer->front->now.ns - 1) / NS_PER_MS + 1;

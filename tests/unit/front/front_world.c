@@ -307,6 +307,11 @@ static void port_submit(void *self, const struct operation *operation, uint64_t 
     world->most_held = world->held_count > world->most_held ? (uint32_t)world->held_count : world->most_held;
 }
 
+static enum client_presence port_session_presence(void *self, const struct session *session) {
+    const struct world *world = self;
+    return session == world->session ? world->presence : CLIENT_CONNECTED;
+}
+
 static void port_session_wake(void *self, struct session *session) {
     struct world *world = self;
     (void)session;
@@ -447,6 +452,7 @@ int world_setup(void **state) {
         .self = world,
         .submit = port_submit,
         .session_wake = port_session_wake,
+        .session_presence = port_session_presence,
         .cluster_command = port_cluster_command,
         .moved = port_moved,
         .information = port_information,

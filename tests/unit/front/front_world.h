@@ -50,8 +50,9 @@ struct world {
     char shown[256];    /* ... and that line */
     uint32_t most_held;
     uint32_t woken;
-    const char *script_reply; /* whatever it does */
-    struct operation last;    /* without views */
+    enum client_presence presence; /* of the client of `session` */
+    const char *script_reply;      /* whatever it does */
+    struct operation last;         /* without views */
     struct buffer scratch;
     size_t replica_count;    /* of GRAMME.EXPLAIN */
     uint32_t unreachable;    /* bit per replica */

@@ -181,8 +181,57 @@ static void test_pauses(void **state) {
     assert_int_equal(world->wait_count, 1);
 }
 
+static void test_unblocking_completes_a_move(void **state) {
+    struct world *world = *state;
+    struct session *other = world_open(world);
+    ask(world, "BLMOVE q to LEFT LEFT 0", "");
+    say(world, other, "RPUSH q v", ":1\r\n");
+    world->holds = true;
+    world_tell(world, true);
+    world_send_to(world, other, VIEW("CLIENT UNBLOCK 1\r\n"));
+    world_release(world, 1);
+    world_release_all(world);
+    world->holds = false;
+    expect(world, "$1\r\nv\r\n");
+    ask(world, "LLEN to", ":1\r\n");
+    ask(world, "LLEN q", ":0\r\n");
+}
+
+static void test_hanging_up_during_an_offer_leaves_the_item(void **state) {
+    struct world *world = *state;
+    struct session *other = world_open(world);
+    ask(world, "BLPOP q 0\r\nSET behind 1", "");
+    say(world, other, "RPUSH q v", ":1\r\n");
+    world->holds = true;
+    world_tell(world, true);
+    world->presence = CLIENT_HUNG_UP;
+    world_release_all(world);
+    world->holds = false;
+    world_resume(world);
+    expect(world, "");
+    assert_true(session_wants_close(world->session));
+    say(world, other, "LLEN q", ":1\r\n");
+    say(world, other, "EXISTS behind", ":0\r\n");
+}
+
+static void test_only_the_last_pop_of_a_gone_client_is_abandoned(void **state) {
+    struct world *world = *state;
+    struct session *other = world_open(world);
+    say(world, other, "RPUSH q v v v", ":3\r\n");
+    world->presence = CLIENT_HUNG_UP;
+    ask(world, "BLPOP q 0", GOT_V);
+    world->presence = CLIENT_GONE;
+    ask(world, "BLPOP q 0\r\nBLPOP q 0", GOT_V);
+    assert_true(session_wants_close(world->session));
+    say(world, other, "LLEN q", ":1\r\n");
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_unblocking_completes_a_move, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_hanging_up_during_an_offer_leaves_the_item, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_only_the_last_pop_of_a_gone_client_is_abandoned, world_setup,
+                                        world_teardown),
         cmocka_unit_test_setup_teardown(test_a_push_ends_the_wait, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_waits_are_renewed_until_the_time_is_over, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_unblocking, world_setup, world_teardown),
