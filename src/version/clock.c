@@ -2,6 +2,8 @@
 
 #include "base/mutant.h"
 
+enum { LEASE_MS_MIN = 200, AHEAD_MS_MAX = 3 * CLOCK_SKEW_LIMIT_MS };
+
 static struct hybrid_time later(struct hybrid_time a, struct hybrid_time b) {
     return a.value >= b.value ? a : b;
 }
@@ -14,8 +16,15 @@ void clock_init(struct hybrid_clock *clock, struct hybrid_time floor) {
     *clock = (struct hybrid_clock){.last = {MUTANT(CLOCK_BELOW_BOUND) ? 0 : floor.value}, .bound = floor};
 }
 
+static void note_ahead(struct hybrid_clock *clock, struct wall_time now, struct hybrid_time time) {
+    if (hybrid_time_wall(time).ms <= now.ms + AHEAD_MS_MAX) {
+        clock->ahead = later(clock->ahead, time);
+    }
+}
+
 void clock_observe(struct hybrid_clock *clock, struct wall_time now, struct hybrid_time remote) {
     if (hybrid_time_wall(remote).ms > now.ms + CLOCK_SKEW_LIMIT_MS) {
+        note_ahead(clock, now, remote);
         return;
     }
     clock->last = later(clock->last, remote);
@@ -32,6 +41,7 @@ bool clock_stamp(struct hybrid_clock *clock, struct wall_time now, struct hybrid
     }
     if (above.value >= own.value) {
         /* One key's far future; taking it over would drag every other key's times, and the bound, after it. */
+        note_ahead(clock, now, needed);
         *ret = needed;
         return true;
     }
@@ -41,7 +51,9 @@ bool clock_stamp(struct hybrid_clock *clock, struct wall_time now, struct hybrid
 bool clock_wants_bound(const struct hybrid_clock *clock, struct wall_time now, uint64_t lease_ms,
                        struct hybrid_time *ret_bound) {
     struct hybrid_time present = later(clock->last, hybrid_time_of_wall(now));
-    uint64_t lease = lease_ms << 16;
+    uint64_t lead_ms = hybrid_time_wall(present).ms - now.ms;
+    uint64_t room_ms = lead_ms + LEASE_MS_MIN < CLOCK_SKEW_LIMIT_MS ? CLOCK_SKEW_LIMIT_MS - lead_ms : LEASE_MS_MIN;
+    uint64_t lease = (lease_ms < room_ms ? lease_ms : room_ms) << 16;
     if (clock->bound.value >= present.value && clock->bound.value - present.value >= lease / 2) {
         return false;
     }

@@ -15,6 +15,7 @@ enum { CLOCK_SKEW_LIMIT_MS = 60000 };
 struct hybrid_clock {
     struct hybrid_time last;
     struct hybrid_time bound; /* persisted: times at or above it may not be issued yet */
+    struct hybrid_time ahead; /* the latest time that was seen or issued but not merged, up to three minutes ahead */
 };
 
 static inline struct hybrid_time hybrid_time_of_wall(struct wall_time wall) {
@@ -40,7 +41,8 @@ void clock_observe(struct hybrid_clock *clock, struct wall_time now, struct hybr
  * key without having read `above` again. */
 bool clock_stamp(struct hybrid_clock *clock, struct wall_time now, struct hybrid_time above, struct hybrid_time *ret);
 /* True, with the bound to persist, when less than half of `lease_ms` is left before the bound. clock_extend() once it
- * is durable. */
+ * is durable. A restart begins at the bound, so the lease shrinks as the clock nears CLOCK_SKEW_LIMIT_MS: otherwise
+ * repeated restarts would move it so far ahead that other nodes ignore it. */
 bool clock_wants_bound(const struct hybrid_clock *clock, struct wall_time now, uint64_t lease_ms,
                        struct hybrid_time *ret_bound);
 void clock_extend(struct hybrid_clock *clock, struct hybrid_time bound);

@@ -141,7 +141,7 @@ static void tell_time(struct shard *shard, uint64_t id, uint16_t databases) {
     struct flush *flush = shard->flush;
     flush->asked = flush_is_asked(shard) ? flush->asked + 1 : 1;
     flush->asked_until = instant_after_ms(shard_now(shard), FLUSH_ASKED_MS);
-    struct hybrid_time time = shard_time(shard);
+    struct hybrid_time time = hybrid_time_max(shard_time(shard), shard->clock.ahead);
     raise_told(flush, databases, time);
     everyone_answer(shard, QUESTION_FLUSH_ASK, id, time);
 }
