@@ -183,6 +183,9 @@ uint64_t outbox_sync_epoch(const struct outbox *outbox) {
 static void confirm_write(struct shard *shard, struct destination *to, const struct entry *entry, uint32_t copies) {
     struct message_put put;
     to->confirmed_at[copies] = shard_now(shard);
+    if (!unshipped_accept_copies(shard, to, entry->partition, copies, entry->since)) {
+        unshipped_mark_puts(shard, to, blob_view(&entry->puts), entry->since);
+    }
     for (struct reader puts = reader_of(blob_view(&entry->puts)); group_next_put(&puts, &put);) {
         shard->shipping->writes_shipped++;
         if (put.request != 0) {

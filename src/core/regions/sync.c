@@ -206,7 +206,9 @@ static uint32_t targets_wanted(const struct shard *shard, const struct sync *syn
         return 1;
     }
     bool wants_all = needs_all_targets(shard, sync) || destination_is_recounting(sync->to);
-    return wants_all ? sync->plan.targets.current : sync->plan.targets.current / 2 + 1;
+    const uint32_t majority = sync->plan.targets.current / 2 + 1;
+    const uint32_t for_reads = unshipped_copies_for_reads(shard, sync->plan.targets.current);
+    return wants_all ? sync->plan.targets.current : for_reads > majority ? for_reads : majority;
 }
 
 /* A sync that needs all targets ends at the first one that it misses. If it went on, two senders could hold leases at
@@ -223,6 +225,11 @@ static void visit_next_target(struct shard *shard, struct sync *sync) {
     }
     uint32_t needed = needs_all ? sync->plan.targets.current : 1;
     uint32_t copies = sync->targets_done < sync->fewest_copies ? sync->targets_done : sync->fewest_copies;
+    if (copies >= needed && sync->plan.purpose == SYNC_FOR_MARK &&
+        !unshipped_accept_copies(shard, sync->to, sync->plan.partition, copies,
+                                 unshipped_since(&sync->to->unshipped, sync->plan.partition))) {
+        needed = copies + 1;
+    }
     sync->to->schedule.partitions[sync->plan.partition.value].was_declined = sync->targets_done < needed;
     end(shard, sync, copies < needed ? 0 : copies);
 }

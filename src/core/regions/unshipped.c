@@ -51,6 +51,52 @@ void unshipped_mark_puts(struct shard *shard, struct destination *to, struct vie
     }
 }
 
+uint32_t unshipped_copies_for_reads(const struct shard *shard, uint32_t replicas) {
+    const struct keyspace_table *table = shard->options.keyspaces;
+    uint32_t read_quorum = replicas;
+    for (size_t i = 0; i < table->count; i++) {
+        read_quorum = table->keyspaces[i].read_quorum < read_quorum ? table->keyspaces[i].read_quorum : read_quorum;
+    }
+    return replicas - read_quorum + 1;
+}
+
+static uint32_t reachable_replicas(const struct shard *shard, const struct destination *to,
+                                   struct partition partition) {
+    const struct region_replicas replicas = ring_region_replicas(shard->ring, to->region, partition);
+    uint32_t reachable = 0;
+    for (uint32_t i = 0; i < replicas.current; i++) {
+        reachable |= peer_is_reachable(shard, replicas.members[i], partition) ? 1U << i : 0;
+    }
+    return reachable;
+}
+
+bool unshipped_accept_copies(struct shard *shard, struct destination *to, struct partition partition, uint32_t copies,
+                             struct instant since) {
+    struct unshipped_partition *marks = &to->unshipped.partitions[partition.value];
+    if (copies >= unshipped_copies_for_reads(shard, ring_region_replicas(shard->ring, to->region, partition).current)) {
+        return true;
+    }
+    const uint32_t reachable = reachable_replicas(shard, to, partition);
+    if (copies < (uint32_t)__builtin_popcount(reachable)) {
+        return false;
+    }
+    marks->reachable_replicas =
+        marks->under_replicated_since.ns == 0 ? reachable : marks->reachable_replicas & reachable;
+    marks->under_replicated_since = earliest(marks->under_replicated_since, since);
+    to->unshipped.has_under_replicated = true;
+    return true;
+}
+
+static void mark_if_replica_returned(const struct shard *shard, struct destination *to, struct partition partition) {
+    struct unshipped_partition *marks = &to->unshipped.partitions[partition.value];
+    if (marks->under_replicated_since.ns != 0 &&
+        (reachable_replicas(shard, to, partition) & ~marks->reachable_replicas) != 0) {
+        mark_whole(&to->unshipped, partition, marks->under_replicated_since);
+        marks->under_replicated_since = (struct instant){0};
+    }
+    to->unshipped.has_under_replicated |= marks->under_replicated_since.ns != 0;
+}
+
 void unshipped_begin(struct shard *shard, struct destination *to) {
     uint32_t count = ring_partition_count(shard->ring);
     struct unshipped_partition *partitions = to->unshipped.partitions;
@@ -268,7 +314,8 @@ static void tend(struct shard *shard, struct destination *to, struct partition p
 
 void unshipped_tick(struct shard *shard, struct destination *to) {
     struct unshipped *unshipped = &to->unshipped;
-    uint32_t partitions = unshipped->count > 0 ? ring_partition_count(shard->ring) : 0;
+    uint32_t partitions =
+        unshipped->count > 0 || unshipped->has_under_replicated ? ring_partition_count(shard->ring) : 0;
     *unshipped = (struct unshipped){.partitions = unshipped->partitions};
     for (struct partition partition = {0}; partition.value < partitions; partition.value++) {
         const struct unshipped_partition *marks = &unshipped->partitions[partition.value];
@@ -276,6 +323,7 @@ void unshipped_tick(struct shard *shard, struct destination *to) {
         unshipped->oldest = earliest(unshipped->oldest, since);
         unshipped->bytes += marks->waiting.bytes + marks->syncing.bytes;
         unshipped->count += since.ns != 0 ? 1 : 0;
+        mark_if_replica_returned(shard, to, partition);
         tend(shard, to, partition);
     }
 }

@@ -5,7 +5,10 @@
  * partition costs one round trip for each replica.
  *
  * Each shard reports the age of its oldest unshipped write to its neighbours. When it becomes unreachable, they mark
- * the partitions that have changed since then. A shard that no longer has the data for a mark passes the mark on. */
+ * the partitions that have changed since then. A shard that no longer has the data for a mark passes the mark on.
+ *
+ * A write counts as shipped when every read in the other region finds it: N-R+1 replicas have it, or all reachable
+ * ones. In the second case it is *under-replicated*, and its partition is marked again when another replica returns. */
 #ifndef GRAMME_CORE_REGIONS_UNSHIPPED_H
 #define GRAMME_CORE_REGIONS_UNSHIPPED_H
 
@@ -45,6 +48,8 @@ struct unshipped_partition {
     struct unshipped_mark waiting;
     struct unshipped_mark syncing; /* what the running sync has taken */
     struct unshipped_handover handover;
+    struct instant under_replicated_since; /* 0: no write is */
+    uint32_t reachable_replicas;           /* a bit for each that was reachable for all of those writes */
 };
 
 struct unshipped {
@@ -53,6 +58,7 @@ struct unshipped {
     struct instant oldest;
     uint64_t bytes;
     uint32_t count;
+    bool has_under_replicated;
 };
 
 /* Marks all that this shard stores. */
@@ -65,6 +71,12 @@ void unshipped_inherit(struct shard *shard, struct member_index neighbour);
 void unshipped_hand_over(struct shard *shard, struct destination *to, struct partition partition, struct instant since);
 /* Makes the other replicas responsible too for the partition's unshipped writes. */
 void unshipped_data_lost(struct shard *shard, struct destination *to, struct partition partition);
+
+/* N-R+1, for the smallest R of any keyspace. */
+uint32_t unshipped_copies_for_reads(const struct shard *shard, uint32_t replicas);
+/* The partition's writes from `since` on have that many copies. Returns false if they do not count as shipped. */
+bool unshipped_accept_copies(struct shard *shard, struct destination *to, struct partition partition, uint32_t copies,
+                             struct instant since);
 
 /* A sync takes the partition's mark, and gives it back if it fails. */
 const struct unshipped_mark *unshipped_take(struct unshipped *unshipped, struct partition partition);
