@@ -844,11 +844,12 @@ static void check_zombies(struct account *account, struct account_key *key, cons
     }
 }
 
-void account_check_final(struct account *account, struct view name, const struct object *object) {
+void account_check_final(struct account *account, struct view name, const struct object *object,
+                         struct hybrid_time flushed) {
     struct account_key *key = account_key_of(account, name);
     const struct key_record *described = history_find_key(account->history, name);
     if (described != NULL && described->is_counter && described->is_lww) {
-        counter_check_final(account, key, object);
+        counter_check_final(account, key, object, flushed);
     }
     if (described == NULL || described->is_lww || !described->is_durable) {
         return; /* lww drops concurrent writes by design; other durabilities promise less */
@@ -869,5 +870,5 @@ void account_check_final(struct account *account, struct view name, const struct
         }
     }
     check_zombies(account, key, object);
-    counter_check_final(account, key, object);
+    counter_check_final(account, key, object, flushed);
 }

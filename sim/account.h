@@ -79,8 +79,9 @@ bool account_is_covered(struct account *account, struct view key, uint32_t value
  * began. Returns that earlier write, or NULL. */
 const struct op_record *account_kept_beside(struct account *account, struct view key, uint32_t value_id,
                                             const struct object *object);
-/* The final set of a key, the same on all its owners. */
-void account_check_final(struct account *account, struct view key, const struct object *object);
+/* The final set of a key, the same on all its owners. `flushed` leaves out a flush in doubt that no node has kept. */
+void account_check_final(struct account *account, struct view key, const struct object *object,
+                         struct hybrid_time flushed);
 /* What the object's counters add up to. */
 uint64_t account_sum_of(const struct object *object);
 /* The replicas of a pair have converged on these objects. The counters may differ only by transactions in doubt that

@@ -131,7 +131,7 @@ void addition_replaces(struct account_key *key, struct stamp_record *stamp, cons
 }
 
 static uint64_t additions_that_count(struct account *account, const struct account_key *key,
-                                     const struct object *object) {
+                                     const struct object *object, struct hybrid_time flushed) {
     bool *is_reset = calloc(key->count + 1, sizeof(*is_reset));
     uint64_t sum = 0;
     ENSURE(is_reset != NULL);
@@ -144,7 +144,7 @@ static uint64_t additions_that_count(struct account *account, const struct accou
     }
     for (size_t index = 0; index < key->count; index++) {
         const struct stamp_record *stamp = key->stamps[index];
-        bool counts = stamp->is_addition && !is_reset[index] && stamp->time.value > account_floor(account, key) &&
+        bool counts = stamp->is_addition && !is_reset[index] && stamp->time.value > flushed.value &&
                       context_contains(&object->context, stamp->dot);
         const struct history *history = account->history;
         if (counts && history->operations[history->writer_of[stamp->value_id]].outcome == OP_FAILED) {
@@ -166,12 +166,13 @@ uint64_t account_sum_of(const struct object *object) {
     return sum;
 }
 
-void counter_check_final(struct account *account, struct account_key *key, const struct object *object) {
+void counter_check_final(struct account *account, struct account_key *key, const struct object *object,
+                         struct hybrid_time flushed) {
     if (!key->described->is_counter) {
         return;
     }
     uint64_t shown = account_sum_of(object);
-    key->additions = additions_that_count(account, key, object);
+    key->additions = additions_that_count(account, key, object, flushed);
     if (shown != key->additions) {
         char what[160];
         snprintf(what, sizeof(what), "its counters come to %llu, but the additions that nobody replaced to %llu",

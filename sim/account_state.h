@@ -75,6 +75,7 @@ void counter_drafted(struct account_key *key, struct dot dot, const struct objec
  */
 const struct stamp_record *counter_add_group(struct account *account, struct account_key *key, uint32_t node,
                                              struct dot last);
-void counter_check_final(struct account *account, struct account_key *key, const struct object *object);
+void counter_check_final(struct account *account, struct account_key *key, const struct object *object,
+                         struct hybrid_time flushed);
 
 #endif

@@ -2,6 +2,7 @@
 #include "sim/client_parts.h"
 
 #include "ring/database.h"
+#include "sim/transfer_watch.h"
 #include "wire/resp_writer.h"
 
 #include <stdio.h>
@@ -117,6 +118,19 @@ static uint64_t patience_ns(const struct client *client) {
 static void client_time_out(struct world *world, struct world_event *event) {
     struct client *client = CONTAINER_OF(event, struct client, timeout);
     struct op_record *operation = &client->workload->history->operations[client->operation];
+    uint64_t progress = 0;
+    for (uint32_t i = 0; i < operation->key_count; i++) {
+        const char *key = client->workload->history->keys[operation->keys[i]].name;
+        progress += transfer_watch_progress(client->workload->cluster, view_of_string(key));
+    }
+    if (progress != 0 && progress != client->progress) {
+        client->progress = progress;
+        client->progressed = world->now;
+    }
+    if (world->now.ns < client->progressed.ns + patience_ns(client)) {
+        world_schedule(world, event, CLIENT_TIMEOUT_MS * NS_PER_MS);
+        return;
+    }
     struct node *node = client->session.node;
     bool was_paused = node != NULL && node->resumed.ns + patience_ns(client) > world->now.ns && node->resumed.ns > 0;
     bool is_owed = node != NULL && !node->is_paused && !was_paused;
@@ -175,7 +189,8 @@ void client_ask_all(struct client *client, struct view commands, uint32_t count)
     client->ahead = count - 1;
     client->ahead_failed = false;
     client->is_busy = true;
-    world_schedule(client->workload->world, &client->timeout, patience_ns(client));
+    world_schedule(client->workload->world, &client->timeout, CLIENT_TIMEOUT_MS * NS_PER_MS);
+    client->progressed = client->workload->world->now;
     client->workload->history->operations[client->operation].node = client->session.node->index;
     note_clocks(client);
     client->sent = client->workload->world->now;

@@ -47,6 +47,8 @@ struct client {
     struct world_event timeout; /* of the one under way */
     uint32_t region;            /* of the nodes that it connects to */
     struct instant sent;        /* its last command */
+    struct instant progressed;  /* when that command was sent, or last seen to advance */
+    uint64_t progress;          /* transfer_watch_progress() at that time */
     size_t first_operation;     /* of its connection */
     bool is_busy;
     size_t operation;

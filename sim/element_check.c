@@ -141,6 +141,14 @@ static void note_missed_changes(struct check *check, const struct key_facts *fac
     }
 }
 
+/* A SET can lose to an earlier DEL that it did not see. Its absence then says nothing about any later removal. */
+static bool may_be_absent_anyway(const struct key_facts *facts, const struct element_write_facts *write,
+                                 const struct op_record *read) {
+    struct element_write_facts unremoved = *write;
+    unremoved.first_remover = NULL;
+    return rules_excuse_absence(facts, &unremoved, read) != EXCUSE_NONE;
+}
+
 static void gather_evidence(struct check *check, const struct key_facts *facts, const struct sighting *sighting) {
     const struct op_record *read = &check->history->operations[sighting->operation];
     for (size_t index = 0; index < facts->write_count && facts->writes[index].operation->start.ns <= read->end.ns;
@@ -156,7 +164,7 @@ static void gather_evidence(struct check *check, const struct key_facts *facts, 
         } else if (shown == NULL && (write->first_remover == NULL || write->first_remover->start.ns > read->end.ns)) {
             note(check, write->operation, PUT_MISSED);
         } else if (shown == NULL && write->second_remover_ns > read->end.ns && write->operation->outcome == OP_OK &&
-                   write->operation->end.ns < read->start.ns) {
+                   write->operation->end.ns < read->start.ns && !may_be_absent_anyway(facts, write, read)) {
             note(check, write->first_remover, REMOVAL_SEEN);
         }
     }

@@ -351,7 +351,7 @@ static void check_key(struct cluster *cluster, const struct key_record *key, str
         explain(violation, violation_bytes, world, "G17", key->name, what);
     }
     if (key_has_causal_account(key)) {
-        account_check_final(account, name, &object);
+        account_check_final(account, name, &object, surviving_flush(cluster, account, name));
     } else {
         element_account_check_final(elements, key, &contents);
     }

@@ -1,5 +1,6 @@
 /* The checkers on small histories written by hand: each wrong one is refused, and an excuse holds only in its window.
  */
+#include "sim/account_state.h"
 #include "sim/element_check.h"
 #include "sim/isolation.h"
 
@@ -184,6 +185,44 @@ static void a_transaction_must_not_see_half_of_a_concurrent_one(void **state) {
     assert_false(holds(history));
 }
 
+/* The SET of 7 may have lost to the DEL, whose clock was ahead. The read then shows nothing of the last transaction. */
+static void a_set_that_lost_to_a_del_is_no_sign_of_a_later_removal(void **state) {
+    struct history *history = *state;
+    history->keys[FIRST].type = VALUE_STRING;
+    change_keys(history, 2, 1, OP_OK, (struct change){.kind = CHANGE_CLEAR});
+    history->operations[0].clocks.latest_stamp_ms = 2500;
+    change_keys(history, 2, 2, OP_OK, put(7));
+    change_keys(history, 2, 4, OP_OK, (struct change){.kind = CHANGE_CLEAR});
+    read_both(history, 4, NOTHING, 7);
+    assert_false(holds(history));
+    excuse_open(&history->keys[FIRST], EXCUSE_SLOPPY_QUORUM, at(2));
+    converge(history, 3);
+    assert_true(holds(history));
+}
+
+static void only_a_flush_that_a_node_has_kept_removes_an_increment(void **state) {
+    struct history *history = *state;
+    const struct value increment = {.dot = {1, 1}, .time = {10}};
+    const struct object emptied = {.context = {.vector = &increment.dot, .vector_count = 1}};
+    const struct hybrid_time flush = {20};
+    static struct world world;
+    static struct account account;
+    history->keys[FIRST].is_counter = true;
+    history_index_keys(history);
+    account_init(&account, &world, history);
+    account.floor = floors_at(DATABASES_ALL, flush);
+    struct account_key *key = account_key_of(&account, VIEW("first"));
+    struct stamp_record *stamp = stamp_add(key, increment.dot, &increment, at(1));
+    const uint32_t operation = run_operation(history, OP_ADD, 1, 1, OP_OK);
+    stamp->is_addition = true;
+    stamp->value_id = history->operations[operation].value_id;
+    counter_check_final(&account, key, &emptied, flush);
+    assert_false(account.has_violation);
+    counter_check_final(&account, key, &emptied, (struct hybrid_time){0});
+    assert_true(account.has_violation);
+    account_release(&account);
+}
+
 #define WITH_HISTORY(test) cmocka_unit_test_setup_teardown(test, make_history, free_history)
 
 int main(void) {
@@ -197,6 +236,8 @@ int main(void) {
         WITH_HISTORY(a_transaction_across_slots_may_stay_half_done_only_before_an_upgrade_ends),
         WITH_HISTORY(lost_data_excuses_half_a_transaction_only_within_one_partition),
         WITH_HISTORY(a_transaction_must_not_see_half_of_a_concurrent_one),
+        WITH_HISTORY(a_set_that_lost_to_a_del_is_no_sign_of_a_later_removal),
+        WITH_HISTORY(only_a_flush_that_a_node_has_kept_removes_an_increment),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
