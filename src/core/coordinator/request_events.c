@@ -23,8 +23,8 @@ void request_events_keep_miss(struct shard *shard, struct request *request, stru
     }
 }
 
-/* Any replica can run a plain SET, but the key's coordinator announces that the old value had expired. A subscriber
- * that got `expired` after `set` would think that the key is gone. */
+/* Another replica can take over a write, but the key's coordinator announces that the old value had expired. A
+ * subscriber that got `expired` after `set` would think that the key is gone. */
 void request_events_publish(struct shard *shard, const struct request *request, enum outcome outcome) {
     const struct view records = blob_view(&request->events.records);
     if (outcome != OUTCOME_DONE && outcome != OUTCOME_UNCHANGED && outcome != OUTCOME_INDOUBT &&

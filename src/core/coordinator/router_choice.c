@@ -34,10 +34,12 @@ bool operation_is_repeatable_write(const struct operation *operation) {
            (operation->kind == OPERATION_RESTORE && (operation->flags & OPERATION_READS) == 0);
 }
 
-/* The delta of a redo record goes where its key's lock most likely is. */
-static bool needs_first_replica(const struct operation *operation) {
+/* The delta of a redo record goes where its key's lock most likely is. Keyspace events are raised at the replica that
+ * announces expiries, so that `expired` comes before the `set` that follows it. */
+static bool needs_first_replica(const struct shard *shard, const struct operation *operation) {
     return operation_is_conditional(operation) || operation->kind == OPERATION_MERGE ||
-           (is_plain_set(operation) && !MUTANT(SET_ANYWHERE));
+           (is_plain_set(operation) && !MUTANT(SET_ANYWHERE)) ||
+           (operation->kind == OPERATION_PUT && shard->notify_flags != 0);
 }
 
 bool router_may_read(const struct shard *shard) {
@@ -69,6 +71,30 @@ static bool understands(const struct shard *shard, struct member_index member, c
     return operation->kind != OPERATION_MERGE || shard->peers[member.value].version >= PROTOCOL_WITH_REDO;
 }
 
+static bool reaches_quorum(const struct shard *shard, const struct operation *operation, struct partition partition) {
+    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, operation->key);
+    const struct member_index *list = ring_preference(shard->ring, partition);
+    uint32_t owners = ring_replica_count(shard->ring);
+    uint32_t in_reach = 0;
+    for (uint32_t place = 0; place < owners; place++) {
+        in_reach += peer_is_reachable(shard, list[place], partition) ? 1 : 0;
+    }
+    uint32_t read = operation->read_quorum != 0 ? operation->read_quorum : keyspace->read_quorum;
+    uint32_t written = operation->write_quorum != 0 ? operation->write_quorum : keyspace->write_quorum;
+    bool writes = operation_is_write(operation);
+    bool reads = !writes || operation_is_conditional(operation);
+    /* After a crash, this replica's "no such key" may not count towards R. */
+    read += replica_is_informed(shard, keyspace, partition) ? 0 : 1;
+    return in_reach == owners || ((!reads || in_reach >= read) && (!writes || in_reach >= written));
+}
+
+/* After a start or a network partition, links come up one by one. Replicas that are still unreachable may be serving
+ * the key, and would miss what is written here and at a fallback node. This replica therefore leaves the key to the
+ * next one, for its own clients as for those of other nodes. */
+static bool awaits_links(const struct shard *shard, const struct operation *operation, struct partition partition) {
+    return lanes_are_coming_up(shard) && !reaches_quorum(shard, operation, partition);
+}
+
 int router_choose_owner(const struct shard *shard, const struct ring *ring, const struct operation *operation,
                         struct partition partition, uint64_t tried) {
     const struct member_index *list = ring_preference(ring, partition);
@@ -80,7 +106,11 @@ int router_choose_owner(const struct shard *shard, const struct ring *ring, cons
             (is_self ? !may_coordinate(shard, operation) : !understands(shard, list[place], operation))) {
             continue;
         }
-        if (needs_first_replica(operation) || is_self) {
+        if (is_self && needs_first_replica(shard, operation) && awaits_links(shard, operation, partition)) {
+            chosen = place; /* only if no later replica is left */
+            continue;
+        }
+        if (needs_first_replica(shard, operation) || is_self) {
             return place;
         }
         if (chosen < 0 || cost_of(shard, list[place]) < cost_of(shard, list[chosen])) {
@@ -121,27 +151,21 @@ bool router_may_stand_in(const struct shard *shard, const struct operation *oper
            may_coordinate(shard, operation);
 }
 
-static bool reaches_quorum(const struct shard *shard, const struct operation *operation, struct partition partition) {
-    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, operation->key);
+static bool is_last_of_several(const struct shard *shard, struct partition partition) {
     const struct member_index *list = ring_preference(shard->ring, partition);
-    uint32_t owners = ring_replica_count(shard->ring);
-    uint32_t in_reach = 0;
-    for (uint32_t place = 0; place < owners; place++) {
-        in_reach += peer_is_reachable(shard, list[place], partition) ? 1 : 0;
+    uint32_t reachable = 0;
+    bool is_last = false;
+    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
+        if (peer_is_reachable(shard, list[place], partition)) {
+            reachable++;
+            is_last = member_index_equal(list[place], shard->self);
+        }
     }
-    uint32_t read = operation->read_quorum != 0 ? operation->read_quorum : keyspace->read_quorum;
-    uint32_t written = operation->write_quorum != 0 ? operation->write_quorum : keyspace->write_quorum;
-    bool writes = operation_is_write(operation);
-    bool reads = !writes || operation_is_conditional(operation);
-    /* After a crash, this replica's "no such key" may not count towards R. */
-    read += replica_is_informed(shard, keyspace, partition) ? 0 : 1;
-    return in_reach == owners || ((!reads || in_reach >= read) && (!writes || in_reach >= written));
+    return is_last && reachable > 1;
 }
 
-/* After a start or a cut links come up one by one. The owners that are still out of reach may be well, and serving the
- * key: they would not see what is written here and at a fallback. Whoever is turned away goes on as it did a moment
- * ago, when this node was not there. */
+/* The last of several replicas that all await their links takes the operation, or each would coordinate for itself. */
 bool router_may_take_over(const struct shard *shard, const struct operation *operation, struct partition partition) {
     return ring_is_owner(shard->ring, partition, shard->self) && may_coordinate(shard, operation) &&
-           (!lanes_are_coming_up(shard) || reaches_quorum(shard, operation, partition));
+           (!awaits_links(shard, operation, partition) || is_last_of_several(shard, partition));
 }
