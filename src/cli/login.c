@@ -2,6 +2,7 @@
 
 #include "cli/service.h"
 #include "server/config.h"
+#include "server/config/encoding.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -93,31 +94,28 @@ static int read_place(const struct command *command, const char *word, const str
 /* --- As whom ----------------------------------------------------------------------------------------------------- */
 
 int login_read_password(const struct command *command, const char *path, char ret_password[LOGIN_PASSWORD_SIZE]) {
+    uint8_t bytes[2 * LOGIN_PASSWORD_SIZE + 2]; /* enough for UTF-16 with a byte order mark */
     FILE *file = fopen(path, "re");
-    size_t size = file == NULL ? 0 : fread(ret_password, 1, LOGIN_PASSWORD_SIZE, file);
-    int error = errno;
-    if (file != NULL) {
-        (void)fclose(file);
-    }
     if (file == NULL) {
-        command_complain(command, "cannot open %s: %s", path, strerror(error));
+        command_complain(command, "cannot open %s: %s", path, strerror(errno));
         return EXIT_CODE_FAILURE;
     }
-    const struct view byte_order_mark = VIEW("\xef\xbb\xbf");
-    if (size < LOGIN_PASSWORD_SIZE && view_starts_with(view_of(ret_password, size), byte_order_mark)) {
-        size -= byte_order_mark.size;
-        memmove(ret_password, ret_password + byte_order_mark.size, size);
+    size_t size = fread(bytes, 1, sizeof(bytes), file);
+    (void)fclose(file);
+    struct buffer text = {0};
+    bool is_text = encoding_read(view_of(bytes, size), &text) != ENCODING_UNKNOWN;
+    buffer_append_byte(&text, '\0');
+    const char *password = (const char *)buffer_view(&text).data;
+    size_t length = strcspn(password, "\r\n");
+    bool is_valid = is_text && length > 0 && length < LOGIN_PASSWORD_SIZE;
+    if (is_valid) {
+        (void)snprintf(ret_password, LOGIN_PASSWORD_SIZE, "%.*s", (int)length, password);
+    } else {
+        command_complain(command, "the first line of %s must be the password, but it is %s", path,
+                         is_text ? "empty or too long" : "not text; save it as UTF-8");
     }
-    size_t line = 0;
-    while (line < size && ret_password[line] != '\n' && ret_password[line] != '\r' && ret_password[line] != '\0') {
-        line++;
-    }
-    if (line == 0 || line == LOGIN_PASSWORD_SIZE) {
-        command_complain(command, "the first line of %s must be the password, but it is empty or too long", path);
-        return EXIT_CODE_FAILURE;
-    }
-    ret_password[line] = '\0';
-    return EXIT_CODE_OK;
+    buffer_release(&text);
+    return is_valid ? EXIT_CODE_OK : EXIT_CODE_FAILURE;
 }
 
 static int read_user(const struct command *command, const struct option *options) {

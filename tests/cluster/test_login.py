@@ -55,6 +55,9 @@ def test_with_a_password():
         def explain(*options, **environment):
             return gramme(folder, "key", "explain", "k", plain, *options, **environment)
         assert INSIDE in explain("--password-file", "right")
+        with open(os.path.join(folder, "powershell"), "w", encoding="utf-16") as file:
+            file.write("pass word\r\n")
+        assert INSIDE in explain("--password-file", "powershell")
         assert INSIDE in explain("--user", "default", GRAMME_PASSWORD="pass word")
         assert "rejected the user 'default'" in explain("--password-file", "wrong")
         assert "rejected the user 'joe'" in explain("--user", "joe", "--password-file", "right")
