@@ -11,6 +11,7 @@ enum { SOURCE_USER, SOURCE_PASSWORD_FILE, SOURCE_CA, SOURCE_CERT, SOURCE_KEY, TI
 struct source {
     const char *word; /* the argument that is its URL, or NULL */
     const char *problem;
+    bool accepts_any_name;
     struct source_url url;
     struct client_login login;
 };
@@ -34,6 +35,7 @@ static const char *take_flags(int *argc, char **argv, struct import *import) {
     import->replaces = options_take_flag(argc, argv, "--replace");
     import->uses_notifications = options_take_flag(argc, argv, "--scan");
     import->is_quick = options_take_flag(argc, argv, "--quick");
+    import->trusts_replica = options_take_flag(argc, argv, "--trust-replica");
     import->goal = follows ? GOAL_FOLLOW : checks ? GOAL_CHECK : verifies ? GOAL_VERIFY : GOAL_COPY;
     login_take_flag(argc, argv);
     if (checks && (verifies || follows)) {
@@ -71,10 +73,18 @@ static int read_source_login(const struct command *command, const struct option 
     if ((files.certificate == NULL) != (files.key == NULL)) {
         return command_usage_error(command, "--source-cert and --source-key must be used together");
     }
+    if (source->accepts_any_name && files.authority == NULL) {
+        return command_usage_error(command, "--source-any-name needs --source-ca, because anyone can get a certificate "
+                                            "from a public authority");
+    }
     if ((url->uses_tls || files.authority != NULL || files.certificate != NULL) &&
         (source->login.trust = client_trust_new(&files, problem)) == NULL) {
         command_complain(command, "%s", problem);
         return EXIT_CODE_FAILURE;
+    }
+    if (source->login.trust != NULL) {
+        client_trust_set_server(source->login.trust,
+                                source->accepts_any_name ? TLS_SERVER_SOURCE_OF_ANY_NAME : TLS_SERVER_SOURCE);
     }
     return EXIT_CODE_OK;
 }
@@ -97,8 +107,10 @@ static int run_from_server(struct import *import, const struct option *options, 
     return import->job.exit_code;
 }
 
-static int run_from_file(struct import *import, const struct option *options, const char *path) {
+static int run_from_file(struct import *import, const struct option *options, const struct source *source,
+                         const char *path) {
     const char *misplaced = import->goal == GOAL_FOLLOW ? "--follow" : import->uses_notifications ? "--scan" : NULL;
+    misplaced = import->trusts_replica ? "--trust-replica" : source->accepts_any_name ? "--source-any-name" : misplaced;
     for (int i = SOURCE_USER; i <= SOURCE_KEY; i++) {
         misplaced = options[i].value != NULL ? options[i].name : misplaced;
     }
@@ -120,6 +132,7 @@ static int parse_and_run(struct import *import, int argc, char **argv) {
     const char *words[2] = {NULL};
     size_t count;
     take_urls(argc, argv, &source);
+    source.accepts_any_name = options_take_flag(&argc, argv, "--source-any-name");
     const char *conflict = take_flags(&argc, argv, import);
     enum options_status status = options_parse(command, options, argc, argv, words, 2, &count);
     if (status != OPTIONS_OK) {
@@ -137,7 +150,7 @@ static int parse_and_run(struct import *import, int argc, char **argv) {
         return code;
     }
     return words[0] == source.word ? run_from_server(import, options, &source)
-                                   : run_from_file(import, options, words[0]);
+                                   : run_from_file(import, options, &source, words[0]);
 }
 
 static int run_import(const struct command *command, int argc, char **argv) {
@@ -146,6 +159,7 @@ static int run_import(const struct command *command, int argc, char **argv) {
     import->target_address = address_default();
     int code = parse_and_run(import, argc, argv);
     remote_close(&import->target);
+    buffer_release(&import->history);
     heap_give(import);
     return code;
 }
@@ -177,10 +191,14 @@ const struct command command_import = {
             "\n"
             "Options for a URL:\n"
             "\n"
+            "  --trust-replica              if the source is a replica, do not ask its\n"
+            "                               primary whether it has every write\n"
             "  --source-user NAME           log in to the source as this user\n"
             "  --source-password-file FILE  read its password from FILE instead of the URL or\n"
             "                               the environment variable REDISCLI_AUTH\n"
             "  --source-ca FILE             the certificate authority to trust\n"
+            "  --source-any-name            accept that authority's certificates whichever\n"
+            "                               host they name, as redis-cli does\n"
             "  --source-cert FILE           a client certificate, if the source requires one\n"
             "  --source-key FILE            the private key of that certificate\n" LOGIN_HELP "\n"
             "Exit codes: 0 success, 1 failure, or something differs or cannot be imported, 2\n"

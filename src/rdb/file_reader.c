@@ -42,6 +42,7 @@ static bool read_prefix(struct rdb_reader *reader, uint8_t opcode, struct rdb_re
         (void)rdb_read_bytes(reader, 1);
         return true;
     case RDB_OPCODE_IDLE_TIME:
+    case RDB_OPCODE_ENTERPRISE_LRU:
         rdb_skip_lengths(reader, 1);
         return true;
     case RDB_OPCODE_DATABASE_SIZES:

@@ -42,7 +42,8 @@ enum rdb_type {
 };
 
 enum rdb_opcode {
-    RDB_OPCODE_KEY_METADATA = 243, /* in Valkey: slots that are being imported */
+    RDB_OPCODE_ENTERPRISE_LRU = 107, /* only in Redis Enterprise */
+    RDB_OPCODE_KEY_METADATA = 243,   /* in Valkey: slots that are being imported */
     RDB_OPCODE_SLOT_SIZES = 244,
     RDB_OPCODE_FUNCTIONS = 245,
     RDB_OPCODE_MODULE_DATA = 247,

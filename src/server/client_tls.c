@@ -13,7 +13,13 @@
 
 enum { PIECE_BYTES = 16384 };
 
+struct client_trust {
+    SSL_CTX *context;
+    enum client_tls_server server;
+};
+
 struct client_tls {
+    enum client_tls_server server;
     SSL *ssl;
     BIO *input; /* owned by `ssl`, as is the output */
     BIO *output;
@@ -69,16 +75,26 @@ struct client_trust *client_trust_new(const struct client_tls_files *files, char
         SSL_CTX_free(context);
         return NULL;
     }
-    return (struct client_trust *)context;
+    struct client_trust *trust = calloc(1, sizeof(*trust));
+    ENSURE(trust != NULL);
+    trust->context = context;
+    return trust;
 }
 
 void client_trust_free(struct client_trust *trust) {
-    SSL_CTX_free((SSL_CTX *)trust);
+    if (trust != NULL) {
+        SSL_CTX_free(trust->context);
+        free(trust);
+    }
+}
+
+void client_trust_set_server(struct client_trust *trust, enum client_tls_server server) {
+    trust->server = server;
 }
 
 /* ---- problems ---- */
 
-static const char *certificate_problem(long found) {
+static const char *certificate_problem(long found, bool is_source) {
     switch (found) {
     case X509_V_OK:
         return NULL;
@@ -87,22 +103,28 @@ static const char *certificate_problem(long found) {
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
     case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-        return "has a certificate from an unknown authority; pass the authority with --ca FILE (ca.crt, next to the "
-               "node's certificate)";
+        return is_source ? "has a certificate from an unknown authority; pass the authority with --source-ca FILE"
+                         : "has a certificate from an unknown authority; pass the authority with --ca FILE (ca.crt, "
+                           "next to the "
+                           "node's certificate)";
     case X509_V_ERR_CERT_HAS_EXPIRED:
-        return "has an expired certificate; renew it with 'gramme cert node'";
+        return is_source ? "has an expired certificate; renew it"
+                         : "has an expired certificate; renew it with 'gramme cert node'";
     case X509_V_ERR_CERT_NOT_YET_VALID:
         return "has a certificate that is not valid yet; check the clocks of both machines";
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
-        return "has a certificate for other addresses; connect to an address that 'gramme cert show' lists, or add "
-               "this one with 'gramme cert node --names'";
+        return is_source ? "has a certificate for another host; use that name in the URL, or pass --source-any-name "
+                           "with --source-ca FILE"
+                         : "has a certificate for other addresses; connect to an address that 'gramme cert show' "
+                           "lists, or add "
+                           "this one with 'gramme cert node --names'";
     default:
         return X509_verify_cert_error_string(found);
     }
 }
 
-static const char *alert_problem(unsigned long error) {
+static const char *alert_problem(unsigned long error, bool is_source) {
     if (ERR_GET_LIB(error) != ERR_LIB_SSL) {
         return NULL;
     }
@@ -111,8 +133,10 @@ static const char *alert_problem(unsigned long error) {
     case SSL_R_HTTP_REQUEST:
         return "does not use TLS; leave out --tls, --ca, --cert and --key";
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
-        return "requires a client certificate; create one with 'gramme cert client' and pass it with --cert FILE and "
-               "--key FILE";
+        return is_source ? "requires a client certificate; pass it with --source-cert FILE and --source-key FILE"
+                         : "requires a client certificate; create one with 'gramme cert client' and pass it with "
+                           "--cert FILE and "
+                           "--key FILE";
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
         return "does not trust the authority that signed the certificate given with --cert";
     default:
@@ -122,8 +146,8 @@ static const char *alert_problem(unsigned long error) {
 
 static enum client_tls_status fail(struct client_tls *tls) {
     unsigned long error = ERR_peek_last_error();
-    const char *known = certificate_problem(SSL_get_verify_result(tls->ssl));
-    known = known == NULL ? alert_problem(error) : known;
+    const char *known = certificate_problem(SSL_get_verify_result(tls->ssl), tls->server != TLS_SERVER_NODE);
+    known = known == NULL ? alert_problem(error, tls->server != TLS_SERVER_NODE) : known;
     if (known != NULL) {
         (void)snprintf(tls->problem, sizeof(tls->problem), "%s", known);
     } else {
@@ -156,7 +180,8 @@ const char *client_tls_problem(const struct client_tls *tls) {
 struct client_tls *client_tls_new(const struct client_trust *trust, const char *host) {
     struct client_tls *tls = calloc(1, sizeof(*tls));
     ENSURE(tls != NULL);
-    tls->ssl = SSL_new((SSL_CTX *)(uintptr_t)trust);
+    tls->server = trust->server;
+    tls->ssl = SSL_new(trust->context);
     tls->input = BIO_new(BIO_s_mem());
     tls->output = BIO_new(BIO_s_mem());
     ENSURE(tls->ssl != NULL && tls->input != NULL && tls->output != NULL);
@@ -165,6 +190,10 @@ struct client_tls *client_tls_new(const struct client_trust *trust, const char *
     if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(tls->ssl), host) != 1) {
         bool is_set = SSL_set1_host(tls->ssl, host) == 1 && SSL_set_tlsext_host_name(tls->ssl, host) == 1;
         ENSURE(is_set);
+    }
+    if (trust->server == TLS_SERVER_SOURCE_OF_ANY_NAME) {
+        (void)X509_VERIFY_PARAM_set1_ip(SSL_get0_param(tls->ssl), NULL, 0);
+        (void)X509_VERIFY_PARAM_set1_host(SSL_get0_param(tls->ssl), NULL, 0);
     }
     ERR_clear_error();
     return tls;

@@ -20,6 +20,11 @@ struct client_tls_files {
 struct client_trust *client_trust_new(const struct client_tls_files *files, char ret_problem[CLIENT_TLS_PROBLEM_SIZE]);
 void client_trust_free(struct client_trust *trust);
 
+/* Decides the advice in messages, and whether the certificate must name the host. A source is the Redis server of an
+ * import. The default is a node. */
+enum client_tls_server { TLS_SERVER_NODE, TLS_SERVER_SOURCE, TLS_SERVER_SOURCE_OF_ANY_NAME };
+void client_trust_set_server(struct client_trust *trust, enum client_tls_server server);
+
 struct client_tls;
 /* The server must prove to be the host: a name, or an IP address. */
 struct client_tls *client_tls_new(const struct client_trust *trust, const char *host);

@@ -40,7 +40,18 @@ class Redis:
             options = ("--enable-debug-command", "yes", "--sanitize-dump-payload", "yes", *options)
         words = [binary, "--port", self.port, "--bind", "127.0.0.1", "--dir", self.folder.name, "--save", "",
                  "--logfile", "log", "--repl-diskless-sync-delay", 0, *options]
-        self.process = subprocess.Popen([str(word) for word in words], preexec_fn=harness.die_with_parent)
+        self.words = [str(word) for word in words]
+        self.start()
+
+    def restart(self):
+        """Loses all that was not saved."""
+        self.connection.close()
+        self.process.kill()
+        self.process.wait()
+        self.start()
+
+    def start(self):
+        self.process = subprocess.Popen(self.words, preexec_fn=harness.die_with_parent)
         harness.eventually(self.is_ready, PATIENCE_S, "redis-server has started")
         self.connection = self.connect()
 
@@ -56,6 +67,7 @@ class Redis:
         return self.connection.command(*words)
 
     def save(self):
+        harness.wait_until(lambda: b"rdb_bgsave_in_progress:0" in self("INFO"), "no replica is being sent a snapshot")
         self("SAVE")
         return self.file
 

@@ -54,12 +54,28 @@ static void request_block(const struct remote *remote, struct pipeline *pipeline
     pipeline_command(pipeline, WORDS(VIEW("EXEC")));
 }
 
-/* In Gramme a block would lock the key, which costs much more than two reads. */
-static void request_separately(struct pipeline *pipeline, const struct key_copy *copy) {
+static size_t separate_request_count(const struct remote *remote) {
+    return remote->has_expiry_times ? 2 : 3;
+}
+
+static void request_separately(const struct remote *remote, struct pipeline *pipeline, const struct key_copy *copy) {
     pipeline_request(pipeline, REQUEST_READ, copy->key);
     pipeline_command(pipeline, WORDS(copy->state == COPY_PAGED ? VIEW("EXISTS") : VIEW("DUMP"), copy->key));
     pipeline_request(pipeline, REQUEST_READ, copy->key);
-    pipeline_command(pipeline, WORDS(VIEW("PEXPIRETIME"), copy->key));
+    pipeline_command(pipeline, WORDS(remote->has_expiry_times ? VIEW("PEXPIRETIME") : VIEW("PTTL"), copy->key));
+    if (!remote->has_expiry_times) {
+        pipeline_request(pipeline, REQUEST_READ, copy->key);
+        pipeline_command(pipeline, WORDS(VIEW("TIME")));
+    }
+}
+
+static int64_t expiry_time(const struct remote *remote, const struct resp_reply *expiry,
+                           const struct resp_reply *time) {
+    if (remote->has_expiry_times || expiry->integer < 0) {
+        return expiry->integer;
+    }
+    uint64_t now_ms = text_number(reply_item(time, 0)->text) * 1000 + text_number(reply_item(time, 1)->text) / 1000;
+    return (int64_t)((uint64_t)expiry->integer + now_ms);
 }
 
 static void take_value(struct key_copy *copy, const struct resp_reply *payload, int64_t expiry, struct arena *scratch) {
@@ -87,12 +103,7 @@ static void take_value(struct key_copy *copy, const struct resp_reply *payload, 
 
 static void take_block(struct remote *remote, struct key_copy *copy, const struct resp_reply *block,
                        struct arena *scratch) {
-    const struct resp_reply *time = reply_item(block, BLOCK_TIME);
-    int64_t expiry = reply_item(block, BLOCK_EXPIRY)->integer;
-    if (!remote->has_expiry_times && expiry >= 0) {
-        uint64_t now_ms = text_number(reply_item(time, 0)->text) * 1000 + text_number(reply_item(time, 1)->text) / 1000;
-        expiry = (int64_t)((uint64_t)expiry + now_ms);
-    }
+    int64_t expiry = expiry_time(remote, reply_item(block, BLOCK_EXPIRY), reply_item(block, BLOCK_TIME));
     if (remote_expect(remote, block, "DUMP in MULTI")) {
         copy->position = fetch_position_of(reply_item(block, BLOCK_INFO));
         take_value(copy, reply_item(block, BLOCK_PAYLOAD), expiry, scratch);
@@ -107,26 +118,49 @@ static void take_separate(struct remote *remote, struct key_copy *copy, const st
     } else {
         remote_expect(remote, payload, "DUMP");
     }
-    if (remote_expect(remote, requests[1].reply, "PEXPIRETIME")) {
-        take_value(copy, payload, requests[1].reply->integer, scratch);
+    const struct resp_reply *time = remote->has_expiry_times ? &reply_null : requests[2].reply;
+    if (remote_expect(remote, requests[1].reply, "to read a TTL") && remote_expect(remote, time, "TIME")) {
+        take_value(copy, payload, expiry_time(remote, requests[1].reply, time), scratch);
     }
+}
+
+/* Returns false if the server is at its maxmemory, where Redis 6.2 and 7.0 refuse to queue even a read. */
+static bool run_blocks(struct remote *remote, struct pipeline *pipeline, const struct key_copy *copies, size_t count,
+                       uint64_t position_from_bytes) {
+    pipeline_clear(pipeline);
+    for (size_t i = 0; i < count; i++) {
+        request_block(remote, pipeline, copies[i].key, copies[i].estimated_bytes >= position_from_bytes);
+    }
+    remote_run(remote, pipeline);
+    for (size_t i = 0; i < count; i++) {
+        if (reply_has_code(pipeline->requests[i].reply, "OOM")) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void run_separately(struct remote *remote, struct pipeline *pipeline, const struct key_copy *copies,
+                           size_t count) {
+    pipeline_clear(pipeline);
+    for (size_t i = 0; i < count; i++) {
+        request_separately(remote, pipeline, &copies[i]);
+    }
+    remote_run(remote, pipeline);
 }
 
 bool fetch_values(struct remote *remote, struct pipeline *pipeline, struct key_copy *copies, size_t count,
                   uint64_t position_from_bytes) {
     struct arena scratch = {0};
-    pipeline_clear(pipeline);
-    for (size_t i = 0; i < count; i++) {
-        if (remote->kind == REMOTE_GRAMME) {
-            request_separately(pipeline, &copies[i]);
-        } else {
-            request_block(remote, pipeline, copies[i].key, copies[i].estimated_bytes >= position_from_bytes);
-        }
+    /* In Gramme a block would lock the key, which costs much more than two reads. */
+    bool is_separate =
+        remote->kind == REMOTE_GRAMME || !run_blocks(remote, pipeline, copies, count, position_from_bytes);
+    if (is_separate) {
+        run_separately(remote, pipeline, copies, count);
     }
-    remote_run(remote, pipeline);
     for (size_t i = 0; i < count && job_ok(remote->job); i++) {
-        if (remote->kind == REMOTE_GRAMME) {
-            take_separate(remote, &copies[i], &pipeline->requests[2 * i], &scratch);
+        if (is_separate) {
+            take_separate(remote, &copies[i], &pipeline->requests[separate_request_count(remote) * i], &scratch);
         } else {
             take_block(remote, &copies[i], pipeline->requests[i].reply, &scratch);
         }

@@ -13,7 +13,8 @@ size_t fetch_batch_count(const struct key_copy *copies, size_t count);
 #define FETCH_NO_POSITIONS UINT64_MAX
 
 /* Clears the pipeline and fills in the copies, which then borrow from it. Copies that are estimated at
- * `position_from_bytes` or more get their `position`. Of a copy in COPY_PAGED, only the expiry time is read. */
+ * `position_from_bytes` or more get their `position`, unless the server is out of memory. Of a copy in COPY_PAGED, only
+ * the expiry time is read. */
 bool fetch_values(struct remote *remote, struct pipeline *pipeline, struct key_copy *copies, size_t count,
                   uint64_t position_from_bytes);
 /* From the reply to INFO replication. */

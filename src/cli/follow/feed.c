@@ -36,10 +36,45 @@ static const struct resp_reply *ask(struct feed *feed, const struct view *words,
     return reply;
 }
 
+/* ---- shutdowns ---- */
+
+/* A server that shuts down pauses its clients until all replicas have acknowledged its offset. The importer never does
+ * that, so it must disconnect, and stay away. */
+static void leave_if_shutting_down(struct feed *feed, struct view info) {
+    if (text_contains(info, "shutdown_in_milliseconds:")) {
+        lose(feed, "it is shutting down");
+        client_release(&feed->client);
+        client_init(&feed->client);
+    }
+}
+
+static void connect_probe(struct feed *feed) {
+    client_release(&feed->probe);
+    client_init(&feed->probe);
+    feed->probe.login = feed->source->login;
+    (void)client_connect(&feed->probe, feed->node->address.host, feed->node->address.port, REMOTE_CONNECT_MS);
+}
+
+/* Reads the replies that have arrived and asks again, without waiting for a busy server. The feed works without the
+ * probe, so a probe that cannot connect is given up. */
+static void poll_probe(struct feed *feed) {
+    struct client *probe = &feed->probe;
+    if (probe->descriptor < 0) {
+        return;
+    }
+    if (!client_poll(probe) || !client_send(probe, VIEW("*2\r\n$4\r\nINFO\r\n$6\r\nserver\r\n"), REMOTE_REPLY_MS)) {
+        connect_probe(feed);
+    }
+    leave_if_shutting_down(feed, buffer_view(&probe->input));
+    buffer_clear(&probe->input);
+}
+
 /* ---- starting ---- */
 
 /* Redis 7 and Valkey can leave the keys out of the snapshot. Older servers refuse that option, and send them. */
 static void start_replication(struct feed *feed) {
+    connect_probe(feed);
+    leave_if_shutting_down(feed, ask(feed, WORDS(VIEW("INFO"), VIEW("server")))->text);
     (void)ask(feed, WORDS(VIEW("REPLCONF"), VIEW("capa"), VIEW("eof"), VIEW("capa"), VIEW("psync2")));
     (void)ask(feed, WORDS(VIEW("REPLCONF"), VIEW("rdb-filter-only"), VIEW("")));
     send_command(feed, WORDS(VIEW("PSYNC"), VIEW("?"), VIEW("-1")));
@@ -70,6 +105,7 @@ struct feed *feed_new(struct remote *source, struct remote_node *node, struct ch
     struct feed *feed = heap_take(sizeof(*feed));
     *feed = (struct feed){.source = source, .node = node, .changes = changes};
     client_init(&feed->client);
+    client_init(&feed->probe);
     feed->client.login = source->login;
     if (!client_connect(&feed->client, node->address.host, node->address.port, REMOTE_CONNECT_MS)) {
         lose(feed, feed->client.error);
@@ -84,6 +120,7 @@ struct feed *feed_new(struct remote *source, struct remote_node *node, struct ch
 
 void feed_free(struct feed *feed) {
     client_release(&feed->client);
+    client_release(&feed->probe);
     buffer_release(&feed->snapshot_start);
     heap_give(feed);
 }
@@ -230,6 +267,7 @@ void feed_poll(struct feed *feed) {
     if (feed->state == FEED_REPLICATING && clock_now_ms() - feed->acknowledged_at_ms >= ACKNOWLEDGE_MS) {
         feed->acknowledged_at_ms = clock_now_ms();
         send_command(feed, WORDS(VIEW("REPLCONF"), VIEW("ACK"), VIEW("0")));
+        poll_probe(feed);
     }
 }
 

@@ -26,6 +26,7 @@ struct feed {
     struct remote_node *node;
     struct changes *changes;
     struct client client;
+    struct client probe; /* asks whether the server is shutting down, which a replica's connection cannot do */
     enum feed_state state;
     struct stream_position position; /* of what has arrived; in a subscription, the offset counts the replies to PING */
     uint64_t database;

@@ -2,6 +2,7 @@
 
 #include "cli/follow/feed.h"
 #include "cli/follow/replay.h"
+#include "cli/import/source_primary.h"
 #include "cli/remote/topology.h"
 #include "server/clock.h"
 
@@ -159,6 +160,11 @@ static bool run_round(struct follower *follower) {
     return false;
 }
 
+/* A replica that is behind looks as if the writers had stopped, so a cut-over relies only on this kind of round. */
+static bool run_final_round(struct follower *follower) {
+    return source_primary_await(follower->server) && run_round(follower);
+}
+
 /* During a pass, changes wait while there is memory for them, so that a busy key is not copied for each page. */
 static bool after_page(void *self) {
     struct follower *follower = self;
@@ -215,7 +221,8 @@ static enum follow_state follow(struct follower *follower) {
 
 static enum follow_state drain(struct follower *follower) {
     const struct import *import = follower->import;
-    if (!run_round(follower) || follower->current_at_ms - follower->written_at_ms < QUIET_MS) {
+    if (!run_round(follower) || follower->current_at_ms - follower->written_at_ms < QUIET_MS ||
+        !run_final_round(follower)) {
         job_sleep(follower->job, ROUND_MS);
         return DRAINING;
     }
@@ -232,7 +239,7 @@ static enum follow_state compare(struct follower *follower) {
         return DRAINING;
     }
     job_print(follower->job, "comparing all keys");
-    bool is_undisturbed = server_import_pass(follower->server) && run_round(follower);
+    bool is_undisturbed = server_import_pass(follower->server) && run_final_round(follower);
     if (!goes_on(follower)) {
         return ATTACHING;
     }
@@ -282,6 +289,7 @@ void follow_until_cut_over(struct server_import *server) {
     job->on_tick = tick;
     server->self = job->self = &follower;
     (void)sigaction(SIGUSR1, &(struct sigaction){.sa_handler = request_cut_over, .sa_flags = SA_RESTART}, NULL);
+    source_primary_warn(server);
     while (job_ok(job) && follower.state != DONE) {
         last = follower.state;
         follower.state = steps[last](&follower);

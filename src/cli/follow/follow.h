@@ -5,7 +5,8 @@
  *                                                             +--a write or a difference---+
  *
  * A gap in the changes leads from any state back to ATTACHING. DONE means that one whole pass, which began after all
- * writes in doubt had settled, found no difference, and that the source took no write during that pass. */
+ * writes in doubt had settled, found no difference, and that neither the source nor its primary took a write during
+ * that pass. */
 #ifndef GRAMME_CLI_FOLLOW_FOLLOW_H
 #define GRAMME_CLI_FOLLOW_FOLLOW_H
 

@@ -3,6 +3,8 @@
 #include "base/heap.h"
 #include "cli/copy/fetch.h"
 #include "cli/copy/libraries.h"
+#include "cli/import/source_history.h"
+#include "cli/import/source_primary.h"
 #include "cli/remote/key_scan.h"
 #include "cli/remote/topology.h"
 
@@ -27,7 +29,17 @@ bool server_import_open(struct server_import *server, const struct address *addr
                         address->text);
     }
     import->copier.expiry_tolerance_ms = server->source.has_expiry_times ? 0 : 1000;
-    return import_begin(import, address->text);
+    return import_begin(import, address->text) &&
+           ((import->resumes && !import->replaces) || source_history_start(server));
+}
+
+/* Asking all primaries of a Redis Cluster for each batch would be slow, and their data is replaced only with a new
+ * generation. A single server can be a replica, which loads a snapshot without closing its connections. */
+static void check_history_of_batch(struct server_import *server) {
+    if (server->source.kind == REMOTE_REDIS || server->checked_generation != server->source.generation) {
+        server->checked_generation = server->source.generation;
+        source_history_check(server);
+    }
 }
 
 static void copy_batch(struct server_import *server, struct pass *pass, uint32_t database, struct key_copy *copies,
@@ -40,6 +52,7 @@ static void copy_batch(struct server_import *server, struct pass *pass, uint32_t
         changes_begin_copy(changes, database, copies[i].key, copies[i].estimated_bytes >= replayed_bytes);
     }
     fetch_values(&server->source, &pipeline, copies, count, replayed_bytes);
+    check_history_of_batch(server);
     copier_run(&server->import->copier, pass, database, copies, count);
     for (size_t i = 0; replays && i < count; i++) {
         if (copies[i].state == COPY_ENCODED) {
@@ -72,6 +85,9 @@ static bool take_source_page(void *self, uint32_t database, const struct view *k
 
 /* A Redis Cluster has only database 0, and other servers may have fewer than Gramme. */
 static bool source_has_database(struct remote *source, uint32_t database) {
+    if (database == 0) {
+        return true;
+    }
     struct pipeline pipeline = {0};
     pipeline_request(&pipeline, REQUEST_READ, VIEW(""));
     pipeline_command(&pipeline, WORDS(VIEW("SELECT"), pipeline_number(&pipeline, database)));
@@ -91,14 +107,14 @@ static bool take_absent_keys(struct import *import, uint32_t database, const str
     return job_ok(&import->job);
 }
 
-static bool take_target_page(void *self, uint32_t database, const struct view *keys, size_t count) {
-    struct server_import *server = self;
-    if (database != 0 && !source_has_database(&server->source, database)) {
-        return take_absent_keys(server->import, database, keys, count);
+size_t server_import_find_missing(struct server_import *server, uint32_t database, const struct view *keys,
+                                  size_t count, struct view *ret_missing) {
+    if (!source_has_database(&server->source, database)) {
+        memcpy(ret_missing, keys, count * sizeof(*keys));
+        return count;
     }
     struct pipeline pipeline = {.database = database};
-    struct view *extra = ARENA_ARRAY(&pipeline.arena, struct view, count);
-    size_t extra_count = 0;
+    size_t missing_count = 0;
     for (size_t i = 0; i < count; i++) {
         pipeline_request(&pipeline, REQUEST_READ, keys[i]);
         pipeline_command(&pipeline, WORDS(VIEW("EXISTS"), keys[i]));
@@ -106,17 +122,28 @@ static bool take_target_page(void *self, uint32_t database, const struct view *k
     remote_run(&server->source, &pipeline);
     for (size_t i = 0; i < count && remote_expect(&server->source, pipeline.requests[i].reply, "EXISTS"); i++) {
         if (pipeline.requests[i].reply->integer == 0) {
-            extra[extra_count++] = keys[i];
+            ret_missing[missing_count++] = keys[i];
         }
     }
-    bool goes_on = take_source_page(server, database, extra, extra_count);
     pipeline_release(&pipeline);
+    return missing_count;
+}
+
+static bool take_target_page(void *self, uint32_t database, const struct view *keys, size_t count) {
+    struct server_import *server = self;
+    if (!source_has_database(&server->source, database)) {
+        return source_history_check(server) && take_absent_keys(server->import, database, keys, count);
+    }
+    struct view *extra = heap_take(count * sizeof(*extra));
+    size_t extra_count = server_import_find_missing(server, database, keys, count, extra);
+    bool goes_on = take_source_page(server, database, extra, extra_count);
+    heap_give(extra);
     return goes_on;
 }
 
 void server_import_libraries(struct server_import *server, struct pass *pass) {
     struct buffer list = {0};
-    if (libraries_fetch(&server->source, &list)) {
+    if (libraries_fetch(&server->source, &list) && source_history_check(server)) {
         libraries_copy(&server->import->copier, pass, buffer_view(&list), buffer_view(&server->libraries));
         buffer_swap(&list, &server->libraries);
     }
@@ -132,9 +159,10 @@ bool server_import_pass(void *self) {
     struct server_import *server = self;
     struct import *import = server->import;
     bool compares = import->pass.mode == MODE_COMPARE || import->pass.mode == MODE_REPAIR;
+    source_history_check(server);
     server_import_libraries(server, &import->pass);
     return key_scan(&server->source, take_source_page, server) &&
-           (!compares || key_scan(&import->target, take_target_page, server));
+           (!compares || key_scan(&import->target, take_target_page, server)) && source_history_check(server);
 }
 
 static void show_progress(void *self) {
@@ -146,5 +174,7 @@ void server_import_once(struct server_import *server) {
     struct import *import = server->import;
     import->job.on_tick = show_progress;
     import->job.self = import;
-    import_run_passes(import, server_import_pass, server);
+    if (import->goal == GOAL_CHECK || source_primary_await(server)) {
+        import_run_passes(import, server_import_pass, server);
+    }
 }

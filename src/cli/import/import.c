@@ -9,21 +9,23 @@ static bool stop_at_first_key(void *self, uint32_t database, const struct view *
     return false;
 }
 
-static bool writes(const struct import *import) {
+bool import_writes(const struct import *import) {
     return import->goal == GOAL_COPY || import->goal == GOAL_FOLLOW;
 }
 
 static bool check_target(struct import *import) {
     struct remote *target = &import->target;
     const struct resp_reply *marker = remote_ask(target, NULL, 0, WORDS(VIEW("GET"), VIEW(IMPORT_MARKER_KEY)));
-    bool resumes = view_equal(marker->text, import->source_name);
+    struct view history = marker->text;
+    import->resumes = view_equal(text_split(&history, '\n'), import->source_name);
+    buffer_append_view(&import->history, import->resumes ? history : VIEW(""));
     if (!remote_expect(target, marker, "GET")) {
         return false;
     }
     /* The interrupted process may have left writes in flight. */
     target->writes_in_doubt += marker->kind == RESP_REPLY_NULL ? 0 : 1;
-    import->target_had_keys = resumes || !key_scan(target, stop_at_first_key, NULL);
-    if (resumes) {
+    import->target_had_keys = import->resumes || !key_scan(target, stop_at_first_key, NULL);
+    if (import->resumes) {
         job_print(&import->job, "continuing an interrupted import");
     } else if (import->target_had_keys && !import->replaces) {
         return job_fail(
@@ -36,10 +38,17 @@ static bool check_target(struct import *import) {
 }
 
 void import_mark(struct import *import) {
-    if (writes(import)) {
+    if (import_writes(import)) {
+        struct buffer marker = {0};
+        buffer_append_view(&marker, import->source_name);
+        if (buffer_size(&import->history) > 0) {
+            buffer_append_byte(&marker, '\n');
+            buffer_append_view(&marker, buffer_view(&import->history));
+        }
         const struct resp_reply *reply =
-            remote_ask(&import->target, NULL, 0, WORDS(VIEW("SET"), VIEW(IMPORT_MARKER_KEY), import->source_name));
+            remote_ask(&import->target, NULL, 0, WORDS(VIEW("SET"), VIEW(IMPORT_MARKER_KEY), buffer_view(&marker)));
         remote_expect(&import->target, reply, "SET");
+        buffer_release(&marker);
     }
 }
 
@@ -48,7 +57,7 @@ bool import_begin(struct import *import, const char *source_name) {
     import->copier.job = &import->job;
     import->copier.target = &import->target;
     return import->goal == GOAL_CHECK || (remote_open_gramme(&import->target, &import->job, &import->target_address) &&
-                                          (!writes(import) || check_target(import)));
+                                          (!import_writes(import) || check_target(import)));
 }
 
 bool import_has_doubts(const struct import *import) {
@@ -79,7 +88,7 @@ bool import_settle(struct import *import) {
 
 void import_run_passes(struct import *import, bool (*run_pass)(void *self), void *self) {
     enum copy_mode mode = import->target_had_keys ? MODE_REPAIR : MODE_WRITE;
-    if (!writes(import)) {
+    if (!import_writes(import)) {
         mode = import->goal == GOAL_CHECK ? MODE_CHECK : MODE_COMPARE;
     }
     import_mark(import);
@@ -100,7 +109,7 @@ void import_run_passes(struct import *import, bool (*run_pass)(void *self), void
 
 bool import_unmark(struct import *import) {
     struct remote *target = &import->target;
-    if (writes(import) && job_ok(&import->job)) {
+    if (import_writes(import) && job_ok(&import->job)) {
         remote_expect(target, remote_ask(target, NULL, 0, WORDS(VIEW("DEL"), VIEW(IMPORT_MARKER_KEY))), "DEL");
     }
     return job_ok(&import->job);

@@ -1,7 +1,8 @@
 /* What the ways of importing share: their options, and the rules for writing to the target.
  *
  * An import replaces keys, so it refuses a target that has any, unless they come from an unfinished import of the same
- * source. IMPORT_MARKER_KEY names that source. It is the only state that outlives the process. */
+ * source. IMPORT_MARKER_KEY names that source on its first line, and then has the `history`. It is the only state that
+ * outlives the process. */
 #ifndef GRAMME_CLI_IMPORT_IMPORT_H
 #define GRAMME_CLI_IMPORT_IMPORT_H
 
@@ -18,7 +19,10 @@ struct import {
     bool replaces;
     bool uses_notifications;
     bool is_quick;
+    bool trusts_replica;
+    bool resumes; /* an interrupted import of the same source */
     struct view source_name;
+    struct buffer history; /* see source_history.h; empty for a file */
     struct address target_address;
     struct remote target;
     struct copier copier;
@@ -27,6 +31,7 @@ struct import {
     uint64_t settled_doubts; /* how many of the target's writes in doubt can no longer take effect */
 };
 
+bool import_writes(const struct import *import);
 /* Connects to the target unless the goal needs none, and checks it if the goal writes. Borrows the name. */
 bool import_begin(struct import *import, const char *source_name);
 /* Sets the marker if the goal writes. Call it just before the first write. */

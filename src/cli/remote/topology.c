@@ -176,7 +176,7 @@ void topology_fail_over(struct remote *remote) {
 /* The client's messages are written for a connection to Gramme. */
 static const char *source_advice(const struct remote *remote) {
     const char *error = remote->current->client.error;
-    if (strstr(error, " --") != NULL) {
+    if (strstr(error, " --") != NULL && strstr(error, " --source-") == NULL) {
         return ". For the source, the options are rediss://, --source-ca, --source-cert and --source-key";
     }
     bool was_dropped = strstr(error, remote->current->address.host) == NULL;
