@@ -12,13 +12,24 @@
 groups:
   - name: gramme
     rules:
+      # Findings need a node that reports them. The range covers nodes that service discovery no longer lists.
+      - alert: GrammeClusterDown
+        expr: >
+          count by (job) (last_over_time(up{job="gramme"}[1d]))
+          unless on (job) (up{job="gramme"} == 1 unless on (job, instance) gramme_loading == 1)
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "No node of {{ $labels.job }} is serving clients"
+          description: "Every node is down, unreachable or still starting. Start the nodes, or check their logs."
+
       - alert: GrammeNodeDown
         expr: up{job="gramme"} == 0
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} is not responding"
-          description: "The other nodes are serving clients. Start the node, or check the network."
+          description: "Start the node, or check the network."
 
       - alert: GrammeNodeNotReady
         expr: gramme_loading == 1
