@@ -38,6 +38,9 @@ const char *suggest(struct view word, const char *const *candidates) {
             continue;
         }
         size_t distance = edit_distance(word, candidate);
+        if (distance >= word.size && distance >= candidate.size) {
+            continue; /* the two have nothing in common */
+        }
         bool halves = word.size >= 4 && view_starts_with(candidate, word);
         if (distance < best_distance || (distance == best_distance && best == NULL) || (halves && best == NULL)) {
             best = candidates[i];

@@ -46,10 +46,15 @@ static uint64_t read_processors(const char *folder) {
     return quota_us == 0 || period_us == 0 ? NO_LIMIT : (quota_us + period_us - 1) / period_us;
 }
 
+/* Above memory.high the kernel does not kill a process, but throttles it until it misses every deadline. */
 static uint64_t read_memory_bytes(const char *folder) {
-    uint64_t bytes = read_number(folder, "memory.max", 0);
-    bytes = bytes != 0 ? bytes : read_number(folder, "memory.limit_in_bytes", 0);
-    return bytes != 0 ? bytes : NO_LIMIT;
+    static const char *const names[] = {"memory.max", "memory.high", "memory.limit_in_bytes"};
+    uint64_t limit = NO_LIMIT;
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        uint64_t bytes = read_number(folder, names[i], 0);
+        limit = bytes != 0 ? smaller(limit, bytes) : limit;
+    }
+    return limit;
 }
 
 /* Walks from the group up to the mount point. A container often has its own group mounted there, and then the folders

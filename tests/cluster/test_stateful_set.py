@@ -11,7 +11,7 @@ import sys
 import threading
 
 from harness import BINARY, ReplyError, eventually, run_tests
-from stateful_set import SECONDS, StatefulSet, run_in_namespaces
+from stateful_set import DOMAIN, SECONDS, StatefulSet, run_in_namespaces
 
 SMALL = {"GRAMME_SHARDS": "1", "GRAMME_PARTITIONS": "16"}
 
@@ -152,6 +152,16 @@ def test_the_secret_and_its_authority_can_be_rotated():
                 assert ask(pods.pods[number], authority, "SET", "key", "needs both nodes") == "OK"
             authority = pods.pods[0].output("cat", "/var/lib/gramme/tls/ca.crt")
         assert authority.count("BEGIN CERTIFICATE") == 1
+
+
+def test_a_wildcard_record_is_not_a_node():
+    with StatefulSet(**SMALL, GRAMME_FOUNDERS="1") as pods:
+        wildcard = f"127.0.0.9 gramme-2.{DOMAIN} gramme-65535.{DOMAIN}\n"
+        (pods.folder / "hosts").write_text(f"{wildcard}127.0.0.8 gramme-1.{DOMAIN}\n")
+        pods.start(0).wait_for_log("waiting for gramme-1")
+        with (pods.folder / "hosts").open("r+") as hosts:
+            hosts.write(f"{wildcard}127.0.0.9")
+        pods.wait_ready()
 
 
 def test_a_node_waits_until_dns_has_its_new_address():

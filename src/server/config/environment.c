@@ -156,6 +156,13 @@ static bool read_entries(struct parser *parser, const char *setting, struct view
     return true;
 }
 
+/* For a Service named gramme-http, Kubernetes sets GRAMME_HTTP_PORT=tcp://ADDRESS in every pod of the namespace. */
+static bool is_service_link(const char *name, struct view value) {
+    return strstr(name, "_PORT") != NULL &&
+           (view_starts_with(value, VIEW("tcp://")) || view_starts_with(value, VIEW("udp://")) ||
+            view_starts_with(value, VIEW("sctp://")));
+}
+
 static bool read_setting(struct parser *parser, size_t index) {
     const char *setting = settings_name_at(index);
     bool is_password = strcmp(setting, "requirepass") == 0;
@@ -166,7 +173,7 @@ static bool read_setting(struct parser *parser, size_t index) {
     if (!look_up(parser, name, &variable)) {
         return false;
     }
-    if (variable.value.size == 0) {
+    if (variable.value.size == 0 || is_service_link(name, variable.value)) {
         /* Templates leave optional variables empty, but a password that got lost must not leave the node open. */
         return !is_password || variable.source == VARIABLE_UNSET ||
                parser_fail(parser, "the password is empty; set one, or remove the variable");

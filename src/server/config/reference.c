@@ -391,6 +391,8 @@ static void append_environment(struct buffer *page) {
         "entry on each line, and seeds may also be separated by commas. An empty variable is ignored, except that "
         "an empty password is an error. With `GRAMME_DISCOVERY` or `GRAMME_NODE_ID`, no command needs a file. "
         "`gramme dev` ignores these variables.\n"
+        "`true`, `on` and `1` mean `yes`, and `false`, `off` and `0` mean `no`. A port variable that Kubernetes sets "
+        "for a Service, such as `GRAMME_HTTP_PORT=tcp://10.96.0.6:8001`, is ignored.\n"
         "A value can refer to any variable as `${NAME}` or `${NAME:-default}`, as in `user shop on >${SHOP_PASSWORD}`. "
         "The result stays one word, whatever it contains. A variable that is unset or empty and has no default is "
         "an error. Write `$${NAME}` to keep the text. A path that exists as written is not expanded, and "

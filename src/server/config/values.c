@@ -38,11 +38,19 @@ bool parse_size(struct parser *parser, const char *name, struct view word, uint6
     return true;
 }
 
+/* YAML and templates turn yes and no into these words. */
+static bool is_synonym(struct view word, const char *choice) {
+    if (strcmp(choice, "yes") == 0) {
+        return word_is(word, "true") || word_is(word, "on") || word_is(word, "1");
+    }
+    return strcmp(choice, "no") == 0 && (word_is(word, "false") || word_is(word, "off") || word_is(word, "0"));
+}
+
 bool parse_choice(struct parser *parser, const char *name, struct view word, const char *const *choices, int *ret) {
     char all[128] = "";
     size_t used = 0;
     for (int i = 0; choices[i] != NULL; i++) {
-        if (word_is(word, choices[i])) {
+        if (word_is(word, choices[i]) || is_synonym(word, choices[i])) {
             *ret = i;
             return true;
         }

@@ -64,12 +64,43 @@ static const char *ask(struct client *client, const struct config *config, const
                : "it is starting, or already belongs to a cluster";
 }
 
-static bool is_in_dns(const char *host) {
+static struct lookup *look_up_node(const struct config *config, uint32_t number) {
+    const struct member node = discovery_member(config, number, 0);
+    char host[MEMBER_ADDRESS_SIZE];
+    uint16_t port;
+    (void)config_split_address(node.client_address, host, &port);
+    return lookup_begin(host, NULL, NULL);
+}
+
+static bool is_found(const struct lookup *lookup) {
     const char *problem = NULL;
-    struct lookup *lookup = lookup_begin(host, NULL, NULL);
-    bool is_found = lookup_wait(lookup, TIMEOUT_MS, &problem) && problem == NULL;
-    lookup_end(lookup);
-    return is_found;
+    return lookup_wait(lookup, TIMEOUT_MS, &problem) && problem == NULL;
+}
+
+static bool has_addresses_of(const struct lookup *lookup, const struct lookup *other) {
+    struct lookup_address wanted;
+    struct lookup_address found;
+    bool has_address = true;
+    for (size_t i = 0; has_address && lookup_address(other, i, 0, &wanted); i++) {
+        has_address = false;
+        for (size_t j = 0; !has_address && lookup_address(lookup, j, 0, &found); j++) {
+            has_address = view_equal(view_of(&found.address, found.size), view_of(&wanted.address, wanted.size));
+        }
+    }
+    return has_address;
+}
+
+/* A wildcard record in a search domain answers for every name. A number that no node has reveals its addresses. */
+static bool is_in_dns(const struct config *config, uint32_t number) {
+    struct lookup *node = look_up_node(config, number);
+    bool exists = is_found(node);
+    if (exists) {
+        struct lookup *wildcard = look_up_node(config, UINT16_MAX);
+        exists = !is_found(wildcard) || !has_addresses_of(node, wildcard);
+        lookup_end(wildcard);
+    }
+    lookup_end(node);
+    return exists;
 }
 
 bool founding_is_agreed(const struct config *config, char ret_problem[CLIENT_ERROR_SIZE]) {
@@ -80,7 +111,7 @@ bool founding_is_agreed(const struct config *config, char ret_problem[CLIENT_ERR
         char host[MEMBER_ADDRESS_SIZE];
         uint16_t port;
         (void)config_split_address(other.client_address, host, &port);
-        if (number >= config->discovery.founders && !is_in_dns(host)) {
+        if (number >= config->discovery.founders && !is_in_dns(config, number)) {
             break;
         }
         client_init(&client);

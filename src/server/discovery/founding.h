@@ -5,7 +5,7 @@
  *
  * A node is WAITING while it has no membership log and has met no cluster. It says so in its readiness check, with a
  * fingerprint of the secret and of all that the first log depends on. "All other nodes" are the founders, and the nodes
- * after them up to the first name that DNS lacks.
+ * after them up to the first name that DNS lacks, or knows only through a wildcard record.
  *
  * Invariant: a cluster is created only if no founder belongs to one. Silence never counts as consent, so a node with
  * a new disk cannot start a second cluster during a network partition. Founders that decide at the same time have equal

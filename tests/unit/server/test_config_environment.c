@@ -72,6 +72,21 @@ static void variables_leave_other_lines_alone(void **state) {
     assert_string_not_equal(load(NODE "user default on no-such-rule\n"), "");
 }
 
+static void values_from_kubernetes_and_yaml(void **state) {
+    (void)state;
+    set("GRAMME_HTTP_PORT", "tcp://10.96.0.6:8001");
+    accepts(NODE "http-port 9000\n");
+    assert_int_equal(config.http_port, 9000);
+    static const char *const switches[] = {"False", "true", "off", "ON", "0", "1"};
+    for (size_t i = 0; i < sizeof(switches) / sizeof(switches[0]); i++) {
+        set("GRAMME_AUTO_JOIN", switches[i]);
+        accepts(POD);
+        assert_int_equal(config.auto_join, i % 2);
+    }
+    set("GRAMME_AUTO_JOIN", "2");
+    assert_null(strstr(load(POD), "did you mean"));
+}
+
 static void variables_replace_the_lines_of_the_file(void **state) {
     (void)state;
     set("GRAMME_MEMORY_LIMIT", " \"1.5 Gi\"\r");
@@ -240,6 +255,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(variables_replace_the_lines_of_the_file, reset),
         cmocka_unit_test_teardown(variables_leave_other_lines_alone, reset),
+        cmocka_unit_test_teardown(values_from_kubernetes_and_yaml, reset),
         cmocka_unit_test_teardown(a_node_needs_no_file, reset),
         cmocka_unit_test_teardown(a_secret_file_is_read_as_editors_save_it, reset),
         cmocka_unit_test_teardown(a_reference_becomes_one_word, reset),

@@ -60,6 +60,8 @@ static void test_v2_uses_the_tightest_limit_of_a_group_and_its_ancestors(void **
     write_file(root, "sys/fs/cgroup/system.slice/gramme.service/memory.max", "1073741824\n");
     assert_int_equal(control_group_processors(root), 1);
     assert_int_equal(control_group_memory_bytes(root), 1073741824);
+    write_file(root, "sys/fs/cgroup/system.slice/gramme.service/memory.high", "536870912\n");
+    assert_int_equal(control_group_memory_bytes(root), 536870912);
 }
 
 static void test_v2_in_a_container(void **state) {
