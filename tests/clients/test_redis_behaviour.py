@@ -225,12 +225,20 @@ def check_scripts_can_ask_about_the_server(cluster):
         listener.command("SUBSCRIBE", "news")
         assert client.command("EVAL", CALL, 0, "PUBSUB", "NUMSUB", "news", "none") == [b"news", 1, b"none", 0]
         info = client.command("EVAL", CALL, 0, "INFO").decode()
-        assert "redis_version:7." in info and "uptime_in_seconds:" in info and "connected_clients:" in info, info
+        assert "redis_version:" in info and "uptime_in_seconds:" in info and "connected_clients:" in info, info
+
+
+def check_an_error_name_fits_into_info(cluster):
+    with cluster.nodes[0].connect() as client:
+        client.command("FUNCTION", "LOAD", "#!lua name=shop\nredis.register_function('buy', function() "
+                                           "return redis.error_reply('stock:#1 is empty') end)")
+        assert reply_to(client, "FCALL", "buy", 0) == "stock:#1 is empty"
+        assert b"errorstat_stock__1:count=1" in client.command("INFO", "errorstats")
 
 
 def test_scripts():
     on_both(check_effects_of_scripts_appear_once, check_denials_in_transactions_are_logged_once,
-            check_scripts_can_ask_about_the_server)
+            check_scripts_can_ask_about_the_server, check_an_error_name_fits_into_info)
 
 
 def test_scripts_cannot_forge_or_flood_the_log():

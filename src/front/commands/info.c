@@ -81,10 +81,17 @@ static void describe_commands(const struct figures *figures, struct buffer *text
     }
 }
 
+/* A script chooses the name of its error, which must not end the name of a field or start a comment. */
+static void append_error_name(struct buffer *text, struct view name) {
+    for (size_t i = 0; i < name.size; i++) {
+        buffer_append_byte(text, name.data[i] == ':' || name.data[i] == '#' ? '_' : name.data[i]);
+    }
+}
+
 static void describe_errors(const struct figures *figures, struct buffer *text) {
     for (uint32_t i = 0; i < figures->error_count; i++) {
         buffer_append_view(text, VIEW("errorstat_"));
-        buffer_append_view(text, figures->errors[i].name);
+        append_error_name(text, figures->errors[i].name);
         append_pair(text, VIEW(":count="), figures->errors[i].count);
         buffer_append_view(text, VIEW("\r\n"));
     }
