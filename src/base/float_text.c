@@ -3,6 +3,7 @@
 #include "base/decimal.h"
 #include "base/ensure.h"
 
+#include <float.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -98,14 +99,85 @@ bool double_read_freely(struct view text, double *ret) {
     return end == copy + text.size && !__builtin_isnan(*ret);
 }
 
-size_t double_store(char *to, double number) {
-    /* Most scores are positive integers, and snprintf() would take most of the time of a ZRANGE WITHSCORES. */
-    if (number >= 1 && number < 1e17 && number == (double)(uint64_t)number) {
-        return (size_t)(decimal_store((uint8_t *)to, (uint64_t)number) - (uint8_t *)to);
+/* The number is digits * 10^exponent. */
+struct scaled_decimal {
+    uint64_t digits;
+    int exponent;
+};
+
+/* Parses the output of "%e". */
+static struct scaled_decimal read_scientific(const char *text, int places) {
+    struct scaled_decimal decimal = {0};
+    for (; *text != 'e'; text++) {
+        decimal.digits = is_digit(*text) ? 10 * decimal.digits + (uint64_t)(*text - '0') : decimal.digits;
     }
-    int written = snprintf(to, DOUBLE_TEXT_BYTES_MOST, "%.17g", number);
-    ENSURE(written > 0 && written < DOUBLE_TEXT_BYTES_MOST);
-    return (size_t)written;
+    for (const char *at = text + 2; *at != '\0'; at++) {
+        decimal.exponent = 10 * decimal.exponent + (*at - '0');
+    }
+    decimal.exponent = (text[1] == '-' ? -decimal.exponent : decimal.exponent) - places;
+    return decimal;
+}
+
+/* Rounds a positive number to the fewest digits that read as the same double. The digits may end in zeros. */
+static struct scaled_decimal round_to_fewest_digits(double number) {
+    /* snprintf() would take most of the time of a ZRANGE WITHSCORES, and most fractions have few places. */
+    if (number < 1e11) {
+        uint64_t digits = ((uint64_t)(number * 2e4) + 1) / 2;
+        if ((double)digits / 1e4 == number) {
+            return (struct scaled_decimal){digits, -4};
+        }
+    }
+    for (int digits = number < DBL_MIN ? 1 : DBL_DIG;; digits++) {
+        char text[DOUBLE_TEXT_BYTES_MOST];
+        int written = snprintf(text, sizeof(text), "%.*e", digits - 1, number);
+        ENSURE(written > 0 && written < DOUBLE_TEXT_BYTES_MOST);
+        if (digits == DBL_DECIMAL_DIG || strtod(text, NULL) == number) {
+            return read_scientific(text, digits - 1);
+        }
+    }
+}
+
+/* Puts the point after the first `point` digits, and pads with zeros if that is outside of them. Returns the end. */
+static uint8_t *store_with_point(uint8_t *to, const uint8_t *digits, int count, int point) {
+    for (int place = point > 0 ? 0 : point - 1; place < count || place < point; place++) {
+        if (place == point) {
+            *to++ = '.';
+        }
+        *to++ = place >= 0 && place < count ? digits[place] : '0';
+    }
+    return to;
+}
+
+/* Uses an exponent in the same cases as Redis 7.4. Returns the end. */
+static uint8_t *store_scaled(uint8_t *to, struct scaled_decimal decimal) {
+    uint8_t digits[DOUBLE_TEXT_BYTES_MOST];
+    ENSURE(decimal.digits > 0);
+    for (; decimal.digits % 10 == 0; decimal.digits /= 10) {
+        decimal.exponent++;
+    }
+    const int count = (int)(decimal_store(digits, decimal.digits) - digits);
+    const int power = count - 1 + decimal.exponent;
+    if ((decimal.exponent >= -6 && decimal.exponent <= 7) || (power >= -3 && power <= 3)) {
+        return store_with_point(to, digits, count, power + 1);
+    }
+    to = store_with_point(to, digits, count, 1);
+    *to++ = 'e';
+    *to++ = power < 0 ? '-' : '+';
+    return decimal_store(to, (uint64_t)(power < 0 ? -power : power));
+}
+
+size_t double_store(char *to, double number) {
+    if (!__builtin_isfinite(number)) {
+        return (size_t)snprintf(to, DOUBLE_TEXT_BYTES_MOST, "%g", number);
+    }
+    uint8_t *end = (uint8_t *)to;
+    if (__builtin_signbit(number)) {
+        *end++ = '-';
+        number = -number;
+    }
+    bool is_integer = number <= 0x1p62 && number == (double)(uint64_t)number;
+    end = is_integer ? decimal_store(end, (uint64_t)number) : store_scaled(end, round_to_fewest_digits(number));
+    return (size_t)(end - (uint8_t *)to);
 }
 
 size_t double_store_places(char *to, double number, int places) {

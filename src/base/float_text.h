@@ -20,7 +20,7 @@ bool double_read(struct view text, double *ret);
  * and what stands behind a zero byte is not seen. */
 bool double_read_freely(struct view text, double *ret);
 enum { DOUBLE_TEXT_BYTES_MOST = 40 };
-/* With 17 digits, which always read as the same number, and an exponent where it is long; also inf and -inf. Returns
+/* Writes the fewest digits that read as the same number, in the notation of Redis 7.4; also inf and -inf. Returns
  * the size. */
 size_t double_store(char *to, double number);
 /* With so many digits behind the point, and no exponent. `to` has room for FLOAT_TEXT_BYTES_MOST. */

@@ -12,7 +12,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 import harness
 
 CLOSE_MS = 30_000
-SCORE = re.compile(rb"-?0|-?\d{17,}|-?\d(\.\d+)?e\+\d+")
+SCORE = re.compile(rb"-?0|-?\d{17,}|-?\d(\.\d+)?e[-+]\d+|-?(0|[1-9]\d*)\.\d*[1-9]")
 NULL_ARRAY = ("null array",)  # of RESP2, where a null is None
 
 
@@ -52,7 +52,7 @@ def pairs_in_order(reply):
 
 
 def with_scores_read(reply):
-    """Whole numbers and minus zeros as numbers, however they are written."""
+    """Reads the numbers that servers write in different ways. They must still be the same double."""
     if isinstance(reply, (list, tuple)):
         return type(reply)(with_scores_read(item) for item in reply)
     is_score = isinstance(reply, bytes) and SCORE.fullmatch(reply)
@@ -196,7 +196,7 @@ def found_places(command, ours, theirs):
 
 
 PLACES = (found_places, "places have no order unless one is asked for")
-SCORES = (same_scores, "in the short form of a sorted set Redis has no minus zero, and no exponents of whole numbers")
+SCORES = (same_scores, "Redis 7.0 writes 17 digits, and a small sorted set in Redis has no minus zero")
 
 ALLOWANCES = {
     **dict.fromkeys(("SORT", "SORT_RO"), (put_in_order, "Redis compares texts up to their first zero byte")),

@@ -57,21 +57,50 @@ static void test_what_was_written_is_read(void **state) {
     }
 }
 
-static void test_doubles_are_written_with_17_digits(void **state) {
+static void test_doubles_are_written_as_given(void **state) {
     (void)state;
-    const double numbers[] = {0, -0.0, 0.5, 1, -1, 1.5, 1000, 999999999, 0x1p53, 1e17 - 16, 1e17, 1e19, 1e300};
-    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
-        char expected[DOUBLE_TEXT_BYTES_MOST];
+    static const char *const texts[] = {"0",
+                                        "-0",
+                                        "-1",
+                                        "19.99",
+                                        "-0.1",
+                                        "0.000001",
+                                        "1e-7",
+                                        "0.0012345678",
+                                        "0.30000000000000004",
+                                        "1700000000.123456",
+                                        "1.23451234567e+4",
+                                        "100000000000000000",
+                                        "9e+18",
+                                        "9223372036854776000",
+                                        "5e-324",
+                                        "-1.7976931348623157e+308",
+                                        "inf",
+                                        "-inf"};
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         char text[DOUBLE_TEXT_BYTES_MOST];
-        size_t size = double_store(text, numbers[i]);
-        assert_int_equal(size, snprintf(expected, sizeof(expected), "%.17g", numbers[i]));
-        assert_memory_equal(text, expected, size);
+        double number = 0;
+        assert_true(double_read(view_of_string(texts[i]), &number));
+        text[double_store(text, number)] = '\0';
+        assert_string_equal(text, texts[i]);
+    }
+}
+
+static void test_doubles_of_every_magnitude_are_read_back(void **state) {
+    (void)state;
+    for (uint64_t bits = 1; bits < UINT64_C(0x7ff0000000000000); bits += UINT64_C(0x3779b97f4a7c1)) {
+        char text[DOUBLE_TEXT_BYTES_MOST];
+        double number;
+        double again = 0;
+        memcpy(&number, &bits, sizeof(number));
+        assert_true(double_read(view_of(text, double_store(text, number)), &again) && again == number);
     }
 }
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_doubles_are_written_with_17_digits),
+        cmocka_unit_test(test_doubles_are_written_as_given),
+        cmocka_unit_test(test_doubles_of_every_magnitude_are_read_back),
         cmocka_unit_test(test_as_redis),
         cmocka_unit_test(test_infinity_is_read),
         cmocka_unit_test(test_what_was_written_is_read),

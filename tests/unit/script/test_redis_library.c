@@ -19,7 +19,7 @@ static const struct script_case calls[] = {
     {"return redis.call('echo', true)",
      "-ERR Lua redis lib command arguments must be strings or integers script: SHA, on @user_script:1.", NULL},
     {"return redis.call('echo', 1.5)", "$3 1.5", NULL},
-    {"return redis.call('echo', 0.1)", "$19 0.10000000000000001", NULL},
+    {"return redis.call('echo', 0.1)", "$3 0.1", NULL}, /* as in Redis 7.4 */
     {"return redis.call('echo', 12)", "$2 12", NULL},
     {"return redis.call('echo', 1e20)", "$5 1e+20", NULL},
     {"return redis.call('what', 'k')", "-ERR Unknown Redis command called from script script: SHA, on @user_script:1.",
