@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Generated commands to redis-server 7.0 and to Gramme, side by side: the replies must be the same, errors included,
+"""Generated commands to redis-server and to Gramme, side by side: the replies must be the same, errors included,
 but for what is documented to differ.
 
 Usage: differential.py [--commands N] [--seed S] [--nodes N] [--scripts] [--tiny] [--reference PROGRAM]
@@ -22,10 +22,11 @@ import random
 import sys
 import time
 
+import later_redis
 from generated_collections import PAYLOADS as COLLECTIONS, FORMS, SCORES, WAITING, cleared_away, look_at
 from generated_recent import RECENT, sort_patterns
 from same_replies import differences, harness, read_reply
-from servers import MOVED_OFFSET, RedisCluster, Reference, require_redis_7_0
+from servers import MOVED_OFFSET, RedisCluster, Reference
 
 BATCH = 400
 PATIENCE_S = 60
@@ -298,6 +299,7 @@ class Generator:
                 commands += [["MULTI"], *inner, [self.any(["EXEC", "EXEC", "EXEC", "DISCARD"])]]
             else:
                 commands += self.command()
+        commands = later_redis.comparable(commands)
         for key in KEYS:
             commands += [["TYPE", key], ["PTTL", key], ["GET", key], *self.look_at(key)]
         return commands + [["KEYS", "*"], ["DBSIZE"]]
@@ -352,7 +354,8 @@ def keys_of(port, commands):
 def in_scripts(port, commands):
     """The commands in the order in which they are sent, and what is sent. Of twenty each, those of one key alone are one
     script's, and so are the others in their order: these name none of their keys, or some, or all."""
-    commands = [command for command in commands if command[0] not in ("MULTI", "EXEC", "DISCARD")]
+    commands = [command for command in commands if command[0] not in ("MULTI", "EXEC", "DISCARD")
+                and not later_redis.differs_in_scripts(command[0])]
     keys = keys_of(port, commands)
     ordered, sent = [], []
     for first in range(0, len(commands), 20):
@@ -406,8 +409,6 @@ def become_cache(gramme, policy):
 def run(count, seed, nodes, by_scripts=False, is_tiny=False, most_told=20, policy=None, program=None):
     """The number of commands, and lines that tell of differences."""
     reference = Reference(program) if program else None
-    if reference is None:
-        require_redis_7_0()
     sent, told = 0, []
     settings = {"storage": "memory", "partitions": 16, "answers-for": "cluster", "moved-port-offset": MOVED_OFFSET}
     with harness.Cluster(nodes, start=False, settings=settings, room=MOVED_OFFSET) as gramme:
@@ -439,11 +440,8 @@ def main():
     parser.add_argument("--reference")
     arguments = parser.parse_args()
     began = time.monotonic()
-    try:
-        sent, told = run(arguments.commands, arguments.seed, arguments.nodes, arguments.scripts, arguments.tiny,
-                         program=arguments.reference)
-    except harness.Skipped as reason:
-        return f"differential.py cannot run: {reason}"
+    sent, told = run(arguments.commands, arguments.seed, arguments.nodes, arguments.scripts, arguments.tiny,
+                     program=arguments.reference)
     for line in told:
         print(line)
     print(f"{sent} commands in {time.monotonic() - began:.1f} s, {len(told)} replies that differ and are not documented")

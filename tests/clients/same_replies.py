@@ -5,6 +5,7 @@ import os
 import re
 import sys
 
+import later_redis
 from dump_payload import value_of_dump
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "cluster"))
@@ -125,6 +126,8 @@ def same_dump(_, ours, theirs):
 def about_object(_, ours, theirs):
     if isinstance(ours, int):
         return isinstance(theirs, int)
+    if later_redis.IS_INSTALLED and theirs == b"listpack" and ours in (b"quicklist", b"intset", b"hashtable"):
+        return True  # Redis 7.2 keeps small lists and sets in a listpack
     texts = (b"int", b"embstr", b"raw")
     return (ours in texts and theirs in texts) or (ours, theirs) in (
         (b"listpack", b"listpackex"), (b"listpackex", b"hashtable"),
@@ -159,6 +162,8 @@ def same_but_for_times(command, ours, theirs):
         label = ours[place - 1] if place % 2 == 1 else None
         if label in (b"idle", b"seen-time") or (is_pending_entry and place == len(ours) - 2):
             return abs(ours[place] - theirs[place]) <= CLOSE_MS
+        if label == b"lag" and later_redis.IS_INSTALLED and theirs[place] == 0 and (ours[place] or 0) < 0:
+            return True  # in Redis 7.0, an ENTRIESREAD that is too large makes the lag of an empty stream negative
         is_estimate = label in (b"radix-tree-keys", b"radix-tree-nodes")
         return is_estimate or same_but_for_times(command, ours[place], theirs[place])
 
@@ -221,10 +226,12 @@ ALLOWANCES = {
     "OBJECT": (about_object, "Redis keeps what APPEND and SETRANGE made as `raw`, and a collection in its long form "
                              "when what was long is gone; it shares small numbers, and remembers reads"),
 }
+if later_redis.IS_INSTALLED:
+    ALLOWANCES["GEOPOS"] = (same_scores, "Redis 8 writes coordinates with the fewest digits")
 
 # Gramme keeps the errors of Redis 7.0. Each of these maps to a pattern for the wording of later servers.
 REWORDED = {
-    "ERR Unbalanced XREAD": "ERR Unbalanced 'xread'",
+    "ERR Unbalanced XREAD": "ERR Unbalanced 'xread(group)?'",
     "ERR could not decode requested zset member": "ERR member .* does not exist",
     # The exception is HEXPIRE, whose errors are those of Redis 8.8. These map to the wording of 7.4.
     **dict.fromkeys(("ERR unknown argument: ", "ERR wrong number of arguments", "ERR FIELDS requires"),

@@ -78,13 +78,6 @@ class Reference:
         return self.name in since and self.version >= since[self.name]
 
 
-def require_redis_7_0():
-    """For tests that compare replies byte by byte. Later versions of Redis word errors and print numbers differently."""
-    version = subprocess.check_output(["redis-server", "--version"], text=True).split("v=")[1].split()[0]
-    if not version.startswith("7.0."):
-        harness.skip(f"it compares with Redis 7.0, and redis-server in PATH is {version}")
-
-
 def ports(cluster):
     return [node.port for node in cluster.nodes]
 

@@ -65,12 +65,15 @@ def test_what_is_free_and_what_is_not():
             (["LPOP", "l", "2"], None, ("null array",), False),
             (["ZRANGE", "z", "0", "-1"], [b"a", b"b"], [b"b", b"a"], False),
             (["ZSCORE", "z", "a"], b"0.1", b"0.2", False),
+            (["ZSCORE", "z", "a"], b"0.1", b"0.10000000000000001", True),
+            (["ZSCORE", "z", "a"], b"0.3", b"0.30000000000000004", False),
             (["SRANDMEMBER", "s", "2"], [b"a", b"b"], [b"c", b"b"], True),
             (["SRANDMEMBER", "s", "2"], [b"a", b"b"], [b"c"], False),
             (["XADD", "x", "*", "f", "v"], b"5-1", b"6-0", True),
             (["XADD", "x", "5-1", "f", "v"], b"5-1", b"6-0", False),
             (["OBJECT", "ENCODING", "s"], b"listpack", b"hashtable", True),
-            (["OBJECT", "ENCODING", "s"], b"hashtable", b"listpack", False)):
+            (["OBJECT", "ENCODING", "s"], b"skiplist", b"listpack", False),
+            (["OBJECT", "ENCODING", "s"], b"hashtable", b"listpack", differential.later_redis.IS_INSTALLED)):
         assert bool(list(differential.differences([command], [one], [another]))) != is_same, (command, one, another)
 
 

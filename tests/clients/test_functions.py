@@ -23,7 +23,6 @@ def are_equal(node, redis):
 
 
 def test_generated_commands_get_the_replies_of_redis():
-    differential.require_redis_7_0()
     with Redis() as redis, start_gramme() as cluster:
         for seed in range(12):
             generator = differential.Generator(seed)

@@ -10,14 +10,12 @@ import time
 from large_collections import (AT_ONCE, COUNT, FIELDS, ITEMS, KINDS, MEMBERS, Pair, compare, harness, loading,
                                pairs)
 from same_replies import NULL_ARRAY
-from servers import require_redis_7_0
 
 COMMANDS = 250
 BATCH = 50
 
 
 def test_generated_commands_say_what_redis_says():
-    require_redis_7_0()
     with Pair() as pair:
         pair.load("names", *KINDS)
         found = [line for seed in range(COMMANDS // BATCH) for line in compare(pair, seed, BATCH)]

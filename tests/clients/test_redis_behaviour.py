@@ -5,6 +5,7 @@ first, which shows that it expects the right thing, and then against three Gramm
 import select
 import sys
 
+import later_redis
 from servers import MOVED_OFFSET, RedisCluster, harness
 
 KEYS = ["a", "b", "c", "d", "e", "f"]  # enough for every node to coordinate some
@@ -116,11 +117,13 @@ def test_the_command_table():
         known = command_table(theirs)
         table = {name: entry for name, entry in command_table(ours).items() if name in known and not entry[9]}
         calls = [call for name, entry in table.items() for call in sample_calls(name, entry)]
+        if later_redis.IS_INSTALLED:  # it accepts a bare name, and flags SINTERSTORE's destination as overwritten
+            calls = [call for call in calls if len(call) > 1 and call[0] != "sinterstore"]
         differences = []
         for call in calls + [text.split() for text in OPTION_CALLS] + [["OBJECT", "nothing"]]:
             question = ("COMMAND", "GETKEYSANDFLAGS", *call)
             differences += difference(call, reply_to(ours, *question), reply_to(theirs, *question))
-        for name in table.keys() - REFUSED_IN_SCRIPTS:
+        for name in table.keys() - REFUSED_IN_SCRIPTS - set(filter(later_redis.differs_in_scripts, table)):
             call = minimal_call(name, table[name])
             for command in "EVAL", "EVAL_RO":
                 refusals = script_refusal(ours, command, call), script_refusal(theirs, command, call)

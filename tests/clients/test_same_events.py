@@ -9,7 +9,7 @@ import sys
 
 import differential
 from differential import harness, read_reply
-from servers import RedisCluster, Reference, require_redis_7_0
+from servers import RedisCluster, Reference
 
 BATCHES = int(os.environ.get("BATCHES", 12))
 PROGRAM = os.environ.get("REFERENCE")
@@ -47,8 +47,6 @@ def differences(commands, ours, theirs, are_misses):
 
 
 def compare(letters, first_seed, in_scripts=False):
-    if not PROGRAM:
-        require_redis_7_0()
     lines, count = [], 0
     settings = {"storage": "memory", "partitions": 16, "shards": 1}
     with harness.Cluster(1, settings=settings) as gramme, RedisCluster(1, PROGRAM or "redis-server") as redis:

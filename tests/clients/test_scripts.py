@@ -14,9 +14,10 @@ import django
 import redis
 from django.conf import settings
 
+import later_redis
 import runaway_scripts
 from same_replies import read_reply
-from servers import RedisCluster, harness, require_redis_7_0, start_gramme
+from servers import RedisCluster, harness, start_gramme
 
 # Text, keys, arguments. Between them the key "k" is as it was left.
 SCRIPTS = [
@@ -105,6 +106,8 @@ SCRIPTS = [
     ("return 1", 2, ["k"]),
     ("return 1", "x", []),
 ]
+if later_redis.IS_INSTALLED:  # it allows blocking commands in scripts
+    SCRIPTS = [script for script in SCRIPTS if "'blpop'" not in script[0] and "'block'" not in script[0]]
 
 
 def answers(port, protocol):
@@ -122,7 +125,6 @@ def answers(port, protocol):
 
 
 def test_scripts_are_answered_as_redis_does():
-    require_redis_7_0()
     cluster, _ = start_gramme()
     with cluster, RedisCluster(nodes=1) as origin:
         differing = []

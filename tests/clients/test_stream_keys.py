@@ -3,7 +3,7 @@ scripts, through a replica of the stream and through a node that is not one."""
 
 import sys
 
-from servers import MOVED_OFFSET, RedisCluster, harness, require_redis_7_0
+from servers import MOVED_OFFSET, RedisCluster, harness
 
 FILL = "for i = 1, ARGV[1] do redis.call('XADD', KEYS[1], i .. '-1', 'field', ('x'):rep(100) .. i) end"
 CALL = "return redis.call(unpack(ARGV))"
@@ -65,7 +65,6 @@ def states(client, keys):
 
 def clients_and_keys(cluster, name):
     """Yields a client of Gramme, a client of Redis and three keys, for each length and each kind of node."""
-    require_redis_7_0()
     for length in LENGTHS:
         for place in (0, 1):
             stream = f"{name}:{length}:{place}"

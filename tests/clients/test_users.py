@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Users of Redis 7.0 and of Gramme: generated rules lead to the same rights, bad ones to the same errors, and who logs in
+"""Users of Redis and of Gramme: generated rules lead to the same rights, bad ones to the same errors, and who logs in
 is told the same."""
 
 import random
@@ -7,7 +7,8 @@ import sys
 
 import differential
 from differential import harness
-from servers import RedisCluster, require_redis_7_0
+from later_redis import acl_reply_of_7_0
+from servers import RedisCluster
 
 SETTINGS = {"storage": "memory", "partitions": 16}
 SHA = "2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881"  # of x
@@ -65,7 +66,7 @@ def of_user(connection):
 
 def both(redis, gramme, question):
     """The two answers, if they differ."""
-    right, ours = question(redis), question(gramme)
+    right, ours = acl_reply_of_7_0(question(redis)), question(gramme)
     return [] if ours == right else [f"    gramme {ours!r}\n    redis  {right!r}"]
 
 
@@ -98,7 +99,6 @@ def differences(redis, gramme, seed, categories):
 
 
 def test_generated_rules_give_the_same_rights():
-    require_redis_7_0()
     with harness.Cluster(1, settings=SETTINGS) as gramme:
         redis = RedisCluster(1)
         try:
@@ -148,12 +148,11 @@ def talk(port):
 
 
 def test_who_logs_in_is_told_the_same():
-    require_redis_7_0()
     with harness.Cluster(1, settings=SETTINGS) as gramme:
         redis = RedisCluster(1)
         try:
             told = [f"{command}\n    gramme {ours!r}\n    redis  {right!r}" for (command, ours), (_, right)
-                    in zip(talk(gramme.nodes[0].port), talk(redis.nodes[0].port)) if ours != right]
+                    in zip(talk(gramme.nodes[0].port), talk(redis.nodes[0].port)) if ours != acl_reply_of_7_0(right)]
             assert not told, "\n".join(told)
         finally:
             redis.close()

@@ -3,6 +3,8 @@
 import os
 import ssl
 import subprocess
+import tempfile
+from pathlib import Path
 
 
 class Authority:
@@ -30,11 +32,19 @@ class Authority:
                                  *(["-addext", f"extendedKeyUsage={usage}"] if usage else [])])
 
     def expire(self, files):
-        """Signs the certificate again with an end date of yesterday. Returns the files."""
-        request = subprocess.run(["openssl", "x509", "-in", files[0], "-key", files[1], "-x509toreq",
-                                  "-copy_extensions", "copy"], check=True, capture_output=True).stdout
-        subprocess.run(["openssl", "x509", "-req", "-out", files[0], "-CA", self.certificate, "-CAkey", self.key,
-                        "-copy_extensions", "copy", "-days", "-1"], input=request, check=True, capture_output=True)
+        """Signs the certificate again with dates in the past. Returns the files. `openssl ca` is the only command that
+        can do so in both OpenSSL 3.0 and 3.5."""
+        with tempfile.TemporaryDirectory() as folder:
+            Path(folder, "index").touch()
+            Path(folder, "ca.conf").write_text("database = index\nserial = serial\ncopy_extensions = copy\n"
+                                               "[names]\ncommonName = supplied\n")
+            for words in (["x509", "-in", files[0], "-key", files[1], "-x509toreq", "-copy_extensions", "copy",
+                           "-out", "request"],
+                          ["ca", "-batch", "-notext", "-config", "ca.conf", "-name", "default", "-policy", "names",
+                           "-md", "sha256", "-rand_serial", "-outdir", ".", "-cert", self.certificate,
+                           "-keyfile", self.key, "-startdate", "200101000000Z", "-enddate", "200102000000Z",
+                           "-in", "request", "-out", files[0]]):
+                subprocess.run(["openssl", *words], cwd=folder, check=True, capture_output=True)
         return files
 
     def sign_node(self, node, file_name=None, cluster_id=None, node_id=None):

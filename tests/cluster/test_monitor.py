@@ -165,6 +165,7 @@ def test_while_it_reads_its_data():
         node = cluster.nodes[0]
         node.kill()
         store = start_held(cluster, node)
+        wait_until(lambda: node.log_text().count(' for="http"') == 2, "the HTTP port opens, after the others")
         wait_until(lambda: ask(node, "/health/live").status == 200, "it tells that it runs")
         assert ask(node, "/health/ready").status == 503
         assert state(node)["node"]["phase"] == "loading"

@@ -12,6 +12,7 @@ class RecordJob
 end
 
 if $PROGRAM_NAME == __FILE__
+  Sidekiq.logger.level = Logger::WARN # Sidekiq 7 logs its connection to standard output
   case ARGV[0]
   when "fill"
     RecordJob.perform_bulk(Array.new(Integer(ARGV[1])) { |number| [number] })
