@@ -79,7 +79,8 @@ static const struct hash_tree *tree_at(struct cluster *cluster, struct partition
 }
 
 const char *cluster_divergence(struct cluster *cluster) {
-    for (struct partition partition = {0}; partition.value < ring_partition_count(cluster->ring); partition.value++) {
+    for (struct partition partition = {0}; partition.value < (uint16_t)ring_partition_count(cluster->ring);
+         partition.value++) {
         struct member_index replicas[ALL_REPLICAS_MAX];
         const uint32_t count = ring_all_replicas(cluster->ring, partition, replicas);
         for (uint32_t place = 0; place < count; place++) {

@@ -202,7 +202,8 @@ static void look_from(struct backup_coverage *coverage, struct region region, co
 }
 
 static bool is_covered(const struct backup_coverage *coverage) {
-    for (struct partition partition = {0}; partition.value < ring_partition_count(coverage->ring); partition.value++) {
+    for (struct partition partition = {0}; partition.value < (uint16_t)ring_partition_count(coverage->ring);
+         partition.value++) {
         if (may_lack_writes(coverage, replicas_of(coverage, partition))) {
             return false;
         }

@@ -312,7 +312,8 @@ void expiry_announcer_tick(struct shard *shard) {
     announcer->ticks++;
     const bool has_member_returned = lanes_reachable_members(shard) > announcer->reachable_members;
     announcer->reachable_members = lanes_reachable_members(shard);
-    for (struct partition partition = {0}; partition.value < ring_partition_count(shard->ring); partition.value++) {
+    for (struct partition partition = {0}; partition.value < (uint16_t)ring_partition_count(shard->ring);
+         partition.value++) {
         update_role(shard, partition, was_away);
         if (has_member_returned) {
             state_of(shard, partition)->in_touch.ms = shard_wall(shard).ms + SETTLING_MS;
@@ -340,7 +341,7 @@ static void start(struct shard *shard) {
     announcer->last_tick = shard_now(shard);
     shard->expiry_announcer = announcer;
     expiry_queue_start(shard);
-    for (struct partition partition = {0}; partition.value < partitions; partition.value++) {
+    for (struct partition partition = {0}; partition.value < (uint16_t)partitions; partition.value++) {
         state_of(shard, partition)->is_announcer = should_announce(shard, partition) && !is_alone(shard, partition);
         state_of(shard, partition)->in_touch = shard_wall(shard);
     }
@@ -366,7 +367,8 @@ void expiry_announcer_update(struct shard *shard) {
 
 static uint64_t lag_ms(const struct shard *shard) {
     uint64_t oldest_ms = shard_wall(shard).ms;
-    for (struct partition partition = {0}; partition.value < ring_partition_count(shard->ring); partition.value++) {
+    for (struct partition partition = {0}; partition.value < (uint16_t)ring_partition_count(shard->ring);
+         partition.value++) {
         const uint64_t taken_ms = expiry_position_ms(state_of(shard, partition)->taken);
         oldest_ms = state_of(shard, partition)->is_announcer && taken_ms < oldest_ms ? taken_ms : oldest_ms;
     }

@@ -162,7 +162,7 @@ struct ring *region_choose_for_scan(const struct shard *shard) {
     if (!shipping_is_on(shard) || !may_fail_over(keyspace) || lanes_reach_all(shard)) {
         return shard->ring;
     }
-    for (; needs.partition.value < ring_partition_count(shard->ring); needs.partition.value++) {
+    for (; needs.partition.value < (uint16_t)ring_partition_count(shard->ring); needs.partition.value++) {
         if (is_down(shard, shard->ring, &needs)) {
             return nearest_that_can_serve(shard, &needs);
         }

@@ -31,7 +31,7 @@ static void send_to_region(struct shard *shard, struct region region, struct par
 
 static void send_to_nodes(struct shard *shard, struct partition way, struct message_events message) {
     message.scope = SCOPE_NODE;
-    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(shard->ring); member.value++) {
         if (ring_is_awaited(shard->ring, member) && ring_is_local(shard->ring, member) &&
             !member_index_equal(member, shard->self) && !send_by(shard, member, way, &message)) {
             shard->notifications->dropped++;

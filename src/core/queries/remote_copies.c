@@ -133,7 +133,7 @@ static bool read_poll(struct shard *shard, struct view answers, struct poll *pol
         }
         add_report(shard, poll, &poll->nodes[member.value], &report);
     }
-    for (member.value = 0; member.value < members; member.value++) {
+    for (member.value = 0; member.value < (uint16_t)members; member.value++) {
         const struct node_reports *node = &poll->nodes[member.value];
         bool is_expected =
             ring_is_present(shard->ring, member) && ring_region_of(shard->ring, member).value == poll->region.value;
@@ -249,7 +249,7 @@ void remote_copies_on_poll(struct shard *shard, uint64_t token, const struct res
 
 static unsigned regions_with_members(const struct ring *ring) {
     unsigned regions = 0;
-    for (struct member_index member = {0}; member.value < ring_member_count(ring); member.value++) {
+    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(ring); member.value++) {
         regions |= ring_is_awaited(ring, member) ? 1U << ring_region_of(ring, member).value : 0;
     }
     return regions;
@@ -258,7 +258,7 @@ static unsigned regions_with_members(const struct ring *ring) {
 void remote_copies_adopt(struct shard *shard, const struct ring *before) {
     struct remote_copies *state = shard->remote_copies;
     const unsigned remaining = regions_with_members(shard->ring);
-    for (struct member_index member = {0}; member.value < ring_member_count(before); member.value++) {
+    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(before); member.value++) {
         const struct region region = ring_region_of(before, member);
         if (ring_is_awaited(before, member) && (remaining >> region.value & 1) == 0) {
             bool is_lost = ring_was_declared_dead(shard->ring, ring_member(before, member)->id);

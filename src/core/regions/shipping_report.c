@@ -13,7 +13,7 @@ static uint64_t process_of(const struct shard *shard, struct member_index member
 
 static uint64_t heard_neighbours(const struct shard *shard) {
     uint64_t processes = process_of(shard, shard->self);
-    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(shard->ring); member.value++) {
         if (ring_is_local(shard->ring, member) && peer_is_heard(shard, &shard->peers[member.value])) {
             processes ^= process_of(shard, member);
         }
@@ -47,7 +47,7 @@ static struct shipped_to_region report_on(const struct shard *shard, struct dest
 /* How many replicas of every partition are certainly reachable. */
 static uint32_t reachable_replicas(const struct shard *shard, struct region region) {
     uint32_t replicas = ring_region_replicas(shard->ring, region, (struct partition){0}).current;
-    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(shard->ring); member.value++) {
         bool is_missing = ring_is_awaited(shard->ring, member) && !peer_is_alive(shard, member);
         replicas -= replicas > 0 && is_missing && ring_region_of(shard->ring, member).value == region.value ? 1 : 0;
     }

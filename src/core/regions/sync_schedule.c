@@ -97,7 +97,7 @@ static void start_syncs(struct shard *shard, struct destination *to) {
     uint32_t count = ring_partition_count(shard->ring);
     if (shard_now(shard).ns >= schedule->routine_at.ns) {
         plan_routine(shard, to, ROUTINE_PERIODS);
-        for (struct partition partition = {0}; partition.value < count; partition.value++) {
+        for (struct partition partition = {0}; partition.value < (uint16_t)count; partition.value++) {
             schedule->partitions[partition.value].is_routine_due =
                 replica_role(shard, partition) == ROLE_HOLDER && lanes_is_primary(shard, partition);
         }

@@ -119,7 +119,8 @@ void unshipped_mark_keys(struct shard *shard, struct destination *to, struct key
             segment_set_add(&segments, segment);
         }
     }
-    for (struct partition partition = {0}; partition.value < ring_partition_count(shard->ring); partition.value++) {
+    for (struct partition partition = {0}; partition.value < (uint16_t)ring_partition_count(shard->ring);
+         partition.value++) {
         if ((keys.partitions & key_filter_bit(partition.value)) == 0) {
             continue;
         }
@@ -238,7 +239,8 @@ static bool may_have_changed(const struct shard *shard, struct partition partiti
 void unshipped_inherit(struct shard *shard, struct member_index neighbour) {
     struct lane *const *lanes = peer_of(shard, neighbour)->lanes[0];
     for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
-        for (struct partition partition = {0}; partition.value < ring_partition_count(shard->ring); partition.value++) {
+        for (struct partition partition = {0}; partition.value < (uint16_t)ring_partition_count(shard->ring);
+             partition.value++) {
             const struct lane *lane = lanes[peer_shard_of(shard, neighbour, partition)];
             struct instant since = lane != NULL ? lane->shipped_until[to->region.value] : unknown;
             since = since.ns != 0 ? since : unknown;
@@ -317,7 +319,7 @@ void unshipped_tick(struct shard *shard, struct destination *to) {
     uint32_t partitions =
         unshipped->count > 0 || unshipped->has_under_replicated ? ring_partition_count(shard->ring) : 0;
     *unshipped = (struct unshipped){.partitions = unshipped->partitions};
-    for (struct partition partition = {0}; partition.value < partitions; partition.value++) {
+    for (struct partition partition = {0}; partition.value < (uint16_t)partitions; partition.value++) {
         const struct unshipped_partition *marks = &unshipped->partitions[partition.value];
         struct instant since = unshipped_since(unshipped, partition);
         unshipped->oldest = earliest(unshipped->oldest, since);

@@ -185,7 +185,7 @@ static void send_all_prefixes(struct shard *shard, struct stream *stream) {
 }
 
 static void subscribe_where_missing(struct shard *shard, uint32_t regions, enum subscription_state state) {
-    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(shard->ring); member.value++) {
         const uint32_t shards = is_in_regions(shard, member, regions) ? peer_shard_count(shard, member) : 0;
         for (uint32_t index = 0; index < shards; index++) {
             struct stream *stream = open_stream(shard, transport_address(shard, member, index).value);

@@ -51,7 +51,7 @@ static void survey_members(struct shard *shard) {
     struct tracking_watchers *watchers = watchers_of(shard);
     watchers->reachable = 0;
     watchers->clock_lag_ms = 0;
-    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(shard->ring); member.value++) {
         if (peer_is_alive(shard, member)) {
             const int64_t lag_ms = -peer_of(shard, member)->wall_offset_ms;
             watchers->reachable += ring_is_local(shard->ring, member) ? 1 : 0;

@@ -34,7 +34,7 @@ static struct ring *fold(const struct membership *log) {
 }
 
 static void assert_same_placement(const struct ring *one, const struct ring *other, struct region region) {
-    for (struct partition partition = {0}; partition.value < PARTITIONS; partition.value++) {
+    for (struct partition partition = {0}; partition.value < (uint16_t)PARTITIONS; partition.value++) {
         const struct region_replicas first = ring_region_replicas(one, region, partition);
         const struct region_replicas second = ring_region_replicas(other, region, partition);
         assert_int_equal(first.count, second.count);
@@ -47,7 +47,7 @@ static void assert_same_placement(const struct ring *one, const struct ring *oth
 
 static void check_region(struct ring *ring, struct region region, uint32_t replicas) {
     struct ring *local = ring_seen_from(ring, region);
-    for (struct partition partition = {0}; partition.value < PARTITIONS; partition.value++) {
+    for (struct partition partition = {0}; partition.value < (uint16_t)PARTITIONS; partition.value++) {
         const struct region_replicas placed = ring_region_replicas(ring, region, partition);
         const struct member_index *preference = ring_preference(local, partition);
         struct member_index all[ALL_REPLICAS_MAX];
