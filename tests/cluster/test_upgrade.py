@@ -21,7 +21,7 @@ def spoken(node):
 
 
 def protocol_of(binary):
-    return 11 if binary == NEXT else 10
+    return 12 if binary == NEXT else 11
 
 
 def check_links(cluster):

@@ -160,7 +160,7 @@ def test_readers_see_the_old_or_the_new_collection_and_writers_lose_nothing():
 
 
 def test_a_rename_survives_the_death_of_either_coordinator():
-    with harness.Cluster(3) as cluster:
+    with harness.Cluster(3, on_disk=True) as cluster:
         runner, victim, other = cluster.nodes
         source, target = key_coordinated_by(cluster, victim, "source"), key_coordinated_by(cluster, victim, "target")
         with runner.connect() as client, other.connect() as reader:
