@@ -392,7 +392,10 @@ static bool fail_unknown(struct parser *parser, struct view name) {
 /* A size and a time may have a blank before the unit. */
 static bool has_one_value(const struct setting *setting, const struct words *words) {
     bool takes_unit = setting->read == read_size || setting->unit_us != 0;
-    return words->count == 2 || (words->count == 3 && takes_unit);
+    if (words->count != 3 || !takes_unit) {
+        return words->count == 2;
+    }
+    return !view_equal(words->word[1].text, VIEW("=")) && !view_equal(words->word[1].text, VIEW(":"));
 }
 
 int settings_fit(const struct words *words) {
