@@ -73,7 +73,8 @@ def one_key_changed_and_one_removed(count):
         wait_until(nodes[2].is_ready, "the node is ready")
         ready = time.monotonic() - began
         nodes[2].explain([key(changed)])  # a read that finds damage makes the node check all of its data
-        wait_until(lambda: info(nodes[2], "gramme_trees_scrubbed") >= info(nodes[2], "gramme_partitions_owned") and
+        (owned,) = info(nodes[2], "gramme_partitions_owned")
+        wait_until(lambda: sum(info(nodes[2], "gramme_trees_scrubbed", "gramme_trees_built")) >= owned and
                    info(nodes[2], "gramme_trees_unread") == [0], "all of its partitions were read")
         read = time.monotonic() - began
         wait_until(lambda: met_all(nodes[2]), "it met the other owners of every partition")
