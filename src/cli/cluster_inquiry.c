@@ -2,6 +2,7 @@
 
 #include "cli/address.h"
 #include "members/operator.h"
+#include "server/config_users.h"
 #include "server/joining.h"
 
 #include <stdio.h>
@@ -13,7 +14,9 @@ static void read_reply(const struct resp_reply *reply, struct inquiry *inquiry) 
     struct members_found found;
     struct membership log;
     membership_init(&log);
-    if (reply->kind == RESP_REPLY_ERROR && view_starts_with(reply->text, VIEW("WRONGCLUSTER"))) {
+    if (reply->kind == RESP_REPLY_ERROR && view_equal(reply->text, VIEW(MEMBERS_OTHER_USERS))) {
+        inquiry->result = INQUIRY_OTHER_USERS;
+    } else if (reply->kind == RESP_REPLY_ERROR && view_starts_with(reply->text, VIEW("WRONGCLUSTER"))) {
         bool is_secret = memmem(reply->text.data, reply->text.size, "secret", strlen("secret")) != NULL;
         inquiry->result = is_secret ? INQUIRY_OTHER_SECRET : INQUIRY_OTHER_CLUSTER;
     } else if (reply->kind == RESP_REPLY_BULK && members_read_found(reply->text, &found) &&
@@ -40,7 +43,7 @@ static bool load_trust(const struct config_tls *tls, struct client_login *login,
     return login->trust != NULL;
 }
 
-struct inquiry cluster_inquire_at(const struct config *config, const char *where) {
+static struct inquiry inquire(const struct config *config, const char *where, const struct buffer *users) {
     struct inquiry inquiry = {.result = INQUIRY_NO_ANSWER};
     struct client_login login = {0};
     struct address address;
@@ -55,7 +58,7 @@ struct inquiry cluster_inquire_at(const struct config *config, const char *where
     client_init(&client);
     client.login = &login;
     if (client_connect(&client, address.host, address.port, CONNECT_MS) &&
-        joining_seek(&client, &config->secrets, &asker, &reply)) {
+        joining_seek(&client, &config->secrets, &asker, users, &reply)) {
         read_reply(reply, &inquiry);
     } else {
         (void)snprintf(inquiry.problem, sizeof(inquiry.problem), "%s", client.error);
@@ -65,14 +68,21 @@ struct inquiry cluster_inquire_at(const struct config *config, const char *where
     return inquiry;
 }
 
+struct inquiry cluster_inquire_at(const struct config *config, const char *where) {
+    return inquire(config, where, NULL);
+}
+
 struct inquiry cluster_inquire(const struct config *config) {
-    struct inquiry inquiry = cluster_inquire_at(config, config->unix_socket);
+    struct buffer users = {0};
+    config_users(config, &users);
+    struct inquiry inquiry = inquire(config, config->unix_socket, &users);
     size_t count = config->member_count + config->seed_count;
     for (size_t i = 0; inquiry.result == INQUIRY_NO_ANSWER && i < count && i < NODES_ASKED_MAX; i++) {
         const char *where = i < config->member_count
                                 ? config->members[(config->self + i) % config->member_count].client_address
                                 : config->seeds[i - config->member_count];
-        inquiry = cluster_inquire_at(config, where);
+        inquiry = inquire(config, where, &users);
     }
+    buffer_release(&users);
     return inquiry;
 }

@@ -9,6 +9,7 @@ enum inquiry_result {
     INQUIRY_NO_ANSWER,
     INQUIRY_OTHER_CLUSTER,
     INQUIRY_OTHER_SECRET,
+    INQUIRY_OTHER_USERS, /* only from cluster_inquire() */
     INQUIRY_ACCEPTED,
 };
 

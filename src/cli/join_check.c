@@ -16,6 +16,12 @@ static int check_settings(struct new_nodes *nodes, struct config *member, const 
                          nodes->member, inquiry->problem);
         return EXIT_CODE_OK;
     }
+    if (inquiry->result == INQUIRY_OTHER_USERS) {
+        return new_nodes_fail(nodes, EXIT_CODE_CONFIGURATION,
+                              "the running cluster has a different password or different users than %s: if its members "
+                              "get them from variables such as GRAMME_REQUIREPASS, set those for this command too",
+                              nodes->member);
+    }
     if (inquiry->result != INQUIRY_ACCEPTED) {
         return new_nodes_fail(
             nodes, EXIT_CODE_CONFIGURATION,

@@ -3,6 +3,7 @@
 #include "members/operator.h"
 #include "server/client.h"
 #include "server/clock.h"
+#include "server/config_users.h"
 #include "server/discovery/founding.h"
 #include "server/discovery/identity.h"
 #include "server/log.h"
@@ -19,7 +20,8 @@ struct joining {
     const sigset_t *signals;
     struct membership *log;
     _Atomic uint64_t *fingerprint;
-    int64_t said_ms; /* when it last said what it waits for; 0: never */
+    int64_t said_ms;     /* when it last said what it waits for; 0: never */
+    struct buffer users; /* of the configuration */
     size_t next_seed;
     bool is_staged;                  /* and a majority may have chosen it already: writes need this node then */
     struct client_login login;       /* by TLS, where this node speaks nothing else */
@@ -33,11 +35,12 @@ static const struct member *self_of(const struct joining *joining) {
 /* ---- asking ---- */
 
 bool joining_seek(struct client *client, const struct token_secrets *secrets, const struct member *self,
-                  const struct resp_reply **ret_reply) {
+                  const struct buffer *users, const struct resp_reply **ret_reply) {
     struct members_seeker seeker = {.cluster = secrets->cluster, .member = *self};
     char cluster[NODE_ID_TEXT_SIZE];
     char proof[NODE_ID_TEXT_SIZE];
     char id[NODE_ID_TEXT_SIZE];
+    char users_hash[NODE_ID_TEXT_SIZE];
     char weight[16];
     struct node_id bytes;
     members_prove(&secrets->current, &seeker, seeker.proof);
@@ -45,6 +48,8 @@ bool joining_seek(struct client *client, const struct token_secrets *secrets, co
     node_id_to_text(bytes, cluster);
     memcpy(bytes.bytes, seeker.proof, sizeof(bytes.bytes));
     node_id_to_text(bytes, proof);
+    members_hash_users(&secrets->current, users != NULL ? buffer_view(users) : VIEW(""), bytes.bytes);
+    node_id_to_text(bytes, users_hash);
     node_id_to_text(self->id, id);
     (void)snprintf(weight, sizeof(weight), "%u", self->weight);
     const struct view request[] = {
@@ -57,8 +62,16 @@ bool joining_seek(struct client *client, const struct token_secrets *secrets, co
         view_of_string(weight),
         view_of_string(self->client_address),
         view_of_string(self->peer_address),
+        view_of_string(users_hash),
     };
-    return client_ask(client, request, sizeof(request) / sizeof(request[0]), TIMEOUT_MS, ret_reply);
+    const size_t count = sizeof(request) / sizeof(request[0]);
+    if (!client_ask(client, request, users != NULL ? count : count - 1, TIMEOUT_MS, ret_reply)) {
+        return false;
+    }
+    /* Releases up to 0.3.0 do not take the last argument. */
+    const bool is_old = (*ret_reply)->kind == RESP_REPLY_ERROR &&
+                        view_starts_with((*ret_reply)->text, VIEW("ERR wrong number of arguments"));
+    return !is_old || client_ask(client, request, count - 1, TIMEOUT_MS, ret_reply);
 }
 
 /* ---- what was answered ---- */
@@ -146,7 +159,10 @@ static bool take_error(struct joining *joining, struct view error, enum joining_
     if (!view_starts_with(error, VIEW("WRONGCLUSTER"))) {
         return false;
     }
-    *ret_end = refuse(joining, joining->problem, "check cluster-id, cluster-secret and seed in the configuration");
+    *ret_end = refuse(joining, joining->problem,
+                      view_equal(error, VIEW(MEMBERS_OTHER_USERS))
+                          ? "copy requirepass and the user lines from a member's configuration or environment"
+                          : "check cluster-id, cluster-secret and seed in the configuration");
     return true;
 }
 
@@ -160,7 +176,7 @@ static bool try_seed(struct joining *joining, const char *seed, enum joining_end
     client.login = &joining->login;
     (void)config_split_address(seed, host, &port); /* the configuration's reader has seen to it */
     if (!client_connect(&client, host, port, TIMEOUT_MS) ||
-        !joining_seek(&client, &joining->config->secrets, self_of(joining), &reply)) {
+        !joining_seek(&client, &joining->config->secrets, self_of(joining), &joining->users, &reply)) {
         memcpy(joining->problem, client.error, sizeof(joining->problem));
     } else if (reply->kind == RESP_REPLY_BULK) {
         is_over = take(joining, reply->text, ret_end);
@@ -276,8 +292,10 @@ enum joining_end joining_wait(struct config *config, const sigset_t *signals, _A
     if (config_has_discovery(config)) {
         atomic_store(fingerprint, founding_fingerprint(config, config->discovery.number));
     }
+    config_users(config, &joining.users);
     enum joining_end end = take_certificate(&joining) ? wait(&joining) : JOINING_REFUSED;
     atomic_store(fingerprint, 0);
+    buffer_release(&joining.users);
     client_trust_free(joining.login.trust);
     return end;
 }

@@ -14,9 +14,10 @@
 
 #include <signal.h>
 
-/* Sends GRAMME.MEMBERS SEEK for the node `self`, and returns as client_ask() does. */
+/* Sends GRAMME.MEMBERS SEEK for the node `self`, and returns as client_ask() does. Unless `users` is NULL, the member
+ * also compares that table with its own. */
 bool joining_seek(struct client *client, const struct token_secrets *secrets, const struct member *self,
-                  const struct resp_reply **ret_reply);
+                  const struct buffer *users, const struct resp_reply **ret_reply);
 
 enum joining_end {
     JOINING_IS_MEMBER,    /* the log is a log that has this node, and the configuration has the cluster's shape */

@@ -7,6 +7,11 @@ void members_prove(const struct secret *secret, const struct members_seeker *see
     siphash128(secret, view_of(said, sizeof(said)), ret_proof);
 }
 
+void members_hash_users(const struct secret *secret, struct view users, uint8_t ret_hash[16]) {
+    const uint64_t plain = htole64(hash64(users, 0));
+    siphash128(secret, view_of(&plain, sizeof(plain)), ret_hash);
+}
+
 static void write_word(struct buffer *buffer, const char *word) {
     write_sized(buffer, view_of_string(word));
 }

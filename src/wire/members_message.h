@@ -27,6 +27,8 @@ struct members_seeker {
 };
 
 void members_prove(const struct secret *secret, const struct members_seeker *seeker, uint8_t ret_proof[16]);
+/* A keyed hash of a table of users, which reveals nothing about its passwords. */
+void members_hash_users(const struct secret *secret, struct view users, uint8_t ret_hash[16]);
 void members_write_seeker(struct buffer *buffer, const struct members_seeker *seeker);
 bool members_read_seeker(struct reader *reader, struct members_seeker *ret_seeker);
 

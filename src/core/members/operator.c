@@ -13,6 +13,7 @@
 #include "members/roster.h"
 #include "members/stage.h"
 #include "members/troubles.h"
+#include "members/users.h"
 #include "shared/shard_state.h"
 
 /* ---- JSON: names and values here have nothing in them that would have to be escaped ---- */
@@ -389,7 +390,23 @@ static bool is_proved(const struct secret *secret, const struct members_seeker *
     return memcmp(proof, seeker->proof, sizeof(proof)) == 0;
 }
 
-static const char *seeker_problem(const struct shard *shard, const struct members_seeker *seeker) {
+/* Users that come from the configuration are not sent to other nodes, so a new node with other users would let clients
+ * bypass them. A member that is refilling is not checked, or a rolling restart could not change a password. */
+static bool lacks_users(const struct shard *shard, const struct members_seeker *seeker, struct view users_hash) {
+    const struct token_secrets *secrets = &shard->options.secrets;
+    struct member_index member;
+    uint8_t own[16];
+    if (users_hash.size == 0 || shard->users->table->version > 0 || users_table(shard).size == 0 ||
+        (ring_find_member(shard->ring, seeker->member.id, &member) && ring_phase(shard->ring) != RING_GATHERING)) {
+        return false;
+    }
+    members_hash_users(is_proved(&secrets->current, seeker) ? &secrets->current : &secrets->previous,
+                       users_table(shard), own);
+    return !view_equal(users_hash, view_of(own, sizeof(own)));
+}
+
+static const char *seeker_problem(const struct shard *shard, const struct members_seeker *seeker,
+                                  struct view users_hash) {
     const struct token_secrets *secrets = &shard->options.secrets;
     if (memcmp(&seeker->cluster, &secrets->cluster, sizeof(seeker->cluster)) != 0) {
         return "WRONGCLUSTER this node belongs to another cluster (cluster-id differs)";
@@ -397,14 +414,16 @@ static const char *seeker_problem(const struct shard *shard, const struct member
     if (!is_proved(&secrets->current, seeker) && !(secrets->has_previous && is_proved(&secrets->previous, seeker))) {
         return "WRONGCLUSTER this node has a different cluster-secret";
     }
-    return NULL;
+    return lacks_users(shard, seeker, users_hash) ? MEMBERS_OTHER_USERS : NULL;
 }
 
 static void seek(struct shard *shard, struct reader *reader, const struct origin *origin) {
     struct members_seeker seeker;
     struct buffer events;
     struct buffer text;
-    const char *problem = members_read_seeker(reader, &seeker) ? seeker_problem(shard, &seeker) : "ERR syntax error";
+    const struct view users_hash = read_sized(reader);
+    const char *problem =
+        members_read_seeker(reader, &seeker) ? seeker_problem(shard, &seeker, users_hash) : "ERR syntax error";
     if (problem != NULL) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, problem);
         return;

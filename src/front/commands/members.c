@@ -284,7 +284,7 @@ void run_gramme_members_acknowledge_loss(struct call *call) {
 
 /* ---- who wants to join ---- */
 
-/* SEEK cluster-id proof id zone weight client-address peer-address */
+/* SEEK cluster-id proof id zone weight client-address peer-address [hash-of-users] */
 void run_gramme_members_seek(struct call *call) {
     struct words words = {.call = call, .next = 2};
     struct membership log;
@@ -297,12 +297,21 @@ void run_gramme_members_seek(struct call *call) {
     read_hex16(&words, seeker.cluster.bytes);
     read_hex16(&words, seeker.proof);
     read_member(&words, &event);
+    uint8_t users_hash[16] = {0};
+    const bool names_users = words.next < call->count;
+    if (names_users) {
+        read_hex16(&words, users_hash);
+    }
+    if (!words.failed && words.next < call->count) {
+        fail(&words, VIEW("ERR syntax error"));
+    }
     add_event(&words, &log, &event);
     if (!words.failed) {
         struct buffer *value = &call->front->encoding;
         seeker.member = event.member;
         buffer_clear(value);
         write_u8(value, MEMBERS_SEEK);
+        write_sized(value, view_of(users_hash, names_users ? sizeof(users_hash) : 0));
         members_write_seeker(value, &seeker);
         submit(call, &text_kind, value);
     }
