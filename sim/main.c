@@ -36,7 +36,7 @@ static const char *const usage_text =
     "  --reconfigure    change a node's number of shards at each start, and move members between zones\n"
     "  --regions        two or three regions of one to four nodes each, in place of --nodes\n"
     "  --region-faults A,B  regions, with only these faults between them: down, link, narrow, relay, late, add,\n"
-    "                   remove, lose. With --no-faults, there are no other faults\n"
+    "                   remove, lose, wipe. With --no-faults, there are no other faults\n"
     "  --upgrade        start as an older release, and upgrade the nodes one by one during the faults (1/5)\n"
     "  --long-tasks     run writes and merges of a few elements as long tasks (1/4)\n"
     "\n"

@@ -8,6 +8,7 @@
 #include "sim/final.h"
 #include "sim/old_pages.h"
 #include "sim/outage.h"
+#include "sim/regions/disk_loss.h"
 #include "sim/play/play.h"
 #include "sim/queues.h"
 #include "sim/run_watch.h"
@@ -483,6 +484,9 @@ static void run_workloads(const struct run_options *options, struct run_result *
         heal(run, ret_result);
     }
     converge(run, ret_result);
+    if (!run->world.failed && run->regions != NULL && disk_loss_run(run->regions)) {
+        converge(run, ret_result);
+    }
     if (!run->world.failed && run->plan.has_groups) {
         groups_drain(&run->workload);
     }

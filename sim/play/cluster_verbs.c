@@ -1,4 +1,6 @@
 /* The verbs that create a cluster, name its nodes and wait for it. */
+#include "core/health.h"
+#include "members/data_loss.h"
 #include "sim/play/player.h"
 #include "sim/features/feature_run.h"
 #include "sim/trace_line.h"
@@ -186,6 +188,41 @@ static void expect_not_ready(struct player *player, struct node *node) {
     }
 }
 
+static bool passes_probe(const struct node *node) {
+    bool passes = node->is_up;
+    for (uint32_t i = 0; passes && i < node->shard_count; i++) {
+        passes = shard_health(node->shards[i].shard).readiness == READINESS_READY;
+    }
+    return passes;
+}
+
+static void await_caught_up(struct player *player, struct node *node) {
+    for (uint64_t waited_ms = 0; waited_ms < PLAY_PATIENCE_MS && !passes_probe(node); waited_ms++) {
+        play_pass_ms(player, 1);
+    }
+    if (!passes_probe(node)) {
+        play_fail(player, "node %u does not catch up", node->index);
+    }
+}
+
+static void expect_catching_up(struct player *player, struct node *node) {
+    if (passes_probe(node)) {
+        play_fail(player, "node %u passes its readiness probe", node->index);
+    }
+}
+
+static void expect_loss(struct player *player, struct node *node) {
+    if (!node->is_up || !data_loss_is_open(node->shards[0].shard)) {
+        play_fail(player, "node %u reports no lost data", node->index);
+    }
+}
+
+static void expect_no_loss(struct player *player, struct node *node) {
+    if (node->is_up && data_loss_is_open(node->shards[0].shard)) {
+        play_fail(player, "node %u reports lost data", node->index);
+    }
+}
+
 const struct verb play_cluster_verbs[] = {
     {"nodes", .run = create_cluster},
     {"replicas", .run = name_replicas},
@@ -193,5 +230,9 @@ const struct verb play_cluster_verbs[] = {
     {"converge", .run = converge},
     {"ready", .on_node = await_ready},
     {"not-ready", .on_node = expect_not_ready},
+    {"caught-up", .on_node = await_caught_up},
+    {"catching-up", .on_node = expect_catching_up},
+    {"data-lost", .on_node = expect_loss},
+    {"no-data-lost", .on_node = expect_no_loss},
     {0},
 };

@@ -44,7 +44,9 @@ void locality_tick(struct region_run *run) {
         struct instant *disturbed = &locality->disturbed[node->region];
         if (node_takes_part(node)) {
             const struct instant at =
-                serves_locally(node) && node != run->faults.relay ? node->started : run->world->now;
+                serves_locally(node) && node != run->faults.relay && !regions_have(run->refilling, node->region)
+                    ? node->started
+                    : run->world->now;
             inhabited |= 1U << node->region;
             *disturbed = at.ns > disturbed->ns ? at : *disturbed;
         }

@@ -90,7 +90,8 @@ static bool lose_region(struct region_run *run) {
 }
 
 void region_changes_start(struct region_run *run, uint64_t time_ns) {
-    run->changes.pending = run->plan.faults & ~(REGION_FAULT_BIT(ADD) - 1);
+    run->changes.pending =
+        run->plan.faults & (REGION_FAULT_BIT(ADD) | REGION_FAULT_BIT(REMOVE) | REGION_FAULT_BIT(LOSE));
     const bool adds = (run->changes.pending & REGION_FAULT_BIT(ADD)) != 0;
     run->changes.next_try = instant_after_ns(run->world->now, rng_below(&run->plan.rng, adds ? time_ns / 3 : time_ns));
     run->nemesis->steward.has_other_work = run->changes.pending != 0;

@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 const char *region_fault_name(enum region_fault fault) {
-    static const char *const names[REGION_FAULTS] = {"down", "link", "narrow", "relay",
-                                                     "late", "add",  "remove", "lose"};
+    static const char *const names[REGION_FAULTS] = {"down", "link",   "narrow", "relay", "late",
+                                                     "add",  "remove", "lose",   "wipe"};
     return names[fault];
 }
 
@@ -61,7 +61,7 @@ struct region_plan region_plan_draw(const struct run_options *options, struct ru
     }
     rng_init(&plan.rng, hash64(VIEW("regions"), options->seed));
     plan.count = one_in(&plan, 4) ? 3 : 2;
-    plan.faults = draw_faults(&plan);
+    plan.faults = draw_faults(&plan) | (hash64(VIEW("wipe"), options->seed) % 4 == 0 ? REGION_FAULT_BIT(WIPE) : 0);
     if (options->region_faults != 0 || options->is_quiet_network) {
         plan.faults = options->region_faults;
     }

@@ -13,6 +13,7 @@ enum region_fault {
     REGION_FAULT_ADD,
     REGION_FAULT_REMOVE,
     REGION_FAULT_LOSE, /* a region is destroyed, and removed by force */
+    REGION_FAULT_WIPE, /* a region loses its disks, and is refilled from the others */
     REGION_FAULTS
 };
 

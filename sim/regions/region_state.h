@@ -21,6 +21,7 @@ struct region_run {
     struct region_changes changes;
     struct locality locality;
     struct shipping_check shipping;
+    uint32_t refilling; /* the regions that have lost their disks, and are not ready yet */
     struct world_event tick;
 };
 

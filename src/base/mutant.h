@@ -145,6 +145,7 @@
     X(WAIT_IGNORES_BACKLOG, "wait-ignores-backlog", "WAIT counts remote replicas that lack the write")                 \
     X(ALL_REGIONS_IS_LOCAL, "all-regions-is-local", "write-scope all-regions waits for one region")                    \
     X(HOME_IS_IGNORED, "home-is-ignored", "every region coordinates a key that has a home region")                     \
+    X(REGION_RECOVERS_ALONE, "region-recovers-alone", "a wiped region serves as soon as its replicas are equal")       \
     X(REQUESTS_LEAVE_REGION, "requests-leave-region", "a healthy region forwards its requests")                        \
     X(BACKUP_UNPAUSED, "backup-unpaused", "a backup keeps its first snapshots, although transactions commit")          \
     X(BACKUP_UNDRAINED, "backup-undrained", "a backup does not wait for the commits that are under way")               \

@@ -13,6 +13,9 @@
 
 enum { ASK_MS = 2000, PAUSE_MS = 100, WHY_SIZE = 640 };
 
+/* Under load some writes are always on their way to another region. They get this long even after the timeout. */
+enum { SHIPPING_MS = 2000 };
+
 /* What the first node that isn't well waits for. */
 struct waiting {
     enum member_scope scope;
@@ -20,6 +23,8 @@ struct waiting {
     bool is_reached; /* the node that was named */
     bool is_healthy;
     bool has_lost_data;
+    int64_t unshipped_since_ms;    /* of the oldest write that another region may lack; INT64_MAX: there is none */
+    char sender[MEMBER_TEXT_SIZE]; /* the node that has that write */
     char node[MEMBER_TEXT_SIZE];
     char why[WHY_SIZE];
 };
@@ -81,7 +86,17 @@ static void judge(struct waiting *waiting, const char *node, const char *text) {
     waiting->has_lost_data = waiting->has_lost_data || information_number(text, "gramme_health_data_lost", 0) != 0;
 }
 
+static void note_unshipped(struct waiting *waiting, const char *node, const char *text, int64_t asked_ms) {
+    uint64_t age_ms = information_number(text, "gramme_health_unshipped_ms", 0);
+    int64_t since_ms = age_ms < INT64_MAX ? asked_ms - (int64_t)age_ms : INT64_MIN;
+    if (waiting->scope == MEMBERS_ALL && age_ms > 0 && since_ms < waiting->unshipped_since_ms) {
+        waiting->unshipped_since_ms = since_ms;
+        (void)snprintf(waiting->sender, sizeof(waiting->sender), "%s", node);
+    }
+}
+
 static void ask_member(struct waiting *waiting, const char *node) {
+    const int64_t asked_ms = clock_now_ms();
     struct address address;
     struct client client;
     struct buffer text;
@@ -93,13 +108,14 @@ static void ask_member(struct waiting *waiting, const char *node) {
         waits(waiting, node, "cannot be queried: %s", client.error);
     } else {
         judge(waiting, node, (const char *)(text.data + text.begin));
+        note_unshipped(waiting, node, (const char *)(text.data + text.begin), asked_ms);
     }
     buffer_release(&text);
     client_release(&client);
 }
 
 static struct waiting ask_all(const struct address *address, enum member_scope scope) {
-    struct waiting waiting = {.scope = scope, .is_healthy = true};
+    struct waiting waiting = {.scope = scope, .is_healthy = true, .unshipped_since_ms = INT64_MAX};
     struct client client;
     struct buffer text;
     client_init(&client);
@@ -142,16 +158,32 @@ static void print_json(const struct waiting *waiting, long long waited_ms) {
     printf("}\n");
 }
 
+/* Once all nodes are healthy, the writes from before that moment must still reach the other regions. */
+static struct waiting ask_until(const struct address *address, enum member_scope scope, int64_t deadline_ms) {
+    const struct timespec pause = {.tv_nsec = PAUSE_MS * 1000000L};
+    int64_t barrier_ms = clock_now_ms();
+    for (;;) {
+        struct waiting waiting = ask_all(address, scope);
+        const bool is_shipping = waiting.is_healthy && waiting.unshipped_since_ms <= barrier_ms;
+        if (is_shipping) {
+            waits(&waiting, waiting.sender,
+                  "still has writes to send to another region; add --local to wait for one region only");
+        } else {
+            barrier_ms = clock_now_ms();
+        }
+        const bool has_time =
+            clock_now_ms() < deadline_ms || (is_shipping && clock_now_ms() < barrier_ms + SHIPPING_MS);
+        if (waiting.is_healthy || !has_time) {
+            return waiting;
+        }
+        (void)nanosleep(&pause, NULL);
+    }
+}
+
 int wait_healthy(const struct command *command, const struct address *address, enum member_scope scope,
                  uint32_t timeout_s, bool json) {
     int64_t began_ms = clock_now_ms();
-    int64_t deadline_ms = began_ms + (int64_t)timeout_s * 1000;
-    struct timespec pause = {.tv_nsec = PAUSE_MS * 1000000L};
-    struct waiting waiting = ask_all(address, scope);
-    while (!waiting.is_healthy && clock_now_ms() < deadline_ms) {
-        (void)nanosleep(&pause, NULL);
-        waiting = ask_all(address, scope);
-    }
+    struct waiting waiting = ask_until(address, scope, began_ms + (int64_t)timeout_s * 1000);
     long long waited_ms = (long long)(clock_now_ms() - began_ms);
     if (json) {
         print_json(&waiting, waited_ms);

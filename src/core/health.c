@@ -20,6 +20,17 @@
 /* Long enough to connect to a region that is reachable. */
 enum { OTHER_REGIONS_WAIT_MS = 1000 };
 
+static struct instant shipped_until(const struct shard *shard) {
+    uint64_t until_ns = UINT64_MAX;
+    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+        uint64_t since_ns = shipping_progress_to(shard, region).unshipped_since.ns;
+        if (since_ns != 0 && since_ns < until_ns && ring_region_state(shard->ring, region) == REGION_SERVING) {
+            until_ns = since_ns;
+        }
+    }
+    return (struct instant){until_ns == UNSHIPPED_SINCE_UNKNOWN ? 0 : until_ns};
+}
+
 struct shard_health shard_health(const struct shard *shard) {
     const struct trees *trees = shard->trees;
     const struct region_members local = region_members_of(shard, ring_home(shard->ring));
@@ -32,6 +43,7 @@ struct shard_health shard_health(const struct shard *shard) {
         .hints_uncounted = shard->hint_count->uncounted,
         .hints_held = shard->hint_count->held,
         .requests = shard_requests_under_way(shard),
+        .shipped_until = shipped_until(shard),
         .readiness = shard->readiness->state,
     };
 }

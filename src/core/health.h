@@ -18,7 +18,8 @@ struct shard_health {
     uint32_t met;             /* those that exchange found equal to every other owner's since the start */
     uint32_t hints_uncounted; /* partitions that may hold hints from before the start */
     uint64_t hints_held;
-    uint32_t requests; /* under way */
+    uint32_t requests;            /* under way */
+    struct instant shipped_until; /* the other serving regions have this shard's earlier writes; 0: unknown */
     enum readiness_state readiness;
 };
 

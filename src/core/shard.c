@@ -330,7 +330,7 @@ static void adopt(struct shard *shard, struct ring *ring) {
     replica_adopt(shard, ring_version(before), shard->moves->is_filled);
     filling_adopt(shard);
     moves_adopt(shard);
-    recovery_adopt(shard);
+    recovery_adopt(shard, before);
     advance_adopt(shard);
     farewell_adopt(shard);
     hint_count_adopt(shard);

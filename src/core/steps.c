@@ -330,6 +330,8 @@ static void receive_of_repair(struct shard *shard, const struct source *source, 
         break;
     case MESSAGE_REPLICA_STATES:
     case MESSAGE_PARTITIONS_LOST:
+    case MESSAGE_REFILL:
+    case MESSAGE_REFILLED:
         recovery_receive(shard, source, kind, body);
         break;
     default:

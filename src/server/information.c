@@ -165,9 +165,22 @@ static void list_health(const struct node *node, const struct figure_list *list)
     figure_level(list, VIEW("gramme_health_requests"), FIGURE(node, requests));
 }
 
+/* The age of the oldest write that another region may lack: 0 if there is none, and INT64_MAX if it is unknown. */
+static void describe_unshipped(const struct node *node, const struct figure_list *lines) {
+    uint64_t since_ns = UINT64_MAX;
+    for (uint32_t index = 0; index < node->shard_count; index++) {
+        uint64_t of_shard = atomic_load_explicit(&node->loops[index].figures.unshipped_since_ns, memory_order_relaxed);
+        since_ns = of_shard < since_ns ? of_shard : since_ns;
+    }
+    uint64_t now_ns = uv_hrtime();
+    uint64_t age_ms = since_ns < now_ns ? (now_ns - since_ns) / NS_PER_MS + 1 : 0;
+    figure_level(lines, VIEW("gramme_health_unshipped_ms"), since_ns == 0 ? INT64_MAX : age_ms);
+}
+
 static void describe_health(const struct node *node, struct buffer *text) {
     struct figure_list lines = text_figures(text);
     list_health(node, &lines);
+    describe_unshipped(node, &lines);
     describe_troubles(node, text);
     if (node->certificates != NULL) {
         certificates_list(node->certificates, &lines);
@@ -220,6 +233,7 @@ static void publish_health(struct loop *loop) {
     atomic_store_explicit(&figures->hints_uncounted, health.hints_uncounted, memory_order_relaxed);
     atomic_store_explicit(&figures->hints_held, health.hints_held, memory_order_relaxed);
     atomic_store_explicit(&figures->requests, health.requests, memory_order_relaxed);
+    atomic_store_explicit(&figures->unshipped_since_ns, health.shipped_until.ns, memory_order_relaxed);
     atomic_store_explicit(&figures->readiness, health.readiness, memory_order_relaxed);
 }
 

@@ -24,6 +24,9 @@ const char *probe_explanation(enum readiness_state state) {
         return "lost its data and is being refilled, which needs every other replica; start any that is down, or "
                "follow "
                "the advice of 'gramme cluster status' if it will never come back";
+    case READINESS_AWAITING_REGIONS:
+        return "may lack data that only other regions have; start any region or replica that is down, or follow the "
+               "advice of 'gramme cluster status' if it will never come back";
     case READINESS_AWAITING_HINTS:
         return "has been refilled and is waiting for other nodes to hand off their hints";
     case READINESS_READY:

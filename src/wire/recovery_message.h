@@ -1,4 +1,4 @@
-/* Messages with which owners find out that every replica of a partition lost its data (repair/recovery.h). */
+/* Messages about replicas that have lost their data (repair/recovery.h). */
 #ifndef GRAMME_WIRE_RECOVERY_MESSAGE_H
 #define GRAMME_WIRE_RECOVERY_MESSAGE_H
 
@@ -11,7 +11,12 @@ enum recovery_message_kind {
     MESSAGE_REPLICA_STATES = 120,
     /* Within a node, to its first shard: how many partitions were found lost (4 bytes). */
     MESSAGE_PARTITIONS_LOST = 121,
+    /* Between regions: an id (8 bytes), a partition (2 bytes), and 1 if the answering replica is lost too (1 byte). */
+    MESSAGE_REFILL = 122,
+    MESSAGE_REFILLED = 123,
 };
+
+enum { PROTOCOL_WITH_REFILLS = 11 };
 
 enum replica_state {
     REPLICA_COMPLETE,   /* it has kept its data, or has got it back */
@@ -27,5 +32,15 @@ struct replica_state_entry {
 void message_add_replica_state(struct buffer *list, struct replica_state_entry entry);
 /* False at the end of the list, and on a malformed entry. The caller checks the partition against its ring. */
 bool message_next_replica_state(struct reader *list, struct replica_state_entry *ret_entry);
+
+struct message_refill {
+    uint64_t id; /* never 0 */
+    struct partition partition;
+    bool is_lost;
+};
+
+void message_encode_refill(struct buffer *buffer, enum recovery_message_kind kind,
+                           const struct message_refill *message);
+bool message_decode_refill(struct view body, struct message_refill *ret_message);
 
 #endif

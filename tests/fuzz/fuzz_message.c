@@ -532,6 +532,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_fence(kind, body);
     } else if (kind == MESSAGE_REPLICA_STATES) {
         check_replica_states(body);
+    } else if (kind == MESSAGE_REFILL || kind == MESSAGE_REFILLED) {
+        struct message_refill refill;
+        ENSURE(!message_decode_refill(body, &refill) || refill.id != 0);
     } else if (kind == MESSAGE_CATCH_UP || kind == MESSAGE_CATCH_UP_ANSWER) {
         check_catch_up(kind, body);
     } else if (kind == MESSAGE_COMPARE || kind == MESSAGE_COMPARED) {

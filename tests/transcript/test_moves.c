@@ -487,6 +487,20 @@ static void a_wiped_founder_is_not_informed_by_being_alone(void **state) {
 
 /* ---- regions of one node each ---- */
 
+/* One phase at a time, because a node that misses a phase concludes that it has lost its data. */
+static void takes_part_in_move(struct rig *rig, struct membership_event change, enum membership_kind last) {
+    static const enum membership_kind phases[] = {MEMBERSHIP_JOINT, MEMBERSHIP_COMMIT, MEMBERSHIP_DONE,
+                                                  MEMBERSHIP_SETTLED};
+    struct chain chain = {0};
+    size_t next = 0;
+    then(rig, &chain, (struct membership_event[]){change, {.kind = MEMBERSHIP_MOVE}}, 2);
+    adopts(rig, &chain);
+    do {
+        then_one(rig, &chain, phases[next]);
+        adopts(rig, &chain);
+    } while (phases[next++] != last);
+}
+
 static void a_leaving_region_keeps_its_data_until_a_full_disk_has_stored_it(void **state) {
     (void)state;
     struct group *group = group_new((struct rig_options){.members = 2, .regions = 2, .replicas = 1});
@@ -496,9 +510,9 @@ static void a_leaving_region_keeps_its_data_until_a_full_disk_has_stored_it(void
     expect(group, 'A', "SET k v", "OK");
     group_run(group, 1000);
     for (uint32_t i = 0; i < group->count; i++) {
-        adopts_move(group->rigs[i], &(struct chain){0}, leave(east, 'A'), MEMBERSHIP_DONE);
-        group_run(group, 0);
+        takes_part_in_move(group->rigs[i], leave(east, 'A'), MEMBERSHIP_DONE);
     }
+    group_run(group, 0);
     west->disk.is_behind = true; /* not even its reserve takes a write */
     all_have_drained(east);
     pass_ms(west, 500);
@@ -521,7 +535,7 @@ static void a_region_passes_on_the_writes_of_one_that_is_gone(void **state) {
     group_run(group, 100);
     group_disconnect(group, 'C', "A");
     for (uint32_t i = 0; i < 2; i++) {
-        adopts_move(group->rigs[i], &(struct chain){0}, leave(group->rigs[i], 'C'), MEMBERSHIP_SETTLED);
+        takes_part_in_move(group->rigs[i], leave(group->rigs[i], 'C'), MEMBERSHIP_SETTLED);
     }
     expect(group, 'A', "SETNX k v", ":0");
     expect(group, 'A', "WAIT 1 0", ":1");

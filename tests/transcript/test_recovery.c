@@ -28,6 +28,7 @@ static struct rig *rig_replaced(void) {
     struct rig *rig = rig_with_empty_store();
     connect_peer(rig, 'B', EARLIER_STORE);
     connect_peer(rig, 'C', EARLIER_STORE);
+    pass_ms(rig, RECOVERY_CONNECT_MS);
     return rig;
 }
 
@@ -161,6 +162,21 @@ static void a_loss_is_reported_once_every_owner_has_lost_its_replica(void **stat
     rig_free(rig);
 }
 
+static void wiped_founders_give_later_members_time_to_connect(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_empty_store();
+    for (const char *peer = "BC"; *peer != '\0'; peer++) {
+        connect_peer(rig, *peer, EARLIER_STORE);
+        peer_is(rig, *peer, REPLICA_LOST);
+        peer_is_equal(rig, *peer);
+    }
+    assert_false(data_loss_is_open(rig->shard));
+    assert_int_equal(shard_health(rig->shard).readiness, READINESS_REFILLING);
+    pass_ms(rig, RECOVERY_CONNECT_MS);
+    assert_true(data_loss_is_open(rig->shard));
+    rig_free(rig);
+}
+
 static void a_replica_that_was_refilled_in_time_prevents_the_report(void **state) {
     (void)state;
     struct rig *rig = rig_replaced();
@@ -237,6 +253,7 @@ int main(void) {
         cmocka_unit_test(an_owner_that_never_becomes_equal_does_not_keep_a_crashed_node_unready),
         cmocka_unit_test(a_new_cluster_is_ready_and_reports_nothing),
         cmocka_unit_test(a_loss_is_reported_once_every_owner_has_lost_its_replica),
+        cmocka_unit_test(wiped_founders_give_later_members_time_to_connect),
         cmocka_unit_test(a_replica_that_was_refilled_in_time_prevents_the_report),
         cmocka_unit_test(an_owner_that_is_down_may_have_been_refilled),
         cmocka_unit_test(damage_on_the_last_complete_replica_is_a_loss),

@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "links/lane.h"
 #include "regions/shipping.h"
+#include "replica/informed.h"
 #include "ring/database.h"
 #include "wire/script_message.h"
 
@@ -70,7 +71,7 @@ static bool reaches(const struct shard *shard, const struct member_index *member
 static bool can_serve(const struct shard *shard, const struct ring *ring, const struct needs *needs) {
     const struct member_index *preference = ring_preference(ring, needs->partition);
     uint32_t replicas = ring_replica_count(ring);
-    if (MUTANT(REQUESTS_LEAVE_REGION) && ring == shard->ring) {
+    if (ring == shard->ring && (informed_is_withheld(shard, needs->partition) || MUTANT(REQUESTS_LEAVE_REGION))) {
         return false;
     }
     return reaches(shard, preference, replicas, needs->replicas < replicas ? needs->replicas : replicas) &&
@@ -159,7 +160,8 @@ struct ring *region_choose_for_lock(const struct shard *shard, struct view key) 
 struct ring *region_choose_for_scan(const struct shard *shard) {
     const struct keyspace *keyspace = &shard->options.keyspaces->keyspaces[0];
     struct needs needs = {.replicas = keyspace->read_quorum};
-    if (!shipping_is_on(shard) || !may_fail_over(keyspace) || lanes_reach_all(shard)) {
+    if (!shipping_is_on(shard) || !may_fail_over(keyspace) ||
+        (lanes_reach_all(shard) && shard->informed->withheld_count == 0)) {
         return shard->ring;
     }
     for (; needs.partition.value < (uint16_t)ring_partition_count(shard->ring); needs.partition.value++) {

@@ -1,5 +1,5 @@
 /* Decides which region coordinates an operation. That is this node's own, unless the key's keyspace has a home region,
- * or this region has too few reachable nodes and another one has enough (failover).
+ * or this region has too few reachable nodes or has lost the partition, and another one can serve it (failover).
  *
  * Only the node where an operation begins decides, so an operation crosses between regions at most once. Each lock of a
  * transaction is such an operation, and is therefore taken in its key's region wherever the transaction runs. */

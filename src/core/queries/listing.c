@@ -2,6 +2,7 @@
 
 #include "links/lane.h"
 #include "queries/census.h"
+#include "replica/informed.h"
 #include "replica/replica.h"
 #include "replica/trees.h"
 #include "ring/database.h"
@@ -174,10 +175,11 @@ static bool is_shown(const struct shard *shard, const struct listing_request *re
     if (shard_of_partition(shard, partition) != shard->options.shard_index) {
         return false;
     }
-    return request->is_share ? partition.value >= request->first &&
-                                   bitmap_has(blob_view(&request->asked), partition.value - request->first) &&
-                                   replica_role(shard, partition) == ROLE_HOLDER
-                             : lanes_is_primary(shard, partition);
+    return request->is_share
+               ? partition.value >= request->first &&
+                     bitmap_has(blob_view(&request->asked), partition.value - request->first) &&
+                     replica_role(shard, partition) == ROLE_HOLDER && !informed_is_withheld(shard, partition)
+               : lanes_is_primary(shard, partition);
 }
 
 static bool is_whole(const struct shard *shard, struct partition partition) {
@@ -255,6 +257,9 @@ static void scan(struct shard *shard, struct listing_request *request, struct pa
     uint32_t records = request->most < LISTING_SCAN_RECORDS        ? LISTING_SCAN_RECORDS
                        : request->most < LISTING_SCAN_RECORDS_MOST ? request->most
                                                                    : LISTING_SCAN_RECORDS_MOST;
+    if (request->is_share && !is_whole(shard, partition)) { /* the replica may catch up before the disk answers */
+        bitmap_add(request->unsure.data, partition.value - request->first);
+    }
     /* Up to the next place that a cursor can name: that is hardly ever more than nothing. */
     request->last_place = is_enough(request) ? request->place | lower_bits(shard) : UINT64_MAX;
     request->scans_left -= request->scans_left > 0 ? 1 : 0;

@@ -53,6 +53,9 @@ void shipping_adopt(struct shard *shard) {
             forget_destination(shard, to);
         } else if (is_active) {
             sync_schedule_forget_handoffs(shard, to);
+            for (struct partition each = {0}; each.value < (uint16_t)ring_partition_count(shard->ring); each.value++) {
+                refill_source_forget(to, each);
+            }
         }
         to->is_active = is_active;
     }
@@ -127,6 +130,7 @@ void shipping_peer_lost(struct shard *shard, struct member_index member) {
 void shipping_partition_lost(struct shard *shard, struct partition partition) {
     for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
         unshipped_data_lost(shard, to, partition);
+        refill_source_forget(to, partition);
     }
 }
 

@@ -114,9 +114,10 @@ const struct hash_tree *sync_tree(const struct shard *shard, struct partition pa
     return has_role && !shard->has_failed_store ? trees_known(shard, partition) : NULL;
 }
 
-/* A routine sync covers no unshipped write, so it does not look for evicted ones. */
+/* A routine or refill sync covers no unshipped write, so it does not look for evicted ones. */
 static struct hybrid_time horizon_for(const struct shard *shard, enum sync_purpose purpose) {
-    return purpose == SYNC_FOR_ROUTINE ? (struct hybrid_time){0} : shard->horizons->greatest;
+    return purpose == SYNC_FOR_ROUTINE || purpose == SYNC_FOR_REFILL ? (struct hybrid_time){0}
+                                                                     : shard->horizons->greatest;
 }
 
 bool sync_can_scan(const struct shard *shard, const struct sync_plan *plan) {
@@ -170,7 +171,9 @@ static void record_outcome(struct shard *shard, struct destination *to, const st
         partition->handoff = copies > 0 ? HANDOFF_DONE : HANDOFF_WANTED;
     }
     partition->not_before = instant_after_ms(shard_now(shard), copies > 0 ? 0 : SYNC_RETRY_MS);
-    if (copies > 0 && plan->purpose == SYNC_FOR_ROUTINE) {
+    if (plan->purpose == SYNC_FOR_REFILL) {
+        refill_source_sync_ended(shard, to, plan->partition, copies > 0);
+    } else if (copies > 0 && plan->purpose == SYNC_FOR_ROUTINE) {
         partition->is_routine_due = false;
     } else if (copies > 0) {
         to->confirmed_at[copies] = shard_now(shard);
@@ -197,7 +200,7 @@ static void fail(struct shard *shard, struct sync *sync) {
 }
 
 static bool needs_all_targets(const struct shard *shard, const struct sync *sync) {
-    return sync->plan.purpose == SYNC_FOR_HANDOFF ||
+    return sync->plan.purpose == SYNC_FOR_HANDOFF || sync->plan.purpose == SYNC_FOR_REFILL ||
            (sync->plan.purpose == SYNC_FOR_MARK && ring_region_state(shard->ring, sync->to->region) == REGION_FILLING);
 }
 

@@ -14,10 +14,13 @@
  * A *handoff* sync runs at a former replica whose region is leaving. It visits all replicas, which fsync its objects
  * whatever their keyspaces say, so that the former replica can delete its copy.
  *
+ * A *refill* sync visits all replicas of a region that has lost the partition (refill_source.h).
+ *
  * A fallback node has no tree to compare, so it ships all its hints for a marked partition. */
 #ifndef GRAMME_CORE_REGIONS_SYNC_H
 #define GRAMME_CORE_REGIONS_SYNC_H
 
+#include "regions/refill_source.h"
 #include "regions/shipping_types.h"
 #include "regions/unshipped.h"
 
@@ -34,7 +37,7 @@ struct scan_result {
 
 enum { SYNC_RETRY_MS = 500 };
 
-enum sync_purpose { SYNC_FOR_MARK, SYNC_FOR_ROUTINE, SYNC_FOR_HANDOFF };
+enum sync_purpose { SYNC_FOR_MARK, SYNC_FOR_ROUTINE, SYNC_FOR_HANDOFF, SYNC_FOR_REFILL };
 
 struct sync_plan {
     struct partition partition;
@@ -56,6 +59,7 @@ struct sync_partition {
     struct instant not_before;
     enum handoff_state handoff;
     struct digest handed_off; /* the partition's root when its handoff sync began */
+    struct refill_requests refills;
     bool is_running;
     bool is_routine_due;
     bool was_declined;

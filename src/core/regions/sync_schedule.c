@@ -19,7 +19,7 @@ static bool reaches_any(const struct shard *shard, const struct region_replicas 
 }
 
 /* Sets the plan's purpose and family. Returns false if its partition needs no sync. */
-static bool choose_work(struct shard *shard, const struct destination *to, struct sync_plan *plan) {
+static bool choose_work(struct shard *shard, struct destination *to, struct sync_plan *plan) {
     const uint16_t index = plan->partition.value;
     const struct sync_partition *state = &to->schedule.partitions[index];
     plan->family = STORAGE_OBJECTS;
@@ -27,7 +27,13 @@ static bool choose_work(struct shard *shard, const struct destination *to, struc
         plan->purpose = SYNC_FOR_HANDOFF;
         return true;
     }
-    if (to->unshipped.partitions[index].waiting.since.ns == 0) {
+    const bool is_marked = to->unshipped.partitions[index].waiting.since.ns != 0;
+    if (state->refills.waiting != 0 && !(state->refills.should_yield && (is_marked || state->is_routine_due))) {
+        plan->purpose = SYNC_FOR_REFILL;
+        return true;
+    }
+    to->schedule.partitions[index].refills.should_yield = false;
+    if (!is_marked) {
         plan->purpose = SYNC_FOR_ROUTINE;
         return state->is_routine_due && !hint_count_may_hold(shard, plan->partition);
     }
@@ -45,6 +51,8 @@ static void start(struct shard *shard, struct destination *to, struct sync_plan 
     memset(&plan->wanted, UINT8_MAX, sizeof(plan->wanted));
     if (plan->purpose == SYNC_FOR_MARK) {
         plan->wanted = unshipped_take(&to->unshipped, plan->partition)->segments;
+    } else if (plan->purpose == SYNC_FOR_REFILL) {
+        refill_source_sync_began(&state->refills);
     } else if (plan->purpose == SYNC_FOR_HANDOFF) {
         state->handoff = HANDOFF_RUNNING;
         state->handed_off = sync_tree(shard, plan->partition, plan->purpose)->sum;
@@ -62,7 +70,7 @@ static void start_if_due(struct shard *shard, struct destination *to, struct par
         !sync_can_scan(shard, &plan)) {
         return;
     }
-    if (plan.purpose != SYNC_FOR_HANDOFF && sync_has_nothing_to_ship(shard, &plan)) {
+    if ((plan.purpose == SYNC_FOR_MARK || plan.purpose == SYNC_FOR_ROUTINE) && sync_has_nothing_to_ship(shard, &plan)) {
         (void)unshipped_take(&to->unshipped, partition);
         unshipped_settle(&to->unshipped, partition, true);
         state->is_routine_due = false;

@@ -1,5 +1,5 @@
 /* Decides when each partition is synced to another region (sync.h). A partition has at most one sync at a time for each
- * region. A handoff comes first, then an unshipped mark, then the routine sync. */
+ * region. A handoff comes first, then refills and unshipped marks in turn, then the routine sync. */
 #ifndef GRAMME_CORE_REGIONS_SYNC_SCHEDULE_H
 #define GRAMME_CORE_REGIONS_SYNC_SCHEDULE_H
 

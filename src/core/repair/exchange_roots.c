@@ -27,7 +27,9 @@ static void met(struct shard *shard, struct partition partition, struct member_i
     }
     recovery_found_equal(shard, partition, peer);
     informed_meet(shard, partition, peer);
-    moves_met(shard, partition, peer);
+    if (!informed_is_withheld(shard, partition)) {
+        moves_met(shard, partition, peer);
+    }
 }
 
 void exchange_ask_anew(struct shard *shard) {
@@ -234,6 +236,7 @@ void exchange_on_summary(struct shard *shard, const struct source *source, enum 
     if (!message_decode_summary(body, &message) || !digest_equal(message.ring, ring_digest(shard->ring))) {
         return;
     }
+    recovery_tell_changes(shard);
     horizons_hear(shard, (struct hybrid_time){message.horizon});
     bool is_up_to_date = message.your_losses == shard->exchange->losses && message.your_turns == shard->trees->turns;
     if (kind == MESSAGE_ALL_SAME) {
@@ -329,6 +332,7 @@ void exchange_on_roots(struct shard *shard, struct member_index peer, struct vie
     if (!message_decode_roots(body, &message) || !digest_equal(message.ring, ring_digest(shard->ring))) {
         return;
     }
+    recovery_tell_changes(shard);
     struct digest nothing = trees_empty_root(peer_of(shard, peer)->version);
     differing = ARENA_ARRAY(&shard->scratch, struct exchange_root, reader_left(&message.roots) / 19 + 1);
     buffer_clear(&shard->encoded);

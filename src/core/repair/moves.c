@@ -8,6 +8,7 @@
 #include "repair/exchange.h"
 #include "repair/filling.h"
 #include "replica/hint_count.h"
+#include "replica/informed.h"
 #include "replica/redo_log.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
@@ -185,7 +186,7 @@ void moves_beat(struct shard *shard, uint64_t oldest) {
     if (ring_phase(shard->ring) == RING_JOINT && advance_all_have_drained(shard) &&
         shard->advance->own.filled < version) {
         fill(shard);
-        if (moves->filled == moves->to_fill &&
+        if (moves->filled == moves->to_fill && shard->informed->withheld_count == 0 &&
             (shipping_partitions_to_fill(shard) == 0 || MUTANT(REGION_SERVES_UNFILLED))) {
             ask_barrier(shard);
         }

@@ -95,10 +95,12 @@ void readiness_update(struct shard *shard) {
     }
     if (is_joining(shard)) {
         enter(shard, READINESS_JOINING);
+    } else if (region_recovery_is_pending(shard)) {
+        enter(shard, READINESS_AWAITING_REGIONS);
     } else if (must_refill) {
         update_replacement(shard);
     } else {
-        bool may_yet_connect = shard_now(shard).ns < instant_after_ms(recovery->started, RECOVERY_CONNECT_MS).ns;
+        bool may_yet_connect = recovery_is_connecting(shard);
         enter(shard, READINESS_COMPARING);
         if (!may_lack_data(shard) || !is_worth_waiting(shard, pending_comparisons(shard, may_yet_connect))) {
             enter(shard, READINESS_READY);

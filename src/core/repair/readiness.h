@@ -4,6 +4,7 @@
  *      JOINING --the ring makes the node an owner--+
  *      COMPARING --equal to every reachable owner--+--> READY
  *      REFILLING --equal to every other owner--> AWAITING_HINTS --no member holds hints--> READY
+ *      AWAITING_REGIONS --none of its incomplete replicas is withheld (region_recovery.h)--> one of the above
  *
  * A shard whose data is intact starts as READY, and so does a new store once it is known to be the node's first one
  * (repair/recovery.h). A shard goes to REFILLING, from any state, when it learns that its store is a replacement. It
@@ -12,7 +13,8 @@
  *
  * Safety: a replacement is not READY before it has all that every other owner had, however long that takes. An owner
  * that is down may have the only remaining copy of a write.
- * Liveness: only a replacement waits for a node that is down, and READY never ends because of another node. */
+ * Liveness: only a replacement, or a shard whose region may have lost data, waits for a node that is down. READY never
+ * ends because of another node. */
 #ifndef GRAMME_CORE_REPAIR_READINESS_H
 #define GRAMME_CORE_REPAIR_READINESS_H
 

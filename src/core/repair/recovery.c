@@ -3,16 +3,36 @@
 #include "links/lane.h"
 #include "members/data_loss.h"
 #include "members/witness.h"
+#include "repair/readiness.h"
+#include "replica/informed.h"
 #include "replica/replica.h"
+#include "ring/regions.h"
 #include "shared/shard_state.h"
+
+/* With regions, peers refuse reads because of these states, so they are repeated in case a message was lost. */
+enum { RETELL_MS = 2000 };
+
+bool recovery_has_regions(const struct shard *shard) {
+    return shard->recovery->regions.others != OTHER_REGIONS_NONE;
+}
+
+bool recovery_is_connecting(const struct shard *shard) {
+    return shard_now(shard).ns < instant_after_ms(shard->recovery->started, RECOVERY_CONNECT_MS).ns;
+}
+
+static void review_regions(struct shard *shard) {
+    if (recovery_has_regions(shard)) {
+        region_recovery_review(shard);
+    }
+}
 
 /* ---- this shard's replicas ---- */
 
-static bool is_owned(const struct shard *shard, struct partition partition) {
+bool recovery_is_owned(const struct shard *shard, struct partition partition) {
     return replica_role(shard, partition) == ROLE_HOLDER && ring_is_owner(shard->ring, partition, shard->self);
 }
 
-static void set_state(struct shard *shard, struct partition partition, enum replica_state state) {
+void recovery_set_state(struct shard *shard, struct partition partition, enum replica_state state) {
     struct recovery *recovery = shard->recovery;
     uint8_t *current = &recovery->states[partition.value];
     if (*current != state) {
@@ -27,7 +47,22 @@ static void set_origin(struct shard *shard, enum store_origin origin, enum repli
     shard->recovery->origin = origin;
     for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
         if (shard->recovery->states[index] == REPLICA_UNVERIFIED) {
-            set_state(shard, (struct partition){(uint16_t)index}, of_unverified);
+            recovery_set_state(shard, (struct partition){(uint16_t)index}, of_unverified);
+        }
+    }
+}
+
+/* The shard had taken its store for intact, so nothing that it has concluded about its replicas holds. */
+static void distrust_store(struct shard *shard) {
+    shard->recovery->origin = ORIGIN_REPLACEMENT;
+    shard->readiness->has_refilled = false;
+    for (struct partition partition = {0}; partition.value < (uint16_t)ring_partition_count(shard->ring);
+         partition.value++) {
+        if (recovery_is_owned(shard, partition) && informed_has_met_all(shard, partition)) {
+            replica_lost(shard, partition);
+        }
+        if (recovery_is_owned(shard, partition)) {
+            recovery_set_state(shard, partition, REPLICA_LOST);
         }
     }
 }
@@ -35,7 +70,9 @@ static void set_origin(struct shard *shard, enum store_origin origin, enum repli
 static void verify_origin(struct shard *shard) {
     enum store_origin origin = shard->recovery->origin;
     bool had_earlier_store = shard->options.had_earlier_store || witness_knows_earlier_store(shard);
-    if (had_earlier_store && (origin == ORIGIN_UNVERIFIED || origin == ORIGIN_FIRST)) {
+    if (had_earlier_store && (origin == ORIGIN_FIRST || (origin == ORIGIN_UNVERIFIED && recovery_has_regions(shard)))) {
+        distrust_store(shard);
+    } else if (had_earlier_store && origin == ORIGIN_UNVERIFIED) {
         set_origin(shard, ORIGIN_REPLACEMENT, REPLICA_LOST);
     } else if (origin == ORIGIN_UNVERIFIED && lanes_reach_all(shard)) {
         set_origin(shard, ORIGIN_FIRST, REPLICA_COMPLETE);
@@ -52,20 +89,25 @@ void recovery_init(struct shard *shard) {
     recovery->peers = ARENA_ARRAY(&shard->permanent, struct peer_replicas, partitions);
     memset(recovery->peers, 0, sizeof(*recovery->peers) * partitions);
     /* The operator who accepts older data knows what it lacks, so that is not reported as a loss. */
-    if (!shard->options.is_refilling || shard->options.refill_cause == REFILL_OLDER_DATA) {
+    bool is_older = shard->options.is_refilling && shard->options.refill_cause == REFILL_OLDER_DATA;
+    recovery->has_survived = ARENA_ARRAY(&shard->permanent, bool, partitions);
+    memset(recovery->has_survived, is_older, partitions);
+    region_recovery_adopt(shard, NULL);
+    if (!shard->options.is_refilling || (is_older && !recovery_has_regions(shard))) {
         return;
     }
     bool is_new = shard->options.refill_cause == REFILL_NEW_STORE;
     for (uint32_t index = 0; index < partitions; index++) {
         struct partition partition = {(uint16_t)index};
-        if (is_owned(shard, partition)) {
-            set_state(shard, partition, is_new ? REPLICA_UNVERIFIED : REPLICA_LOST);
+        if (recovery_is_owned(shard, partition)) {
+            recovery_set_state(shard, partition, is_new ? REPLICA_UNVERIFIED : REPLICA_LOST);
         }
     }
     if (is_new) {
         recovery->origin = ORIGIN_UNVERIFIED;
         verify_origin(shard);
     }
+    review_regions(shard);
 }
 
 void recovery_partition_lost(struct shard *shard, struct partition partition) {
@@ -73,35 +115,54 @@ void recovery_partition_lost(struct shard *shard, struct partition partition) {
     /* A shard that adopts a ring distrusts the partitions that it did not see being moved to it. That is a loss only if
      * its store is a replacement: an earlier run may have filled them. */
     bool is_adopting = ring_version(shard->ring) != recovery->ring_version;
-    if (!is_owned(shard, partition)) {
+    if (!recovery_is_owned(shard, partition)) {
         return;
     }
+    recovery->has_survived[partition.value] = false;
     if (!is_adopting || recovery->origin == ORIGIN_REPLACEMENT) {
-        set_state(shard, partition, REPLICA_LOST);
+        recovery_set_state(shard, partition, REPLICA_LOST);
     } else if (recovery->origin == ORIGIN_UNVERIFIED) {
-        set_state(shard, partition, REPLICA_UNVERIFIED);
+        recovery_set_state(shard, partition, REPLICA_UNVERIFIED);
+    }
+    if (!is_adopting && recovery_has_regions(shard)) {
+        region_recovery_partition_lost(shard, partition);
     }
 }
 
-void recovery_adopt(struct shard *shard) {
+static bool has_missed_a_phase(const struct shard *shard, const struct ring *before) {
+    const bool is_older = shard->options.is_refilling && shard->options.refill_cause == REFILL_OLDER_DATA;
+    return !is_older && ring_joint(shard->ring) > ring_version(before) &&
+           (ring_phase(before) != RING_GATHERING || ring_committed(shard->ring) > ring_version(before));
+}
+
+void recovery_adopt(struct shard *shard, const struct ring *before) {
     struct recovery *recovery = shard->recovery;
+    if (has_missed_a_phase(shard, before) && ring_is_awaited(shard->ring, shard->self)) {
+        distrust_store(shard);
+    }
+    region_recovery_adopt(shard, before);
     recovery->ring_version = ring_version(shard->ring);
     for (uint32_t index = 0; recovery->incomplete_count > 0 && index < ring_partition_count(shard->ring); index++) {
         struct partition partition = {(uint16_t)index};
-        if (!is_owned(shard, partition)) {
-            set_state(shard, partition, REPLICA_COMPLETE);
+        if (!recovery_is_owned(shard, partition)) {
+            recovery_set_state(shard, partition, REPLICA_COMPLETE);
         }
     }
     /* New owners have not heard of these replicas yet. */
     recovery->has_untold_changes = recovery->has_untold_changes || recovery->incomplete_count > 0;
+    review_regions(shard);
 }
 
 /* ---- the peers' replicas ---- */
 
-static enum replica_state peer_state(const struct shard *shard, struct partition partition, struct member_index peer) {
+enum replica_state recovery_state_of(const struct shard *shard, struct partition partition,
+                                     struct member_index member) {
     const struct peer_replicas *replicas = &shard->recovery->peers[partition.value];
+    if (member_index_equal(member, shard->self)) {
+        return (enum replica_state)shard->recovery->states[partition.value];
+    }
     for (size_t i = 0; i < LIMIT_REPLICAS; i++) {
-        if (replicas->states[i] != REPLICA_COMPLETE && member_index_equal(replicas->members[i], peer)) {
+        if (replicas->states[i] != REPLICA_COMPLETE && member_index_equal(replicas->members[i], member)) {
             return (enum replica_state)replicas->states[i];
         }
     }
@@ -146,12 +207,14 @@ static void tell_states(struct shard *shard, struct link *link) {
     if (link->version < PROTOCOL_WITH_REPLICA_STATES) {
         return;
     }
+    const struct member_index peer = link->lane->peer->member;
+    const bool is_neighbour = recovery_has_regions(shard) && ring_is_local(shard->ring, peer);
     link_wake(shard, link);
     size_t begun = frame_begin(&link->output, MESSAGE_REPLICA_STATES);
     for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
         struct replica_state_entry entry = {{(uint16_t)index}, (enum replica_state)shard->recovery->states[index]};
         if (entry.state != REPLICA_COMPLETE && is_for_lane(shard, link->lane, entry.partition) &&
-            ring_is_holder(shard->ring, entry.partition, link->lane->peer->member)) {
+            (is_neighbour || ring_is_holder(shard->ring, entry.partition, peer))) {
             message_add_replica_state(&link->output, entry);
         }
     }
@@ -159,33 +222,49 @@ static void tell_states(struct shard *shard, struct link *link) {
 }
 
 /* Silent links are told too, because a peer keeps what it heard until its link is replaced. */
-static void tell_changes(struct shard *shard) {
+void recovery_tell_changes(struct shard *shard) {
     if (!shard->recovery->has_untold_changes) {
         return;
     }
     shard->recovery->has_untold_changes = false;
+    shard->recovery->told_at = shard_now(shard);
     for (struct list_node *node = list_first(&shard->lanes); node != NULL; node = list_next(&shard->lanes, node)) {
         struct lane *lane = CONTAINER_OF(node, struct lane, all);
-        if (!lane->is_bulk && lane->link != NULL && lane->link->state == LINK_UP) {
+        bool is_concerned = !recovery_has_regions(shard) || ring_is_local(shard->ring, lane->peer->member) ||
+                            ring_phase(shard->ring) != RING_REST;
+        if (is_concerned && !lane->is_bulk && lane->link != NULL && lane->link->state == LINK_UP) {
             tell_states(shard, lane->link);
         }
     }
 }
 
 void recovery_link_up(struct shard *shard, struct link *link) {
-    forget_peer_states(shard, link->lane);
+    /* A partition must stay withheld until the peer's new list is here. An older peer sends no empty list. */
+    const bool expects_list = recovery_has_regions(shard) && link->version >= PROTOCOL_WITH_REFILLS &&
+                              ring_is_local(shard->ring, link->lane->peer->member);
+    if (!expects_list) {
+        forget_peer_states(shard, link->lane);
+    }
     verify_origin(shard);
+    if (recovery_has_regions(shard)) {
+        region_recovery_link_up(shard, link->lane);
+        region_recovery_review(shard);
+    }
     if (shard->recovery->has_untold_changes) {
-        tell_changes(shard);
-    } else if (shard->recovery->incomplete_count > 0) {
+        recovery_tell_changes(shard);
+    } else if (shard->recovery->incomplete_count > 0 || expects_list) {
         tell_states(shard, link);
     }
 }
 
 void recovery_found_equal(struct shard *shard, struct partition partition, struct member_index peer) {
     if (shard->recovery->states[partition.value] != REPLICA_COMPLETE && ring_is_owner(shard->ring, partition, peer) &&
-        peer_state(shard, partition, peer) == REPLICA_COMPLETE) {
-        set_state(shard, partition, REPLICA_COMPLETE);
+        recovery_state_of(shard, partition, peer) == REPLICA_COMPLETE) {
+        if (recovery_has_regions(shard) && shard->recovery->states[partition.value] == REPLICA_LOST) {
+            shard->recovery->has_survived[partition.value] = true;
+        } else {
+            recovery_set_state(shard, partition, REPLICA_COMPLETE);
+        }
     }
 }
 
@@ -193,8 +272,10 @@ void recovery_found_equal(struct shard *shard, struct partition partition, struc
 
 bool recovery_awaits_unknown_members(const struct shard *shard) {
     const struct recovery *recovery = shard->recovery;
-    return recovery->origin == ORIGIN_REPLACEMENT && ring_member_count(shard->ring) == 1 &&
-           shard_now(shard).ns < instant_after_ms(recovery->started, RECOVERY_CONNECT_MS).ns;
+    const bool lacks_source =
+        !ring_has_moved(shard->ring) && !recovery_has_regions(shard) && recovery->incomplete_count > 0;
+    return recovery->origin == ORIGIN_REPLACEMENT && (ring_member_count(shard->ring) == 1 || lacks_source) &&
+           recovery_is_connecting(shard);
 }
 
 static bool all_other_owners_are_lost(const struct shard *shard, struct partition partition) {
@@ -202,7 +283,8 @@ static bool all_other_owners_are_lost(const struct shard *shard, struct partitio
     for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
         struct member_index owner = owners[place];
         if (!member_index_equal(owner, shard->self) && ring_is_awaited(shard->ring, owner) &&
-            (!peer_is_reachable(shard, owner, partition) || peer_state(shard, partition, owner) != REPLICA_LOST)) {
+            (!peer_is_reachable(shard, owner, partition) ||
+             recovery_state_of(shard, partition, owner) != REPLICA_LOST)) {
             return false;
         }
     }
@@ -211,14 +293,15 @@ static bool all_other_owners_are_lost(const struct shard *shard, struct partitio
 
 static void report_lost_partitions(struct shard *shard) {
     uint32_t lost = 0;
-    if (shard->recovery->incomplete_count == 0 || recovery_awaits_unknown_members(shard)) {
+    if (shard->recovery->incomplete_count == 0 || recovery_has_regions(shard) ||
+        recovery_awaits_unknown_members(shard)) {
         return;
     }
     for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
         struct partition partition = {(uint16_t)index};
         if (shard->recovery->states[index] == REPLICA_LOST && all_other_owners_are_lost(shard, partition)) {
-            set_state(shard, partition, REPLICA_COMPLETE);
-            lost++;
+            recovery_set_state(shard, partition, REPLICA_COMPLETE);
+            lost += shard->recovery->has_survived[index] ? 0 : 1;
         }
     }
     if (lost > 0) {
@@ -227,9 +310,16 @@ static void report_lost_partitions(struct shard *shard) {
 }
 
 void recovery_beat(struct shard *shard) {
+    struct recovery *recovery = shard->recovery;
     verify_origin(shard);
     report_lost_partitions(shard);
-    tell_changes(shard);
+    if (recovery->incomplete_count > 0 || shard->informed->withheld_count > 0) {
+        review_regions(shard);
+    }
+    if (recovery_has_regions(shard) && shard_now(shard).ns >= instant_after_ms(recovery->told_at, RETELL_MS).ns) {
+        recovery->has_untold_changes = true;
+    }
+    recovery_tell_changes(shard);
 }
 
 static void take_peer_states(struct shard *shard, const struct lane *lane, struct view body) {
@@ -242,6 +332,9 @@ static void take_peer_states(struct shard *shard, const struct lane *lane, struc
         }
     }
     report_lost_partitions(shard);
+    if (body.size > 0 || shard->informed->withheld_count > 0) {
+        review_regions(shard);
+    }
 }
 
 void recovery_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
@@ -249,5 +342,7 @@ void recovery_receive(struct shard *shard, const struct source *source, uint8_t 
         take_peer_states(shard, source->lane, body);
     } else if (kind == MESSAGE_PARTITIONS_LOST && source->lane == NULL) {
         data_loss_receive(shard, body);
+    } else if ((kind == MESSAGE_REFILL || kind == MESSAGE_REFILLED) && source->lane != NULL) {
+        region_recovery_receive(shard, source->lane->peer->member, kind, body);
     }
 }

@@ -7,6 +7,8 @@
  *          |                                                                              |
  *          +--a member remembers one (members/witness.h), or the driver says so--> REPLACEMENT <--+
  *
+ * No phase of a move ends without every member, so a store that has missed one is a REPLACEMENT too.
+ *
  * Each replica that the shard owns has a state (wire/recovery_message.h):
  *
  *      UNVERIFIED --the store is the FIRST, or the replica equals a COMPLETE one--> COMPLETE
@@ -19,11 +21,14 @@
  *
  * Invariant: a LOST replica becomes COMPLETE only by getting everything that a COMPLETE replica has, or after the loss
  * was reported (members/data_loss.h). A loss is reported only when every owner that was not declared dead is reachable
- * and LOST. The stores of a new cluster are never LOST, so a new cluster reports nothing. */
+ * and LOST. The stores of a new cluster are never LOST, so a new cluster reports nothing.
+ *
+ * While another region stores data, region_recovery.h decides when a LOST replica is COMPLETE. */
 #ifndef GRAMME_CORE_REPAIR_RECOVERY_H
 #define GRAMME_CORE_REPAIR_RECOVERY_H
 
 #include "base/limits.h"
+#include "repair/region_recovery.h"
 #include "wire/recovery_message.h"
 
 struct link;
@@ -53,14 +58,19 @@ struct recovery {
     uint8_t *states;             /* enum replica_state, by partition */
     uint32_t incomplete_count;   /* of `states` */
     struct peer_replicas *peers; /* by partition */
+    bool *has_survived;          /* by partition: the LOST replica has what a surviving copy in this region had */
     bool has_untold_changes;
+    struct instant told_at;
+    struct region_recovery regions;
 };
 
 void recovery_init(struct shard *shard);
-void recovery_adopt(struct shard *shard);
+void recovery_adopt(struct shard *shard, const struct ring *before);
 void recovery_beat(struct shard *shard);
 /* A link for small messages has come up. */
 void recovery_link_up(struct shard *shard, struct link *link);
+/* Must precede any message from which a peer could conclude that its replica equals this shard's. */
+void recovery_tell_changes(struct shard *shard);
 /* All of wire/recovery_message.h. */
 void recovery_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
 
@@ -69,8 +79,18 @@ void recovery_partition_lost(struct shard *shard, struct partition partition);
 /* Anti-entropy found this shard's replica equal to the peer's. */
 void recovery_found_equal(struct shard *shard, struct partition partition, struct member_index peer);
 
-/* The node lost its store and knows no other member. It may be the first node of a cluster that has grown since its
- * configuration was written, so it gives the other members time to connect. */
+/* The node lost its store and knows only the founders, which have not refilled it. The cluster may have gained members
+ * or a region since its configuration was written, so the node gives them time to connect. */
 bool recovery_awaits_unknown_members(const struct shard *shard);
+/* Whether the node started less than RECOVERY_CONNECT_MS ago. */
+bool recovery_is_connecting(const struct shard *shard);
+
+/* ---- for region_recovery.h ---- */
+
+bool recovery_has_regions(const struct shard *shard);
+bool recovery_is_owned(const struct shard *shard, struct partition partition);
+/* The member may be this node. */
+enum replica_state recovery_state_of(const struct shard *shard, struct partition partition, struct member_index member);
+void recovery_set_state(struct shard *shard, struct partition partition, enum replica_state state);
 
 #endif

@@ -11,6 +11,8 @@ void informed_init(struct shard *shard) {
     memset(informed->met, 0, sizeof(*informed->met) * partitions);
     informed->met_with = ARENA_ARRAY(&shard->permanent, uint8_t, partitions);
     memset(informed->met_with, 0, partitions);
+    informed->is_withheld = ARENA_ARRAY(&shard->permanent, bool, partitions);
+    memset(informed->is_withheld, 0, partitions);
     const struct unsynced_keys *unsynced = shard->options.unsynced;
     unsynced_keys_init_none(&informed->unsynced);
     if (shard->options.may_lack_unsynced) {
@@ -42,6 +44,9 @@ void informed_settle_idle(struct shard *shard) {
 static void met_all(struct shard *shard, struct partition partition) {
     struct informed *informed = shard->informed;
     bool is_first = informed->met[partition.value].ns == 0;
+    if (informed_is_withheld(shard, partition)) {
+        return;
+    }
     informed->met[partition.value] = shard_now(shard);
     informed->met_count += is_first ? 1 : 0;
     shard->replica->is_lost[partition.value] = false;
@@ -61,17 +66,40 @@ static uint8_t bit_of(const struct shard *shard, struct partition partition, str
     return 0;
 }
 
-void informed_meet(struct shard *shard, struct partition partition, struct member_index peer) {
-    struct informed *informed = shard->informed;
+bool informed_equals_neighbours(const struct shard *shard, struct partition partition) {
     const struct member_index *list = ring_preference(shard->ring, partition);
-    uint8_t all = 0;
-    informed->met_with[partition.value] |= bit_of(shard, partition, peer) | bit_of(shard, partition, shard->self);
     for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
-        all |= ring_is_awaited(shard->ring, list[place]) ? (uint8_t)(1u << place) : 0;
+        if (ring_is_awaited(shard->ring, list[place]) && !member_index_equal(list[place], shard->self) &&
+            (shard->informed->met_with[partition.value] >> place & 1) == 0) {
+            return false;
+        }
     }
-    if ((informed->met_with[partition.value] & all) == all || MUTANT(INFORMED_BY_ONE)) {
+    return true;
+}
+
+void informed_meet(struct shard *shard, struct partition partition, struct member_index peer) {
+    shard->informed->met_with[partition.value] |=
+        bit_of(shard, partition, peer) | bit_of(shard, partition, shard->self);
+    if (informed_equals_neighbours(shard, partition) || MUTANT(INFORMED_BY_ONE)) {
         met_all(shard, partition);
     }
+}
+
+void informed_withhold(struct shard *shard, struct partition partition, bool is_withheld) {
+    struct informed *informed = shard->informed;
+    if (informed->is_withheld[partition.value] == is_withheld) {
+        return;
+    }
+    informed->is_withheld[partition.value] = is_withheld;
+    informed->withheld_count = is_withheld ? informed->withheld_count + 1 : informed->withheld_count - 1;
+    if (!is_withheld && ring_is_owner(shard->ring, partition, shard->self) &&
+        informed_equals_neighbours(shard, partition)) {
+        met_all(shard, partition);
+    }
+}
+
+bool informed_is_withheld(const struct shard *shard, struct partition partition) {
+    return shard->informed->withheld_count > 0 && shard->informed->is_withheld[partition.value];
 }
 
 void informed_meet_nobody(struct shard *shard) {

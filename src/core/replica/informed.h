@@ -17,6 +17,8 @@ struct informed {
     bool is_idle_settled; /* see informed_settle_idle() */
     uint64_t rounds;      /* of exchange that this shard began */
     struct unsynced_keys unsynced; /* the keys whose acknowledged writes a crash may have lost */
+    bool *is_withheld;             /* by partition */
+    uint32_t withheld_count;
 };
 
 void informed_init(struct shard *shard);
@@ -35,6 +37,13 @@ void informed_meet(struct shard *shard, struct partition partition, struct membe
 void informed_meet_nobody(struct shard *shard);
 /* This replica lost some of the partition: nothing that was found equal before counts. */
 void informed_forget(struct shard *shard, struct partition partition);
+
+/* A partition is withheld while this region may have lost writes that another region has (repair/region_recovery.h).
+ * No copy of it in this region is read, and no replica of it is in sync. Nodes that are no replicas know that too. */
+void informed_withhold(struct shard *shard, struct partition partition, bool is_withheld);
+bool informed_is_withheld(const struct shard *shard, struct partition partition);
+/* Whether the replica was found equal to all others of its region, even if it is withheld. */
+bool informed_equals_neighbours(const struct shard *shard, struct partition partition);
 
 /* The roots were the same as every other owner's at some time since the process began: what they had then is here. */
 bool informed_has_met_all(const struct shard *shard, struct partition partition);

@@ -320,7 +320,8 @@ struct digest replica_digest(struct shard *shard, struct view object_bytes) {
 }
 
 bool replica_is_informed(const struct shard *shard, const struct keyspace *keyspace, struct partition partition) {
-    if (shard->is_rolled_back || shard->replica->is_filling[partition.value]) {
+    if (shard->is_rolled_back || shard->replica->is_filling[partition.value] ||
+        informed_is_withheld(shard, partition)) {
         return false;
     }
     if (informed_has_met_all(shard, partition) || MUTANT(UNINFORMED_ANSWERS)) {
@@ -336,7 +337,7 @@ uint32_t replica_uninformed_count(const struct shard *shard) {
     for (uint32_t index = 0; !is_in_doubt && index < ring_partition_count(shard->ring); index++) {
         count += shard->replica->is_lost[index] ? 1 : 0;
     }
-    return count;
+    return count > shard->informed->withheld_count ? count : shard->informed->withheld_count;
 }
 
 struct view replica_written(const struct shard *shard, struct partition partition) {

@@ -599,7 +599,7 @@ static bool may_be_read(const struct shard *shard, const struct message_read *re
     if (replica_role(shard, read->partition) == ROLE_FORMER) {
         return is_earlier && !shard->replica->former_is_closed;
     }
-    return !replica_is_filling(shard, read->partition);
+    return !replica_is_filling(shard, read->partition) && !informed_is_withheld(shard, read->partition);
 }
 
 /* Returns false if the disk must first read the record `ret_awaited`. */
