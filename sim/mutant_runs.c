@@ -199,6 +199,7 @@ static const char *const scenario_paths[MUTANT_COUNT] = {
     [MUTANT_BACKUP_IGNORES_LAG] = "tests/scenarios/backup/other_region.scenario",
     [MUTANT_RESTORE_IS_NEWEST] = "tests/scenarios/backup/restore_gives_way.scenario",
     [MUTANT_REGION_RECOVERS_ALONE] = "tests/scenarios/lost_data/disks_in_turn.scenario",
+    [MUTANT_SET_ANYWHERE] = "tests/scenarios/write_order/set_waits_for_a_lock.scenario",
     [MUTANT_READ_ONE] = "tests/scenarios/replication/read_asks_a_quorum.scenario",
 };
 

@@ -326,6 +326,7 @@ static void adopt(struct shard *shard, struct ring *ring) {
     struct ring *before = shard->ring;
     shard->ring = ring;
     region_rings_clear(shard);
+    coordinator_adopt(shard, before);
     shard_trace_peer(shard, TRACE_MEMBERSHIP, shard->self, NULL);
     replica_adopt(shard, ring_version(before), shard->moves->is_filled);
     filling_adopt(shard);
@@ -594,6 +595,7 @@ static struct shard_calls calls_up(void) {
 static void requests_init(struct shard *shard) {
     router_init(shard);
     coordinator_init(shard);
+    delegation_init(shard);
     write_scope_init(shard);
     remote_copies_init(shard);
     waits_init(shard);
@@ -702,6 +704,7 @@ void shard_free(struct shard *shard) {
     tracking_release(shard);
     lanes_release(shard);
     router_release(shard);
+    delegation_release(shard);
     coordinator_release(shard);
     write_scope_release(shard);
     remote_copies_release(shard);

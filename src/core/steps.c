@@ -7,7 +7,6 @@
 #include "coordinator/node_reads.h"
 #include "coordinator/read_batch.h"
 #include "coordinator/router.h"
-#include "coordinator/write_leases.h"
 #include "core/health.h"
 #include "core/shard.h"
 #include "core/steps.h"
@@ -70,6 +69,7 @@
 #include "wire/catch_up_message.h"
 #include "wire/eviction_message.h"
 #include "wire/fence_message.h"
+#include "wire/handover_message.h"
 #include "wire/lease_message.h"
 #include "wire/missed_message.h"
 #include "wire/publish_message.h"
@@ -116,7 +116,8 @@ static void shard_beat(struct shard *shard) {
     detection_beat(shard);
     redo_log_tick(shard);
     redos_tick(shard);
-    fence_beat(shard, least(oldest_label(shard), shipping_oldest_epoch(shard)));
+    uint64_t watched_epoch = front_oldest_watched_epoch(shard->front, shard->label->now, shard_now(shard));
+    fence_beat(shard, least(least(oldest_label(shard), watched_epoch), shipping_oldest_epoch(shard)));
     reaper_beat(shard);
     cache_scan_continue(shard);
     eviction_tick(shard);
@@ -154,6 +155,8 @@ static void on_alarm_of_waiting_client(struct shard *shard, struct alarm *alarm)
         expiry_announcer_on_alarm(shard);
     } else if (alarm->kind == ALARM_WAIT) {
         waits_on_alarm(shard, alarm);
+    } else if (alarm->kind == ALARM_RELAY) {
+        router_on_alarm(shard, alarm);
     } else if (alarm->kind == ALARM_WRITE_LINE) {
         write_lines_on_alarm(shard, alarm);
     } else if (alarm->kind == ALARM_TRACKING) {
@@ -173,13 +176,11 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
     case ALARM_REDIAL:
         lane_dial(shard, CONTAINER_OF(alarm, struct lane, redial));
         break;
-    case ALARM_RELAY:
-        router_on_alarm(shard, alarm);
-        break;
     case ALARM_REQUEST_DEADLINE:
     case ALARM_REQUEST_HEDGE:
     case ALARM_DEFERRED_REQUESTS:
     case ALARM_READ_BATCH:
+    case ALARM_HANDOVER:
     case ALARM_SCOPED_REPLY:
         coordinator_on_alarm(shard, alarm);
         break;
@@ -204,6 +205,7 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
     case ALARM_WAIT:
     case ALARM_HELD_REPLIES:
     case ALARM_TRACKING:
+    case ALARM_RELAY:
     case ALARM_WRITE_LINE:
     case ALARM_REMOTE_COPIES:
         on_alarm_of_waiting_client(shard, alarm);
@@ -402,11 +404,14 @@ static void receive_of_members(struct shard *shard, const struct source *source,
 
 static void receive_of_keys(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
     switch (kind) {
+    case MESSAGE_HANDED_OVER:
+        coordinator_on_handed_over(shard, source, body);
+        break;
     case MESSAGE_RENEW_LEASE:
         write_lines_on_renewal(shard, source, body);
         break;
     case MESSAGE_LEASE_RENEWED:
-        write_leases_on_renewed(shard, source, body);
+        coordinator_on_lease_renewed(shard, source, body);
         break;
     case MESSAGE_EVICTED:
         eviction_on_notice(shard, body);

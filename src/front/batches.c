@@ -83,8 +83,7 @@ static bool is_plain_set(const struct call *call) {
 static bool may_skip_read(const struct call *call) {
     const struct type_command *on_collection = type_command_of(call->command);
     if (on_collection != NULL) {
-        return on_collection->route == ROUTE_KEY &&
-               (on_collection->use == TYPE_ADDS || on_collection->use == TYPE_SETS);
+        return on_collection->route == ROUTE_KEY && type_may_skip_read(on_collection, call->arguments, call->count);
     }
     return call->command->keys.first == 0 || is_plain_set(call);
 }

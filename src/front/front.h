@@ -214,6 +214,8 @@ struct function_index *front_functions(struct front *front);
 void front_send_away(struct front *front);
 /* Now and then: what waited for the end of a pause goes on. */
 void front_beat(struct front *front, struct instant now);
+/* Takes the garbage-collection epoch at each tick. Returns the oldest epoch that a WATCH holds back, or UINT64_MAX. */
+uint64_t front_oldest_watched_epoch(struct front *front, uint64_t epoch, struct instant now);
 /* Another thread of the node asks (front/threads.h): appends the answer. False when it is nothing known. */
 bool front_asked(struct front *front, struct view question, struct instant now, struct wall_time wall,
                  struct arena *arena, struct buffer *answer);

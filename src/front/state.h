@@ -172,6 +172,18 @@ struct session_writes {
     struct instant loss_reported_at;
 };
 
+/* The shard's garbage-collection epoch at a tick. */
+struct epoch_sample {
+    uint64_t epoch;
+    struct instant at;
+};
+
+/* See watched_keep_tombstones(). */
+struct tombstone_hold {
+    struct list_node link;
+    struct epoch_sample since;
+};
+
 struct session {
     struct list_node link;
     void *handle;
@@ -185,6 +197,7 @@ struct session {
     struct batch *batch;     /* between MULTI and the last command of EXEC */
     struct buffer watched;   /* WATCH (watched.h) */
     uint32_t watched_count;
+    struct tombstone_hold tombstone_hold;
     size_t held_bytes;  /* of replies that wait for those before them */
     struct buffer told; /* messages that wait for the commands before them (subscriptions.h) */
     uint64_t received_bytes;
@@ -267,6 +280,8 @@ struct front {
     uint64_t evicted_before;
     struct command_index commands;
     struct list sessions; /* in the order in which they were opened */
+    struct epoch_sample last_epoch;
+    struct list tombstone_holds; /* oldest first */
     struct pool session_pool;
     struct pool pending_pool;
     struct pool batch_pool;

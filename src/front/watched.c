@@ -3,6 +3,9 @@
 #include "base/codec.h"
 #include "base/name_index.h"
 
+/* A client that never ends its watch must not stop purging for good. */
+enum { TOMBSTONE_HOLD_MS = 60 * 1000 };
+
 static bool watched_read(struct reader *reader, struct watched_key *ret_key) {
     if (reader_left(reader) == 0) {
         return false;
@@ -33,7 +36,31 @@ void watched_add(struct session *session, const struct watched_key *keys, size_t
     }
 }
 
+void watched_keep_tombstones(struct front *front, struct session *session) {
+    struct tombstone_hold *hold = &session->tombstone_hold;
+    if (!list_node_linked(&hold->link)) {
+        hold->since = front->last_epoch;
+        list_push_back(&front->tombstone_holds, &hold->link);
+    }
+}
+
+uint64_t front_oldest_watched_epoch(struct front *front, uint64_t epoch, struct instant now) {
+    struct list_node *node;
+    front->last_epoch = (struct epoch_sample){epoch, now};
+    while ((node = list_first(&front->tombstone_holds)) != NULL) {
+        const struct epoch_sample *since = &CONTAINER_OF(node, struct tombstone_hold, link)->since;
+        if (now.ns < instant_after_ms(since->at, TOMBSTONE_HOLD_MS).ns) {
+            return since->epoch;
+        }
+        list_remove(node);
+    }
+    return UINT64_MAX;
+}
+
 void watched_clear(struct session *session) {
+    if (list_node_linked(&session->tombstone_hold.link)) {
+        list_remove(&session->tombstone_hold.link);
+    }
     buffer_release(&session->watched);
     session->watched_count = 0;
 }

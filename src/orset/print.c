@@ -46,3 +46,11 @@ uint64_t object_print(const struct object *object, struct wall_time now) {
     }
     return has_live ? print : 0;
 }
+
+struct hybrid_time object_last_write(const struct object *object) {
+    struct hybrid_time last = object->collection != NULL ? object->collection->added : (struct hybrid_time){0};
+    for (uint32_t i = 0; i < object->value_count; i++) {
+        last = hybrid_time_max(last, object->values[i].time);
+    }
+    return last;
+}

@@ -10,6 +10,10 @@
  * A value that is not live counts beside a live one, because it may hide that (version/shown.h). */
 uint64_t object_print(const struct object *object, struct wall_time now);
 
+/* When a value, a tombstone or an element was last written. This reveals that an absent key has come and gone. Unlike
+ * the object's greatest timestamp, it never grows through background work. */
+struct hybrid_time object_last_write(const struct object *object);
+
 /* Gives the state `after` the print of the state `before`. Any further write or merge that changes `after` ends this.
  */
 void print_carry_over(const struct orset_state *before, struct orset_state *after);

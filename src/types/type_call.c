@@ -252,3 +252,33 @@ bool type_arguments_decode(struct view bytes, struct view key, struct arena *are
     call->count = (size_t)count + 1;
     return reader_finished(&reader);
 }
+
+/* ZADD and GEOADD have their options before the first number. */
+static bool has_member_condition(const struct type_call *call) {
+    size_t place = 2;
+    while (place < call->count && (type_is(call, place, VIEW("ch")) || type_is(call, place, VIEW("incr")))) {
+        place++;
+    }
+    return place < call->count && (type_is(call, place, VIEW("nx")) || type_is(call, place, VIEW("xx")) ||
+                                   type_is(call, place, VIEW("gt")) || type_is(call, place, VIEW("lt")));
+}
+
+static bool has_stream_condition(const struct type_call *call) {
+    size_t place = 2;
+    while (place + 1 < call->count && (type_is(call, place, VIEW("maxlen")) || type_is(call, place, VIEW("minid")) ||
+                                       type_is(call, place, VIEW("limit")))) {
+        place += type_is(call, place + 1, VIEW("~")) || type_is(call, place + 1, VIEW("=")) ? 3 : 2;
+    }
+    return place < call->count && type_is(call, place, VIEW("nomkstream"));
+}
+
+bool type_may_skip_read(const struct type_command *command, const struct view *arguments, size_t count) {
+    const struct type_call call = {.arguments = arguments, .count = count};
+    if (command->use != TYPE_ADDS && command->use != TYPE_SETS) {
+        return false;
+    }
+    if (command->info.group == GROUP_SORTED_SET || command->info.group == GROUP_GEO) {
+        return !has_member_condition(&call);
+    }
+    return command->info.group != GROUP_STREAM || !has_stream_condition(&call);
+}

@@ -93,6 +93,9 @@ struct type_command {
 /* `name` is in lower case. Returns NULL if there is no such command. */
 const struct type_command *type_command_find(struct view name);
 
+/* Whether the command, with these arguments, is right even if too few replicas can be read. */
+bool type_may_skip_read(const struct type_command *command, const struct view *arguments, size_t count);
+
 /* Returns NULL unless the command is on a collection. */
 static inline const struct type_command *type_command_of(const struct command *command) {
     return (command->flags & COMMAND_ON_COLLECTION) != 0 ? (const struct type_command *)command : NULL;

@@ -17,6 +17,7 @@
 #include "wire/filling_message.h"
 #include "wire/gossip_message.h"
 #include "wire/group_message.h"
+#include "wire/handover_message.h"
 #include "wire/lease_message.h"
 #include "wire/member_record.h"
 #include "wire/message.h"
@@ -539,6 +540,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_catch_up(kind, body);
     } else if (kind == MESSAGE_COMPARE || kind == MESSAGE_COMPARED) {
         check_compare(kind, body);
+    } else if (kind == MESSAGE_HANDED_OVER) {
+        (void)message_decode_handed_over(body, &(struct partition){0});
     } else if (kind == MESSAGE_RENEW_LEASE || kind == MESSAGE_LEASE_RENEWED) {
         (void)message_decode_lease(body, &(struct message_lease){0});
     } else if (kind == MESSAGE_EVICTED || kind == MESSAGE_USED) {

@@ -7,6 +7,7 @@
 #include "wire/farewell_message.h"
 #include "wire/filling_message.h"
 #include "wire/group_message.h"
+#include "wire/handover_message.h"
 #include "wire/lease_message.h"
 #include "wire/membership_message.h"
 #include "wire/publish_message.h"
@@ -476,13 +477,6 @@ static void print_word_of_members(struct rig *rig, const struct frame *frame) {
     case MESSAGE_CATCH_UP_ANSWER:
         print_format(&rig->log, frame->kind == MESSAGE_CATCH_UP ? "catch-up request" : "catch-up answer");
         break;
-    case MESSAGE_RENEW_LEASE:
-    case MESSAGE_LEASE_RENEWED:
-        print_format(&rig->log, frame->kind == MESSAGE_RENEW_LEASE ? "renew lease" : "lease renewed");
-        break;
-    case MESSAGE_STILL_WORKING:
-        print_format(&rig->log, "still working");
-        break;
     case MESSAGE_FAREWELL:
         print_format(&rig->log, "farewell");
         break;
@@ -533,6 +527,23 @@ static void print_word_of_members(struct rig *rig, const struct frame *frame) {
         break;
     default:
         fail_msg("a message of unknown kind %u", frame->kind);
+    }
+}
+
+static void print_coordination(struct rig *rig, const struct frame *frame) {
+    switch (frame->kind) {
+    case MESSAGE_HANDED_OVER:
+        print_format(&rig->log, "handed over");
+        break;
+    case MESSAGE_RENEW_LEASE:
+    case MESSAGE_LEASE_RENEWED:
+        print_format(&rig->log, frame->kind == MESSAGE_RENEW_LEASE ? "renew lease" : "lease renewed");
+        break;
+    case MESSAGE_STILL_WORKING:
+        print_format(&rig->log, "still working");
+        break;
+    default:
+        print_word_of_members(rig, frame);
     }
 }
 
@@ -600,7 +611,7 @@ void line_of_frame(struct rig *rig, const char *who, const struct frame *frame) 
         print_proof(rig, "reap", frame->body);
         break;
     default:
-        print_word_of_members(rig, frame);
+        print_coordination(rig, frame);
     }
     line_end(rig);
 }

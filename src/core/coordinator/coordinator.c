@@ -2,7 +2,7 @@
 
 #include "coordinator/batch.h"
 #include "coordinator/commit.h"
-#include "coordinator/delegation.h"
+#include "coordinator/handover.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/locks.h"
@@ -35,7 +35,6 @@ void coordinator_init(struct shard *shard) {
     list_init(&coordinator->throttled);
     list_init(&coordinator->unversioned);
     list_init(&coordinator->behind_puts);
-    delegation_init(shard);
     read_batches_init(shard);
     coordinator->next_step.kind = ALARM_DEFERRED_REQUESTS;
     coordinator->hedge_credit = HEDGE_CREDIT_MAX;
@@ -48,7 +47,6 @@ void coordinator_release(struct shard *shard) {
            (node = list_take_first(&coordinator->locked)) != NULL) {
         ring_free(CONTAINER_OF(node, struct request, active)->ring);
     }
-    delegation_release(shard);
     read_batches_release(shard);
     map_release(&coordinator->requests);
     map_release(&coordinator->key_locks);
@@ -70,19 +68,23 @@ void coordinator_begin(struct shard *shard, const struct operation *operation, c
         merge_write_begin(shard, request_new(shard, operation, origin, partition));
         return;
     }
+    /* A transaction that has other locks must not wait for a handover, which may be waiting for those locks. */
+    struct list *handover = handover_queue(shard, operation, partition);
     struct key_lock *lock = key_lock_blocking(shard, operation);
-    if (lock != NULL && (operation->flags & OPERATION_HOLD) != 0 &&
-        !key_lock_admits_transaction(shard, lock, operation)) {
+    if ((operation->flags & OPERATION_HOLD) != 0 &&
+        ((handover != NULL && operation->offset == 0) ||
+         (lock != NULL && !key_lock_admits_transaction(shard, lock, operation)))) {
         origin_answer_outcome(shard, origin, OUTCOME_UNCHANGED, "");
         return;
     }
     struct request *request = request_new(shard, operation, origin, partition);
-    if (lock != NULL) {
-        request->was_queued = true;
-        list_push_back(&lock->queue, &request->waiting);
+    if (handover != NULL || lock != NULL) {
         write_leases_on_queued(shard, request);
+    }
+    if (handover != NULL) {
+        list_push_back(handover, &request->waiting);
     } else {
-        request_enter(shard, request);
+        request_queue_or_enter(shard, request, lock);
     }
 }
 
@@ -154,6 +156,18 @@ void coordinator_on_put_answer(struct shard *shard, const struct source *source,
 
 void coordinator_on_read_answer(struct shard *shard, const struct source *source, struct view body) {
     read_on_answer(shard, source, body);
+}
+
+void coordinator_on_lease_renewed(struct shard *shard, const struct source *source, struct view body) {
+    write_leases_on_renewed(shard, source, body);
+}
+
+void coordinator_on_handed_over(struct shard *shard, const struct source *source, struct view body) {
+    handover_receive(shard, source, body);
+}
+
+void coordinator_adopt(struct shard *shard, const struct ring *before) {
+    handover_adopt(shard, before);
 }
 
 /* The disk has read the key, or a version can be assigned now. */
@@ -344,6 +358,8 @@ void coordinator_tick(struct shard *shard) {
 void coordinator_on_alarm(struct shard *shard, struct alarm *alarm) {
     if (alarm->kind == ALARM_DEFERRED_REQUESTS) {
         request_start_deferred(shard);
+    } else if (alarm->kind == ALARM_HANDOVER) {
+        handover_on_alarm(shard);
     } else if (alarm->kind == ALARM_READ_BATCH) {
         read_batches_on_alarm(shard, alarm);
     } else if (alarm->kind == ALARM_SCOPED_REPLY) {

@@ -40,6 +40,10 @@ void coordinator_inspect(struct shard *shard, const struct operation *operation,
 void coordinator_on_put_answer(struct shard *shard, const struct source *source,
                                const struct message_put_answer *answer);
 void coordinator_on_read_answer(struct shard *shard, const struct source *source, struct view body);
+void coordinator_on_lease_renewed(struct shard *shard, const struct source *source, struct view body);
+void coordinator_on_handed_over(struct shard *shard, const struct source *source, struct view body);
+/* The shard's ring has replaced `before`. */
+void coordinator_adopt(struct shard *shard, const struct ring *before);
 /* The disk has read the key that the request was waiting for. */
 void coordinator_on_loaded(struct shard *shard, uint64_t id);
 /* This node's own write in that round is as durable as the keyspace asks, or has failed. */

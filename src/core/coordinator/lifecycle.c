@@ -95,6 +95,15 @@ void request_enter(struct shard *shard, struct request *request) {
     }
 }
 
+void request_queue_or_enter(struct shard *shard, struct request *request, struct key_lock *lock) {
+    if (lock != NULL) {
+        request->was_queued = true;
+        list_push_back(&lock->queue, &request->waiting);
+    } else {
+        request_enter(shard, request);
+    }
+}
+
 /* Starts queued requests until one of them holds the lock. The rest stay in the queue, where its batch finds them. A
  * request may end at once and release the lock again; this loop then goes on, so the stack does not grow. */
 static void release_key(struct shard *shard, struct view key) {

@@ -8,8 +8,12 @@
 
 #include "coordinator/request.h"
 
+struct key_lock;
+
 /* Starts a request that need not queue for its key, unless load makes it THROTTLED or DEFERRED. */
 void request_enter(struct shard *shard, struct request *request);
+/* `lock` is the result of key_lock_blocking(). */
+void request_queue_or_enter(struct shard *shard, struct request *request, struct key_lock *lock);
 /* Starts as many DEFERRED requests as this step has memory for. */
 void request_start_deferred(struct shard *shard);
 /* A transaction has locked the key. Starts the queued reads, which need not wait for it. */

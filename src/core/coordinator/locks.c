@@ -1,6 +1,7 @@
 #include "coordinator/locks.h"
 
 #include "base/mutant.h"
+#include "coordinator/handover_state.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/participants.h"
@@ -68,6 +69,10 @@ static void keep_answer(struct shard *shard, struct request *request, const stru
     buffer_release(&encoded);
 }
 
+static bool is_coordinator(const struct shard *shard, const struct request *request) {
+    return router_is_first(shard, request->partition) || handover_is_awaited(shard, request->partition);
+}
+
 static void enter_locked(struct shard *shard, struct request *request) {
     request->state = REQUEST_LOCKED;
     list_remove(&request->active);
@@ -82,7 +87,7 @@ static void lock(struct shard *shard, struct request *request, const struct copy
         .oldest = oldest_time(&copy->object, request->write.version.stamp.time),
         .bytes = bytes,
         .may_be_in_record = true,
-        .was_first_replica = router_is_first(shard, request->partition),
+        .was_first_replica = is_coordinator(shard, request),
     };
     enter_locked(shard, request);
     shard->coordinator->locks_granted++;
@@ -238,7 +243,7 @@ bool locks_is_broken(const struct shard *shard, const struct request *request) {
     bool was_flushed = flushed != 0 && flushed >= lock->oldest.value;
     bool was_paused =
         shard->progress->back.ns > lock->since.ns || (progress_is_late(shard) && shard_now(shard).ns > lock->since.ns);
-    bool was_replaced = lock->was_first_replica && !router_is_first(shard, request->partition);
+    bool was_replaced = lock->was_first_replica && !is_coordinator(shard, request);
     bool is_broken =
         was_paused || was_replaced || shard->is_leaving || request_lost_data(shard, request) || was_flushed;
     return is_broken && !MUTANT(HOLD_OUTLIVES_ITSELF);

@@ -9,8 +9,8 @@
  * redo record (merge_write.h). The lock then lingers until the delta arrives, so that the next transaction is likely to
  * read it. It waits for at most 300 ms, plus the transaction's deadline if the key's coordinator refused the SETTLE.
  *
- * The answer includes the version that the transaction's writes will have. A SET that arrives through another replica
- * in the meantime is therefore later and wins, as if the transaction had run before it. */
+ * The answer includes the version that the transaction's writes will have. A SET that another replica coordinates in
+ * the meantime, because of a failure, is therefore later and wins, as if the transaction had run before it. */
 #ifndef GRAMME_CORE_COORDINATOR_LOCKS_H
 #define GRAMME_CORE_COORDINATOR_LOCKS_H
 

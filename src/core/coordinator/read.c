@@ -252,14 +252,16 @@ static void use_merged_copy(struct shard *shard, struct request *request, struct
 
 /* Some writes stay available when R copies cannot be read. A DEL reads only to avoid writing a tombstone for an absent
  * key. An addition to a collection is right whatever else the collection holds, and so is a transaction of SETs. */
-static bool may_write_unread(const struct request *request) {
+static bool may_write_unread(struct shard *shard, const struct request *request) {
     if (request_has(request, OPERATION_MAY_SKIP_READ)) {
         return true;
     }
     if (request_has(request, OPERATION_ON_TYPE)) {
         const struct type_command *command = type_command_find(type_arguments_name(request->operation.value));
+        struct type_call call = {0};
         return request->operation.kind == OPERATION_PUT && command != NULL &&
-               (command->use == TYPE_ADDS || command->use == TYPE_SETS);
+               type_arguments_decode(request->operation.value, request->operation.key, &shard->scratch, &call) &&
+               type_may_skip_read(command, call.arguments, call.count);
     }
     const uint32_t del = OPERATION_TOMBSTONE | OPERATION_IF_PRESENT;
     const uint32_t needs_key = OPERATION_GIVES_WAY | OPERATION_RETURN_OLD | OPERATION_EXPIRY_NONE |
@@ -272,7 +274,7 @@ static void end_phase(struct shard *shard, struct request *request);
 /* Every reachable node has answered, and that is not enough. A late one may still answer before the deadline. */
 static void give_up(struct shard *shard, struct request *request) {
     timers_cancel(&shard->timers, &request->hedge.timer);
-    if (may_write_unread(request)) {
+    if (may_write_unread(shard, request)) {
         request_trace(shard, request, (struct trace_record){.kind = TRACE_UNREAD});
         if (request_has(request, OPERATION_MAY_SKIP_READ)) {
             end_phase(shard, request);

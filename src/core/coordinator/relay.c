@@ -311,6 +311,9 @@ static bool relay_takes_later_ring(struct shard *shard, struct relay *relay) {
 static void relay_try(struct shard *shard, struct relay *relay) {
     struct operation operation = relay->operation;
     bool is_retry = relay->tries > 0;
+    if (relay->tried == 0) {
+        (void)relay_takes_later_ring(shard, relay); /* it may have waited in line */
+    }
     while (relay_has_tries_left(relay) && relay_left_ms(shard, relay) > relay->distance_ms) {
         int place = router_choose_owner(shard, relay->ring, &operation, relay->partition, relay->tried);
         if (place < 0 && relay_takes_later_ring(shard, relay)) {

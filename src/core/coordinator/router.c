@@ -1,6 +1,7 @@
 #include "coordinator/router.h"
 
 #include "coordinator/coordinator.h"
+#include "coordinator/handover.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/node_reads.h"
 #include "coordinator/read_batch.h"
@@ -184,7 +185,7 @@ void router_route_key(struct shard *shard, const struct operation *operation, co
     }
     if (!hopped) {
         route_by_owner(shard, operation, origin, partition);
-    } else if (router_may_take_over(shard, operation, partition)) {
+    } else if (router_may_take_over(shard, operation, partition) && !handover_refuses(shard, operation, partition)) {
         coordinator_begin(shard, operation, origin, partition);
     } else {
         origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS,
@@ -230,7 +231,8 @@ static void route(struct shard *shard, const struct operation *operation, const 
         return;
     }
     if (!load_admits(shard, operation)) {
-        bool is_full = shard->load.memory_is_short && origin->kind == ORIGIN_CLIENT;
+        bool is_full = shard->load.memory_is_short &&
+                       (origin->kind == ORIGIN_CLIENT || (hopped && operation_is_repeatable_write(operation)));
         origin_answer_outcome(shard, origin, OUTCOME_BUSY, is_full ? MEMORY_FULL_ADVICE : "");
         return;
     }

@@ -36,7 +36,7 @@ bool operation_is_repeatable_write(const struct operation *operation) {
 
 /* The delta of a redo record goes where its key's lock most likely is. Keyspace events are raised at the replica that
  * announces expiries, so that `expired` comes before the `set` that follows it. */
-static bool needs_first_replica(const struct shard *shard, const struct operation *operation) {
+bool router_needs_first_replica(const struct shard *shard, const struct operation *operation) {
     return operation_is_conditional(operation) || operation->kind == OPERATION_MERGE ||
            (is_plain_set(operation) && !MUTANT(SET_ANYWHERE)) ||
            (operation->kind == OPERATION_PUT && shard->notify_flags != 0);
@@ -106,11 +106,11 @@ int router_choose_owner(const struct shard *shard, const struct ring *ring, cons
             (is_self ? !may_coordinate(shard, operation) : !understands(shard, list[place], operation))) {
             continue;
         }
-        if (is_self && needs_first_replica(shard, operation) && awaits_links(shard, operation, partition)) {
+        if (is_self && router_needs_first_replica(shard, operation) && awaits_links(shard, operation, partition)) {
             chosen = place; /* only if no later replica is left */
             continue;
         }
-        if (needs_first_replica(shard, operation) || is_self) {
+        if (router_needs_first_replica(shard, operation) || is_self) {
             return place;
         }
         if (chosen < 0 || cost_of(shard, list[place]) < cost_of(shard, list[chosen])) {

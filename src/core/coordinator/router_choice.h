@@ -9,6 +9,7 @@
 bool operation_is_write(const struct operation *operation);
 /* Whether the write may be tried at a second node although the first may have applied it (write_lines.h). */
 bool operation_is_repeatable_write(const struct operation *operation);
+bool router_needs_first_replica(const struct shard *shard, const struct operation *operation);
 /* Returns the coordinator's index in the preference list, or -1. `tried` has a bit for each index to leave out. */
 int router_choose_owner(const struct shard *shard, const struct ring *ring, const struct operation *operation,
                         struct partition partition, uint64_t tried);

@@ -11,6 +11,18 @@
 
 #include "coordinator/request.h"
 
+/* The reply of a SET NX or GETSET says what it has replaced. If its read has overlapped every earlier write, a reported
+ * sibling is a concurrent write, such as a GRAMME.PUT, and must stay. A report of an eviction still needs the round. */
+static inline bool second_round_contradicts_reply(const struct request *request) {
+    const struct quorum *quorum = &request->quorum;
+    const struct placement_quorum *placement = &quorum->placements[PLACEMENT_READ];
+    return request->operation.kind == OPERATION_PUT &&
+           request_has(request, OPERATION_IF_ABSENT | OPERATION_RETURN_OLD) &&
+           quorum->read_quorum + placement->write_quorum > placement->replica_count &&
+           quorum->count == quorum->replica_count && request->lifetime.horizon.value == 0 &&
+           !request->lifetime.must_pin;
+}
+
 /* Whether the present round asks for siblings, and whether any were reported. */
 static inline enum sibling_check second_round_check(const struct request *request) {
     bool replaces_all = request->operation.kind == OPERATION_EXPIRE || request_has(request, OPERATION_PLAIN);
@@ -18,7 +30,8 @@ static inline enum sibling_check second_round_check(const struct request *reques
         request->reply.outcome == OUTCOME_UNCHANGED) {
         return SIBLINGS_IGNORED;
     }
-    return request->write.siblings.size > 0 ? SIBLINGS_REPORTED : SIBLINGS_NONE_REPORTED;
+    return request->write.siblings.size > 0 && !second_round_contradicts_reply(request) ? SIBLINGS_REPORTED
+                                                                                        : SIBLINGS_NONE_REPORTED;
 }
 
 /* Takes the `kept` bytes of a replica's answer: a context, then the dots of a collection part if it has one, and then

@@ -23,7 +23,7 @@ enum {
 uint32_t write_lease_ms(const struct shard *shard, size_t bytes);
 /* Whether the request is a forwarded SET whose lease has not ended. */
 bool write_lease_is_held(const struct shard *shard, const struct request *request);
-/* The request has joined the queue of its key's lock. */
+/* The request must wait for its key's lock or for a handover. */
 void write_leases_on_queued(struct shard *shard, const struct request *request);
 void write_leases_tick(struct shard *shard);
 void write_leases_on_renewed(struct shard *shard, const struct source *source, struct view body);

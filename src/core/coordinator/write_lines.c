@@ -49,7 +49,7 @@ struct line_write {
     uint64_t tried;           /* a bit for each place */
     uint64_t open;            /* the tries whose answers can still arrive */
     bool may_have_landed;     /* by a try that is no longer open */
-    bool has_timed_out;       /* itself, or behind a head that did */
+    bool prefers_self;        /* a try of this write, or of its line's head, has timed out or met a full node */
     bool met_full_disk;
 
     enum write_verdict verdict;
@@ -155,6 +155,15 @@ static bool awaits_answer(const struct line_write *write) {
     return write->state == WRITE_SENT || write->state == WRITE_RENEWED;
 }
 
+/* NO_PLACE unless this node is a replica that can coordinate the write. */
+static int own_place(const struct shard *shard, const struct line_write *write) {
+    const struct partition partition = write->line->partition;
+    uint64_t others = ~bit_of_member(write, shard->self);
+    return ring_is_owner(shard->ring, partition, shard->self)
+               ? router_choose_owner(shard, write->ring, &write->operation, partition, others)
+               : NO_PLACE;
+}
+
 static int choose_place(struct shard *shard, struct line_write *write) {
     const struct operation *operation = &write->operation;
     const struct partition partition = write->line->partition;
@@ -166,11 +175,8 @@ static int choose_place(struct shard *shard, struct line_write *write) {
         extend_deadline(write, write->line->progress);
     }
     bool has_time = left_ms(shard, write) > 0;
-    if (latest == shard->ring && (write->has_timed_out || (!has_time && write->tried != 0))) {
-        int own = router_choose_owner(shard, write->ring, operation, partition, ~bit_of_member(write, shard->self));
-        if (own >= 0 && ring_is_owner(latest, partition, shard->self)) {
-            return own;
-        }
+    if ((write->prefers_self || (!has_time && write->tried != 0)) && own_place(shard, write) != NO_PLACE) {
+        return own_place(shard, write);
     }
     uint64_t excluded = write->tried | (write->ring != latest ? bit_of_member(write, shard->self) : 0);
     int place = has_time ? router_choose_owner(shard, write->ring, operation, partition, excluded) : NO_PLACE;
@@ -286,7 +292,8 @@ static bool recall_followers(struct shard *shard, struct line *line, struct line
         start_over(shard, write, shares_region ? head->ring : write->ring);
         write->state = WRITE_UNSENT;
         write->tried = shares_region ? head->tried : 0;
-        write->has_timed_out = head->has_timed_out;
+        write->prefers_self = head->prefers_self;
+        write->met_full_disk = head->met_full_disk;
         list_remove(&write->link);
         list_push_back(&line->unsent, &write->link);
     }
@@ -317,7 +324,7 @@ static bool step(struct shard *shard, struct line *line, struct line_write *head
         if (may_have_unread_answer(shard, head)) {
             return wait_until(shard, line, soon);
         }
-        head->has_timed_out = head->has_timed_out || awaits_answer(head);
+        head->prefers_self = head->prefers_self || awaits_answer(head);
         int place = choose_place(shard, head);
         if (place != NO_PLACE && head->state != WRITE_UNSENT && !recall_followers(shard, line, head)) {
             return wait_until(shard, line, soon);
@@ -443,8 +450,8 @@ static void decide(struct shard *shard, struct line_write *write, enum write_ver
     write->result.detail = blob_view(&write->detail);
 }
 
-/* BUSY is final: the coordinator is healthy, and a write at another node would ignore its locks. So is INDOUBT from a
- * coordinator that was working on the write, because the replicas have then had their time. */
+/* BUSY for a locked key or a high load is final, because a write at another node would ignore its locks. So is INDOUBT
+ * from a coordinator that was working on the write, because the replicas have then had their time. */
 static bool is_failure_of_node(const struct line_write *write, const struct result *result) {
     return result->outcome == OUTCOME_NOREPLICAS ||
            (result->outcome == OUTCOME_INDOUBT && write->state != WRITE_RENEWED) ||
@@ -471,6 +478,10 @@ void write_lines_on_result(struct shard *shard, struct member_index from, uint64
         decide(shard, write, WRITE_SUCCEEDED, result);
     } else if (is_latest && is_failure_of_node(write, result)) {
         write->state = WRITE_REFUSED;
+    } else if (is_latest && view_equal(result->detail, VIEW(MEMORY_FULL_ADVICE)) && !shard->load.memory_is_short &&
+               own_place(shard, write) != NO_PLACE) {
+        write->state = WRITE_REFUSED;
+        write->prefers_self = true;
     } else if (is_latest || is_local) {
         decide(shard, write, WRITE_FAILED, result);
     }

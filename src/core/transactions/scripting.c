@@ -769,13 +769,22 @@ static bool has_field_expired(struct scripting *scripting, struct scripting_key 
     }
 }
 
+static bool has_changed(struct scripting *scripting, struct scripting_key *key, const struct watched_key *watched) {
+    if (object_print(&key->copy.object, scripting->run.job.wall) != watched->print) {
+        return true;
+    }
+    if (watched->print == 0) {
+        return watched->changed_from != 0 && object_last_write(&key->copy.object).value >= watched->changed_from;
+    }
+    return watched->since_ms != 0 && has_field_expired(scripting, key, watched);
+}
+
 static bool is_as_watched(struct scripting *scripting) {
     const struct scripting_job *job = &scripting->run.job;
     for (size_t i = 0; i < job->message->watched_count && poll_host(scripting); i++) {
         const struct watched_key *watched = &job->message->watched[i];
         struct scripting_key *key = lock_key(scripting, watched->key);
-        if (key == NULL || object_print(&key->copy.object, job->wall) != watched->print ||
-            (watched->since_ms != 0 && has_field_expired(scripting, key, watched))) {
+        if (key == NULL || has_changed(scripting, key, watched)) {
             return false;
         }
     }

@@ -26,6 +26,9 @@ static void gather_watch(struct answer *answer) {
         watched.since_ms = answer->wall.ms;
         watched.first_expiry_ms = object.collection->field_expiries.first.ms;
     }
+    if (watched.print == 0 && answer->front->port.all_speak(answer->front->port.self, PROTOCOL_WITH_ABSENT_WATCHES)) {
+        watched.changed_from = object_last_write(&object).value + 1;
+    }
     (void)answer_keep(answer, view_of(&watched, sizeof(watched)));
 }
 
@@ -39,6 +42,9 @@ static void finish_watch(struct answer *answer) {
     for (uint32_t i = 0; i < pending->parts; i++) {
         memcpy(&watched[i], pending_part(pending, i)->bytes.data, sizeof(watched[i]));
         watched[i].key = read_sized(&keys);
+        if (watched[i].print == 0) {
+            watched_keep_tombstones(answer->front, pending->session);
+        }
     }
     watched_add(pending->session, watched, pending->parts, answer->arena);
     resp_write_raw(answer->reply, VIEW("+OK\r\n"));

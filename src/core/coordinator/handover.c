@@ -1,0 +1,130 @@
+#include "coordinator/handover.h"
+
+#include "coordinator/handover_state.h"
+#include "coordinator/key_lock.h"
+#include "coordinator/lifecycle.h"
+#include "coordinator/router_choice.h"
+#include "links/lane.h"
+#include "wire/handover_message.h"
+
+enum { CHECK_MS = 2 };
+
+static void schedule_check(struct shard *shard) {
+    struct alarm *alarm = &shard->coordinator->handover_check;
+    alarm->kind = ALARM_HANDOVER;
+    timers_schedule(&shard->timers, &alarm->timer, instant_after_ms(shard_now(shard), CHECK_MS));
+}
+
+static void begin(struct shard *shard, struct partition partition, enum handover_state state,
+                  struct member_index peer) {
+    struct coordinator *coordinator = shard->coordinator;
+    if (!ring_is_local(shard->ring, peer) || shard->peers[peer.value].version < PROTOCOL_WITH_HANDOVER) {
+        return;
+    }
+    if (coordinator->handovers == NULL) {
+        coordinator->handovers = ARENA_ARRAY(&shard->permanent, struct handover, ring_partition_count(shard->ring));
+        for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
+            coordinator->handovers[i] = (struct handover){.state = HANDOVER_NONE};
+            list_init(&coordinator->handovers[i].queue);
+        }
+    }
+    coordinator->handovers[partition.value].state = state;
+    coordinator->handovers[partition.value].peer = peer;
+    coordinator->handovers_began = shard_now(shard);
+    schedule_check(shard);
+}
+
+void handover_adopt(struct shard *shard, const struct ring *before) {
+    if (ring_phase(before) != RING_JOINT || ring_phase(shard->ring) != RING_COMMITTED) {
+        return;
+    }
+    for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
+        const struct partition partition = {(uint16_t)i};
+        const struct member_index former = ring_preference(before, partition)[0];
+        const struct member_index next = ring_preference(shard->ring, partition)[0];
+        if (member_index_equal(former, next) || shard_of_partition(shard, partition) != shard->options.shard_index) {
+            continue;
+        }
+        if (member_index_equal(former, shard->self)) {
+            begin(shard, partition, HANDOVER_GIVING, next);
+        } else if (member_index_equal(next, shard->self)) {
+            begin(shard, partition, HANDOVER_TAKING, former);
+        }
+    }
+}
+
+/* A delta from a redo record takes no lock, and a delegated write has passed the key's coordinator already. */
+static bool is_ordered(const struct shard *shard, const struct operation *operation) {
+    return operation_writes_key(operation) && router_needs_first_replica(shard, operation) &&
+           (operation->flags & OPERATION_DELEGATED) == 0;
+}
+
+bool handover_refuses(const struct shard *shard, const struct operation *operation, struct partition partition) {
+    return (handover_find(shard, partition, HANDOVER_GIVING) != NULL ||
+            handover_find(shard, partition, HANDOVER_GIVEN) != NULL) &&
+           is_ordered(shard, operation) && !router_is_first(shard, partition);
+}
+
+struct list *handover_queue(const struct shard *shard, const struct operation *operation, struct partition partition) {
+    struct handover *handover = handover_find(shard, partition, HANDOVER_TAKING);
+    return handover != NULL && is_ordered(shard, operation) ? &handover->queue : NULL;
+}
+
+/* The state changes last, so that a write that arrives meanwhile does not overtake the queue. */
+static void end(struct shard *shard, struct handover *handover) {
+    struct list_node *node;
+    while ((node = list_take_first(&handover->queue)) != NULL) {
+        struct request *request = CONTAINER_OF(node, struct request, waiting);
+        request_queue_or_enter(shard, request, key_lock_blocking(shard, &request->operation));
+    }
+    handover->state = HANDOVER_NONE;
+}
+
+void handover_receive(struct shard *shard, const struct source *source, struct view body) {
+    struct partition partition;
+    if (source->lane == NULL || !message_decode_handed_over(body, &partition) ||
+        partition.value >= ring_partition_count(shard->ring)) {
+        return;
+    }
+    struct handover *handover = handover_find(shard, partition, HANDOVER_TAKING);
+    if (handover != NULL && member_index_equal(handover->peer, source->lane->peer->member)) {
+        end(shard, handover);
+    }
+}
+
+static void note_writes(struct shard *shard, const struct list *requests) {
+    for (const struct list_node *node = list_first(requests); node != NULL; node = list_next(requests, node)) {
+        const struct request *request = CONTAINER_OF(node, struct request, active);
+        shard->coordinator->handovers[request->partition.value].has_writes |= is_ordered(shard, &request->operation);
+    }
+}
+
+static void check(struct shard *shard, struct handover *handover, struct partition partition) {
+    if (handover_has_taken(shard, shard->options.deadline_ms / 2) ||
+        !peer_still_answers(shard, handover->peer, partition)) {
+        end(shard, handover);
+    } else if (handover->state == HANDOVER_GIVING && !handover->has_writes) {
+        struct buffer *output = lane_output(shard, handover->peer, partition, 0);
+        if (output != NULL) {
+            message_encode_handed_over(output, partition);
+        }
+        handover->state = HANDOVER_GIVEN;
+    }
+}
+
+void handover_on_alarm(struct shard *shard) {
+    bool has_any = false;
+    note_writes(shard, &shard->coordinator->active);
+    note_writes(shard, &shard->coordinator->locked);
+    for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
+        struct handover *handover = &shard->coordinator->handovers[i];
+        if (handover->state != HANDOVER_NONE) {
+            check(shard, handover, (struct partition){(uint16_t)i});
+            has_any = true;
+        }
+        handover->has_writes = false;
+    }
+    if (has_any) {
+        schedule_check(shard);
+    }
+}
