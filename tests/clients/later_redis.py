@@ -85,5 +85,10 @@ def comparable(commands):
             for each in (*consumer_creations(command), command)]
 
 
+def has_other_keys(command):
+    """Redis 8 finds no key in an XREADGROUP that has an unknown option."""
+    return IS_INSTALLED and command[0].upper() == "XREADGROUP" and "FOO" in map(str.upper, command)
+
+
 def differs_in_scripts(name):
     return IS_INSTALLED and name.upper() in BLOCKING

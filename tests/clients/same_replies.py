@@ -60,6 +60,18 @@ def with_scores_read(reply):
     return float(reply) if is_score else reply
 
 
+def with_coordinates_read(reply):
+    """Rounds to the 17 places of Redis 7.0. Redis 8 writes more of them for a coordinate near zero."""
+    if isinstance(reply, (list, tuple)):
+        return type(reply)(with_coordinates_read(item) for item in reply)
+    number = with_scores_read(reply)
+    return round(number, 17) if isinstance(number, float) else reply
+
+
+def same_coordinates(_, ours, theirs):
+    return with_coordinates_read(ours) == with_coordinates_read(theirs)
+
+
 def shape(reply):
     if isinstance(reply, (list, tuple)):
         return type(reply)(shape(item) if not isinstance(item, str) else item for item in reply)
@@ -194,7 +206,7 @@ CLOCK = "two clocks are read, one after the other"
 
 def found_places(command, ours, theirs):
     """By distance where an order is asked for; those that are equally far stand in any."""
-    ours, theirs = with_scores_read(ours), with_scores_read(theirs)
+    ours, theirs = with_coordinates_read(ours), with_coordinates_read(theirs)
     is_ordered = {"ASC", "DESC", "COUNT"} & {word.upper() for word in command}
     has_same_order = not is_ordered or [row[1] for row in ours] == [row[1] for row in theirs]
     return has_same_order and in_order(ours) == in_order(theirs)
@@ -227,7 +239,7 @@ ALLOWANCES = {
                              "when what was long is gone; it shares small numbers, and remembers reads"),
 }
 if later_redis.IS_INSTALLED:
-    ALLOWANCES["GEOPOS"] = (same_scores, "Redis 8 writes coordinates with the fewest digits")
+    ALLOWANCES["GEOPOS"] = (same_coordinates, "Redis 8 writes coordinates with the fewest digits")
 
 # Gramme keeps the errors of Redis 7.0. Each of these maps to a pattern for the wording of later servers.
 REWORDED = {

@@ -7,7 +7,7 @@ import sys
 
 import differential
 from differential import harness
-from later_redis import acl_reply_of_7_0
+from later_redis import acl_reply_of_7_0, has_other_keys
 from servers import RedisCluster
 
 SETTINGS = {"storage": "memory", "partitions": 16}
@@ -89,7 +89,7 @@ def differences(redis, gramme, seed, categories):
         told = both(redis, gramme, lambda server: ask(server, "ACL", "SETUSER", "joe", *change))
         told += both(redis, gramme, of_user)
         for command in rules.random.sample(commands, 8):
-            if not str(ask(redis, "ACL", "DRYRUN", "joe", *command)).startswith("-"):
+            if not has_other_keys(command) and not str(ask(redis, "ACL", "DRYRUN", "joe", *command)).startswith("-"):
                 found = both(redis, gramme, lambda server: ask(server, "ACL", "DRYRUN", "joe", *command))
                 told += [f"    {command}\n{line}" for line in found]
         if told:
