@@ -434,6 +434,13 @@ static struct budget budget_of(const struct node *node) {
     return budget;
 }
 
+static void shard_launch(struct node *node, struct sim_shard *shard, const struct shard_options *options) {
+    shard->shard = shard_new(options, node_moment(node));
+    shard->tick.happen = tick;
+    shard->mail.happen = carry_mail;
+    world_schedule(node->cluster->world, &shard->tick, 0);
+}
+
 static void shard_start(struct node *node, struct sim_shard *shard, const struct start *start) {
     struct cluster *cluster = node->cluster;
     const struct store_birth *birth = start->birth;
@@ -466,6 +473,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .witnessed = buffer_view(&birth->witnessed),
         .was_clean = birth->was_clean || birth->is_new,
         .horizon = birth->horizon,
+        .horizon_lists = buffer_view(&birth->horizon_lists),
         .fence_floor = birth->fence_floor,
         .flush_floor = birth->flush_floor,
         .may_have_redo_records = !birth->is_new,
@@ -499,10 +507,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .storage = disk_watch_storage(shard),
         .driver = driver_of(shard),
     };
-    shard->shard = shard_new(&options, node_moment(node));
-    shard->tick.happen = tick;
-    shard->mail.happen = carry_mail;
-    world_schedule(cluster->world, &shard->tick, 0);
+    shard_launch(node, shard, &options);
 }
 
 static void fsync_each_second(struct world *world, struct world_event *event) {

@@ -5,6 +5,7 @@
 #include "coordinator/delegation.h"
 #include "coordinator/eviction.h"
 #include "coordinator/expiry_announcer.h"
+#include "coordinator/large_reads.h"
 #include "coordinator/old_formats.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/router.h"
@@ -253,6 +254,7 @@ static void shard_open_front(struct shard *shard) {
         .notify_flags = shard->options.notify_flags,
         .max_pipelined = shard->options.max_pipelined,
         .reply_bytes = shard->load.budget.reply_bytes,
+        .memory = shard->load.budget.shared,
         .command_bytes = shard->load.budget.command_bytes,
         .client_id_base = (uint64_t)transport_own_address(shard).value << CLIENT_COUNTER_BITS,
         .tracked_keys_max = shard->options.tracked_keys_max,
@@ -263,6 +265,7 @@ static void shard_open_front(struct shard *shard) {
         .self = shard,
         .submit = port_submit,
         .expect = shard->options.storage.expect != NULL ? port_expect : NULL,
+        .poll_memory = large_reads_schedule_poll,
         .is_crowded = port_is_crowded,
         .session_wake = port_session_wake,
         .session_presence = port_session_presence,
@@ -535,6 +538,9 @@ static void answer(struct shard *shard, const struct origin *origin, const struc
     case ORIGIN_EVICTION:
         eviction_answered(shard, origin->token, result);
         break;
+    case ORIGIN_VICTIM_CHECK:
+        victim_checks_answered(shard, origin->token, result);
+        break;
     case ORIGIN_EXPIRY:
         expiry_announcer_answered(shard, origin->token, result);
         break;
@@ -719,6 +725,7 @@ void shard_free(struct shard *shard) {
     conversions_release(shard);
     replica_release(shard);
     heads_release(shard);
+    horizons_release(shard);
     cache_index_release(shard);
     expiry_announcer_release(shard);
     tree_nodes_release(shard);

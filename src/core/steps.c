@@ -4,6 +4,7 @@
 #include "coordinator/delegation.h"
 #include "coordinator/eviction.h"
 #include "coordinator/expiry_announcer.h"
+#include "coordinator/large_reads.h"
 #include "coordinator/node_reads.h"
 #include "coordinator/read_batch.h"
 #include "coordinator/router.h"
@@ -151,6 +152,8 @@ static void on_alarm_of_waiting_client(struct shard *shard, struct alarm *alarm)
         listing_on_late(shard, alarm);
     } else if (alarm->kind == ALARM_EVICTION) {
         eviction_on_alarm(shard);
+    } else if (alarm->kind == ALARM_MEMORY) {
+        large_reads_on_alarm(shard);
     } else if (alarm->kind == ALARM_EXPIRY) {
         expiry_announcer_on_alarm(shard);
     } else if (alarm->kind == ALARM_WAIT) {
@@ -200,6 +203,7 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
         reaper_on_rest(shard);
         break;
     case ALARM_EVICTION:
+    case ALARM_MEMORY:
     case ALARM_LISTING:
     case ALARM_EXPIRY:
     case ALARM_WAIT:

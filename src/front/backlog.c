@@ -8,7 +8,6 @@ enum {
     EXPECTED_BYTES = 16 * 1024 * 1024, /* of all that a session has under way */
     FORGETTING_DIVISOR = 16,
     MEMORY_DIVISOR = 8,
-    FULL_FACTOR = 3,
 };
 
 size_t session_unread(const struct session *session) {
@@ -50,31 +49,15 @@ static size_t session_bytes(const struct session *session) {
     return session_unread(session) + buffer_size(&session->input) + queued;
 }
 
-static bool is_full(const struct front *front, size_t own_bytes) {
-    const struct backlogs *backlogs = &front->backlogs;
-    size_t bytes = backlogs->bytes + backlogs->gathered_bytes;
-    return backlogs->most_bytes != 0 && bytes > own_bytes + FULL_FACTOR * backlogs->most_bytes &&
-           bytes > own_bytes + front->options.reply_bytes;
-}
-
-bool backlogs_are_full(struct front *front, size_t own_bytes) {
-    /* A session's count dates from its last step, and its client may have read everything since. */
-    if (is_full(front, own_bytes) && front->backlogs.recounted.ns != front->now.ns) {
-        front->backlogs.recounted = front->now;
-        for (struct list_node *node = list_first(&front->sessions); node != NULL;
-             node = list_next(&front->sessions, node)) {
-            struct session *session = CONTAINER_OF(node, struct session, link);
-            count(front, session, session_bytes(session));
-        }
-    }
-    return is_full(front, own_bytes);
+void backlog_count(struct front *front, struct session *session) {
+    count(front, session, session_bytes(session));
 }
 
 void backlog_settle(struct front *front, struct session *session) {
     struct backlog *backlog = &session->backlog;
     size_t unread = session_unread(session);
     size_t input = buffer_size(&session->input);
-    count(front, session, session_bytes(session));
+    reservations_settle(front, session);
     bool waits_for_reader = session->has_more && session->in_flight == 0 && !backlog_allows(front, session, input);
     size_t most = waits_for_reader && !is_scarce(front) ? INPUT_KEPT_BYTES : SCARCE_BYTES;
     backlog->takes_input = session->has_more && input < most;
@@ -84,6 +67,7 @@ void backlog_settle(struct front *front, struct session *session) {
 
 void backlog_forget(struct front *front, struct session *session) {
     count(front, session, 0);
+    reservations_forget(front, session);
 }
 
 bool backlogs_need_care(const struct front *front) {

@@ -17,8 +17,7 @@
  * Commands under way count with the replies they may come to: of large values few are read at once.
  *
  * All clients of a front share `most_bytes`: past it, each has 64 KiB of either, until enough was read. Every client
- * can still start one command, so many clients together could hold any amount. Past three times `most_bytes`, or the
- * longest reply if that is more, long reads, scripts and long MULTI queues therefore get BUSY.
+ * can still start one command, so large commands also reserve their memory (reservations.h).
  */
 #ifndef GRAMME_FRONT_BACKLOG_H
 #define GRAMME_FRONT_BACKLOG_H
@@ -54,9 +53,8 @@ struct backlog {
 struct backlogs {
     size_t bytes;
     size_t gathered_bytes; /* of the parts of replies that are not complete yet */
-    struct instant recounted;
-    size_t most_bytes; /* 0: any number */
-    bool has_asked;    /* for it */
+    size_t most_bytes;     /* 0: any number */
+    bool has_asked;        /* for it */
     bool has_stuck;
 };
 
@@ -69,8 +67,8 @@ void backlog_learn(struct session *session, size_t reply_bytes);
 /* The end of a step. */
 void backlog_settle(struct front *front, struct session *session);
 void backlog_forget(struct front *front, struct session *session);
-/* Clients hold so much that none may add something long. `own_bytes`: what the asking command holds itself. */
-bool backlogs_are_full(struct front *front, size_t own_bytes);
+/* Updates the session's part of `bytes`. */
+void backlog_count(struct front *front, struct session *session);
 /* Every so often: learns `most_bytes`, an eighth of the node's memory-limit for all its threads. */
 void backlogs_look_at_limit(struct front *front);
 /* Now and then, while backlogs_need_care(): true when the client's patience is over. */

@@ -225,11 +225,6 @@ static struct pending *begin_one(struct call *call, const struct pending_kind *k
     if (!fits) {
         return NULL;
     }
-    if ((operation->flags & OPERATION_SCRIPT) != 0 &&
-        backlogs_are_full(call->front, call->session->backlog.counted_bytes)) {
-        call_error(call, VIEW(BACKLOG_FULL_ERROR)); /* its reply may be long, and cannot be dropped */
-        return NULL;
-    }
     *ret_turn = session_turn(call->front, call->session, operation);
     call->has_to_wait = *ret_turn == KEY_TURN_LATER;
     return call->has_to_wait ? NULL : pending_begin(call->front, call->session, kind, 1);
@@ -366,7 +361,7 @@ static void batch_queue(struct call *call) {
     size += buffer_size(&batch->commands);
     bool is_too_big = size > LIMIT_COMMAND_BYTES || batch->count == LIMIT_ARGUMENTS;
     if (is_too_big ||
-        (size >= BACKLOG_LONG_BYTES && backlogs_are_full(call->front, call->session->backlog.counted_bytes))) {
+        (size >= BACKLOG_LONG_BYTES && reservations_are_full(call->front, call->session->backlog.counted_bytes))) {
         batch->is_aborted = true;
         buffer_release(&batch->commands);
         call_error(call, is_too_big ? VIEW("ERR the transaction is too large: MULTI can queue at most 1048576 commands "
@@ -507,7 +502,7 @@ static void call_dispatch(struct call *call) {
         batch_queue(call);
         return;
     }
-    if (is_useless_read(call) || must_wait_for_push(call)) {
+    if (is_useless_read(call) || must_wait_for_push(call) || !reservations_admit(call)) {
         return;
     }
     call->did_run = true;
@@ -567,6 +562,7 @@ bool call_run(struct front *front, struct session *session, const struct view *a
     front->statistics.commands += counted;
     latency_begin(front, arguments, count);
     call_dispatch(&call);
+    reservations_revoke(front, session);
     if (call.has_to_wait) {
         front->statistics.commands -= counted;
         session->replies = mode_before;
@@ -605,7 +601,7 @@ void call_refuse_unread(struct front *front, struct session *session, struct vie
     enum reply_mode mode_before;
     struct call call = call_begin(front, session, turn, &mode_before);
     front->statistics.commands++;
-    CALL_ERROR_OF(&call, VIEW("ERR "), problem);
+    CALL_ERROR_OF(&call, view_starts_with(problem, VIEW("BUSY ")) ? VIEW("") : VIEW("ERR "), problem);
     batch_abort(&call);
     settle_reply(&call);
 }

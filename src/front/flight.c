@@ -31,6 +31,7 @@ uint64_t flight_begin(struct flights *flights, struct pending *pending, uint32_t
     flights->first_free = flight->next_free;
     flight->pending = pending;
     flight->part = part;
+    flight->postponed_at.ns = 0;
     return (uint64_t)flight->generation << 32 | index;
 }
 

@@ -45,6 +45,8 @@ struct front_port {
     void (*expect)(void *self, struct view key);
     /* Much is under way: a session that has commands in flight waits for those before it begins others. NULL: never. */
     bool (*is_crowded)(void *self);
+    /* Asks for a call of reservations_poll() and postponed_reads_poll() soon. Needed only with a memory budget. */
+    void (*poll_memory)(void *self);
     /* The session's output went from empty to non-empty, it wants to be closed after its output (session_output()), or
      * it can go on with input that it kept (front_resume()). */
     void (*session_wake)(void *self, struct session *session);
@@ -117,6 +119,7 @@ struct front_options {
     uint32_t max_pipelined;        /* commands of one session in flight; further input waits */
     size_t reply_bytes;            /* the longest reply of one command; 0: LIMIT_OUTPUT_BYTES */
     size_t command_bytes;          /* memory for the elements of one command (types/element_cost.h); 0: no limit */
+    struct memory_budget *memory;  /* of the node; NULL: no limit */
     uint32_t max_strangers;        /* clients that have not logged in yet; the oldest give way. 0: any number */
     uint64_t client_id_base;       /* CLIENT ID: unique in the cluster */
     uint32_t tracked_keys_max;     /* tracking-table-max-keys, until CONFIG SET changes it */

@@ -1,6 +1,7 @@
 #include "front/pending.h"
 
 #include "front/latency.h"
+#include "front/postponed_reads.h"
 #include "front/tracking/accesses.h"
 
 #include "front/notifications.h"
@@ -27,6 +28,8 @@ struct pending *pending_begin(struct front *front, struct session *session, cons
     pending->begun = front->now;
     pending->is_muted = session->replies == REPLIES_OFF || session->replies == REPLIES_SKIP;
     pending->command = session->last_command;
+    pending->reserved_bytes = session->reservation.granted_bytes;
+    session->reservation.granted_bytes = 0;
     pending->tracking = session->cache != NULL ? accesses_wanted(session) : PENDING_UNTRACKED;
     if (kind != NULL) {
         latency_follow(&front->latency, pending);
@@ -72,6 +75,7 @@ static void give_parts(struct front *front, struct pending *pending) {
 
 /* What only an open command needs. */
 static void give_scratch(struct front *front, struct pending *pending) {
+    reservations_end_command(front, pending);
     if (pending->gathered.data != NULL) {
         give_parts(front, pending);
     }
@@ -388,21 +392,26 @@ static bool only_reads(const struct pending *pending) {
                                   : (command->flags & COMMAND_READONLY) != 0 && !command_runs_script(command);
 }
 
+bool pending_is_long_read(const struct pending *pending, size_t bytes) {
+    return pending->gathered_bytes + pending->pieces_bytes + bytes >= BACKLOG_LONG_BYTES && pending->command != NULL &&
+           only_reads(pending);
+}
+
 /* The result of a read can be dropped without harm. Returns the error that takes its place, or NULL. */
-static const struct result *refusal_of_read(struct front *front, const struct pending *pending,
-                                            const struct result *result) {
+static const struct result *refusal_of_read(struct front *front, struct flight *flight, const struct result *result) {
     static const struct result too_long = {
         .outcome = OUTCOME_REFUSED, .detail = {(const uint8_t *)LIMIT_ERROR_REPLY, sizeof(LIMIT_ERROR_REPLY) - 1}};
     static const struct result full = {.outcome = OUTCOME_REFUSED,
                                        .detail = {(const uint8_t *)BACKLOG_FULL_ERROR, sizeof(BACKLOG_FULL_ERROR) - 1}};
-    bool is_long = pending->gathered_bytes + pending->pieces_bytes + result->object.size >= BACKLOG_LONG_BYTES;
-    if (!is_long || pending->command == NULL || !only_reads(pending)) {
+    const struct pending *pending = flight->pending;
+    const bool was_reserved = postponed_reads_release(front, flight);
+    if (!pending_is_long_read(pending, result->object.size)) {
         return NULL;
     }
     if (pending->pieces_bytes > front->options.reply_bytes) {
         return &too_long;
     }
-    return backlogs_are_full(front, pending->gathered_bytes) ? &full : NULL;
+    return !was_reserved && reservations_are_full(front, pending->gathered_bytes) ? &full : NULL;
 }
 
 /* A command that runs on copies reads all of its keys in one step, and the arena is not freed in between. Limiting the
@@ -466,7 +475,7 @@ void pending_answer(struct front *front, struct flight *flight, struct answer *a
     if (answer->result->object.size > flight->pending->largest_result_bytes) {
         flight->pending->largest_result_bytes = answer->result->object.size;
     }
-    const struct result *refusal = refusal_of_read(front, flight->pending, answer->result);
+    const struct result *refusal = refusal_of_read(front, flight, answer->result);
     answer->result = refusal != NULL ? refusal : answer->result;
     answer->pending = flight->pending;
     answer->part = flight->part;

@@ -94,6 +94,7 @@ struct pending {
     size_t rest_position;
     struct blob gathered; /* a struct part for each part */
     size_t gathered_bytes;
+    size_t reserved_bytes; /* for a large write (reservations.h) */
     size_t largest_result_bytes;
     size_t arena_start;  /* on copies: the arena's size at the first answer */
     bool is_cut_short;   /* it has failed, so its scatter begins no more reads */
@@ -106,6 +107,8 @@ struct pending {
     struct blob typed;       /* the start of the command as it was typed, for the slow log (latency.h) */
 };
 
+/* Whether the command only reads, and would hold much memory with a further result of that size. */
+bool pending_is_long_read(const struct pending *pending, size_t bytes);
 /* Adds a piece to those of a chain. */
 void pending_add_piece(struct front *front, struct pending *pending, struct view piece);
 static inline struct reader pending_pieces(const struct pending *pending) {

@@ -53,7 +53,7 @@ bool session_must_pause(const struct front *front, const struct session *session
 
 /* `input_bytes` of commands are kept. */
 static bool session_may_begin(const struct front *front, const struct session *session, size_t input_bytes) {
-    if (session->is_closing) {
+    if (session->is_closing || session->reservation.wait == MEMORY_WAIT_COMMAND) {
         return false;
     }
     if (session->waits_for_key &&
@@ -424,6 +424,7 @@ void front_beat(struct front *front, struct instant now) {
     transaction_queue_tick(front);
     strangers_look(front);
     backlogs_look_at_limit(front);
+    reservations_tick(front);
     if (backlogs_need_care(front)) {
         front_care_for_backlogs(front);
     }
@@ -438,6 +439,9 @@ struct buffer *session_output(struct session *session) {
 }
 
 bool session_wants_input(const struct session *session) {
+    if (session->reservation.wait == MEMORY_WAIT_INPUT) {
+        return false;
+    }
     bool is_stranger = session->user == NULL && buffer_size(&session->input) >= STRANGER_INPUT_BYTES;
     return session->is_closing || !session->has_more || (session->backlog.takes_input && !is_stranger);
 }

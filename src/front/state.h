@@ -19,6 +19,7 @@
 #include "front/command.h"
 #include "front/front.h"
 #include "front/latency.h"
+#include "front/reservations.h"
 #include "front/subscriptions.h"
 #include "front/texts.h"
 #include "front/transaction_queue.h"
@@ -106,6 +107,8 @@ struct flight {
     enum flight_access access;
     bool has_client; /* in its operation */
     struct blob tracked_key;
+    size_t reserved_bytes;       /* for its result (postponed_reads.h) */
+    struct instant postponed_at; /* first; 0: never */
 };
 
 struct flights {
@@ -202,6 +205,7 @@ struct session {
     struct buffer told; /* messages that wait for the commands before them (subscriptions.h) */
     uint64_t received_bytes;
     struct backlog backlog;
+    struct reservation reservation;
     uint32_t in_flight; /* pending commands */
     int protocol;
     uint8_t database; /* SELECT */
@@ -307,6 +311,7 @@ struct front {
     bool pauses_writes_alone;    /* ... or only those that write */
     bool holds_sessions;         /* some wait for that */
     struct backlogs backlogs;
+    struct reservations reservations;
     struct buffer users; /* the table of users (users/table.h), ... */
     uint64_t users_version;
     struct view shared_settings; /* shared_settings.h */

@@ -111,6 +111,8 @@ struct rocksdb_port {
     pthread_mutex_t mutex;
     pthread_cond_t completed;
     struct work_list completions;
+    struct work_list postponed;  /* gets that wait until the shard has taken the values in `completions` */
+    size_t completed_bytes;      /* of those values */
     atomic_bool has_completions; /* spares take() the lock when there are none */
 };
 
@@ -134,6 +136,8 @@ struct rocksdb_work {
 };
 
 /* The work is done, its status set: gives it back to the port and wakes that. From any thread. */
+/* Returns true if the get must wait, because its port has not taken earlier values. The port queues it again. */
+bool rocksdb_port_postpones(struct rocksdb_work *work);
 void rocksdb_port_complete(struct rocksdb_work *work);
 
 /* The bodies of the threads; each ends when its queue is over. */

@@ -4,7 +4,7 @@
 #include "base/list.h"
 #include "rocksdb/page_cache.h"
 
-enum { SPARE_BATCH_BYTES_MOST = 1024 * 1024 };
+enum { SPARE_BATCH_BYTES_MOST = 1024 * 1024, COMPLETED_BYTES_MAX = 2 * 1024 * 1024 };
 
 static struct rocksdb_port *port_of(struct leaf_port *port) {
     return CONTAINER_OF(port, struct rocksdb_port, port);
@@ -116,7 +116,7 @@ static enum leaf_status port_get(struct leaf_port *port, enum leaf_family family
         *ret_value = entry.value;
         return entry.is_delete ? LEAF_ABSENT : LEAF_DONE;
     }
-    enum leaf_status status = get_without_waiting(self, family, key);
+    enum leaf_status status = port->defers_reads ? LEAF_PENDING : get_without_waiting(self, family, key);
     if (status == LEAF_DONE) {
         *ret_value = pinned_view(self->pinned);
     }
@@ -160,10 +160,22 @@ static void port_sync(struct leaf_port *port) {
     rocksdb_leaf_ask_syncer(self->leaf, work);
 }
 
+bool rocksdb_port_postpones(struct rocksdb_work *work) {
+    struct rocksdb_port *port = work->port;
+    pthread_mutex_lock(&port->mutex);
+    bool is_full = port->completed_bytes >= COMPLETED_BYTES_MAX;
+    if (is_full) {
+        work_list_push(&port->postponed, &work->item);
+    }
+    pthread_mutex_unlock(&port->mutex);
+    return is_full;
+}
+
 void rocksdb_port_complete(struct rocksdb_work *work) {
     struct rocksdb_port *port = work->port;
     pthread_mutex_lock(&port->mutex);
     bool was_empty = port->completions.first == NULL;
+    port->completed_bytes += work->value != NULL ? pinned_view(work->value).size : 0;
     work_list_push(&port->completions, &work->item);
     /* Whoever wakes may first look whether the port's thread was woken already and not run yet: it must see this by
      * then, so the store may not be delayed past that look. */
@@ -181,6 +193,10 @@ void rocksdb_port_complete(struct rocksdb_work *work) {
 static void take_completions(struct rocksdb_port *self) {
     self->taken = self->completions;
     self->completions = (struct work_list){NULL, NULL};
+    self->completed_bytes = 0;
+    for (struct work_item *item; (item = work_list_take(&self->postponed)) != NULL;) {
+        work_queue_push(&self->leaf->reads, item);
+    }
     atomic_store_explicit(&self->has_completions, false, memory_order_relaxed);
 }
 

@@ -304,8 +304,10 @@ void *rocksdb_reader_main(void *self) {
     while (work_queue_take(&leaf->reads, (struct instant){0}, READS_AT_ONCE, &list)) {
         for (struct work_item *item = work_list_take(&list); item != NULL; item = work_list_take(&list)) {
             struct rocksdb_work *work = work_of(item);
-            read_one(leaf, work);
-            rocksdb_port_complete(work);
+            if (work->kind != LEAF_COMPLETION_GET || !rocksdb_port_postpones(work)) {
+                read_one(leaf, work);
+                rocksdb_port_complete(work);
+            }
         }
     }
     return NULL;

@@ -300,7 +300,7 @@ static void loop_take_mail(struct loop *loop) {
         senders &= senders - 1;
         mail_take(loop->node->mail, from, loop->index, &loop->letters);
         shard_mail_input(loop->shard, from, buffer_view(&loop->letters), loop_step(loop));
-        buffer_clear(&loop->letters);
+        mail_discard(&loop->letters);
     }
 }
 

@@ -63,6 +63,12 @@ void mail_free(struct mail *mail) {
     free(mail);
 }
 
+void mail_discard(struct buffer *letters) {
+    enum { KEPT_BYTES = 1024 * 1024 };
+    buffer_clear(letters);
+    buffer_shrink(letters, KEPT_BYTES);
+}
+
 bool mail_post(struct mail *mail, uint32_t from, uint32_t to, struct buffer *letters) {
     struct slot_of_mail *slot = slot_of(mail, from, to);
     ENSURE(letters->data != NULL);
@@ -73,7 +79,7 @@ bool mail_post(struct mail *mail, uint32_t from, uint32_t to, struct buffer *let
         buffer_append_view(&slot->letters, buffer_view(letters));
     }
     pthread_mutex_unlock(&slot->mutex);
-    buffer_clear(letters);
+    mail_discard(letters);
     return atomic_fetch_or(&mail->bells[to].senders, UINT64_C(1) << from) == 0;
 }
 

@@ -19,5 +19,7 @@ bool mail_post(struct mail *mail, uint32_t from, uint32_t to, struct buffer *let
 uint64_t mail_senders(struct mail *mail, uint32_t to);
 /* Swaps what waits into `letters`, which must be empty. */
 void mail_take(struct mail *mail, uint32_t from, uint32_t to, struct buffer *letters);
+/* Empties the buffer. Each pair of shards has several, so none keeps the memory of a large value. */
+void mail_discard(struct buffer *letters);
 
 #endif

@@ -4,6 +4,7 @@
 #define GRAMME_SERVER_NODE_H
 
 #include "base/identity.h"
+#include "base/memory_budget.h"
 #include "ring/ring.h"
 #include "server/config.h"
 #include "server/mail.h"
@@ -71,9 +72,10 @@ struct node {
     _Atomic bool is_rolled_back;           /* a loop heard so of the data: the node stops */
     _Atomic uint64_t founding_fingerprint; /* 0 unless the node waits for a cluster (discovery/founding.h) */
     _Atomic bool is_backing_up;
-    _Atomic uint32_t backups;     /* that were begun */
-    _Atomic uint32_t standing;    /* enum shard_standing, as the first loop's shard has found it */
-    _Atomic int64_t cache_room;   /* as the first loop last saw it (server/cache_budget.h) */
+    _Atomic uint32_t backups;   /* that were begun */
+    _Atomic uint32_t standing;  /* enum shard_standing, as the first loop's shard has found it */
+    _Atomic int64_t cache_room; /* as the first loop last saw it (server/cache_budget.h) */
+    struct memory_budget memory_budget;
     _Atomic bool memory_is_short; /* the first loop saw it at its limit */
     _Atomic uint64_t troubles;    /* wire/troubles.h, as the first loop knows them */
 };

@@ -356,7 +356,7 @@ static uint32_t extra_silence_ms(void) {
     return text == NULL ? 0 : (uint32_t)strtoul(text, NULL, 10);
 }
 
-static void set_sizes(struct shard_options *options, const struct stage *stage) {
+static void set_sizes(struct shard_options *options, struct stage *stage) {
     options->outline_bytes = OUTLINE_BYTES;
     options->has_trees = node_leaf_has_trees(stage->node.leaf);
     options->tree_limits = tree_limits(stage->config);
@@ -369,6 +369,13 @@ static void set_sizes(struct shard_options *options, const struct stage *stage) 
     options->scan_records = SCAN_RECORDS;
     options->start_sample_bytes = START_SAMPLE_BYTES / stage->node.shard_count;
     options->budget = budget_for(stage->config->memory_limit_bytes, stage->node.shard_count);
+    if (stage->config->storage == CONFIG_STORAGE_MEMORY) {
+        options->budget.record_bytes = budget_record_bytes(stage->config->memory_limit_bytes) / stage->node.shard_count;
+    }
+    if (stage->config->memory_limit_bytes != 0) {
+        budget_init_shared(&stage->node.memory_budget, stage->config->memory_limit_bytes);
+        options->budget.shared = &stage->node.memory_budget;
+    }
     if (stage->config->script_memory_limit_bytes != 0) {
         budget_set_transaction_bytes(&options->budget, stage->config->script_memory_limit_bytes);
     }
@@ -394,6 +401,8 @@ static void set_losses(struct shard_options *options, const struct stage *stage)
     options->refill_cause = birth->refill_cause;
     options->had_earlier_store = store_marker_check(stage->config, birth->lineage.store);
     options->exclusion = buffer_view(&birth->exclusion);
+    options->horizon = birth->horizon;
+    options->horizon_lists = buffer_view(&birth->horizon_lists);
     options->data_loss = buffer_view(&birth->data_loss);
 }
 
@@ -419,7 +428,6 @@ static bool make_loops(struct stage *stage) {
         .lineage = stage->birth.lineage,
         .is_rolled_back = stage->birth.is_rolled_back,
         .witnessed = buffer_view(&stage->birth.witnessed),
-        .horizon = stage->birth.horizon,
         .fence_floor = stage->birth.fence_floor,
         .flush_floor = stage->birth.flush_floor,
         .was_clean = stage->birth.was_clean || stage->birth.is_new,
@@ -453,6 +461,7 @@ static bool make_loops(struct stage *stage) {
         return false;
     }
     struct store_options store_options = {
+        .turn_read_bytes = node->memory_budget.transit_bytes / node->shard_count,
         .buffer_bytes = shard_record_bytes(stage) - options.heads_bytes,
         .pacing_bytes = options.budget.unwritten_bytes,
         .hash_seed = place_seed(config),

@@ -104,6 +104,8 @@ struct leaf_port_operations {
     /* The first records of [from, to): PENDING always, a completion follows. Not for synchronous ports. */
     enum leaf_status (*scan_some)(struct leaf_port *port, enum leaf_family family, struct view from, struct view to,
                                   uint32_t records_most, size_t bytes_most, uint64_t token);
+    /* The bytes of all records. NULL unless they are all in memory. */
+    size_t (*memory_bytes)(struct leaf_port *port);
     /* See shared/storage.h. NULL: there is nothing to gain. */
     void (*expect)(struct leaf_port *port, enum leaf_family family, struct partition partition, uint64_t hash);
     /* Appends the summary log (store/summary_log.h) as it was when the engine was opened. Only one call need return it.
@@ -122,6 +124,8 @@ struct leaf_port {
     /* The last get() was answered by what the leaf keeps in memory: ABSENT, or DONE with a view that holds until the
      * next take(). */
     bool is_near;
+    /* Set by the caller: get() should answer PENDING instead of taking memory for a value. */
+    bool defers_reads;
 };
 
 #endif

@@ -333,6 +333,10 @@ static void port_take_summary_log(struct leaf_port *port, struct buffer *log) {
     buffer_append_view(log, buffer_view(&port_of(port)->leaf->summary_log));
 }
 
+static size_t port_memory_bytes(struct leaf_port *port) {
+    return memory_leaf_bytes(port_of(port)->leaf);
+}
+
 static const struct leaf_port_operations operations = {
     .get = port_get,
     .submit = port_submit,
@@ -341,6 +345,7 @@ static const struct leaf_port_operations operations = {
     .wait = port_wait,
     .scan = port_scan,
     .scan_some = port_scan_some,
+    .memory_bytes = port_memory_bytes,
     .expect = port_expect,
     .take_summary_log = port_take_summary_log,
 };

@@ -63,6 +63,10 @@ void metadata_horizon_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_i
     shard_key_write(to, "evict", shard_index);
 }
 
+void metadata_horizon_list_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index) {
+    shard_key_write(to, "hrzns", shard_index);
+}
+
 void metadata_cause_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index) {
     shard_key_write(to, "cause", shard_index);
 }
@@ -211,6 +215,8 @@ static bool survey_visit(void *self, struct view key, struct view value) {
         survey->birth.is_rolled_back = true;
     } else if (view_equal(key, VIEW("runs"))) {
         survey->is_damaged = survey->is_damaged || !lineage_decode(record, &survey->birth.lineage);
+    } else if (key.size == METADATA_SHARD_KEY_BYTES && view_starts_with(key, VIEW("hrzns"))) {
+        write_sized(&survey->birth.horizon_lists, record);
     } else if (key.size == METADATA_SHARD_KEY_BYTES) {
         survey_number(survey, key, record);
     } else {
@@ -512,6 +518,7 @@ void store_birth_release(struct store_birth *birth) {
         buffer_release(&birth->table_promises[id]);
     }
     buffer_release(&birth->data_loss);
+    buffer_release(&birth->horizon_lists);
     buffer_release(&birth->exclusion);
 }
 

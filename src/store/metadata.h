@@ -60,6 +60,7 @@ void metadata_fence_write(struct metadata_number *fence, uint32_t shard_index, u
 /* The key of a shard's table of keyspaces, and of what it witnessed; the values are sealed like all others. */
 void metadata_keyspaces_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index);
 void metadata_witness_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index);
+void metadata_horizon_list_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index);
 void metadata_horizon_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index);
 void metadata_cause_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index);
 

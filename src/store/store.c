@@ -25,6 +25,7 @@ struct store {
     bool needs_mark;        /* before the first object with a collection part (leaf.h) */
     uint32_t atomic_depth;  /* of begin_atomic() */
     bool was_behind;        /* at the outermost begin_atomic() */
+    size_t turn_read_bytes;
     uint64_t hits;
     uint64_t misses;
     uint64_t corrupt_records;
@@ -107,6 +108,12 @@ static enum storage_status answer(struct object_entry *entry, struct view *ret_r
     return STORAGE_ERROR;
 }
 
+static void count_read(struct store *store, struct view value) {
+    store->turn_read_bytes += value.size;
+    store->port->defers_reads =
+        store->options.turn_read_bytes != 0 && store->turn_read_bytes >= store->options.turn_read_bytes;
+}
+
 /* The token of a get is the family, which its completion does not tell otherwise. What the leaf keeps in memory is
  * shown as it lies there. */
 static enum storage_status read_missing(struct store *store, const struct record_name *name, struct view *ret_record) {
@@ -117,6 +124,7 @@ static enum storage_status read_missing(struct store *store, const struct record
     if (store->port->is_near && (status == LEAF_ABSENT || seal_take_off(value, ret_record))) {
         return status == LEAF_ABSENT ? STORAGE_ABSENT : STORAGE_FOUND;
     }
+    count_read(store, value);
     if (status == LEAF_DONE && seal_open(value, name->hash, ret_record) && ret_record->size > 0) {
         *ret_record = record_cache_put(&store->cache, name, *ret_record);
         return STORAGE_FOUND;
@@ -375,11 +383,18 @@ static enum storage_status remember_witness(void *self, struct view list) {
     return group_commit_ask(&store->group, DURABILITY_INTERVAL, 0);
 }
 
-static void remember_horizon(void *self, struct hybrid_time horizon) {
+static size_t memory_bytes(void *self) {
     struct store *store = self;
-    const uint64_t number = htole64(horizon.value);
+    return store->port->operations->memory_bytes(store->port);
+}
+
+static void remember_horizons(void *self, struct hybrid_time greatest, struct view list) {
+    struct store *store = self;
+    const uint64_t number = htole64(greatest.value);
     uint8_t key[METADATA_SHARD_KEY_BYTES];
     if (!store->group.failed) {
+        metadata_horizon_list_key(key, store->options.shard_index);
+        put_record(store, key, list);
         metadata_horizon_key(key, store->options.shard_index);
         put_record(store, key, view_of(&number, sizeof(number)));
     }
@@ -586,7 +601,8 @@ struct storage store_storage(struct store *store) {
         .condemn = condemn,
         .remember_witness = remember_witness,
         .remember_clock = remember_clock,
-        .remember_horizon = store->port->synchronous ? NULL : remember_horizon,
+        .remember_horizons = store->port->synchronous ? NULL : remember_horizons,
+        .memory_bytes = store->port->operations->memory_bytes != NULL ? memory_bytes : NULL,
     };
     if (store->port->synchronous) {
         storage.read = read_direct;
@@ -649,6 +665,7 @@ static bool take_read(struct store *store, const struct leaf_completion *complet
     const struct record_name name = {(enum leaf_family)completion->token, partition, key, hash};
     struct object_entry *entry = object_buffer_find(&store->objects, &name);
     ENSURE(entry != NULL);
+    count_read(store, completion->value);
     object_buffer_read_over(&store->objects, entry);
     if (entry->state == OBJECT_READING) {
         resolve(store, entry, completion->status, completion->value);
@@ -692,7 +709,7 @@ bool store_next_event(struct store *store, struct store_event *ret_event) {
             return true;
         }
         struct leaf_completion completion;
-        if (!store->port->operations->take(store->port, &completion)) {
+        if (store->port->defers_reads || !store->port->operations->take(store->port, &completion)) {
             return false;
         }
         if (completion.kind == LEAF_COMPLETION_GET) {
@@ -721,6 +738,8 @@ void store_end_turn(struct store *store) {
     settle(store, group_commit_end_turn(&store->group));
     object_buffer_end_turn(&store->objects);
     record_cache_end_turn(&store->cache);
+    store->turn_read_bytes = 0;
+    store->port->defers_reads = false;
 }
 
 size_t store_cache_bytes(const struct store *store) {

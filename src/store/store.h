@@ -23,6 +23,8 @@ enum { STORE_BACKLOG_BYTES_MOST = 128 * 1024 * 1024 };
 
 struct store_options {
     size_t buffer_bytes; /* the most that the record cache may take */
+    /* Records stay in memory until their turn ends. After reading so much, a turn reads no more. 0: no limit. */
+    size_t turn_read_bytes;
     size_t pacing_bytes; /* see group_commit_ask(); 0: none */
     uint64_t hash_seed;  /* of the cluster: the place of a key within its partition */
     uint32_t shard_index;
@@ -83,6 +85,7 @@ struct store_birth {
     struct keyspace_table keyspaces;   /* the latest that any shard remembered; version 0: none */
     struct floors flush_floor;         /* the greatest of each that any shard remembered (members/flush.h) */
     struct hybrid_time horizon;        /* the greatest eviction horizon of any shard (replica/horizons.h) */
+    struct buffer horizon_lists;       /* the horizons by keyspace, as a sized list for each shard; owned */
     uint64_t fence_floor;              /* greatest fence that any shard remembered; 0: none */
     bool is_new;                       /* nothing was ever stored here */
     bool was_clean;                    /* the last run stopped cleanly */

@@ -25,4 +25,20 @@ bool message_decode_evicted(struct view body, struct message_evicted *ret_messag
 void message_encode_used(struct buffer *buffer, const struct message_used *message);
 bool message_decode_used(struct view body, struct message_used *ret_message);
 
+/* ---- horizons, as anti-entropy sends them and a shard stores them ---- */
+
+enum { PROTOCOL_WITH_HORIZON_LISTS = 11 };
+
+struct horizon_report {
+    struct hybrid_time greatest;
+    struct view list; /* (sized prefix, u64 horizon) for each keyspace; empty: `greatest` applies to all keys */
+};
+
+struct keyspace_table;
+
+void horizon_list_add(struct buffer *list, struct view prefix, struct hybrid_time horizon);
+/* Raises the time of each keyspace to the greatest horizon that the report has for any of its keys. The report may
+ * stem from a table with other keyspaces. If its list is malformed, `greatest` applies to all keys. */
+void horizon_report_apply(struct horizon_report report, const struct keyspace_table *table, struct hybrid_time *times);
+
 #endif

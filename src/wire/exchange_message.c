@@ -5,20 +5,40 @@
 
 enum { ROOT_BYTES = 19 };
 
-static void write_horizon(struct buffer *buffer, uint64_t horizon) {
-    if (horizon != 0) {
-        write_u64(buffer, horizon);
+/* Only whole roots can follow the horizons, so the length modulo ROOT_BYTES shows which form they have. */
+enum { GREATEST_REMAINDER = 8, LIST_REMAINDER = 9 };
+
+static void write_horizons(struct buffer *buffer, struct horizon_report report) {
+    const size_t start = buffer_size(buffer);
+    if (report.greatest.value == 0) {
+        return;
+    }
+    write_u64(buffer, report.greatest.value);
+    if (report.list.size > 0) {
+        write_sized(buffer, report.list);
+        while ((buffer_size(buffer) - start) % ROOT_BYTES != LIST_REMAINDER) {
+            write_u8(buffer, 0);
+        }
     }
 }
 
-/* Only whole roots can follow a horizon, so the length shows whether there is one. */
-static uint64_t read_horizon(struct reader *reader) {
-    if (reader_left(reader) % ROOT_BYTES != sizeof(uint64_t)) {
-        return 0;
+static struct horizon_report read_horizons(struct reader *reader) {
+    const size_t remainder = reader_left(reader) % ROOT_BYTES;
+    struct horizon_report report = {0};
+    if (remainder != GREATEST_REMAINDER && remainder != LIST_REMAINDER) {
+        return report;
     }
-    uint64_t horizon = read_u64(reader);
-    reader->failed = reader->failed || horizon == 0;
-    return horizon;
+    report.greatest.value = read_u64(reader);
+    bool is_valid = report.greatest.value != 0;
+    if (remainder == LIST_REMAINDER) {
+        report.list = read_sized(reader);
+        is_valid = is_valid && report.list.size > 0;
+        for (size_t padding = reader_left(reader) % ROOT_BYTES; padding > 0; padding--) {
+            is_valid = read_u8(reader) == 0 && is_valid;
+        }
+    }
+    reader->failed = reader->failed || !is_valid;
+    return report;
 }
 
 void message_encode_summary(struct buffer *buffer, enum exchange_message_kind kind,
@@ -30,7 +50,7 @@ void message_encode_summary(struct buffer *buffer, enum exchange_message_kind ki
     write_u32(buffer, message->turns);
     write_u32(buffer, message->your_losses);
     write_u32(buffer, message->your_turns);
-    write_horizon(buffer, message->horizon);
+    write_horizons(buffer, message->horizons);
     frame_end(buffer, begun);
 }
 
@@ -42,7 +62,7 @@ bool message_decode_summary(struct view body, struct message_summary *ret_messag
     message.turns = read_u32(&reader);
     message.your_losses = read_u32(&reader);
     message.your_turns = read_u32(&reader);
-    message.horizon = read_horizon(&reader);
+    message.horizons = read_horizons(&reader);
     if (!reader_finished(&reader)) {
         return false;
     }
@@ -55,7 +75,7 @@ size_t message_begin_roots(struct buffer *buffer, const struct message_roots *he
     write_digest(buffer, head->ring);
     write_u32(buffer, head->losses);
     write_u32(buffer, head->your_losses);
-    write_horizon(buffer, head->horizon);
+    write_horizons(buffer, head->horizons);
     return begun;
 }
 
@@ -84,7 +104,7 @@ bool message_decode_roots(struct view body, struct message_roots *ret_message) {
     struct message_roots message = {.ring = read_digest(&reader)};
     message.losses = read_u32(&reader);
     message.your_losses = read_u32(&reader);
-    message.horizon = read_horizon(&reader);
+    message.horizons = read_horizons(&reader);
     message.roots = reader;
     if (reader.failed) {
         return false;

@@ -6,6 +6,7 @@
 #include "base/codec.h"
 #include "base/hash.h"
 #include "base/identity.h"
+#include "wire/eviction_message.h"
 
 enum exchange_message_kind {
     MESSAGE_ROOTS = 30,          /* what I have, partition by partition */
@@ -28,7 +29,7 @@ struct message_summary {
     uint32_t turns;       /* of the sender: how often trees became known, or unknown */
     uint32_t your_losses; /* as the message said that this answers */
     uint32_t your_turns;
-    uint64_t horizon; /* the sender's greatest eviction horizon; 0 is not sent */
+    struct horizon_report horizons; /* of the sender; not sent if it has evicted nothing */
 };
 
 /* ROOTS begins with the digest of the ring and both ends' losses; then, for each partition, exchange_root. SAME is a
@@ -59,7 +60,7 @@ struct exchange_key {
 };
 
 struct message_roots {
-    uint64_t horizon; /* as in a summary */
+    struct horizon_report horizons; /* as in a summary */
     struct digest ring;
     uint32_t losses;      /* of the sender */
     uint32_t your_losses; /* as the SUMMARY_ANSWER said that this answers */

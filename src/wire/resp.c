@@ -103,6 +103,16 @@ static void refuse(struct resp_parser *parser, const char *refusal) {
     buffer_release(&parser->places);
 }
 
+bool resp_may_refuse(const struct resp_parser *parser) {
+    return parser->arguments_left > 0 && parser->refusal == NULL;
+}
+
+void resp_refuse(struct resp_parser *parser, const char *refusal) {
+    ENSURE(resp_may_refuse(parser));
+    parser->bulk_bytes += parser->bulk_begun ? 2 : 0;
+    refuse(parser, refusal);
+}
+
 /* Turns offsets into views of the bytes as they lie now. */
 static struct resp_command lend(struct resp_parser *parser, const uint8_t *base) {
     union argument *arguments = (void *)parser->places.data;

@@ -75,6 +75,11 @@ bool resp_peek(struct view *input, struct view *ret_key);
  * read, not for claiming memory at once. */
 size_t resp_wanted(const struct resp_parser *parser);
 
+/* After RESP_MORE: whether the parser is within the arguments of a command that it has not refused. */
+bool resp_may_refuse(const struct resp_parser *parser);
+/* Skips that command like one that is too large. `refusal` must outlive it. */
+void resp_refuse(struct resp_parser *parser, const char *refusal);
+
 /* After RESP_REFUSED: the words for the client, to go behind "-ERR ". */
 struct view resp_refusal(const struct resp_parser *parser);
 

@@ -177,7 +177,7 @@ def test_the_cache_takes_the_free_memory_and_gives_it_up_for_a_command():
 
 
 def test_many_clients_that_do_not_read():
-    with bounded_node() as (node, client), contextlib.ExitStack() as stack:
+    with bounded_node(shards=1, **{"deadline-ms": 1000}) as (node, client), contextlib.ExitStack() as stack:
         client.command("HSET", "small", "f", b"x" * 100000)
         others = [stack.enter_context(node.connect(120)) for _ in range(30)]
         for other in others:

@@ -62,6 +62,10 @@ static void check_exchange(uint8_t kind, struct view body) {
         while (reader_left(&roots.roots) > 0 && message_next_root(&roots.roots, &root)) {
         }
     } else if (kind >= MESSAGE_SUMMARY && kind <= MESSAGE_ALL_SAME) {
+        struct keyspace_table table;
+        struct hybrid_time times[LIMIT_KEYSPACES] = {{0}};
+        keyspace_table_init(&table);
+        horizon_report_apply((struct horizon_report){.list = body}, &table, times);
         (void)message_decode_summary(body, &summary);
     } else if (kind == MESSAGE_SAME && message_decode_same(body, &losses, &list)) {
         while (reader_left(&list) > 0 && message_next_same(&list, &partition)) {

@@ -68,7 +68,7 @@ ROOMS = ["shared", "links", "replica", "members", "repair", "queues", "regions",
 COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "router", "router_choice", "apply", "bundle",
                                                            "delegation", "eviction", "node_reads", "old_formats",
                                                            "read_batch", "region_choice", "write_scope",
-                                                           "expiry_announcer")}
+                                                           "expiry_announcer", "large_reads")}
 CIRCLE_MOST = 6  # modules of one room that know each other, directly or by way of others
 PURE = ["base", "users", "http", "tree", "rdb", "ring", "version", "orset", "wire", "script", "types", "front", *ROOMS,
         "core", "store"]
@@ -76,7 +76,7 @@ PURE = ["base", "users", "http", "tree", "rdb", "ring", "version", "orset", "wir
 PURE_HEADERS = {"endian.h", "inttypes.h", "limits.h", "stdalign.h", "stdbool.h", "stddef.h", "stdint.h", "string.h"}
 # What single layers or files may see beside those: memory, in the two layers that ask libc for it; the hash library; the
 # compressor; fractions as text, which take a page of arithmetic on long numbers; distances on the earth; the assertion's
-# last words; the count on a snapshot of the ring, which threads share.
+# last words; the count on a snapshot of the ring and the memory budget, which threads share.
 EXTRA_HEADERS = {
     "base": {"stdlib.h", "xxhash.h"},
     "ring": {"stdlib.h"},
@@ -85,6 +85,7 @@ EXTRA_HEADERS = {
     "base/fiber.c": {"ucontext.h", "sanitizer/tsan_interface.h"},
     "base/float_text.c": {"stdio.h"},
     "base/geohash.c": {"math.h"},
+    "base/memory_budget.h": {"stdatomic.h"},
     "base/poison.h": {"sanitizer/asan_interface.h", "sanitizer/msan_interface.h"},
     "ring/snapshot.h": {"stdatomic.h"},
     "types/geo.c": {"stdio.h"},

@@ -1,6 +1,7 @@
 /* Budgets, policies, and eviction without tombstones (coordinator/eviction.h, replica/horizons.h). */
 #include "coordinator/eviction.h"
 #include "core_group.h"
+#include "replica/horizons.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 #include "wire/eviction_message.h"
@@ -136,8 +137,8 @@ static void a_refilled_replica_adopts_a_horizon_only_while_it_is_equal(void **st
     summary = rig->last_summary;
     summary.your_losses = summary.losses;
     summary.your_turns = summary.turns;
-    summary.horizon = 77;
-    for (uint64_t expected = 0; expected <= summary.horizon; expected += summary.horizon) {
+    summary.horizons.greatest.value = 77;
+    for (uint64_t expected = 0; expected <= 77; expected += 77) {
         summary.roots.low ^= 1;
         buffer_clear(&frame);
         message_encode_summary(&frame, MESSAGE_ALL_SAME, &summary);
@@ -229,6 +230,46 @@ static void a_former_cache_keeps_a_key_that_one_replica_lacks(void **state) {
     group_free(group);
 }
 
+/* ---- keyspaces ---- */
+
+static uint64_t horizon_of(struct rig *rig, const char *key) {
+    return horizons_at(rig->shard, (struct partition){0}, view_of_string(key)).value;
+}
+
+static void restart_horizons(struct rig *rig, uint64_t greatest, struct view lists) {
+    horizons_release(rig->shard);
+    rig->shard->options.horizon.value = greatest;
+    rig->shard->options.horizon_lists = lists;
+    horizons_init(rig->shard);
+}
+
+static void horizons_follow_their_keys_to_other_keyspaces(void **state) {
+    (void)state;
+    struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
+    struct rig *rig = group_rig(group, 'A');
+    horizons_raise(rig->shard, (struct partition){0}, VIEW("page:1"), (struct hybrid_time){5});
+    expect(group, 'A', "GRAMME.KEYSPACE SET page: maxmemory-policy allkeys-lru", "OK");
+    assert_int_equal(horizon_of(rig, "page:1"), 5);
+    horizons_raise(rig->shard, (struct partition){0}, VIEW("page:1"), (struct hybrid_time){7});
+    expect(group, 'A', "GRAMME.KEYSPACE DEL page:", "OK");
+    assert_int_equal(horizon_of(rig, "page:1"), 7);
+    group_free(group);
+}
+
+/* The list has the horizons 3 for "", 9 for "a:" and 5 for "b:". Release 0.3.0 stores only the greatest. */
+static void stored_horizons_cover_the_keys_of_another_table(void **state) {
+    (void)state;
+    struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
+    struct rig *rig = group_rig(group, 'A');
+    expect(group, 'A', "GRAMME.KEYSPACE SET b:c: maxmemory-policy allkeys-lru", "OK");
+    restart_horizons(rig, 9, VIEW("\37\0\3\0\0\0\0\0\0\0\2a:\11\0\0\0\0\0\0\0\2b:\5\0\0\0\0\0\0\0"));
+    assert_int_equal(horizon_of(rig, "a:1"), 9);
+    assert_int_equal(horizon_of(rig, "b:c:1"), 5);
+    restart_horizons(rig, 9, VIEW(""));
+    assert_int_equal(horizon_of(rig, "b:c:1"), 9);
+    group_free(group);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_older_value_does_not_return),
@@ -245,6 +286,8 @@ int main(void) {
         cmocka_unit_test(a_full_keyspace_refuses_growth_until_a_key_may_go),
         cmocka_unit_test(a_budget_needs_every_member_to_support_it),
         cmocka_unit_test(a_former_cache_keeps_a_key_that_one_replica_lacks),
+        cmocka_unit_test(horizons_follow_their_keys_to_other_keyspaces),
+        cmocka_unit_test(stored_horizons_cover_the_keys_of_another_table),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "coordinator/commit.h"
 #include "coordinator/key_lock.h"
+#include "coordinator/large_reads.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/lifetimes.h"
 #include "coordinator/long_writes.h"
@@ -119,7 +120,7 @@ static struct apply_env env_of(struct shard *shard, const struct request *reques
     } else if (request_has(request, OPERATION_ON_TYPE)) {
         bool writes = operation->kind != OPERATION_READ;
         env.reply_bytes_max = shard->load.budget.reply_bytes;
-        env.read_bytes_max = shard->load.budget.command_bytes;
+        env.read_bytes_max = large_reads_decode_bytes(shard, operation, &request->origin);
         env.short_changes_max = writes && operation->context.size == 0 ? shard->options.long_write_elements : 0;
         if (writes || request_has(request, OPERATION_WAITS)) {
             env.leased_count = item_leases_of(shard, operation->key, &env.leased);
@@ -176,14 +177,17 @@ static void update_leases(struct shard *shard, struct request *request, const st
 
 bool batch_apply_read(struct shard *shard, struct request *request, const struct copy *copy,
                       struct result *ret_result) {
-    struct collection_access *access =
-        copy->object.collection != NULL ? collections_access(shard, request->partition, request->operation.key) : NULL;
-    const struct apply_env env = env_of(shard, request, (struct view){0}, access != NULL ? &access->env : NULL);
     struct effect effect;
-    *ret_result = evaluate(shard, request, &copy->object, env, &effect);
-    if (awaits_nodes(shard, request, access)) {
-        return false;
-    }
+    do {
+        struct collection_access *access = copy->object.collection != NULL
+                                               ? collections_access(shard, request->partition, request->operation.key)
+                                               : NULL;
+        const struct apply_env env = env_of(shard, request, (struct view){0}, access != NULL ? &access->env : NULL);
+        *ret_result = evaluate(shard, request, &copy->object, env, &effect);
+        if (awaits_nodes(shard, request, access)) {
+            return false;
+        }
+    } while (large_reads_take_permit(shard, &request->operation, &request->origin, ret_result));
     update_leases(shard, request, &effect);
     return true;
 }

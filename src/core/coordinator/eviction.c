@@ -2,6 +2,7 @@
 
 #include "coordinator/key_lock.h"
 #include "coordinator/router.h"
+#include "regions/shipping_types.h"
 #include "replica/cache_usage.h"
 #include "replica/horizons.h"
 #include "wire/eviction_message.h"
@@ -28,17 +29,27 @@ static void await_victim(struct shard *shard, struct cache_entry *entry) {
     cache_index_set_leaving(shard->cache_index, entry, true);
 }
 
-static bool delete_pinned(struct shard *shard, struct cache_entry *entry, struct view key) {
+bool eviction_delete(struct shard *shard, struct cache_entry *entry) {
+    const struct view key = arena_copy(&shard->scratch, view_of(entry->key, entry->key_bytes));
     bool needs_ttl = policy_is_volatile(shard->cache_index->budgets[entry->keyspace].policy);
     const struct operation operation = {.kind = OPERATION_PUT,
                                         .flags = OPERATION_EVICTS | (needs_ttl ? OPERATION_EXPIRY_SOME : 0),
                                         .deadline_ms = shard->options.deadline_ms,
                                         .key = key};
-    if (!shard->eviction->has_failure) {
-        await_victim(shard, entry);
-        router_route(shard, &operation, &(struct origin){.kind = ORIGIN_EVICTION, .token = entry->node.hash});
+    if (shard->eviction->has_failure) {
+        return false;
     }
-    return !shard->eviction->has_failure;
+    await_victim(shard, entry);
+    router_route(shard, &operation, &(struct origin){.kind = ORIGIN_EVICTION, .token = entry->node.hash});
+    return true;
+}
+
+static bool evict_pinned(struct shard *shard, struct cache_entry *entry) {
+    if (shipping_is_on(shard) && policy_is_volatile(shard->cache_index->budgets[entry->keyspace].policy)) {
+        cache_index_set_queued(shard->cache_index, entry);
+        return true;
+    }
+    return eviction_delete(shard, entry) && !shard->eviction->has_failure;
 }
 
 /* Returns false if the key stays. A former replica leaves its keys to the partition handoff. */
@@ -61,7 +72,7 @@ static bool evict(struct shard *shard, struct cache_entry *entry) {
         return false;
     }
     if (lifetime_is_pinned(lifetime_of(shard, key, &copy, (struct hybrid_time){0}))) {
-        return delete_pinned(shard, entry, key);
+        return evict_pinned(shard, entry);
     }
     bool is_live = object_has_live(&copy.object, shard_wall(shard));
     bool is_evicted = replica_evict_everywhere(shard, partition, key, &copy, (struct hybrid_time){0});
@@ -145,6 +156,7 @@ void eviction_on_alarm(struct shard *shard) {
         enum gate_state next = is_stuck ? GATE_STUCK : key_budget_is_exceeded(budget) ? GATE_CLOSED : GATE_OPEN;
         has_opened = has_opened || (gate->state == GATE_CLOSED && next != GATE_CLOSED);
         gate->state = next;
+        victim_checks_start(shard, budget);
     }
     if (has_opened) {
         shard->up.stamp_again(shard);
@@ -154,6 +166,7 @@ void eviction_on_alarm(struct shard *shard) {
 void eviction_tick(struct shard *shard) {
     shard->eviction->has_failure = false;
     if (shard->cache_index->has_budgets) {
+        cache_index_share_memory(shard);
         eviction_on_alarm(shard);
     }
 }
@@ -161,6 +174,7 @@ void eviction_tick(struct shard *shard) {
 /* Waiting writes must look for their gates again, since the keyspaces may have other positions now. */
 void eviction_follow_table(struct shard *shard) {
     bool had_budgets = shard->cache_index->has_budgets;
+    horizons_follow_table(shard);
     cache_index_follow_table(shard);
     if (had_budgets) {
         shard->up.stamp_again(shard);

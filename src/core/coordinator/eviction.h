@@ -15,6 +15,7 @@
 #define GRAMME_CORE_COORDINATOR_EVICTION_H
 
 #include "base/figure.h"
+#include "coordinator/victim_checks.h"
 #include "replica/cache_index.h"
 #include "wire/operation.h"
 
@@ -22,6 +23,7 @@ struct eviction {
     uint32_t pending; /* victims that wait for the disk or for their delete */
     bool has_failure; /* a delete has failed, so no other begins until the next tick */
     uint64_t evicted;
+    struct victim_checks checks;
 };
 
 void eviction_tick(struct shard *shard);
@@ -29,6 +31,8 @@ void eviction_follow_table(struct shard *shard);
 void eviction_on_alarm(struct shard *shard);
 /* The disk has read a victim. */
 void eviction_on_loaded(struct shard *shard, struct view key);
+/* Starts the delete of a pinned victim. Returns false if it cannot start now. */
+bool eviction_delete(struct shard *shard, struct cache_entry *entry);
 /* The delete of a pinned victim has ended. */
 void eviction_answered(struct shard *shard, uint64_t key_hash, const struct result *result);
 /* MESSAGE_EVICTED. */

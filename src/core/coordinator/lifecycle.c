@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "coordinator/batch.h"
 #include "coordinator/key_lock.h"
+#include "coordinator/large_reads.h"
 #include "coordinator/locks.h"
 #include "coordinator/no_ops.h"
 #include "coordinator/optimistic.h"
@@ -264,6 +265,9 @@ static void answer(struct shard *shard, const struct request *request, struct re
     if ((is_success(result.outcome) && request->write.receipts.put != 0) ||
         (!key_filter_is_empty(result.no_ops) && write_scope_is_all_regions(shard, &request->operation))) {
         write_scope_hold(shard, request, &result);
+        return;
+    }
+    if (large_reads_intercept(shard, &request->operation, &request->origin, &result)) {
         return;
     }
     bool wakes_mover = waits_has_mover(shard, key);

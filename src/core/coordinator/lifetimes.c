@@ -56,7 +56,7 @@ enum storage_status lifetimes_check_copy(struct shard *shard, struct request *re
 static struct object placeholder(struct shard *shard, struct request *request) {
     enum { TIMESTAMP_GAP = 2 };
     raise_horizon(request, replica_horizon(shard, request->partition, request->operation.key));
-    raise_horizon(request, shard->horizons->shared);
+    raise_horizon(request, horizons_shared(shard, request->operation.key));
     struct hybrid_time born = {request->lifetime.horizon.value + 1};
     if (shard_time(shard).value + TIMESTAMP_GAP < shard->clock.bound.value) {
         born = hybrid_time_max(born, shard_time(shard));

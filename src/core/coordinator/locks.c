@@ -79,6 +79,8 @@ static void enter_locked(struct shard *shard, struct request *request) {
     list_push_back(&shard->coordinator->locked, &request->active);
     shard->load.locks++;
     shard->load.locked_bytes += request->lock.bytes;
+    (void)memory_budget_report(shard->load.budget.shared, MEMORY_FOR_LOCKS, &shard->load.lock_account,
+                               shard->load.locked_bytes);
 }
 
 static void lock(struct shard *shard, struct request *request, const struct copy *copy, size_t bytes) {
@@ -115,7 +117,9 @@ void locks_grant(struct shard *shard, struct request *request, const struct copy
         list_push_back(&shard->coordinator->behind_puts, &request->waiting);
         return;
     }
-    if (shard->load.locks > 0 && shard->load.locked_bytes + bytes > shard->load.budget.locked_bytes) {
+    if (shard->load.locks > 0 &&
+        (shard->load.locked_bytes + bytes > shard->load.budget.locked_bytes ||
+         budget_is_exceeded(&shard->load.budget, MEMORY_FOR_LOCKS, shard->load.budget.locked_bytes))) {
         request_finish_with(shard, request, OUTCOME_BUSY, "");
         return;
     }
@@ -197,6 +201,8 @@ void locks_end(struct shard *shard, struct request *request) {
     list_push_back(&shard->coordinator->active, &request->active);
     shard->load.locks--;
     shard->load.locked_bytes -= request->lock.bytes;
+    (void)memory_budget_report(shard->load.budget.shared, MEMORY_FOR_LOCKS, &shard->load.lock_account,
+                               shard->load.locked_bytes);
 }
 
 void locks_linger(struct shard *shard, struct request *request) {

@@ -126,13 +126,17 @@ static struct ring *home_ring(const struct shard *shard, const struct keyspace *
     return shard->ring;
 }
 
-static bool is_coordinated_by_key(const struct operation *operation) {
-    return operation->kind == OPERATION_READ || operation->kind == OPERATION_MERGE ||
-           (operation_writes_key(operation) && !operation_evicts(operation));
+/* Only the home region knows for certain that a key still has a TTL. Other evictions stay in their region. */
+static bool is_coordinated_by_key(const struct shard *shard, const struct operation *operation) {
+    if (operation_evicts(operation)) {
+        return (operation->flags & OPERATION_EXPIRY_SOME) != 0 &&
+               keyspace_of_key(shard->options.keyspaces, operation->key)->regions.home[0] != '\0';
+    }
+    return operation->kind == OPERATION_READ || operation->kind == OPERATION_MERGE || operation_writes_key(operation);
 }
 
 struct ring *region_choose(const struct shard *shard, const struct operation *operation) {
-    if (!shipping_is_on(shard) || !is_coordinated_by_key(operation)) {
+    if (!shipping_is_on(shard) || !is_coordinated_by_key(shard, operation)) {
         return shard->ring;
     }
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, operation->key);

@@ -1,6 +1,7 @@
 #include "coordinator/relay.h"
 
 #include "coordinator/coordinator.h"
+#include "coordinator/large_reads.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/router.h"
 #include "coordinator/router_choice.h"
@@ -176,8 +177,11 @@ static void relay_leave(struct shard *shard, struct relay *relay) {
 
 static void relay_finish(struct shard *shard, struct relay *relay, const struct result *result) {
     struct origin origin = relay->origin;
+    bool is_dropped = large_reads_intercept(shard, &relay->operation, &origin, result);
     relay_leave(shard, relay);
-    origin_answer(shard, &origin, result);
+    if (!is_dropped) {
+        origin_answer(shard, &origin, result);
+    }
     router_send_ready(shard);
 }
 
@@ -227,6 +231,10 @@ static bool relay_send(struct shard *shard, struct relay *relay) {
     }
     if (!relay->by_mail && shard->peers[relay->target.value].version < PROTOCOL_WITH_PAGES) {
         operation.flags &= ~(uint32_t)(OPERATION_WHOLE | OPERATION_AT_FIRST); /* it has no large collections */
+    }
+    if (large_reads_may_postpone(shard, &operation, &relay->origin) &&
+        (relay->by_mail || shard->peers[relay->target.value].version >= PROTOCOL_WITH_POSTPONED_READS)) {
+        operation.flags |= OPERATION_MAY_POSTPONE;
     }
     bool lets_go = operation.kind == OPERATION_SETTLE && settle_lets_go(operation.value);
     /* Delegated operations must keep their order, so large ones do not take the bulk channel. */
@@ -571,6 +579,9 @@ void router_on_result(struct shard *shard, const struct source *source, struct v
     struct message_result message;
     if (!message_decode_result(body, &message)) {
         return;
+    }
+    if (source->lane == NULL) {
+        large_reads_mail_received(shard, &message.result);
     }
     const struct peer *peer = source->lane != NULL ? source->lane->peer : NULL;
     if (peer != NULL && message.result.regions == 0 && !ring_is_local(shard->ring, peer->member)) {

@@ -2,6 +2,7 @@
 
 #include "coordinator/coordinator.h"
 #include "coordinator/handover.h"
+#include "coordinator/large_reads.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/node_reads.h"
 #include "coordinator/read_batch.h"
@@ -26,6 +27,9 @@ void router_send_result(struct shard *shard, const struct origin *origin, const 
     if (output != NULL) {
         struct message_result message = {.request = origin->token, .result = *result};
         message_encode_result(output, &message);
+        if (origin->source.lane == NULL) {
+            large_reads_mail_sent(shard, result);
+        }
     }
 }
 
@@ -270,6 +274,10 @@ void router_on_operation(struct shard *shard, const struct source *source, struc
     }
     struct origin origin = {.source = *source, .token = message.request};
     bool is_mail = source->lane == NULL;
+    if (message.operation.kind == OPERATION_READ) {
+        origin.may_postpone = (message.operation.flags & OPERATION_MAY_POSTPONE) != 0;
+        message.operation.flags &= ~(uint32_t)OPERATION_MAY_POSTPONE;
+    }
     if (message.hopped || is_mail) {
         struct operation *operation = &message.operation;
         uint64_t age_ms =

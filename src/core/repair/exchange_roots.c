@@ -21,9 +21,10 @@ void exchange_spend(struct shard *shard, uint64_t bytes) {
 
 /* A replica that is being filled takes over the peer's eviction horizon, as it has taken over its tombstones. The two
  * must be equal at that moment, or the replica may have accepted an evicted key in between. */
-static void met(struct shard *shard, struct partition partition, struct member_index peer, uint64_t horizon) {
+static void met(struct shard *shard, struct partition partition, struct member_index peer,
+                struct horizon_report horizons) {
     if (informed_lacks(shard, partition, peer) || moves_must_meet(shard, partition)) {
-        horizons_adopt(shard, partition, (struct hybrid_time){horizon});
+        horizons_adopt(shard, partition, horizons);
     }
     recovery_found_equal(shard, partition, peer);
     informed_meet(shard, partition, peer);
@@ -92,10 +93,11 @@ static struct digest shared_roots(struct shard *shard, struct member_index peer,
     return hash128(buffer_view(&shard->encoded));
 }
 
-static void met_shared(struct shard *shard, struct member_index peer, uint32_t peer_shard, uint64_t horizon) {
+static void met_shared(struct shard *shard, struct member_index peer, uint32_t peer_shard,
+                       struct horizon_report horizons) {
     struct partition partition;
     for (uint32_t from = 0; next_shared(shard, peer, peer_shard, from, &partition); from = partition.value + 1u) {
-        met(shard, partition, peer, horizon);
+        met(shard, partition, peer, horizons);
     }
 }
 
@@ -117,7 +119,7 @@ static void send_summary(struct shard *shard, struct member_index peer, struct b
         .turns = shard->trees->turns,
         .your_losses = answered->losses,
         .your_turns = answered->turns,
-        .horizon = horizons_share(shard, peer).value,
+        .horizons = horizons_share(shard, peer),
     };
     size_t before = buffer_size(output);
     message_encode_summary(output, kind, &message);
@@ -184,7 +186,7 @@ void exchange_begin_round(struct shard *shard) {
 }
 
 static size_t begin_roots(struct shard *shard, struct member_index peer, struct buffer *output, uint32_t their_losses) {
-    return message_begin_roots(output, &(struct message_roots){.horizon = horizons_share(shard, peer).value,
+    return message_begin_roots(output, &(struct message_roots){.horizons = horizons_share(shard, peer),
                                                                .ring = ring_digest(shard->ring),
                                                                .losses = shard->exchange->losses,
                                                                .your_losses = their_losses});
@@ -237,12 +239,12 @@ void exchange_on_summary(struct shard *shard, const struct source *source, enum 
         return;
     }
     recovery_tell_changes(shard);
-    horizons_hear(shard, (struct hybrid_time){message.horizon});
+    horizons_hear(shard, message.horizons);
     bool is_up_to_date = message.your_losses == shard->exchange->losses && message.your_turns == shard->trees->turns;
     if (kind == MESSAGE_ALL_SAME) {
-        if (is_up_to_date && (message.horizon == 0 ||
+        if (is_up_to_date && (message.horizons.greatest.value == 0 ||
                               digest_equal(message.roots, shared_roots(shard, peer, source->lane->peer_shard)))) {
-            met_shared(shard, peer, source->lane->peer_shard, message.horizon);
+            met_shared(shard, peer, source->lane->peer_shard, message.horizons);
         }
         return;
     }
@@ -253,7 +255,7 @@ void exchange_on_summary(struct shard *shard, const struct source *source, enum 
         return;
     }
     if (kind == MESSAGE_SUMMARY_ANSWER && is_up_to_date) {
-        met_shared(shard, peer, source->lane->peer_shard, message.horizon);
+        met_shared(shard, peer, source->lane->peer_shard, message.horizons);
     }
     struct buffer *output = source_output(shard, source, 0);
     if (output != NULL) {
@@ -337,7 +339,7 @@ void exchange_on_roots(struct shard *shard, struct member_index peer, struct vie
     differing = ARENA_ARRAY(&shard->scratch, struct exchange_root, reader_left(&message.roots) / 19 + 1);
     buffer_clear(&shard->encoded);
     /* A peer that needs this shard's horizon must compare the roots itself. */
-    bool has_horizon = horizons_share(shard, peer).value != 0;
+    bool has_horizon = horizons_share(shard, peer).greatest.value != 0;
     size_t begun = has_horizon ? begin_roots(shard, peer, &shard->encoded, message.losses)
                                : message_begin_same(&shard->encoded, message.losses);
     bool is_same_to_tell = false;
@@ -353,7 +355,7 @@ void exchange_on_roots(struct shard *shard, struct member_index peer, struct vie
             continue;
         }
         if (message.your_losses == shard->exchange->losses) {
-            met(shard, root.partition, peer, message.horizon);
+            met(shard, root.partition, peer, message.horizons);
         }
         if (root.wants_answer) {
             if (has_horizon) {
@@ -386,7 +388,7 @@ void exchange_on_same(struct shard *shard, struct member_index peer, struct view
     }
     while (reader_left(&same) > 0 && message_next_same(&same, &partition)) {
         if (exchange_is_comparable(shard, peer, partition)) {
-            met(shard, partition, peer, 0);
+            met(shard, partition, peer, (struct horizon_report){0});
         }
     }
 }

@@ -55,6 +55,7 @@ void cache_index_release(struct shard *shard) {
     struct cache_index *index = shard->cache_index;
     for (size_t i = 0; i < LIMIT_KEYSPACES; i++) {
         buffer_release(&index->budgets[i].candidates);
+        buffer_release(&index->budgets[i].queued);
     }
     map_release(&index->entries);
     map_release(&index->trees);
@@ -89,9 +90,44 @@ void cache_index_follow_table(struct shard *shard) {
         index->budgets[i].gate = (struct gate){.state = GATE_OPEN};
         index->budgets[i].max_bytes =
             keyspace->max_bytes == 0 ? 0 : (keyspace->max_bytes - 1) / shard->options.shard_count + 1;
-        index->has_budgets = index->has_budgets || keyspace->max_bytes != 0;
+        index->budgets[i].is_implicit =
+            keyspace->max_bytes == 0 && keyspace_is_cache(keyspace) && shard->options.budget.record_bytes != 0;
+        if (index->budgets[i].is_implicit) {
+            index->budgets[i].max_bytes = shard->options.budget.record_bytes;
+        }
+        index->has_budgets = index->has_budgets || index->budgets[i].max_bytes != 0;
     }
     index->scan.state = index->has_budgets ? index->scan.state : CACHE_SCAN_DONE;
+}
+
+static uint64_t left_after(uint64_t bytes, uint64_t taken, uint64_t least) {
+    return bytes > taken + least ? bytes - taken : least;
+}
+
+/* Each cache may take what the others leave, and at least an equal part. Until the scan has ended, a cache's own
+ * records would be mistaken for other data. */
+void cache_index_share_memory(struct shard *shard) {
+    enum { LEAST_DIVISOR = 16 };
+    struct cache_index *index = shard->cache_index;
+    const struct storage *storage = &shard->options.storage;
+    uint64_t cached = 0;
+    uint64_t count = 0;
+    for (size_t i = 0; i < index->table->count; i++) {
+        cached += index->budgets[i].is_implicit ? index->budgets[i].used_bytes : 0;
+        count += index->budgets[i].is_implicit ? 1 : 0;
+    }
+    if (count == 0 || index->scan.state != CACHE_SCAN_DONE) {
+        return;
+    }
+    const uint64_t all = shard->options.budget.record_bytes;
+    const uint64_t other = left_after(storage->memory_bytes(storage->self), cached, 0);
+    const uint64_t shared = left_after(all, other, all / LEAST_DIVISOR);
+    for (size_t i = 0; i < index->table->count; i++) {
+        struct key_budget *budget = &index->budgets[i];
+        if (budget->is_implicit) {
+            budget->max_bytes = left_after(shared, cached - budget->used_bytes, shared / count + 1);
+        }
+    }
 }
 
 struct key_budget *cache_index_budget_of(const struct shard *shard, struct view key) {
@@ -136,27 +172,33 @@ static uint64_t bytes_of(const struct cache_entry *entry) {
 static void charge(struct cache_index *index, const struct cache_entry *entry, uint64_t bytes) {
     struct key_budget *budget = &index->budgets[entry->keyspace];
     budget->used_bytes += bytes;
-    budget->leaving_bytes += entry->state == ENTRY_LEAVING ? bytes : 0;
+    budget->leaving_bytes += entry->state == ENTRY_LEAVING || entry->state == ENTRY_QUEUED ? bytes : 0;
 }
 
-static struct cache_entry **candidates_of(const struct key_budget *budget) {
-    return (struct cache_entry **)(void *)budget->candidates.data;
+static struct cache_entry **entries_of(const struct buffer *array) {
+    return (struct cache_entry **)(void *)array->data;
 }
 
-static uint32_t count_candidates(const struct key_budget *budget) {
-    return (uint32_t)(buffer_size(&budget->candidates) / sizeof(struct cache_entry *));
+static uint32_t count_entries(const struct buffer *array) {
+    return (uint32_t)(buffer_size(array) / sizeof(struct cache_entry *));
+}
+
+static struct buffer *array_for(struct key_budget *budget, enum entry_state state) {
+    return state == ENTRY_CANDIDATE ? &budget->candidates : state == ENTRY_QUEUED ? &budget->queued : NULL;
 }
 
 static void set_state(struct cache_index *index, struct cache_entry *entry, enum entry_state state) {
-    struct key_budget *budget = &index->budgets[entry->keyspace];
-    if (entry->state == ENTRY_CANDIDATE && state != ENTRY_CANDIDATE) {
-        struct cache_entry *last = candidates_of(budget)[count_candidates(budget) - 1];
+    struct buffer *from = array_for(&index->budgets[entry->keyspace], (enum entry_state)entry->state);
+    struct buffer *to = array_for(&index->budgets[entry->keyspace], state);
+    if (from != NULL && from != to) {
+        struct cache_entry *last = entries_of(from)[count_entries(from) - 1];
         last->position = entry->position;
-        candidates_of(budget)[entry->position] = last;
-        buffer_truncate(&budget->candidates, buffer_size(&budget->candidates) - sizeof(struct cache_entry *));
-    } else if (entry->state != ENTRY_CANDIDATE && state == ENTRY_CANDIDATE) {
-        entry->position = count_candidates(budget);
-        buffer_append(&budget->candidates, (const void *)&entry, sizeof(struct cache_entry *));
+        entries_of(from)[entry->position] = last;
+        buffer_truncate(from, buffer_size(from) - sizeof(struct cache_entry *));
+    }
+    if (to != NULL && from != to) {
+        entry->position = count_entries(to);
+        buffer_append(to, (const void *)&entry, sizeof(struct cache_entry *));
     }
     charge(index, entry, -bytes_of(entry));
     entry->state = (uint8_t)state;
@@ -170,9 +212,21 @@ void cache_index_set_leaving(struct cache_index *index, struct cache_entry *entr
     set_state(index, entry, is_leaving ? ENTRY_LEAVING : is_protected ? ENTRY_PROTECTED : ENTRY_CANDIDATE);
 }
 
+void cache_index_set_queued(struct cache_index *index, struct cache_entry *entry) {
+    set_state(index, entry, ENTRY_QUEUED);
+}
+
+static struct cache_entry *sample(struct cache_index *index, const struct buffer *array) {
+    uint32_t count = count_entries(array);
+    return count == 0 ? NULL : entries_of(array)[rng_below(&index->rng, count)];
+}
+
 struct cache_entry *cache_index_sample(struct cache_index *index, const struct key_budget *budget) {
-    uint32_t count = count_candidates(budget);
-    return count == 0 ? NULL : candidates_of(budget)[rng_below(&index->rng, count)];
+    return sample(index, &budget->candidates);
+}
+
+struct cache_entry *cache_index_sample_queued(struct cache_index *index, const struct key_budget *budget) {
+    return sample(index, &budget->queued);
 }
 
 static struct cache_entry *entry_of(struct map_node *node) {
@@ -330,6 +384,7 @@ void cache_index_stored(struct shard *shard, struct view key, const struct objec
     struct cache_entry *entry = cache_index_find(shard, key);
     entry = entry != NULL ? entry : add_entry(shard, budget, key);
     entry->expires_at_ms = life.is_key ? life.expires_at_ms : 1;
+    entry->written = object->context.greatest;
     cache_usage_written(shard, entry, hybrid_time_wall(object->context.greatest));
     set_contents(shard->cache_index, entry, record_bytes + 2 * key.size + CACHE_KEY_OVERHEAD_BYTES,
                  object->collection != NULL ? object->collection->generation : 0);

@@ -20,6 +20,7 @@ enum { CACHE_KEY_OVERHEAD_BYTES = 128, CACHE_NODE_OVERHEAD_BYTES = 96 };
 enum entry_state {
     ENTRY_PROTECTED, /* the policy does not allow its eviction */
     ENTRY_CANDIDATE,
+    ENTRY_QUEUED,  /* it was chosen, and waits for its check in other regions (coordinator/victim_checks.h) */
     ENTRY_LEAVING, /* it was chosen, and waits for the disk or for its deletion */
 };
 
@@ -28,8 +29,9 @@ struct cache_entry {
     struct cache_tree *tree;
     uint64_t used_ms;       /* wall clock */
     uint64_t expires_at_ms; /* 0: never; 1: it is a tombstone */
+    struct hybrid_time written;
     uint32_t record_bytes;
-    uint32_t position; /* among the candidates */
+    uint32_t position; /* among the candidates, or the queued entries */
     uint32_t key_bytes;
     uint8_t keyspace;  /* index in the table */
     uint8_t state;     /* enum entry_state */
@@ -49,10 +51,11 @@ struct gate {
 struct key_budget {
     enum eviction_policy policy;
     uint64_t max_bytes; /* 0: its keys are not indexed */
+    bool is_implicit;   /* it has no `maxmemory`, and gets the memory that other records leave free */
     uint64_t used_bytes;
     uint64_t leaving_bytes;
     struct gate gate;
-    struct buffer candidates; /* struct cache_entry * */
+    struct buffer candidates, queued; /* struct cache_entry * */
 };
 
 enum cache_scan_state { CACHE_SCAN_DONE, CACHE_SCAN_WANTED, CACHE_SCAN_KEYS, CACHE_SCAN_NODES };
@@ -79,6 +82,8 @@ struct cache_index {
 void cache_index_init(struct shard *shard);
 void cache_index_release(struct shard *shard);
 void cache_index_follow_table(struct shard *shard);
+/* Adjusts the implicit budgets to what the store holds now. */
+void cache_index_share_memory(struct shard *shard);
 
 /* ---- changes of the store ---- */
 
@@ -99,7 +104,9 @@ struct cache_entry *cache_index_find(const struct shard *shard, struct view key)
 struct cache_entry *cache_index_find_hash(const struct shard *shard, uint64_t key_hash);
 struct key_budget *cache_index_budget_of(const struct shard *shard, struct view key);
 struct cache_entry *cache_index_sample(struct cache_index *index, const struct key_budget *budget);
+struct cache_entry *cache_index_sample_queued(struct cache_index *index, const struct key_budget *budget);
 
+void cache_index_set_queued(struct cache_index *index, struct cache_entry *entry);
 /* Makes the entry LEAVING, or else whatever the policy says. */
 void cache_index_set_leaving(struct cache_index *index, struct cache_entry *entry, bool is_leaving);
 /* Schedules the `pressure` alarm for the next step. */
@@ -115,15 +122,16 @@ static inline bool key_budget_needs_eviction(const struct key_budget *budget) {
            buffer_size(&budget->candidates) > 0;
 }
 
-/* The budget is used up, and nothing can be evicted. */
+/* The budget is used up, and nothing can be evicted. Without a `maxmemory`, only `memory-limit` refuses writes. */
 static inline bool key_budget_is_full(const struct key_budget *budget) {
-    return key_budget_staying_bytes(budget) > budget->max_bytes && buffer_size(&budget->candidates) == 0;
+    return !budget->is_implicit && key_budget_staying_bytes(budget) > budget->max_bytes &&
+           buffer_size(&budget->candidates) == 0;
 }
 
 /* Writes should wait for evictions. */
 static inline bool key_budget_is_exceeded(const struct key_budget *budget) {
     uint64_t bytes = key_budget_staying_bytes(budget);
-    return bytes > budget->max_bytes && bytes > budget->gate.level_bytes && !key_budget_is_full(budget);
+    return bytes > budget->max_bytes && bytes > budget->gate.level_bytes && buffer_size(&budget->candidates) > 0;
 }
 
 bool cache_index_is_full(const struct shard *shard, struct view key);

@@ -1,7 +1,7 @@
 /* Eviction without tombstones (docs/internals/eviction.md, models/evict.pml).
  *
- * For each Merkle segment, a replica keeps a *horizon*: the greatest timestamp of anything that it has evicted there.
- * The horizon acts as a tombstone for every key that the replica does not have, and leaves the others alone.
+ * For each keyspace and Merkle segment, a replica keeps a *horizon*: the greatest timestamp of anything that it has
+ * evicted there. The horizon acts as a tombstone for every key that the replica does not have, and for no other.
  *
  *      absent  -- a copy arrives that was born after the horizon -->  present; its `after` is at least the horizon
  *      absent  -- any other unpinned copy arrives                -->  absent; the horizon covers that copy
@@ -14,6 +14,7 @@
 
 #include "ring/ring.h"
 #include "version/object.h"
+#include "wire/eviction_message.h"
 
 struct shard;
 
@@ -22,7 +23,7 @@ struct partition_horizons {
     struct hybrid_time *segments; /* NULL until the first eviction */
 };
 
-struct horizons {
+struct keyspace_horizons {
     struct partition_horizons *partitions;
     struct hybrid_time greatest; /* only this one is stored, and a restart gives it to every segment */
     /* The greatest that anti-entropy has sent or received. New keys start after it, so that a replica which has
@@ -30,7 +31,17 @@ struct horizons {
     struct hybrid_time shared;
 };
 
+struct horizons {
+    const struct keyspace_table *table;
+    struct keyspace_horizons *keyspaces; /* in the order of the table */
+    struct arena memory;
+    struct hybrid_time greatest, shared; /* of all keyspaces */
+};
+
 void horizons_init(struct shard *shard);
+void horizons_release(struct shard *shard);
+/* A keyspace that takes over keys from another inherits that keyspace's horizons. */
+void horizons_follow_table(struct shard *shard);
 
 /* False if the object can be stored as it is. */
 static inline bool horizons_concern(const struct horizons *horizons, const struct object *object) {
@@ -40,6 +51,8 @@ static inline bool horizons_concern(const struct horizons *horizons, const struc
 /* The least horizon that a replica needs once it has evicted the object. */
 struct hybrid_time horizon_covering(const struct object *object);
 struct hybrid_time horizons_at(const struct shard *shard, struct partition partition, struct view key);
+/* The time after which a new copy of the key should be born. */
+struct hybrid_time horizons_shared(const struct shard *shard, struct view key);
 void horizons_raise(struct shard *shard, struct partition partition, struct view key, struct hybrid_time horizon);
 /* The object's lifetime once it knows of that horizon. It is pinned if the keyspace's policy requires that. */
 struct lifetime lifetime_after(const struct keyspace *keyspace, const struct object *object,
@@ -47,11 +60,11 @@ struct lifetime lifetime_after(const struct keyspace *keyspace, const struct obj
 /* Asks the other replicas to evict the key too. */
 void horizons_notify(struct shard *shard, struct partition partition, struct view key, struct hybrid_time horizon);
 
-/* The horizon for an anti-entropy message to that peer. */
-struct hybrid_time horizons_share(struct shard *shard, struct member_index peer);
-void horizons_hear(struct shard *shard, struct hybrid_time horizon);
-/* This replica has the same keys as a peer with that horizon. */
-void horizons_adopt(struct shard *shard, struct partition partition, struct hybrid_time horizon);
+/* The horizons for an anti-entropy message to that peer, in scratch memory. */
+struct horizon_report horizons_share(struct shard *shard, struct member_index peer);
+void horizons_hear(struct shard *shard, struct horizon_report report);
+/* This replica has the same keys as a peer with those horizons. */
+void horizons_adopt(struct shard *shard, struct partition partition, struct horizon_report report);
 /* This shard has become a replica of the partition, and must accept its old keys. */
 void horizons_clear(struct shard *shard, struct partition partition);
 

@@ -20,6 +20,7 @@ enum alarm_kind {
     ALARM_FAREWELL,
     ALARM_REAPER,
     ALARM_EVICTION,
+    ALARM_MEMORY,
     ALARM_EXPIRY,
     ALARM_LISTING,
     ALARM_WAIT,

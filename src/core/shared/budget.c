@@ -37,6 +37,27 @@ size_t budget_default_transaction_bytes(uint64_t memory_limit) {
     return clamp(limit / TRANSACTION_DIVISOR, TRANSACTION_BYTES_MIN, TRANSACTION_BYTES_MAX);
 }
 
+size_t budget_record_bytes(uint64_t memory_limit) {
+    enum { PROCESS_BYTES = 128 * 1024 * 1024 };
+    uint64_t spare = memory_limit > PROCESS_BYTES ? memory_limit - PROCESS_BYTES : 0;
+    return clamp(spare / 3 * 2, (size_t)(memory_limit / 3), SIZE_MAX);
+}
+
+void budget_init_shared(struct memory_budget *shared, uint64_t memory_limit) {
+    enum { TRANSIT_BYTES_MIN = 1024 * 1024, TRANSIT_BYTES_MAX = 256 * 1024 * 1024 };
+    *shared = (struct memory_budget){
+        .tight_bytes = (size_t)(memory_limit / 8),
+        .full_bytes = clamp(memory_limit / 8 * 3, REPLY_BYTES_MIN, SIZE_MAX),
+        .write_bytes = (size_t)(memory_limit / 8),
+        .transit_bytes = clamp(memory_limit / 32, TRANSIT_BYTES_MIN, TRANSIT_BYTES_MAX),
+    };
+}
+
+bool budget_is_exceeded(const struct budget *budget, enum memory_use use, size_t least_bytes) {
+    return budget->shared != NULL &&
+           memory_budget_used(budget->shared, use) > clamp(budget->shared->full_bytes, least_bytes, SIZE_MAX);
+}
+
 void budget_set_transaction_bytes(struct budget *budget, size_t bytes) {
     budget->transaction_bytes = bytes;
     budget->locked_bytes = bytes + bytes / 8 + LIMIT_RESTORED_BYTES;

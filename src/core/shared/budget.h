@@ -3,10 +3,10 @@
 #ifndef GRAMME_CORE_SHARED_BUDGET_H
 #define GRAMME_CORE_SHARED_BUDGET_H
 
-#include <stddef.h>
-#include <stdint.h>
+#include "base/memory_budget.h"
 
 struct budget {
+    struct memory_budget *shared; /* by all shards of the node; NULL: no limit */
     size_t reply_bytes;
     /* `script-memory-limit`: for the keys that a transaction has read, its changes, its messages and its Lua values. */
     size_t transaction_bytes;
@@ -26,11 +26,18 @@ struct budget {
     /* For each of a shard's tables of client-side caching: tracked keys, watches, and expiries under prefixes.
      */
     size_t tracking_bytes;
+    /* Of one shard's records, beyond which caches without a `maxmemory` evict. 0: the records are on disk. */
+    size_t record_bytes;
 };
 
 /* `memory_limit` is that of the whole node; 0: none. The largest value can always be read and renamed. */
 size_t budget_default_transaction_bytes(uint64_t memory_limit);
+/* How much of `memory_limit` the records of a node with `storage memory` can safely fill. */
+size_t budget_record_bytes(uint64_t memory_limit);
 struct budget budget_for(uint64_t memory_limit, uint32_t shard_count);
+void budget_init_shared(struct memory_budget *shared, uint64_t memory_limit);
+/* Whether the locks or the scripts of all shards take too much. `least_bytes` is always allowed. */
+bool budget_is_exceeded(const struct budget *budget, enum memory_use use, size_t least_bytes);
 void budget_set_transaction_bytes(struct budget *budget, size_t bytes);
 
 #endif

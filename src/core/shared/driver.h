@@ -101,6 +101,7 @@ struct shard_options {
     struct view witnessed;          /* store_birth.witnessed: lent for shard_new() alone */
     bool is_rolled_back;            /* store_birth.is_rolled_back */
     struct hybrid_time horizon;     /* store_birth.horizon */
+    struct view horizon_lists;      /* store_birth.horizon_lists: lent for shard_new() only */
     uint64_t fence_floor;           /* store_birth.fence_floor */
     struct floors flush_floor;      /* store_birth.flush_floor */
     bool was_cleaned;               /* and what it held of partitions that it is no owner of any more is gone */

@@ -25,6 +25,7 @@
 
 #include "base/figure.h"
 #include "base/identity.h"
+#include "shared/alarm.h"
 #include "shared/budget.h"
 #include "wire/operation.h"
 
@@ -51,6 +52,8 @@ enum load_steps {
 
 struct load {
     struct budget budget;
+    struct memory_account lock_account, script_account;
+    struct alarm memory_poll;
     uint32_t requests;     /* operations under way, coordinated here or forwarded */
     uint64_t bytes;        /* of these */
     uint32_t locks;        /* of these, keys that are locked for transactions; they wait, and crowd nobody out */

@@ -30,6 +30,7 @@ enum origin_kind {
     ORIGIN_REDO,          /* transactions/redo.h */
     ORIGIN_ITEM_REMOVAL,  /* queues/item_leases.h */
     ORIGIN_EVICTION,      /* coordinator/eviction.h */
+    ORIGIN_VICTIM_CHECK,  /* coordinator/victim_checks.h */
     ORIGIN_EXPIRY,        /* coordinator/expiry_announcer.h */
     ORIGIN_CONVERSION,    /* upgrade/conversion.h */
     ORIGIN_DELEGATION,    /* coordinator/delegation.h */
@@ -38,6 +39,7 @@ enum origin_kind {
 
 struct origin {
     enum origin_kind kind;
+    bool may_postpone;    /* MESSAGE: coordinator/large_reads.h */
     struct source source; /* of ORIGIN_MESSAGE; otherwise zero */
     uint64_t token;       /* identifies the operation to its sender */
 };

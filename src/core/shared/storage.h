@@ -157,9 +157,11 @@ struct storage {
     /* Writes down what others told of their stores (members/witness.h), soon. No event follows. */
     enum storage_status (*remember_witness)(void *self, struct view list);
 
-    /* Stores the shard's greatest eviction horizon. It is durable whenever a later write is. No event follows. NULL if
-     * nothing outlives the process. */
-    void (*remember_horizon)(void *self, struct hybrid_time horizon);
+    /* The bytes of all records. NULL unless they are all in memory. */
+    size_t (*memory_bytes)(void *self);
+    /* Stores the shard's eviction horizons (struct horizon_report). They are durable whenever a later write is. No
+     * event follows. NULL if nothing outlives the process. */
+    void (*remember_horizons)(void *self, struct hybrid_time greatest, struct view list);
 
     /* Makes the hybrid clock's bound durable (fsynced, whatever the keyspaces say). */
     enum storage_status (*remember_clock)(void *self, struct hybrid_time bound, uint64_t token);

@@ -38,6 +38,8 @@ static void count_bytes(struct runner *runner, size_t bytes) {
     size_t *total = runner->state == RUNNER_IDLE ? &runners->idle_bytes : &runners->busy_bytes;
     *total = *total - runner->bytes + bytes;
     runner->bytes = bytes;
+    struct load *load = &runner->shard->load;
+    (void)memory_budget_report(load->budget.shared, MEMORY_FOR_SCRIPTS, &load->script_account, runners->busy_bytes);
 }
 
 static void free_runner(struct runner *runner) {
@@ -169,7 +171,9 @@ static void check_limits(struct runner *runner) {
     if (limit_ms != 0 &&
         runner->ran_ns > limit_ms * NS_PER_MS + runner->scripting.run.key_count * US_PER_KEY * NS_PER_US) {
         runner->error = LIMIT_ERROR_TRANSACTION_TIME;
-    } else if (runner->bytes > SMALL_JOB_BYTES && shard->runners->busy_bytes > bytes_max) {
+    } else if (runner->bytes > SMALL_JOB_BYTES &&
+               (shard->runners->busy_bytes > bytes_max ||
+                budget_is_exceeded(&shard->load.budget, MEMORY_FOR_SCRIPTS, bytes_max))) {
         runner->error = runner->bytes > bytes_max ? LIMIT_ERROR_TRANSACTION_MEMORY : CROWDED_ERROR;
     }
 }

@@ -144,10 +144,6 @@ static void begin_segment(struct call *call) {
     front->statistics.unisolated_reads += segment->reads_several_keys && !has_commands ? 1 : 0;
     if (plan.route == BATCH_ONE_BY_ONE) {
         begin_batch(front, session, call->reply);
-    } else if (!session->batch->is_running && backlogs_are_full(front, session->backlog.counted_bytes)) {
-        session_end_batch(front, session);
-        watched_clear(session);
-        call_error(call, VIEW(BACKLOG_FULL_ERROR)); /* its reply may be long, and cannot be dropped */
     } else {
         submit(call, &plan);
     }

@@ -1,0 +1,86 @@
+/* The memory that the commands of all shards of a node share (docs/internals/memory.md).
+ *
+ * Each shard reports what it holds through an account. Small changes are not reported, so ordinary commands do not
+ * write to memory that other threads read.
+ *
+ * Commands that each hold a part of what they need could wait for each other for ever. A *permit* prevents that: one
+ * holder at a time may go on while the others wait. */
+#ifndef GRAMME_BASE_MEMORY_BUDGET_H
+#define GRAMME_BASE_MEMORY_BUDGET_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum { MEMORY_LARGE_BYTES = 64 * 1024 };
+
+enum memory_use {
+    MEMORY_FOR_CLIENTS, /* input, queued commands, parts of replies and unread replies */
+    MEMORY_FOR_WRITES,  /* the estimated needs of large writes in progress */
+    MEMORY_FOR_LOCKS,
+    MEMORY_FOR_SCRIPTS,
+    MEMORY_USE_COUNT,
+};
+
+enum memory_permit {
+    PERMIT_RECEIVE, /* the rest of a large command */
+    PERMIT_WRITE,   /* next, so that smaller writes cannot starve a large one */
+    PERMIT_GATHER,  /* the rest of a long reply */
+    PERMIT_DECODE,  /* very many elements in one step */
+    PERMIT_COUNT,
+};
+
+struct memory_budget {
+    size_t tight_bytes;   /* of clients, beyond which they need a permit */
+    size_t full_bytes;    /* of clients, beyond which there is no permit */
+    size_t write_bytes;   /* a single write may need more */
+    size_t transit_bytes; /* of results on their way to another node, or between shards */
+    _Atomic size_t used[MEMORY_USE_COUNT];
+    _Atomic size_t mail_bytes; /* of large results between shards */
+    _Atomic(const void *) permits[PERMIT_COUNT];
+    _Atomic uint64_t progress_ns; /* when a holder of much memory last made progress */
+};
+
+/* One shard's part of one use. */
+struct memory_account {
+    size_t reported_bytes;
+};
+
+static inline size_t memory_budget_used(const struct memory_budget *budget, enum memory_use use) {
+    return atomic_load_explicit(&budget->used[use], memory_order_relaxed);
+}
+
+/* The account now holds `bytes`. Returns what the whole node holds for that use. Without a budget, that is 0. */
+static inline size_t memory_budget_report(struct memory_budget *budget, enum memory_use use,
+                                          struct memory_account *account, size_t bytes) {
+    if (budget == NULL) {
+        return 0;
+    }
+    const size_t rounded = bytes - bytes % MEMORY_LARGE_BYTES;
+    if (rounded != account->reported_bytes) { /* a decrease wraps around */
+        atomic_fetch_add_explicit(&budget->used[use], rounded - account->reported_bytes, memory_order_relaxed);
+        account->reported_bytes = rounded;
+    }
+    return memory_budget_used(budget, use) + (bytes - rounded);
+}
+
+/* NULL if the permit is free. */
+static inline const void *memory_permit_holder(const struct memory_budget *budget, enum memory_permit permit) {
+    return atomic_load_explicit(&budget->permits[permit], memory_order_relaxed);
+}
+
+/* True if the holder has the permit now, or had it already. */
+static inline bool memory_permit_take(struct memory_budget *budget, enum memory_permit permit, const void *holder) {
+    const void *found = NULL;
+    return atomic_compare_exchange_strong(&budget->permits[permit], &found, holder) || found == holder;
+}
+
+/* Does nothing unless the holder has the permit. */
+static inline void memory_permit_give(struct memory_budget *budget, enum memory_permit permit, const void *holder) {
+    if (memory_permit_holder(budget, permit) == holder) {
+        atomic_store(&budget->permits[permit], NULL);
+    }
+}
+
+#endif

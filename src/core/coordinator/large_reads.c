@@ -1,0 +1,134 @@
+#include "coordinator/large_reads.h"
+
+#include "front/backlog.h"
+#include "front/postponed_reads.h"
+#include "front/reservations.h"
+#include "links/lane.h"
+#include "shared/shard_state.h"
+#include "wire/limit_errors.h"
+
+enum { POLL_MS = 1 };
+
+bool large_reads_may_postpone(const struct shard *shard, const struct operation *operation,
+                              const struct origin *origin) {
+    return operation->kind == OPERATION_READ && (operation->flags & OPERATION_WAITS) == 0 &&
+           shard->load.budget.shared != NULL && (origin->kind == ORIGIN_CLIENT || origin->may_postpone);
+}
+
+static struct result postponement(struct shard *shard, size_t bytes) {
+    uint8_t *size = arena_take(&shard->scratch, VARINT_BYTES_MOST);
+    return (struct result){.outcome = OUTCOME_BUSY,
+                           .context = view_of(size, (size_t)(varint_store(size, bytes) - size)),
+                           .detail = VIEW(BACKLOG_FULL_ERROR)};
+}
+
+/* ---- results ---- */
+
+static bool is_large(const struct result *result) {
+    return result->object.size >= MEMORY_LARGE_BYTES;
+}
+
+static bool is_congested(struct shard *shard, const struct source *source, size_t bytes) {
+    const struct memory_budget *budget = shard->load.budget.shared;
+    if (source->lane == NULL) {
+        return atomic_load_explicit(&budget->mail_bytes, memory_order_relaxed) >= budget->transit_bytes;
+    }
+    const struct buffer *output = source_output(shard, source, bytes);
+    return output != NULL && buffer_size(output) >= budget->transit_bytes / shard->options.shard_count;
+}
+
+static bool intercept_for_client(struct shard *shard, const struct operation *operation, uint64_t token,
+                                 const struct result *result) {
+    const struct memory_budget *budget = shard->load.budget.shared;
+    size_t bytes = result->object.size;
+    if (result->outcome == OUTCOME_BUSY && result->context.size > 0) {
+        struct reader reader = reader_of(result->context);
+        const uint64_t reported = read_varint(&reader);
+        bytes = reported < LIMIT_MESSAGE_BYTES ? (size_t)reported : LIMIT_MESSAGE_BYTES;
+    } else if (result->outcome != OUTCOME_DONE ||
+               (!is_large(result) && memory_budget_used(budget, MEMORY_FOR_CLIENTS) <= budget->tight_bytes) ||
+               postponed_reads_reserve(shard->front, token, bytes, shard_now(shard))) {
+        return false;
+    }
+    postponed_reads_add(shard->front, token, operation, bytes, shard_now(shard));
+    return true;
+}
+
+bool large_reads_intercept(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                           const struct result *result) {
+    if (!large_reads_may_postpone(shard, operation, origin)) {
+        return false;
+    }
+    if (origin->kind == ORIGIN_CLIENT) {
+        return intercept_for_client(shard, operation, origin->token, result);
+    }
+    if (!is_large(result) || !is_congested(shard, &origin->source, result->object.size)) {
+        return false;
+    }
+    const struct result postponed = postponement(shard, result->object.size);
+    origin_answer(shard, origin, &postponed);
+    return true;
+}
+
+void large_reads_mail_sent(const struct shard *shard, const struct result *result) {
+    if (is_large(result) && shard->load.budget.shared != NULL) {
+        atomic_fetch_add_explicit(&shard->load.budget.shared->mail_bytes, result->object.size, memory_order_relaxed);
+    }
+}
+
+void large_reads_mail_received(const struct shard *shard, const struct result *result) {
+    if (is_large(result) && shard->load.budget.shared != NULL) {
+        atomic_fetch_sub_explicit(&shard->load.budget.shared->mail_bytes, result->object.size, memory_order_relaxed);
+    }
+}
+
+/* ---- decoding ---- */
+
+size_t large_reads_decode_bytes(const struct shard *shard, const struct operation *operation,
+                                const struct origin *origin) {
+    enum { WITHOUT_PERMIT_DIVISOR = 4 };
+    const struct budget *budget = &shard->load.budget;
+    if (shard->options.shard_count == 1 || !large_reads_may_postpone(shard, operation, origin) ||
+        memory_permit_holder(budget->shared, PERMIT_DECODE) == shard) {
+        return budget->command_bytes;
+    }
+    return budget->command_bytes / WITHOUT_PERMIT_DIVISOR / shard->options.shard_count;
+}
+
+/* The permit lasts until the next poll, because the step's scratch memory is freed only when another step begins. */
+bool large_reads_take_permit(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                             struct result *result) {
+    struct memory_budget *budget = shard->load.budget.shared;
+    if (!view_equal(result->object, VIEW("-" LIMIT_ERROR_ELEMENTS "\r\n")) ||
+        large_reads_decode_bytes(shard, operation, origin) == shard->load.budget.command_bytes) {
+        return false;
+    }
+    if (!memory_permit_take(budget, PERMIT_DECODE, shard)) {
+        *result = postponement(shard, budget->transit_bytes);
+        return false;
+    }
+    large_reads_schedule_poll(shard);
+    return true;
+}
+
+/* ---- polling ---- */
+
+void large_reads_schedule_poll(void *self) {
+    struct shard *shard = self;
+    struct alarm *alarm = &shard->load.memory_poll;
+    if (!timer_is_scheduled(&alarm->timer)) {
+        alarm->kind = ALARM_MEMORY;
+        timers_schedule(&shard->timers, &alarm->timer, instant_after_ms(shard_now(shard), POLL_MS));
+    }
+}
+
+/* A deferred read may have filled this very step. */
+void large_reads_on_alarm(struct shard *shard) {
+    if (load_step_is_full(shard)) {
+        large_reads_schedule_poll(shard);
+    } else {
+        memory_permit_give(shard->load.budget.shared, PERMIT_DECODE, shard);
+    }
+    reservations_poll(shard->front, shard_now(shard));
+    postponed_reads_poll(shard->front, shard_wall(shard), &shard->scratch);
+}

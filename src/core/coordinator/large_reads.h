@@ -1,0 +1,36 @@
+/* Keeps the results of clients' reads within the node's memory budget (docs/internals/memory.md). A result that does
+ * not fit, here or on the way to its client, is dropped. The client's shard learns only its size, and repeats the read
+ * later (front/postponed_reads.h). */
+#ifndef GRAMME_CORE_COORDINATOR_LARGE_READS_H
+#define GRAMME_CORE_COORDINATOR_LARGE_READS_H
+
+#include "shared/origin.h"
+
+enum {
+    PROTOCOL_WITH_POSTPONED_READS = 11,
+    /* Of a READ, only in a message: it may be answered BUSY, with the size of its result as a varint in `context`. */
+    OPERATION_MAY_POSTPONE = OPERATION_SETS_FLOOR,
+};
+
+bool large_reads_may_postpone(const struct shard *shard, const struct operation *operation,
+                              const struct origin *origin);
+/* Returns true if the result has been dropped. The caller must then not answer the origin. */
+bool large_reads_intercept(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                           const struct result *result);
+/* A result has been sent to another shard of this node, or has arrived from one. */
+void large_reads_mail_sent(const struct shard *shard, const struct result *result);
+void large_reads_mail_received(const struct shard *shard, const struct result *result);
+
+/* The memory for the elements that the operation may decode now. One shard at a time gets a command's whole limit. */
+size_t large_reads_decode_bytes(const struct shard *shard, const struct operation *operation,
+                                const struct origin *origin);
+/* Returns true if the read has run out of that memory, and may run again with more. If another shard has the whole
+ * limit, this changes the result into one that postpones the read. */
+bool large_reads_take_permit(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                             struct result *result);
+
+/* The front's poll_memory(). */
+void large_reads_schedule_poll(void *self);
+void large_reads_on_alarm(struct shard *shard);
+
+#endif

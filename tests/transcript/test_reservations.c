@@ -1,0 +1,126 @@
+/* Commands that wait for the node's memory budget (front/reservations.h). The tests play the other shards' use of it.
+ */
+#include "core_harness.h"
+#include "front/session.h"
+#include "shared/shard_state.h"
+
+enum { MEMORY_LIMIT = 256 << 20, PART_BYTES = 100000 };
+
+static struct rig *node_new(struct memory_budget *shared) {
+    struct budget budget = budget_for(MEMORY_LIMIT, 1);
+    budget_init_shared(shared, MEMORY_LIMIT);
+    budget.shared = shared;
+    struct rig *rig = rig_new((struct rig_options){.members = 1, .replicas = 1, .budget = budget});
+    rig->disk.writes_at_once = true;
+    client(rig, "SET k x*300000");
+    client_of(rig, 1, "PING");
+    rig_forget(rig);
+    return rig;
+}
+
+static void node_free(struct rig *rig, struct memory_budget *shared) {
+    pass_ms(rig, 200);
+    for (enum memory_use use = 0; use < MEMORY_USE_COUNT; use++) {
+        assert_int_equal(memory_budget_used(shared, use), 0);
+    }
+    for (enum memory_permit permit = 0; permit < PERMIT_COUNT; permit++) {
+        assert_null(memory_permit_holder(shared, permit));
+    }
+    rig_forget(rig);
+    rig_free(rig);
+}
+
+static void send_bytes(struct rig *rig, int number, struct view bytes) {
+    step_begin(rig);
+    shard_session_input(rig->shard, rig->sessions[number], bytes, rig->moment);
+    step_end(rig);
+}
+
+static void begin_large_set(struct rig *rig, int number) {
+    static const uint8_t part[PART_BYTES];
+    send_bytes(rig, number, VIEW("*3\r\n$3\r\nSET\r\n$1\r\nl\r\n$100001\r\n"));
+    send_bytes(rig, number, view_of(part, sizeof(part)));
+}
+
+static void a_read_waits_for_memory_and_keeps_its_place(void **state) {
+    (void)state;
+    struct memory_budget shared;
+    struct rig *rig = node_new(&shared);
+    shared.used[MEMORY_FOR_CLIENTS] += MEMORY_LIMIT;
+    client(rig, "STRLEN k");
+    client(rig, "SET k short");
+    client_of(rig, 1, "INCR small");
+    pass_ms(rig, 100);
+    assert_null(last_reply(rig, 0));
+    assert_string_equal(last_reply(rig, 1), ":1");
+    shared.used[MEMORY_FOR_CLIENTS] -= MEMORY_LIMIT;
+    pass_ms(rig, 5);
+    assert_true(was_said(rig, "client: :300000\nclient: OK"));
+    node_free(rig, &shared);
+}
+
+static void a_large_write_outwaits_other_writes(void **state) {
+    (void)state;
+    struct memory_budget shared;
+    struct rig *rig = node_new(&shared);
+    shared.used[MEMORY_FOR_WRITES] += MEMORY_LIMIT;
+    client(rig, "SET k y*100000");
+    pass_ms(rig, 3000);
+    assert_null(last_reply(rig, 0));
+    shared.used[MEMORY_FOR_WRITES] -= MEMORY_LIMIT;
+    pass_ms(rig, 5);
+    assert_string_equal(last_reply(rig, 0), "OK");
+    node_free(rig, &shared);
+}
+
+static void commands_fail_when_no_memory_is_being_freed(void **state) {
+    (void)state;
+    struct memory_budget shared;
+    struct rig *rig = node_new(&shared);
+    shared.used[MEMORY_FOR_CLIENTS] += MEMORY_LIMIT;
+    begin_large_set(rig, 0);
+    assert_false(session_wants_input(rig->sessions[0]));
+    client_of(rig, 1, "MGET k k");
+    client_of(rig, 2, "MULTI");
+    client_of(rig, 2, "DEL k");
+    client_of(rig, 2, "EXEC");
+    pass_ms(rig, 3000);
+    assert_true(session_wants_input(rig->sessions[0]));
+    send_bytes(rig, 0, VIEW("x\r\n"));
+    shared.used[MEMORY_FOR_CLIENTS] -= MEMORY_LIMIT;
+    for (int number = 0; number < 3; number++) {
+        assert_memory_equal(last_reply(rig, number), "-BUSY", 5);
+        client_of(rig, number, "EXISTS k");
+        assert_string_equal(last_reply(rig, number), ":1");
+    }
+    node_free(rig, &shared);
+}
+
+static void a_client_that_stops_sending_loses_its_permit(void **state) {
+    (void)state;
+    struct memory_budget shared;
+    struct rig *rig = node_new(&shared);
+    shared.used[MEMORY_FOR_CLIENTS] += 2 * shared.tight_bytes;
+    begin_large_set(rig, 0);
+    begin_large_set(rig, 1);
+    assert_true(session_wants_input(rig->sessions[0]));
+    assert_false(session_wants_input(rig->sessions[1]));
+    pass_ms(rig, 800);
+    for (int number = 1; number >= 0; number--) {
+        assert_true(session_wants_input(rig->sessions[number]));
+        send_bytes(rig, number, VIEW("x\r\n"));
+        assert_string_equal(last_reply(rig, number), "OK");
+    }
+    shared.used[MEMORY_FOR_CLIENTS] -= 2 * shared.tight_bytes;
+    node_free(rig, &shared);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_read_waits_for_memory_and_keeps_its_place),
+        cmocka_unit_test(a_large_write_outwaits_other_writes),
+        cmocka_unit_test(commands_fail_when_no_memory_is_being_freed),
+        cmocka_unit_test(a_client_that_stops_sending_loses_its_permit),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
