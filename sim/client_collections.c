@@ -253,6 +253,9 @@ static void note_write(struct key_record *key, const struct op_record *operation
     for (uint32_t field = 0; field < FIELDS; field++) {
         key->last_set = key->last_set == 0 ? key->fields[field] : key->last_set;
     }
+    key->had_expiry = key->had_expiry || key->has_expiry;
+    key->may_inherit_expiry =
+        !replaces_all && (key->may_inherit_expiry || (key->had_expiry && key->unread.ns >= operation->start.ns));
     key->has_expiry = key->has_expiry && !replaces_all && key->last_set != 0;
 }
 
@@ -393,6 +396,8 @@ bool collection_take_answer(struct client *client, struct op_record *operation, 
         key->has_expiry = key->has_expiry || reply->integer == 1;
         return true;
     case OP_PERSIST:
+        key->had_expiry = key->had_expiry || key->has_expiry;
+        key->may_inherit_expiry = false;
         key->has_expiry = false;
         return true;
     default:

@@ -83,6 +83,7 @@ struct node {
     uint16_t protocol;       /* the latest that it speaks, since then */
     struct instant upgraded; /* a start before this time uses `old_protocol` (sim/upgrades.h) */
     bool has_trees;          /* its disk is marked as holding a collection part */
+    bool has_ttl_claims;     /* ... and one with TTL claims */
     struct memory_leaf *leaf;
     struct disk_watch disk_watch;
     struct sim_shard shards[SIM_SHARDS_MOST];

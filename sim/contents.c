@@ -1,6 +1,7 @@
 #include "sim/contents.h"
 
 #include "orset/client_context.h"
+#include "orset/expired.h"
 #include "orset/seen.h"
 #include "sim/history.h"
 #include "orset/update.h"
@@ -45,6 +46,19 @@ struct contents contents_of_header(const struct object *object, struct arena *ar
     return contents;
 }
 
+static void add_tree(struct contents *ret, struct orset *set, enum orset_tree tree, struct arena *arena) {
+    struct tree_cursor cursor;
+    for (bool has = tree_seek(&cursor, &set->trees[tree], (struct view){0}); has; has = tree_next(&cursor)) {
+        const struct view element = arena_copy(arena, cursor.key);
+        const struct cell cell = orset_decode_cell(set, tree, element, cursor.value);
+        for (uint32_t i = 0; i < cell.count; i++) {
+            add(ret,
+                (struct held_version){element_key_kind(element), element_key_name(element), cell.versions[i], true},
+                arena);
+        }
+    }
+}
+
 bool contents_read(const struct node *node, struct view key, const struct object *object, struct contents *ret) {
     struct arena *arena = &node->cluster->world->scratch;
     *ret = contents_of_header(object, arena);
@@ -56,14 +70,8 @@ bool contents_read(const struct node *node, struct view key, const struct object
     }
     struct orset *set = parts_open_written(node, key, object);
     struct tree_cursor cursor;
-    for (bool has = tree_seek(&cursor, &set->trees[ORSET_ELEMENTS], (struct view){0}); has; has = tree_next(&cursor)) {
-        const struct view element = arena_copy(arena, cursor.key);
-        const struct cell cell = orset_decode_cell(set, ORSET_ELEMENTS, element, cursor.value);
-        for (uint32_t i = 0; i < cell.count; i++) {
-            add(ret,
-                (struct held_version){element_key_kind(element), element_key_name(element), cell.versions[i], true},
-                arena);
-        }
+    for (uint32_t i = 0; i < CELL_TREES; i++) {
+        add_tree(ret, set, cell_tree(i), arena);
     }
     for (bool has = tree_seek(&cursor, &set->trees[ORSET_SEEN], (struct view){0}); has; has = tree_next(&cursor)) {
     }

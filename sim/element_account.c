@@ -437,12 +437,15 @@ static bool read_copy(struct element_account *elements, struct change_of_copy *c
     return is_complete;
 }
 
-/* The first command that finds expired elements beside live ones drops them, and the other replicas learn that later.
- */
+/* One replica hides or drops expired elements first, and the others learn that later. */
 static void note_expiry(struct element_account *elements, const struct change_of_copy *change) {
     const struct orset *set = change->contents.set;
     if (set != NULL && set->header.state.registers.expired_before.ms > change->key->expired_before.ms) {
         change->key->expired_before = set->header.state.registers.expired_before;
+        elements->account->let_go++;
+    }
+    if (set != NULL && set->header.state.registers.passed.ms > change->key->passed.ms) {
+        change->key->passed = set->header.state.registers.passed;
         elements->account->let_go++;
     }
 }

@@ -89,6 +89,7 @@ struct element_key {
     struct write_record *proposed[SIM_NODES_MOST];
     struct dot_set assigned;
     struct dot_set recorded;         /* merged from a redo record before their lock holder had written them */
+    struct wall_time passed;         /* the latest deadline that any copy has found due */
     struct wall_time expired_before; /* the latest that any copy has recorded */
     struct dot_set stable;           /* every replica had these when it purged or forgot something */
     uint64_t records;

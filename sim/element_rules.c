@@ -169,6 +169,35 @@ static enum excuse excuse_blind_clear(const struct key_facts *facts, const struc
     return excuse;
 }
 
+/* Why the operation may be concurrent with one that began at that time. */
+static enum excuse excuse_concurrency(const struct key_facts *facts, const struct op_record *operation,
+                                      struct instant began) {
+    if (excuse_lands_by(facts->key, operation).ns < began.ns) {
+        return EXCUSE_NONE;
+    }
+    return operation->outcome == OP_IN_DOUBT ? EXCUSE_IN_DOUBT : blindness_of(facts, operation);
+}
+
+/* Emptying a collection and adding to it again wins over a concurrent expiry, as PERSIST does. */
+static enum excuse excuse_recreation(const struct key_facts *facts, const struct change *expiry,
+                                     const struct op_record *read) {
+    const struct element_log *log = &facts->key->log;
+    bool may_be_emptied = false;
+    for (size_t index = 0; facts->key->type != VALUE_STRING && index < log->change_count; index++) {
+        const struct change *change = &log->changes[index];
+        const struct op_record *other = operation_of(facts, change);
+        const enum excuse excuse = excuse_concurrency(facts, other, operation_of(facts, expiry)->start);
+        if (excuse == EXCUSE_NONE || !change_may_apply(facts->history, change) || other->start.ns > read->end.ns) {
+            continue;
+        }
+        if (may_be_emptied && change->kind == CHANGE_PUT && other->clocks.slowest_ms < expiry->deadline_ms) {
+            return excuse;
+        }
+        may_be_emptied = may_be_emptied || clears(change) || change->kind == CHANGE_REMOVE;
+    }
+    return EXCUSE_NONE;
+}
+
 /* Why another expiry may have won over this one. */
 static enum excuse excuse_override(const struct key_facts *facts, const struct change *expiry,
                                    const struct op_record *read) {
@@ -176,12 +205,12 @@ static enum excuse excuse_override(const struct key_facts *facts, const struct c
     enum excuse excuse = EXCUSE_NONE;
     for (size_t index = 0; excuse == EXCUSE_NONE && index < facts->expiry_count; index++) {
         const struct op_record *other = operation_of(facts, facts->expiries[index]);
-        if (other != operation && other->start.ns <= read->end.ns &&
-            excuse_lands_by(facts->key, other).ns >= operation->start.ns) {
-            excuse = other->outcome == OP_IN_DOUBT ? EXCUSE_IN_DOUBT : blindness_of(facts, other);
+        if (other != operation && other->start.ns <= read->end.ns) {
+            excuse = excuse_concurrency(facts, other, operation->start);
         }
     }
-    return first_of(excuse, excuse_blind_clear(facts, operation, read));
+    return first_of(first_of(excuse, excuse_blind_clear(facts, operation, read)),
+                    excuse_recreation(facts, expiry, read));
 }
 
 /* Unlike DEL, XTRIM removes only the entries that it finds. It can see a removal in doubt that a later read misses. */
@@ -298,7 +327,7 @@ static bool has_converged_between(const struct key_record *key, struct instant f
     return false;
 }
 
-/* An addition that has missed a longer TTL finds the key expired after the old deadline, and starts it again. */
+/* Until an upgrade has ended, an addition that has missed a longer TTL drops the elements that it finds expired. */
 static enum excuse excuse_missed_renewal(const struct key_facts *facts, const struct change *expiry,
                                          const struct element_write_facts *write, const struct op_record *read) {
     const struct op_record *renewal =
@@ -306,9 +335,26 @@ static enum excuse excuse_missed_renewal(const struct key_facts *facts, const st
     enum excuse excuse = EXCUSE_NONE;
     for (size_t index = 0; renewal != NULL && excuse == EXCUSE_NONE && index < facts->write_count; index++) {
         const struct op_record *addition = facts->writes[index].operation;
-        if (write->operation->start.ns < renewal->start.ns && addition->clocks.fastest_ms >= expiry->deadline_ms &&
+        if (operation_of(facts, expiry)->start.ns < facts->history->upgraded.ns &&
+            write->operation->start.ns < renewal->start.ns && addition->clocks.fastest_ms >= expiry->deadline_ms &&
             addition->start.ns <= read->end.ns && !has_converged_between(facts->key, renewal->end, addition->start)) {
             excuse = blindness_of(facts, addition);
+        }
+    }
+    return excuse;
+}
+
+/* An addition that has missed the end of a TTL keeps that TTL, and the additions after it share it. */
+static enum excuse excuse_inherited_ttl(const struct key_facts *facts, const struct change *expiry,
+                                        const struct element_write_facts *write, const struct op_record *read) {
+    const bool may_inherit = facts->key->type != VALUE_STRING && may_expire(facts, expiry, write, read);
+    const struct op_record *end = may_inherit ? canceller_of(facts, expiry, write, read) : NULL;
+    enum excuse excuse = EXCUSE_NONE;
+    for (size_t index = 0; end != NULL && excuse == EXCUSE_NONE && index < facts->write_count; index++) {
+        const struct op_record *addition = facts->writes[index].operation;
+        if (end->start.ns < write->operation->end.ns && addition->start.ns < write->operation->end.ns &&
+            !has_converged_between(facts->key, end->end, addition->start)) {
+            excuse = excuse_concurrency(facts, addition, end->start);
         }
     }
     return excuse;
@@ -324,7 +370,8 @@ enum excuse rules_excuse_absence(const struct key_facts *facts, const struct ele
         excuse = blindness_of(facts, write->operation);
     }
     for (size_t index = 0; excuse == EXCUSE_NONE && index < facts->expiry_count; index++) {
-        excuse = excuse_missed_renewal(facts, facts->expiries[index], write, read);
+        excuse = first_of(excuse_missed_renewal(facts, facts->expiries[index], write, read),
+                          excuse_inherited_ttl(facts, facts->expiries[index], write, read));
     }
     return excuse;
 }

@@ -158,6 +158,8 @@ struct key_record {
     uint64_t added;                /* by additions that were acknowledged */
     uint64_t begun;                /* by additions that were begun and have not certainly failed */
     bool has_expiry;               /* solo: as the last acknowledged EXPIRE or PERSIST left it */
+    bool had_expiry;               /* solo: a replica that has missed writes may still have a TTL */
+    bool may_inherit_expiry;       /* solo: an addition without a read quorum may have kept that TTL */
     enum key_part part;
     struct instant unread; /* a write of it went on though too few owners could be read, the last time */
     struct instant mended; /* by a hint or a read, at some owner, the last time */

@@ -200,6 +200,9 @@ static const char *const scenario_paths[MUTANT_COUNT] = {
     [MUTANT_RESTORE_IS_NEWEST] = "tests/scenarios/backup/restore_gives_way.scenario",
     [MUTANT_REGION_RECOVERS_ALONE] = "tests/scenarios/lost_data/disks_in_turn.scenario",
     [MUTANT_SET_ANYWHERE] = "tests/scenarios/write_order/set_waits_for_a_lock.scenario",
+    [MUTANT_LATEST_TTL_WINS] = "tests/scenarios/ttl/longest_ttl_wins.scenario",
+    [MUTANT_VOID_EXPIRY_RESETS] = "tests/scenarios/ttl/counter_windows.scenario",
+    [MUTANT_EXPIRY_IS_FINAL] = "tests/scenarios/ttl/one_region.scenario",
     [MUTANT_READ_ONE] = "tests/scenarios/replication/read_asks_a_quorum.scenario",
 };
 

@@ -5,6 +5,7 @@
 #include "links/lane.h"
 #include "members/roster.h"
 #include "members/witness.h"
+#include "replica/collection_parts.h"
 #include "shared/shard_state.h"
 #include "wire/member_record.h"
 #include "sim/summary_check.h"
@@ -488,6 +489,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .outline_bytes = cluster->options.outline_bytes,
         .heads_bytes = 16 * 1024, /* too little for all keys of a life */
         .has_trees = node->has_trees,
+        .has_ttl_claims = node->has_ttl_claims,
         .tree_limits = cluster->options.tree_limits,
         .tree_step_bytes = cluster->options.tree_step_bytes,
         .long_write_elements = cluster->options.long_write_elements,
@@ -605,6 +607,7 @@ static void node_end(struct node *node) {
         buffer_release(&shard->record.bytes);
         shard->record = (struct watched_record){0};
         node->has_trees = node->has_trees || shard->shard->has_trees;
+        node->has_ttl_claims = node->has_ttl_claims || collections_have_ttl_claims(shard->shard);
         shard_free(shard->shard);
         store_free(shard->store);
         shard->shard = NULL;

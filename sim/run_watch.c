@@ -75,7 +75,7 @@ static bool records_expiry(struct run *run, const struct object *object) {
     struct orset_header header;
     return object != NULL && object->collection != NULL &&
            orset_header_decode(object->collection->bytes, &run->world.scratch, &header) &&
-           header.state.registers.expired_before.ms != 0;
+           registers_passed(&header.state.registers).ms != 0;
 }
 
 /* A read that finds a collection's TTL due records that, so the next read may find a replica that lacks the record. */

@@ -7,8 +7,8 @@ static bool has_expiry(const struct contents *contents, bool is_string, struct h
     if (contents->set == NULL) {
         return object_hour(&contents->object).at.ms != 0;
     }
-    const struct ttl *ttl = &contents->set->header.state.registers.ttl;
-    return ttl->at.ms != 0 && ttl->stamp.value > floor.value;
+    const struct ttl ttl = registers_ttl(&contents->set->header.state.registers).next.ttl;
+    return ttl.at.ms != 0 && ttl.stamp.value > floor.value;
 }
 
 static const char *problem_of_fields(const struct key_record *key, const struct contents *contents,
@@ -41,7 +41,7 @@ const char *solo_problem(const struct key_record *key, const struct contents *co
         }
     }
     const char *problem = is_collection ? problem_of_fields(key, contents, arena) : NULL;
-    if (problem == NULL && key->last_set != 0 &&
+    if (problem == NULL && key->last_set != 0 && (key->has_expiry || !key->may_inherit_expiry) &&
         has_expiry(contents, string != 0, (struct hybrid_time){0}) != key->has_expiry) {
         return key->has_expiry ? "an acknowledged EXPIRE is gone" : "the key has an expiry time that nobody set";
     }
@@ -78,6 +78,8 @@ bool solo_adopt(struct key_record *key, const struct contents *contents, struct 
     key->last_set = is_string ? value_id(latest) : 0;
     key->siblings = has_siblings ? 1 : 0;
     key->has_expiry = has_expiry(contents, is_string, floor);
+    key->had_expiry = key->has_expiry;
+    key->may_inherit_expiry = false;
     if (key->collection == COLLECTION_NONE) {
         return true;
     }

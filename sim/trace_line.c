@@ -122,8 +122,12 @@ static void add_part(struct line *line, const struct collection_part *part, stru
     add_dots(line, " partial ", state->partial);
     add_dots(line, " expired ", state->registers.expired);
     add_dots(line, " closed ", state->registers.closed);
-    if (state->registers.ttl.at.ms != 0) {
-        add(line, " until %lld", (long long)(state->registers.ttl.at.ms - WORLD_EPOCH_MS));
+    const struct ttl_status ttl = registers_ttl(&state->registers);
+    if (ttl.ended.ttl.at.ms != 0) {
+        add(line, " ended %lld", (long long)(ttl.ended.ttl.at.ms - WORLD_EPOCH_MS));
+    }
+    if (ttl.next.ttl.at.ms != 0) {
+        add(line, " until %lld", (long long)(ttl.next.ttl.at.ms - WORLD_EPOCH_MS));
     }
     add(line, "]");
 }

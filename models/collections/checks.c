@@ -60,6 +60,10 @@ event_set events_shown(struct world *world, const struct history *history, struc
 void history_note_expiry(struct world *world, uint32_t node, const struct orset *set) {
     struct history *history = &world->history;
     const struct registers *registers = &set->header.state.registers;
+    if (!world->keeps_single_ttl) {
+        history->passed = registers->passed.ms > history->passed.ms ? registers->passed : history->passed;
+        return;
+    }
     if (!registers_ttl_is_due(registers, node_now(world, node))) {
         return;
     }
@@ -81,6 +85,7 @@ static event_set expired_or_flushed(const struct world *world, const struct hist
     for (uint32_t i = 0; i < history->count; i++) {
         const struct event *event = &history->events[i];
         bool has_expired = (history->seen_by_expiry & event_bit(i)) != 0 && event->born.ms < history->expired_before.ms;
+        has_expired = has_expired || event->born.ms < history->passed.ms;
         events |= has_expired || event->time.value <= world->floor.value ? event_bit(i) | event->contains : 0;
     }
     return events;
@@ -130,21 +135,38 @@ static event_set increments_that_may_return(const struct world *world) {
     return increments & ((without_resets & carried) | (history->absorbed & history->removed_by_tokens));
 }
 
+/* What an acknowledged EXPIRE or PERSIST has seen stays until its time, whatever concurrent writes did with the TTL. */
+static event_set events_kept_by_ttls(const struct world *world, event_set acknowledged) {
+    const struct history *history = &world->history;
+    event_set kept = 0;
+    event_set flushed = 0;
+    for (uint32_t i = 0; i < history->count && !world->keeps_single_ttl; i++) {
+        const struct event *event = &history->events[i];
+        bool holds = (acknowledged & ~history->replaced_ttls & event_bit(i)) != 0 &&
+                     !expiry_is_due(event->expires_at, history->passed);
+        kept |= holds ? event->keeps : 0;
+        flushed |= event->time.value <= world->floor.value ? event_bit(i) | event->contains : 0;
+    }
+    return kept & ~flushed & ~history->may_be_gone;
+}
+
 void check_shows(struct world *world, struct orset *set, event_set acknowledged) {
     const struct history *history = &world->history;
-    event_set must_show = acknowledged & events_alive(world, history);
+    event_set must_show = acknowledged & (events_alive(world, history) | events_kept_by_ttls(world, acknowledged));
+    const struct registers *registers = &set->header.state.registers;
     event_set must_hide = 0;
     for (uint32_t i = 0; i < history->count; i++) {
         const struct event *event = &history->events[i];
         bool is_acknowledged = (acknowledged & event_bit(i)) != 0;
         bool is_flushed = event->time.value <= set->floor.value;
         must_hide |= (is_acknowledged ? event->removed : 0) | (is_flushed ? event_bit(i) : 0);
-        if (is_acknowledged && event->sets_ttl && event->time.value > set->header.state.registers.ttl.stamp.value) {
+        if (is_acknowledged && event->sets_ttl &&
+            event->time.value > registers_without_claims(registers).ttl.stamp.value) {
             fail(world, "an acknowledged TTL is lost");
         }
     }
-    const struct ttl *ttl = &set->header.state.registers.ttl;
-    if (ttl->at.ms != 0 && ttl->stamp.value <= set->floor.value) {
+    const struct ttl ttl = world->keeps_single_ttl ? registers->ttl : registers_ttl(registers).next.ttl;
+    if (ttl.at.ms != 0 && ttl.stamp.value <= set->floor.value) {
         fail(world, "a TTL has outlived a flush");
     }
     must_hide &= ~increments_that_may_return(world);
@@ -214,8 +236,26 @@ static void check_scores(struct world *world, struct orset *set) {
     }
 }
 
+static void check_hidden(struct world *world, struct orset *set, bool must_be_freed) {
+    struct tree_cursor cursor;
+    for (uint32_t i = 0; i < CELL_TREES; i++) {
+        for (bool has = tree_seek(&cursor, &set->trees[cell_tree(i)], VIEW("")); has; has = tree_next(&cursor)) {
+            struct cell cell = orset_decode_cell(set, cell_tree(i), cursor.key, cursor.value);
+            for (const struct version *version = cell.versions; cell.count > 0; cell.count--, version++) {
+                const bool has_expired = version->born.ms < set->hidden_before.ms;
+                if (has_expired != (i > 0) && !version_is_expiry_reset(version)) {
+                    fail(world, "a version is in the wrong tree");
+                } else if (has_expired && must_be_freed) {
+                    fail(world, "an expired version is never freed");
+                }
+            }
+        }
+    }
+}
+
 void check_structure(struct world *world, struct orset *set) {
-    bool is_right = tree_summarise(&set->trees[ORSET_ELEMENTS], ALL_KEYS).digest == set->header.state.digest;
+    check_hidden(world, set, false);
+    bool is_right = whole_summarise(set, ALL_KEYS).digest == set->header.state.digest;
     for (uint32_t first = 0; first < ELEMENTS; first += NAMES) {
         enum value_type kind = element_kind(first);
         struct named_element elements[NAMES];
@@ -293,6 +333,7 @@ void check_end(struct world *world) {
             fail(world, "the replicas differ for good");
         }
         check_shows(world, set, world->history.acknowledged);
+        check_hidden(world, set, true);
         check_nothing_is_left_over(world, node, set);
     }
 }

@@ -58,9 +58,19 @@ static event_set held_events(struct world *world, const struct history *history,
     return with_ancestors(history, events_in_cell(history, cell) | events_shown(world, history, set, element), element);
 }
 
+/* What the element's expired versions may stand for. A write that replaces the element removes them too. */
+static event_set hidden_events(const struct history *history, struct orset *set, uint32_t element) {
+    struct cell cell = expired_get_cell(set, element_key(element_kind(element), name_of_element(element), set->arena));
+    event_set events = events_in_cell(history, cell);
+    for (uint32_t i = 0; i < cell.count; i++) {
+        events |= cell.versions[i].folded > 0 || version_is_expiry_reset(&cell.versions[i]) ? history->folded : 0;
+    }
+    return with_ancestors(history, events, element);
+}
+
 static event_set replace_element(struct attempt *attempt, uint32_t element) {
     event_set held = held_events(attempt->world, &attempt->history, attempt->set, element);
-    attempt->history.may_be_gone |= held;
+    attempt->history.may_be_gone |= held | hidden_events(&attempt->history, attempt->set, element);
     return held;
 }
 
@@ -112,6 +122,7 @@ void client_take_token(struct world *world, uint32_t node, const struct workload
         .context = client_context_of(set, element_key(element_kind(element), name_of_element(element), set->arena),
                                      &world->arena),
         .seen = held_events(world, &world->history, set, element),
+        .hidden = hidden_events(&world->history, set, element),
     };
     for (uint32_t i = 0; i < world->history.count; i++) {
         struct dot dot = world->history.events[i].dot;
@@ -136,7 +147,7 @@ static void run_set_after(struct attempt *attempt) {
     struct event *event = add_event(attempt, EVENT_SET, token->element);
     say(world, "it uses token %u", (uint32_t)(token - world->tokens));
     attempt->known |= token->known | token->seen;
-    attempt->history.may_be_gone |= token->seen;
+    attempt->history.may_be_gone |= token->seen | token->hidden;
     attempt->history.removed_by_tokens |= token->seen;
     event->removed = removed;
     event->dot =
@@ -165,6 +176,7 @@ static void run_increment(struct attempt *attempt, uint32_t element) {
     struct event *event = add_event(attempt, EVENT_INCREMENT, element);
     event->removed = removed;
     event->power = history->increments[element]++;
+    orset_reset_expired_totals(&attempt->write, element_kind(element), name_of_element(element));
     event->dot = orset_increment(&attempt->write, element_kind(element), name_of_element(element),
                                  amount_of_power(event->power));
     for (uint32_t i = 0; i + 1 < history->count; i++) {
@@ -212,7 +224,13 @@ static void run_expire(struct attempt *attempt) {
     struct world *world = attempt->world;
     struct wall_time at = {pick(world, 4) == 0 ? 0 : attempt->write.now.ms + 1 + pick(world, 100)};
     if (orset_header_count(&attempt->set->header) > 0) {
-        add_event(attempt, EVENT_TTL, 0)->sets_ttl = true;
+        attempt->history.replaced_ttls |= attempt->known;
+        struct event *event = add_event(attempt, EVENT_TTL, 0);
+        event->sets_ttl = true;
+        event->expires_at = at;
+        for (uint32_t element = 0; element < ELEMENTS; element++) {
+            event->keeps |= events_shown(world, &attempt->history, attempt->set, element);
+        }
         orset_set_ttl(&attempt->write, at);
     }
 }
@@ -249,7 +267,8 @@ static void check_ttl_after(struct attempt *attempt, const struct orset_header *
     struct world *world = attempt->world;
     struct wall_time now = attempt->write.now;
     bool has_ttl = orset_expires_at(attempt->set, now).ms != 0;
-    bool had_ttl = before->state.registers.ttl.at.ms != 0 && !registers_ttl_is_due(&before->state.registers, now);
+    const struct ttl_status status = registers_ttl(&before->state.registers);
+    bool had_ttl = status.next.ttl.at.ms > now.ms && !(status.is_deleted && orset_header_count(before) == 0);
     if (orset_status(attempt->set) != FOREST_COMPLETE) {
         return;
     }
@@ -292,6 +311,9 @@ static void run_command(struct attempt *attempt, const struct workload *workload
         }
     }
     orset_command_end(&attempt->write);
+    if (orset_header_count(&before) == 0 || orset_header_count(&attempt->set->header) == 0) {
+        attempt->history.replaced_ttls |= known;
+    }
     if (command != COMMAND_DEL && command != COMMAND_EXPIRE) {
         check_ttl_after(attempt, &before, known);
     }

@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { STEPS = 700, HEALING_ROUNDS = 7 };
+enum { STEPS = 700, HEALING_ROUNDS = 9 };
 
 /* Each rate is in hundredths of the steps. */
 struct plan {
@@ -82,7 +82,8 @@ static void finish_background_work(struct world *world, uint32_t node) {
         node_tidy(world, node);
         client_write_resets(world, node);
         struct orset_header *header = &node_open(world, node)->header;
-        has_work = set == NULL || header->forest.garbage.value != 0 || header->jobs[ORSET_JOB_RESETS].size > 0 ||
+        has_work = set == NULL || header->forest.garbage.value != 0 || header->jobs[ORSET_JOB_DROP].size > 0 ||
+                   header->roots[ORSET_EXPIRED_SPARE].size > 0 || header->jobs[ORSET_JOB_RESETS].size > 0 ||
                    (world->nodes[node].must_fetch & MUST_SCRUB) != 0;
     }
 }
@@ -218,6 +219,7 @@ static const char *run_seed(uint64_t seed, bool is_verbose, struct figures *figu
     uint32_t node_bytes = pick(world, 4) == 0 ? 1024 : 32 + pick(world, 64);
     world->limits = (struct forest_limits){node_bytes, node_bytes, node_bytes};
     world->step_bytes = pick(world, 2) == 0 ? 1 + pick(world, 600) : 1000000;
+    world->keeps_single_ttl = seed % 3 == 0;
     world->may_wait = true;
     world->may_lose_data = true;
     bool has_skew = pick(world, 2) == 0;

@@ -32,6 +32,7 @@ static struct orset *open_view(struct world *world, uint32_t node, bool may_wait
     struct orset_options options = {{source, load, NULL}, world->limits, world->nodes[node].floor, world->step_bytes};
     struct orset *set = orset_open(source->store->header, &options, &world->scratch);
     ENSURE(set != NULL);
+    set->keeps_single_ttl = world->keeps_single_ttl;
     return set;
 }
 
@@ -58,6 +59,7 @@ static struct store *next_store(struct world *world, uint32_t node, uint64_t rec
 static struct store *store_view(struct world *world, uint32_t node, struct orset *set) {
     struct buffer header = {0};
     struct view *records;
+    world->figures->void_expiries += set->hidden_before.ms < open_view(world, node, false)->hidden_before.ms ? 1 : 0;
     struct orset_commit commit = orset_commit(set, &header);
     struct store *store = next_store(world, node, set->header.forest.last_id + 1, &records);
     store->header = arena_copy(&world->arena, buffer_view(&header));

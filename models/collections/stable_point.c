@@ -48,6 +48,7 @@ static void prove(struct world *world) {
         .losses = count_losses(world),
         .context = keep(world, set->header.state.context),
         .seen = keep(world, orset_seen_anywhere(set)),
+        .hidden_before = set->hidden_before,
     };
     say(world, "the replicas prove that they agree");
     for (uint32_t i = 0; i < proof->context.count && i < EVENTS_MAX; i++) {
@@ -78,6 +79,9 @@ static void forget(struct world *world) {
     struct orset *set = node_open(world, 0);
     world->figures->settled += dot_set_covers(set->header.state.context, proof->seen) ? 0 : 1;
     orset_settle(set, proof->seen);
+    if (expired_has_any(set) && set->hidden_before.ms >= proof->hidden_before.ms) {
+        orset_drop_expired(set, proof->hidden_before);
+    }
     for (uint32_t i = 0; i < proof->ended_count; i++) {
         orset_close_writer(set, proof->ended[i]);
     }

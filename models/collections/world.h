@@ -8,6 +8,7 @@
 
 #include "base/rng.h"
 #include "orset/catch_up.h"
+#include "orset/expired.h"
 #include "orset/write.h"
 
 enum {
@@ -46,8 +47,10 @@ struct event {
     struct wall_time born;
     struct hybrid_time floor; /* the latest flush that its coordinator knew of */
     bool sets_ttl;
-    event_set contains; /* INCREMENT: the increments in its writer's total */
-    event_set removed;  /* once this event is acknowledged, these must be gone */
+    struct wall_time expires_at; /* TTL; 0: never */
+    event_set keeps;             /* TTL: what its coordinator showed */
+    event_set contains;          /* INCREMENT: the increments in its writer's total */
+    event_set removed;           /* once this event is acknowledged, these must be gone */
 };
 
 struct history {
@@ -64,6 +67,8 @@ struct history {
     event_set absorbed;          /* increments whose total was folded into another */
     event_set folded;            /* ... and those of the total that absorbed them */
     event_set removed_by_tokens; /* these may stay if they were absorbed */
+    event_set replaced_ttls;     /* a write that may have known these events has changed the TTL */
+    struct wall_time passed;     /* the latest cutoff that any node has found due */
     event_set seen_by_expiry;
     struct wall_time expired_before;
 };
@@ -138,6 +143,7 @@ struct token {
     uint32_t element;
     struct context context;
     event_set seen;
+    event_set hidden;
     event_set known;
 };
 
@@ -147,6 +153,7 @@ struct proof {
     uint32_t losses;
     struct dot_set context;
     struct dot_set seen;
+    struct wall_time hidden_before;
     uint64_t ended[EVENTS_MAX];
     uint64_t unused[EVENTS_MAX];
     uint32_t ended_count;
@@ -162,6 +169,7 @@ struct proof {
     X(pauses)                                                                                                          \
     X(waits_for_disk)                                                                                                  \
     X(crashes)                                                                                                         \
+    X(void_expiries)                                                                                                   \
     X(wipes)                                                                                                           \
     X(damaged_nodes)                                                                                                   \
     X(expiries) X(flushes) X(token_writes) X(folds) X(late_resets) X(stable_points) X(settled) X(forgotten_writers)
@@ -184,8 +192,9 @@ struct world {
     struct hybrid_time floor; /* of the latest flush, which reaches the nodes one by one */
     struct forest_limits limits;
     size_t step_bytes;
-    bool may_wait;      /* for the disk */
-    bool may_lose_data; /* a run loses one copy at most */
+    bool keeps_single_ttl; /* as while a member runs release 0.3.0 */
+    bool may_wait;         /* for the disk */
+    bool may_lose_data;    /* a run loses one copy at most */
     struct buffer compared[2];
     struct history history;
     struct node nodes[NODES];

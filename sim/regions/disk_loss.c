@@ -83,6 +83,7 @@ static void wipe_region(struct region_run *run, uint32_t region) {
         if (node->region == region && node_takes_part(node) && rng_chance(&run->plan.rng, 850000) &&
             nemesis_crash(run->nemesis, node, DOWN_MS_MAX)) {
             node->has_trees = false;
+            node->has_ttl_claims = false;
             run->nemesis->node_wiped(run->nemesis->self, node);
             memory_leaf_wipe(node->leaf);
         }

@@ -31,6 +31,9 @@
     X(LOSE_EXPIRY_ON_MERGE, "lose-expiry-on-merge", "merging forgets the greater expiry stamp")                        \
     X(STAMP_NOT_ABOVE, "stamp-not-above", "a new value's time may be below what it replaces")                          \
     X(FIELD_TTL_REWRITES_VALUE, "field-ttl-rewrites-value", "HEXPIRE writes the field's value again")                  \
+    X(LATEST_TTL_WINS, "latest-ttl-wins", "a TTL cuts short a concurrent one that was set earlier")                    \
+    X(VOID_EXPIRY_RESETS, "void-expiry-resets", "an expiry resets totals even if it turns out void")                   \
+    X(EXPIRY_IS_FINAL, "expiry-is-final", "the first write after a collection's deadline drops its elements")          \
     X(FIELD_TTL_HITS_ANY_VALUE, "field-ttl-hits-any-value", "a field's TTL also applies to a concurrent HSET")         \
     X(FIELD_TTLS_OUTLIVE_RANGE, "field-ttls-outlive-range", "removing a range of fields leaves their expiry times")    \
     X(EXPIRED_FIELD_COUNTS_ON, "expired-field-counts-on", "HINCRBY adds to a field that has expired")                  \

@@ -20,6 +20,7 @@
 #include "repair/fence.h"
 #include "repair/readiness.h"
 #include "repair/recovery.h"
+#include "replica/collection_parts.h"
 #include "replica/due.h"
 #include "replica/label.h"
 #include "replica/replica.h"
@@ -122,6 +123,9 @@ static const char *hello_refusal(const struct shard *shard, const struct message
     }
     if (shard->has_trees && common_version(shard, hello) < PROTOCOL_WITH_TREES) {
         return "the peer runs a release before 0.3.0, which cannot read this cluster's collections: upgrade it";
+    }
+    if (collections_have_ttl_claims(shard) && common_version(shard, hello) < PROTOCOL_WITH_TTL_CLAIMS) {
+        return "the peer runs release 0.3.0, which cannot read this cluster's collections: upgrade it";
     }
     if (shared_tables_are_used(shard) && common_version(shard, hello) < PROTOCOL_WITH_TABLES) {
         return "the peer runs a release before 0.3.0, which lacks this cluster's functions and settings: upgrade it";

@@ -1,22 +1,22 @@
 #include "orset/catch_up.h"
 
 #include "base/mutant.h"
+#include "orset/expired.h"
 #include "orset/seen.h"
 
 /* ---- the sender ---- */
 
 struct update catch_up_answer(struct orset *set, struct catch_up_request request, struct catch_up_limits limits) {
-    struct tree *elements = &set->trees[ORSET_ELEMENTS];
     struct update update = update_of(set);
     struct key_range range = request.range;
     if (request.wants_cells) {
         (void)update_add_cells(&update, set, range, limits.update_bytes);
         return update;
     }
-    struct tree_summary summary = tree_summarise(elements, range);
+    struct whole_summary summary = whole_summarise(set, range);
     struct view *ends = ARENA_ARRAY(set->arena, struct view, limits.parts);
-    bool has_few = summary.count + summary.hidden <= limits.few_cells;
-    uint32_t count = has_few ? 0 : tree_divide(elements, range, limits.parts - 1, ends);
+    bool has_few = summary.count <= limits.few_cells;
+    uint32_t count = has_few ? 0 : tree_divide(&set->trees[summary.fullest], range, limits.parts - 1, ends);
     ends[count++] = range.end;
     for (uint32_t i = 0; i < count && update.bytes < limits.update_bytes; i++) {
         struct key_range part = {range.first, ends[i]};
@@ -88,8 +88,7 @@ static struct dot_set common_after(const struct catch_up *catch_up, const struct
 
 /* Digests help only where most cells are equal, which the two counts show. */
 static struct catch_up_request request_for(struct orset *set, const struct piece *piece) {
-    struct tree_summary ours = tree_summarise(&set->trees[ORSET_ELEMENTS], piece->range);
-    uint64_t count = ours.count + ours.hidden;
+    uint64_t count = whole_summarise(set, piece->range).count;
     return (struct catch_up_request){piece->range, count <= piece->count / 2 || piece->count <= count / 2};
 }
 

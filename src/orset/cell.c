@@ -19,7 +19,7 @@ static struct fixed wrapping_subtract(struct fixed a, struct fixed b) {
 static bool resets_all_of(const struct total_reset *reset, const struct version *total) {
     bool has_amount = reset->amount.whole == total->amount.whole && reset->amount.parts == total->amount.parts;
     /* A fold changes the amount under the same dot. */
-    return reset->dot.n >= total->dot.n && (total->folded == 0 || has_amount);
+    return reset->dot.n > total->dot.n || (reset->dot.n == total->dot.n && (total->folded == 0 || has_amount));
 }
 
 /* The latest reset that applies to the total, or NULL. */
@@ -41,8 +41,12 @@ static const struct total_reset *reset_of(struct cell cell, const struct version
 /* False if a reset has removed all of the total. */
 static bool amount_left(struct cell cell, const struct version *total, struct fixed *ret_amount) {
     const struct total_reset *reset = reset_of(cell, total);
+    if (reset != NULL && resets_all_of(reset, total)) {
+        *ret_amount = (struct fixed){0};
+        return false;
+    }
     *ret_amount = reset == NULL ? total->amount : wrapping_subtract(total->amount, reset->amount);
-    return reset == NULL || !resets_all_of(reset, total);
+    return true;
 }
 
 static struct resets resets_with(struct resets resets, struct total_reset reset, struct arena *arena) {
@@ -130,6 +134,15 @@ static struct reading read_cell(struct cell cell) {
         reading.first = reading.first == NULL ? version : reading.first;
     }
     return reading;
+}
+
+bool cell_has_writer(struct cell cell, uint64_t actor) {
+    for (uint32_t i = 0; i < cell.count; i++) {
+        if (cell.versions[i].dot.actor == actor) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool cell_is_visible(struct cell cell) {
@@ -311,6 +324,10 @@ struct cell cell_merge(struct cell a, struct dot_set seen_by_a, struct cell b, s
     return (struct cell){versions, count};
 }
 
+struct cell cell_union(struct cell a, struct cell b, struct arena *arena) {
+    return b.count == 0 ? a : a.count == 0 ? b : cell_merge(a, (struct dot_set){0}, b, (struct dot_set){0}, arena);
+}
+
 struct cell cell_with(struct cell cell, const struct version *version, struct arena *arena) {
     return cell_merge(cell, (struct dot_set){0}, (struct cell){version, 1}, (struct dot_set){0}, arena);
 }
@@ -334,6 +351,18 @@ static struct cell without_totals(struct cell cell, struct arena *arena) {
     return (struct cell){versions, count};
 }
 
+/* With the actor 0, it drops those of all writers. */
+static struct cell without_expiry_resets(struct cell cell, uint64_t actor, struct arena *arena) {
+    struct version *versions = ARENA_ARRAY(arena, struct version, cell.count);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < cell.count; i++) {
+        if (!version_is_expiry_reset(&cell.versions[i]) || (actor != 0 && cell.versions[i].dot.actor != actor)) {
+            versions[count++] = cell.versions[i];
+        }
+    }
+    return (struct cell){versions, count};
+}
+
 /* The totals go all together or not at all, because another replica may be folding the others into any one of them. */
 struct cell cell_replace_past(struct cell cell, struct version version, const struct cell_past *past,
                               struct arena *arena) {
@@ -345,7 +374,7 @@ struct cell cell_replace_past(struct cell cell, struct version version, const st
         }
     }
     cell = cell_merge(cell, (struct dot_set){0}, (struct cell){&version, 1}, past->dots, arena);
-    return read_cell(cell).has_total ? cell : without_totals(cell, arena);
+    return read_cell(without_expiry_resets(cell, 0, arena)).has_total ? cell : without_totals(cell, arena);
 }
 
 static bool may_fold(const struct version *version, struct cell_writer writer) {
@@ -415,11 +444,38 @@ struct cell cell_expire(struct cell cell, struct version version, struct arena *
     return cell_with(without_ttls(cell, true, arena), &version, arena);
 }
 
+struct cell cell_compact_expired(struct cell expired, uint64_t actor, struct arena *arena) {
+    enum { EXPIRED_TOTALS_MAX = 8 };
+    const struct version *totals[EXPIRED_TOTALS_MAX + 1];
+    uint32_t count = 0;
+    expired = without_expiry_resets(expired, actor, arena);
+    for (uint32_t i = 0; i < expired.count && count <= EXPIRED_TOTALS_MAX; i++) {
+        if (expired.versions[i].role == VERSION_TOTAL && expired.versions[i].dot.actor == actor) {
+            totals[count++] = &expired.versions[i];
+        }
+    }
+    if (count <= EXPIRED_TOTALS_MAX) {
+        return expired;
+    }
+    struct dot_set dropped = dot_set_of_dot(totals[0]->dot, arena);
+    for (uint32_t i = 0; i < expired.count; i++) {
+        if (expired.versions[i].role == VERSION_TTL && dot_equal(expired.versions[i].target, target_of(totals[0]))) {
+            dropped = dot_set_union(dropped, dot_set_of_dot(expired.versions[i].dot, arena), arena);
+        }
+    }
+    struct version folded = *totals[1];
+    struct fixed amount;
+    (void)amount_left(without_expiry_resets(expired, 0, arena), totals[0], &amount);
+    folded.amount = wrapping_add(folded.amount, amount);
+    folded.folded += totals[0]->folded + 1;
+    return cell_merge(expired, (struct dot_set){0}, (struct cell){&folded, 1}, dropped, arena);
+}
+
 struct cell cell_increment(struct cell cell, struct version version, struct cell_writer writer, struct arena *arena) {
     struct dot_set replaced = {0};
     cell = without_ttls(cell, false, arena);
     version.began = version.dot.n;
-    for (uint32_t i = 0; i < cell.count; i++) {
+    for (uint32_t i = cell.count; replaced.count == 0 && i-- > 0;) {
         const struct version *old = &cell.versions[i];
         if (old->role == VERSION_TOTAL && old->dot.actor == writer.actor) {
             version.began = old->began;

@@ -13,6 +13,10 @@
  * A removal keeps its resets in a hidden version. A writer needs no reset for its own total, or for that of a *closed*
  * writer, which will never write again. So a collection with one coordinator has no resets at all.
  *
+ * An increment whose element has expired with the collection starts a new total, and leaves an *expiry reset* for the
+ * old totals of other writers. That reset counts only while those totals are hidden (orset/expired.h). If the expiry
+ * turns out void, a writer has several totals in the cell, and continues the latest.
+ *
  * A field's value may be written with an expiry time. HEXPIRE and HPERSIST leave the value as it is, and add a TTL
  * version whose *target* is that value. The field expires as the latest TTL of its shown value says. A field that has
  * only totals is named by the dot that began one of them, which later increments keep.
@@ -51,12 +55,17 @@ struct version {
     struct view bytes;    /* VALUE */
     struct resets resets; /* VALUE and HIDDEN */
     union {
-        struct fixed amount; /* TOTAL; the whole part wraps */
-        struct dot target;   /* TTL */
+        struct fixed amount;           /* TOTAL; the whole part wraps */
+        struct dot target;             /* TTL */
+        struct wall_time needs_cutoff; /* HIDDEN: unless 0, it counts only after an expiry with at least this cutoff */
     };
     uint64_t began;              /* TOTAL: the number of its first dot. An older reset belongs to an earlier total. */
     struct wall_time expires_at; /* VALUE and TTL of a field; 0: never */
 };
+
+static inline bool version_is_expiry_reset(const struct version *version) {
+    return version->role == VERSION_HIDDEN && version->needs_cutoff.ms != 0;
+}
 
 struct cell {
     const struct version *versions; /* sorted by dot */
@@ -90,6 +99,7 @@ struct cell_writer {
 
 /* A cell stays visible when it has expired. orset/read.h hides it then. */
 bool cell_is_visible(struct cell cell);
+bool cell_has_writer(struct cell cell, uint64_t actor);
 /* 0 if the cell has no TTL or is not visible. */
 struct wall_time cell_expires_at(struct cell cell);
 /* The expiry time of one VALUE of the cell, shown or not. */
@@ -107,6 +117,8 @@ struct cell_past cell_past_of(struct cell cell, struct arena *arena);
 struct cell cell_merge(struct cell a, struct dot_set seen_by_a, struct cell b, struct dot_set seen_by_b,
                        struct arena *arena);
 
+struct cell cell_union(struct cell a, struct cell b, struct arena *arena);
+
 /* The resets that must outlive the cell's versions. */
 struct resets cell_resets_for_removal(struct cell cell, struct cell_writer writer, struct arena *arena);
 /* Adds a version beside the others. */
@@ -118,6 +130,9 @@ struct cell cell_replace_past(struct cell cell, struct version version, const st
                               struct arena *arena);
 /* Adds the TOTAL `version` to its writer's total, and folds the totals of closed writers into one. */
 struct cell cell_increment(struct cell cell, struct version version, struct cell_writer writer, struct arena *arena);
+/* Bounds what one writer leaves among a key's expired versions, when it starts a new total: drops its expiry resets,
+ * and folds its two oldest totals if it has many. */
+struct cell cell_compact_expired(struct cell expired, uint64_t actor, struct arena *arena);
 /* Makes `version` the TTL of a visible cell. */
 struct cell cell_expire(struct cell cell, struct version version, struct arena *arena);
 

@@ -9,9 +9,11 @@
  *         | bytes to the end                         the last value
  *         | amount, varint folded, varint began      a total
  *         | u64 actor, varint n                      the target of a TTL
+ *         | varint cutoff                            an expiry reset
  * amount  = signed whole, varint parts
  *
- * `signed` is a zigzag varint. The role TAG_HAS_EXPIRY stands for a TTL, or for a value with an expiry time. */
+ * `signed` is a zigzag varint. The role TAG_HAS_EXPIRY stands for a TTL, or for a value with an expiry time. With
+ * neither, it stands for an expiry reset. */
 enum {
     TAG_ROLE = 3,
     TAG_HAS_EXPIRY = VERSION_TTL,
@@ -94,7 +96,8 @@ static void write_version(struct buffer *buffer, const struct version *version, 
     uint64_t place = writer_table_find(table, version->dot.actor);
     uint64_t ms = hybrid_time_wall(version->time).ms;
     uint64_t lead_ms = ms - version->born.ms;
-    uint64_t role = version->expires_at.ms != 0 ? (uint64_t)TAG_HAS_EXPIRY : version->role;
+    uint64_t role =
+        version->expires_at.ms != 0 || version_is_expiry_reset(version) ? (uint64_t)TAG_HAS_EXPIRY : version->role;
     ENSURE(place < table->count && version->born.ms <= ms);
     write_varint(buffer, place << TAG_BITS | (is_last ? TAG_IS_LAST : 0) |
                              (version->resets.count > 0 ? TAG_HAS_RESETS : 0) | role);
@@ -126,6 +129,8 @@ static void write_version(struct buffer *buffer, const struct version *version, 
         write_bytes(buffer, version->bytes);
     } else if (version->role == VERSION_VALUE) {
         write_sized(buffer, version->bytes);
+    } else if (version_is_expiry_reset(version)) {
+        write_varint(buffer, version->needs_cutoff.ms);
     }
 }
 
@@ -234,7 +239,12 @@ static bool read_version(struct reader *reader, enum value_type kind, const stru
         uint64_t expiry = read_varint(reader);
         ret_version->role = (expiry & 1) != 0 ? VERSION_TTL : VERSION_VALUE;
         ret_version->expires_at.ms = expiry >> 1;
-        require(reader, kind == VALUE_FIELD && expiry != 0 && expiry >> 1 <= FIELD_EXPIRY_MS_MAX);
+        require(reader, expiry == 0 || (kind == VALUE_FIELD && expiry >> 1 <= FIELD_EXPIRY_MS_MAX));
+        if (expiry == 0) {
+            ret_version->role = VERSION_HIDDEN;
+            ret_version->needs_cutoff.ms = read_varint(reader);
+            require(reader, ret_version->needs_cutoff.ms != 0);
+        }
     }
     read_payload(reader, kind, (tag & TAG_IS_LAST) != 0, ret_version);
     return (tag & TAG_IS_LAST) == 0 && !reader->failed;

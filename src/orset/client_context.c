@@ -1,6 +1,7 @@
 #include "orset/client_context.h"
 
 #include "base/limits.h"
+#include "orset/expired.h"
 #include "orset/seen.h"
 
 /* A total appears in the context as a vector entry with a reset. A reset has room for only 64 bits, so the fraction
@@ -72,7 +73,7 @@ static struct context context_of_cell(struct cell cell, struct arena *arena) {
 }
 
 struct context client_context_of(struct orset *set, struct view key, struct arena *arena) {
-    struct context versions = context_of_cell(orset_get_cell(set, key), arena);
+    struct context versions = context_of_cell(whole_cell_get(set, key), arena);
     struct context seen = context_of_runs(seen_of_key(set, key), arena);
     struct context both = context_join(&versions, &seen, arena);
     return both.vector_count + both.detached_count <= LIMIT_CONTEXT_ENTRIES ? both : versions;

@@ -3,14 +3,17 @@
 /* state  = registers, dot set context, dot set partial, u64 digest
  * header = u8 format, state, u8 kinds, varint count*, bounds, table of writers, varint earlier ms*,
  *          varint last node, varint garbage, u8 (jobs << 4 | roots), sized root*, sized key*, [expiries],
- *          [varint unchecked node]
+ *          [expired], [varint unchecked node]
  * expiries = varint count, varint first, varint (last - first), sized root, sized key, sized time      in format 2
+ * expired = u8 (has expiries << 4 | jobs << 2 | roots), sized root*, sized key*, [varint born min], [expiries]
+ *           in format 3, whose registers have claims
  * bounds = varint (greatest - time min), varint (greatest ms - born min), varint (greatest ms - born max)
  *
  * `kinds`, `roots` and `jobs` have a bit for each entry that follows. With HAS_EARLIER in `kinds`, each writer has an
  * `earlier ms`. */
-enum { HEADER_FORMAT = 1, HEADER_WITH_EXPIRIES_FORMAT = 2, HAS_EARLIER = 0x80 };
+enum { HEADER_FORMAT = 1, HEADER_WITH_EXPIRIES_FORMAT = 2, HEADER_WITH_CLAIMS_FORMAT = 3, HAS_EARLIER = 0x80 };
 enum { COMMON_TREES = ORSET_EXPIRIES, COMMON_JOBS = ORSET_JOB_EXPIRIES };
+enum { EXPIRED_TREES = 2, EXPIRED_JOBS = 2, HAS_EXPIRIES = 0x10 };
 
 void orset_state_write(struct buffer *buffer, const struct orset_state *state) {
     registers_write(buffer, &state->registers);
@@ -19,8 +22,8 @@ void orset_state_write(struct buffer *buffer, const struct orset_state *state) {
     write_u64(buffer, state->digest);
 }
 
-struct orset_state orset_state_read(struct reader *reader, struct arena *arena) {
-    struct orset_state state = {.registers = registers_read(reader, arena)};
+struct orset_state orset_state_read(struct reader *reader, bool has_claims, struct arena *arena) {
+    struct orset_state state = {.registers = registers_read(reader, has_claims, arena)};
     state.context = dot_set_read(reader, arena);
     state.partial = dot_set_read(reader, arena);
     state.digest = read_u64(reader);
@@ -74,10 +77,39 @@ static void read_expiries(struct reader *reader, struct orset_header *header) {
     header->jobs[ORSET_JOB_RECLAIM] = read_sized(reader);
 }
 
+static void write_expired(struct buffer *buffer, const struct orset_header *header) {
+    write_u8(buffer, (uint8_t)((has_expiries(header) ? HAS_EXPIRIES : 0) |
+                               bits_of_views(&header->jobs[ORSET_JOB_MOVE], EXPIRED_JOBS) << EXPIRED_TREES |
+                               bits_of_views(&header->roots[ORSET_EXPIRED], EXPIRED_TREES)));
+    write_views(buffer, &header->roots[ORSET_EXPIRED], EXPIRED_TREES);
+    write_views(buffer, &header->jobs[ORSET_JOB_MOVE], EXPIRED_JOBS);
+    if (orset_header_has_expired(header)) {
+        write_varint(buffer, header->expired_born_min.ms);
+    }
+}
+
+static void read_expired(struct reader *reader, struct orset_header *header) {
+    uint8_t bits = read_u8(reader);
+    read_views(reader, bits, &header->roots[ORSET_EXPIRED], EXPIRED_TREES);
+    read_views(reader, bits >> EXPIRED_TREES, &header->jobs[ORSET_JOB_MOVE], EXPIRED_JOBS);
+    header->expired_born_min.ms = orset_header_has_expired(header) ? read_varint(reader) : 0;
+    if ((bits & HAS_EXPIRIES) != 0) {
+        read_expiries(reader, header);
+        reader->failed = reader->failed || !has_expiries(header);
+    }
+}
+
+static uint8_t format_of(const struct orset_header *header) {
+    if (registers_have_claims(&header->state.registers)) {
+        return HEADER_WITH_CLAIMS_FORMAT;
+    }
+    return has_expiries(header) ? HEADER_WITH_EXPIRIES_FORMAT : HEADER_FORMAT;
+}
+
 void orset_header_encode(struct buffer *buffer, const struct orset_header *header) {
     struct hybrid_time greatest = header->state.registers.greatest;
     uint8_t kinds = 0;
-    write_u8(buffer, has_expiries(header) ? HEADER_WITH_EXPIRIES_FORMAT : HEADER_FORMAT);
+    write_u8(buffer, format_of(header));
     orset_state_write(buffer, &header->state);
     for (uint32_t i = 0; i < KIND_COUNT; i++) {
         kinds |= (uint8_t)(header->counts[i] > 0 ? 1U << i : 0);
@@ -104,6 +136,9 @@ void orset_header_encode(struct buffer *buffer, const struct orset_header *heade
                          bits_of_views(header->roots, COMMON_TREES));
     write_views(buffer, header->roots, COMMON_TREES);
     write_views(buffer, header->jobs, COMMON_JOBS);
+    if (format_of(header) == HEADER_WITH_CLAIMS_FORMAT) {
+        write_expired(buffer, header);
+    }
     if (has_expiries(header)) {
         write_expiries(buffer, header);
     }
@@ -120,7 +155,7 @@ bool orset_header_decode(struct view bytes, struct arena *arena, struct orset_he
     }
     struct reader reader = reader_of(bytes);
     uint8_t format = read_u8(&reader);
-    header->state = orset_state_read(&reader, arena);
+    header->state = orset_state_read(&reader, format == HEADER_WITH_CLAIMS_FORMAT, arena);
     uint8_t kinds = read_u8(&reader);
     for (uint32_t i = 0; i < KIND_COUNT; i++) {
         header->counts[i] = (kinds >> i & 1) != 0 ? read_varint(&reader) : 0;
@@ -140,10 +175,12 @@ bool orset_header_decode(struct view bytes, struct arena *arena, struct orset_he
     read_views(&reader, bits >> COMMON_TREES, header->jobs, COMMON_JOBS);
     if (format == HEADER_WITH_EXPIRIES_FORMAT) {
         read_expiries(&reader, header);
+    } else if (format == HEADER_WITH_CLAIMS_FORMAT) {
+        read_expired(&reader, header);
     }
     bool has_unchecked = reader_left(&reader) > 0;
     header->forest.unchecked.value = has_unchecked ? read_varint(&reader) : 0;
-    return format == (has_expiries(header) ? HEADER_WITH_EXPIRIES_FORMAT : HEADER_FORMAT) && reader_finished(&reader) &&
+    return format == format_of(header) && reader_finished(&reader) &&
            (!has_unchecked || header->forest.unchecked.value - 1 < header->forest.last_id);
 }
 

@@ -22,6 +22,8 @@ enum orset_tree {
     ORSET_SEEN,     /* orset/seen.h */
     ORSET_DELETED,  /* the elements of the last DEL, until their resets have been written (orset/write.h) */
     ORSET_EXPIRIES, /* orset/expiries.h */
+    ORSET_EXPIRED,  /* like ORSET_ELEMENTS, for the versions that the TTL hides (orset/expired.h) */
+    ORSET_EXPIRED_SPARE,
     ORSET_TREES,
 };
 
@@ -33,6 +35,8 @@ enum orset_job {
     ORSET_JOB_PURGE,    /* removes resets that nobody needs; it remembers a dot set in front of the key */
     ORSET_JOB_EXPIRIES, /* rebuilds the tree of expiry times */
     ORSET_JOB_RECLAIM,  /* removes the fields that had expired by a time, which it remembers in place of a key */
+    ORSET_JOB_MOVE,     /* moves versions to or from ORSET_EXPIRED */
+    ORSET_JOB_DROP,     /* sweeps ORSET_EXPIRED */
     ORSET_JOBS,
 };
 
@@ -42,9 +46,10 @@ struct orset_header {
     uint64_t counts[KIND_COUNT];          /* of visible elements, including expired fields */
     uint64_t expiring_count;              /* of the entries in ORSET_EXPIRIES */
     struct field_expiries field_expiries; /* likewise */
-    /* Bounds on all versions. They show without a search that nothing has expired or was flushed. */
-    struct wall_time born_min;
-    struct wall_time born_max;
+    /* Bounds on the versions. They show without a search that nothing has expired or was flushed. */
+    struct wall_time born_min;         /* in ORSET_ELEMENTS */
+    struct wall_time born_max;         /* in ORSET_ELEMENTS */
+    struct wall_time expired_born_min; /* in the trees of expired versions */
     struct hybrid_time time_min;
     struct writer_table writers;
     struct forest_state forest;
@@ -53,7 +58,7 @@ struct orset_header {
 };
 
 void orset_state_write(struct buffer *buffer, const struct orset_state *state);
-struct orset_state orset_state_read(struct reader *reader, struct arena *arena);
+struct orset_state orset_state_read(struct reader *reader, bool has_claims, struct arena *arena);
 
 void orset_header_encode(struct buffer *buffer, const struct orset_header *header);
 /* Borrows `bytes`. No bytes are the header of a collection that was never written. */
@@ -68,7 +73,11 @@ static inline bool orset_header_owes_writes(const struct orset_header *header) {
 /* Whether a job must end before a command can run. */
 static inline bool orset_header_blocks_commands(const struct orset_header *header) {
     return header->jobs[ORSET_JOB_SWEEP].size > 0 || header->jobs[ORSET_JOB_INDEX].size > 0 ||
-           header->jobs[ORSET_JOB_EXPIRIES].size > 0;
+           header->jobs[ORSET_JOB_EXPIRIES].size > 0 || header->jobs[ORSET_JOB_MOVE].size > 0;
+}
+
+static inline bool orset_header_has_expired(const struct orset_header *header) {
+    return header->roots[ORSET_EXPIRED].size > 0 || header->roots[ORSET_EXPIRED_SPARE].size > 0;
 }
 
 uint64_t orset_header_count(const struct orset_header *header);

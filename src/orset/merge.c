@@ -1,6 +1,7 @@
 #include "orset/merge.h"
 
 #include "base/mutant.h"
+#include "orset/expired.h"
 #include "orset/removal.h"
 #include "orset/seen.h"
 #include "orset/upkeep.h"
@@ -16,12 +17,12 @@ struct merging {
 
 static void merge_cell(struct merging *merging, struct view key, struct cell theirs, struct dot_set seen_by_them) {
     struct orset *set = merging->set;
-    struct cell ours = orset_get_cell(set, key);
+    struct cell ours = whole_cell_get(set, key);
     struct cell merged = cell_merge(ours, seen_of_key(set, key), theirs, seen_by_them, set->arena);
     if (!MUTANT(MERGE_TAKES_DEAD)) {
         merged = removal_survivors(&merging->dead, merged, set->arena);
     }
-    orset_put_cell(set, key, ours, merged);
+    whole_cell_put(set, key, ours, merged);
 }
 
 /* Most ranges of a hint name only writes that are new to the replica, so the replica has nothing to remove there. */
@@ -31,8 +32,17 @@ static bool may_hold_any(struct orset *set, struct key_range range, struct dot_s
     if (!dot_set_overlaps(set->header.state.context, dots) && !dot_set_overlaps(beyond, dots)) {
         return false;
     }
-    struct tree_summary ours = tree_summarise(&set->trees[ORSET_ELEMENTS], range);
-    return ours.count + ours.hidden > 0;
+    return whole_summarise(set, range).count > 0;
+}
+
+/* Returns the key up to which it got in all trees. */
+static struct view remove_from_all_trees(struct orset *set, const struct removal *removal, struct key_range range) {
+    for (uint32_t i = 0; i < CELL_TREES; i++) {
+        if (!tree_is_empty(&set->trees[cell_tree(i)])) {
+            range.end = removal_apply(set, cell_tree(i), removal, range);
+        }
+    }
+    return range.end;
 }
 
 /* Returns the key up to which it got. */
@@ -52,7 +62,7 @@ static struct view merge_cells(struct merging *merging, const struct piece *piec
         }
         bool is_last = entry == NULL || !key_range_has(range, entry->key);
         struct key_range gap = {range.first, is_last ? range.end : entry->key};
-        struct view reached = has_cells && !range_is_empty(gap) ? removal_apply(set, &removal, gap) : gap.end;
+        struct view reached = has_cells && !range_is_empty(gap) ? remove_from_all_trees(set, &removal, gap) : gap.end;
         if (is_last || !view_equal(reached, gap.end)) {
             return reached;
         }
@@ -80,8 +90,7 @@ static void note_seen(struct merging *merging, struct key_range range, struct do
 static struct view merge_piece(struct merging *merging, const struct piece *piece, struct key_range range) {
     struct orset *set = merging->set;
     struct dot_set seen_by_them = dot_set_union(merging->update->state.context, piece->beyond, set->arena);
-    if (piece->form == PIECE_DIGEST &&
-        tree_summarise(&set->trees[ORSET_ELEMENTS], piece->range).digest != piece->digest) {
+    if (piece->form == PIECE_DIGEST && whole_summarise(set, piece->range).digest != piece->digest) {
         merging->result.differing[merging->result.differing_count++] = piece;
         return range.end;
     }

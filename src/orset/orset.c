@@ -1,5 +1,6 @@
 #include "orset/orset.h"
 
+#include "orset/expired.h"
 #include "orset/expiries.h"
 #include "orset/scores.h"
 #include "tree/cursor.h"
@@ -25,9 +26,11 @@ struct orset *orset_open(struct view header, const struct orset_options *options
     set->elements_read = 0;
     set->now = (struct wall_time){0};
     set->expired_count = 0;
+    set->hidden_before = registers_hidden_before(&set->header.state.registers);
+    set->keeps_single_ttl = false;
     set->arena = arena;
     for (uint32_t tree = 0; tree < ORSET_TREES; tree++) {
-        bool has_cells = tree == ORSET_ELEMENTS || tree == ORSET_DELETED;
+        bool has_cells = tree == ORSET_ELEMENTS || tree == ORSET_DELETED || tree >= ORSET_EXPIRED;
         tree_open(&set->trees[tree], set->forest, set->header.roots[tree], has_cells ? measure : NULL, set);
     }
     return set;
@@ -54,6 +57,11 @@ bool orset_step_is_full(const struct orset *set) {
            orset_status(set) != FOREST_COMPLETE;
 }
 
+bool orset_is_inline(const struct orset *set) {
+    return tree_is_inline(&set->trees[ORSET_ELEMENTS]) && tree_is_inline(&set->trees[ORSET_EXPIRED]) &&
+           tree_is_inline(&set->trees[ORSET_EXPIRED_SPARE]);
+}
+
 struct cell orset_decode_cell(struct orset *set, enum orset_tree tree, struct view key, struct view value) {
     struct cell cell = {0};
     if (!element_key_is_valid(key) ||
@@ -65,27 +73,35 @@ struct cell orset_decode_cell(struct orset *set, enum orset_tree tree, struct vi
 
 /* Work on many keys goes on after the first missing node, although its results are void. It then asks for all nodes of
  * a level at once, and runs a few times instead of once for each node. */
-struct cell orset_get_cell(struct orset *set, struct view key) {
+struct cell orset_get_cell_in(struct orset *set, enum orset_tree tree, struct view key) {
     struct view value = {0};
     if (orset_status(set) == FOREST_WAITING) {
-        value = tree_prefetch_key(&set->trees[ORSET_ELEMENTS], key);
-    } else if (!tree_get(&set->trees[ORSET_ELEMENTS], key, &value)) {
+        value = tree_prefetch_key(&set->trees[tree], key);
+    } else if (!tree_get(&set->trees[tree], key, &value)) {
         return (struct cell){0};
     }
-    return value.size > 0 || orset_status(set) == FOREST_COMPLETE ? orset_decode_cell(set, ORSET_ELEMENTS, key, value)
+    return value.size > 0 || orset_status(set) == FOREST_COMPLETE ? orset_decode_cell(set, tree, key, value)
                                                                   : (struct cell){0};
 }
 
-static void widen_bounds(struct orset *set, struct cell cell) {
+struct cell orset_get_cell(struct orset *set, struct view key) {
+    return orset_get_cell_in(set, ORSET_ELEMENTS, key);
+}
+
+static void widen_bounds(struct orset *set, enum orset_tree tree, struct cell cell) {
     struct orset_header *header = &set->header;
-    if (tree_is_empty(&set->trees[ORSET_ELEMENTS])) {
-        header->born_min = cell.versions[0].born;
+    const bool has_elements = !tree_is_empty(&set->trees[ORSET_ELEMENTS]);
+    struct wall_time *born_min = tree == ORSET_ELEMENTS ? &header->born_min : &header->expired_born_min;
+    if (tree == ORSET_ELEMENTS ? !has_elements : !expired_has_any(set)) {
+        *born_min = cell.versions[0].born;
+    }
+    if (!has_elements) {
         header->born_max = cell.versions[0].born;
-        header->time_min = cell.versions[0].time;
+        header->time_min = expired_has_any(set) ? header->time_min : cell.versions[0].time;
     }
     for (uint32_t i = 0; i < cell.count; i++) {
         const struct version *version = &cell.versions[i];
-        header->born_min = version->born.ms < header->born_min.ms ? version->born : header->born_min;
+        *born_min = version->born.ms < born_min->ms ? version->born : *born_min;
         header->born_max = version->born.ms > header->born_max.ms ? version->born : header->born_max;
         header->time_min = version->time.value < header->time_min.value ? version->time : header->time_min;
     }
@@ -100,7 +116,18 @@ static void widen_writer_bounds(struct writer_table *table, struct cell cell) {
     }
 }
 
-void orset_put_cell(struct orset *set, struct view key, struct cell before, struct cell after) {
+static void update_indexes(struct orset *set, struct view key, struct cell before, struct cell after) {
+    set->header.counts[element_key_kind(key) - KIND_FIRST] +=
+        (uint64_t)cell_is_visible(after) - cell_is_visible(before);
+    if (element_key_kind(key) == VALUE_SCORE) {
+        scores_update(set, key, before, after);
+    } else if (element_key_kind(key) == VALUE_FIELD) {
+        expiries_update(set, key, before, after);
+    }
+}
+
+void orset_put_cell_in(struct orset *set, enum orset_tree tree, struct view key, struct cell before,
+                       struct cell after) {
     struct orset_header *header = &set->header;
     uint64_t digest_before = cell_digest(before);
     uint64_t digest_after = cell_digest(after);
@@ -109,27 +136,33 @@ void orset_put_cell(struct orset *set, struct view key, struct cell before, stru
         return;
     }
     header->state.digest += digest_after - digest_before;
-    header->counts[element_key_kind(key) - KIND_FIRST] += (uint64_t)cell_is_visible(after) - cell_is_visible(before);
-    if (element_key_kind(key) == VALUE_SCORE) {
-        scores_update(set, key, before, after);
-    } else if (element_key_kind(key) == VALUE_FIELD) {
-        expiries_update(set, key, before, after);
+    if (tree == ORSET_ELEMENTS) {
+        update_indexes(set, key, before, after);
     }
     if (after.count == 0) {
-        (void)tree_remove(&set->trees[ORSET_ELEMENTS], key);
+        (void)tree_remove(&set->trees[tree], key);
         return;
     }
-    widen_bounds(set, after);
+    widen_bounds(set, tree, after);
     writer_table_add(&header->writers, after, set->arena);
     if (element_key_kind(key) == VALUE_ENTRY) {
         widen_writer_bounds(&header->writers, after);
     }
     struct view value = cell_encode(after, &header->writers, set->arena);
     set->work_bytes += value.size;
-    tree_put(&set->trees[ORSET_ELEMENTS], key, value);
+    tree_put(&set->trees[tree], key, value);
 }
 
-void orset_unlink(struct orset *set, struct key_range range) {
+void orset_put_cell(struct orset *set, struct view key, struct cell before, struct cell after) {
+    orset_put_cell_in(set, ORSET_ELEMENTS, key, before, after);
+}
+
+void orset_unlink(struct orset *set, enum orset_tree tree, struct key_range range) {
+    if (tree != ORSET_ELEMENTS) {
+        bool has_any = !range_is_empty(range) && !tree_is_empty(&set->trees[tree]);
+        set->header.state.digest -= has_any ? tree_remove_range(&set->trees[tree], range).digest : 0;
+        return;
+    }
     struct tree *elements = &set->trees[ORSET_ELEMENTS];
     for (int kind = KIND_FIRST; kind <= KIND_LAST && !tree_is_empty(elements); kind++) {
         struct key_range part = range_overlap(range, keys_of_kind((enum value_type)kind));

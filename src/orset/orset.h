@@ -29,12 +29,19 @@ struct orset {
     struct tree trees[ORSET_TREES];
     struct hybrid_time floor;
     size_t step_bytes;
-    size_t work_bytes;      /* charged for work on nodes that are loaded already */
-    uint64_t elements_read; /* by orset_read() */
-    struct wall_time now;   /* of orset_prepare(); before that it is 0, and no field counts as expired */
-    uint64_t expired_count; /* of the stored fields */
+    size_t work_bytes;              /* charged for work on nodes that are loaded already */
+    uint64_t elements_read;         /* by orset_read() */
+    struct wall_time now;           /* of orset_prepare(); before that it is 0, and no field counts as expired */
+    uint64_t expired_count;         /* of the stored fields */
+    struct wall_time hidden_before; /* versions born earlier have expired with the collection (orset/expired.h) */
+    /* The caller sets it while some member may not support TTL claims (orset/registers.h). */
+    bool keeps_single_ttl;
     struct arena *arena;
 };
+
+static inline bool orset_uses_claims(const struct orset *set) {
+    return !set->keeps_single_ttl || registers_have_claims(&set->header.state.registers);
+}
 
 /* Borrows the header's bytes. NULL if they are not a header. */
 struct orset *orset_open(struct view header, const struct orset_options *options, struct arena *arena);
@@ -57,12 +64,18 @@ struct orset_commit orset_commit(struct orset *set, struct buffer *header);
 struct dot_set orset_seen_anywhere(const struct orset *set);
 bool orset_step_is_full(const struct orset *set);
 
-/* Decodes a value of ORSET_ELEMENTS or ORSET_DELETED. A malformed one counts as damage. */
+/* Whether all cells are in the header. */
+bool orset_is_inline(const struct orset *set);
+
+/* Decodes a value of a tree of cells. A malformed one counts as damage. */
 struct cell orset_decode_cell(struct orset *set, enum orset_tree tree, struct view key, struct view value);
 struct cell orset_get_cell(struct orset *set, struct view key);
 /* Stores `after` in place of `before`, and updates the counts, the digest and the trees of scores and expiries. */
 void orset_put_cell(struct orset *set, struct view key, struct cell before, struct cell after);
+/* Like those two, for any tree of cells. */
+struct cell orset_get_cell_in(struct orset *set, enum orset_tree tree, struct view key);
+void orset_put_cell_in(struct orset *set, enum orset_tree tree, struct view key, struct cell before, struct cell after);
 /* Removes all cells of the range. That costs O(log n), unless it removes only a few members of a sorted set. */
-void orset_unlink(struct orset *set, struct key_range range);
+void orset_unlink(struct orset *set, enum orset_tree tree, struct key_range range);
 
 #endif

@@ -162,11 +162,13 @@ struct orset *part_open(const struct object *object, struct part_env *env, struc
     *source = (struct part_source){part, env};
     const struct orset_options options = {
         {source, load, env->before_load != NULL ? before_load : NULL}, env->limits, env->floor, env->step_bytes};
-    if (part != NULL) {
-        return part->form == PART_HEADER ? orset_open(part->bytes, &options, arena) : NULL;
+    const struct view header = part != NULL ? part->bytes : (struct view){0};
+    struct orset *set = part == NULL || part->form == PART_HEADER ? orset_open(header, &options, arena) : NULL;
+    if (set == NULL) {
+        return NULL;
     }
-    struct orset *set = orset_open((struct view){0}, &options, arena);
-    if (!object_is_absent(object)) {
+    set->keeps_single_ttl = env->keeps_single_ttl;
+    if (part == NULL && !object_is_absent(object)) {
         const struct update values = update_of_values(object, arena);
         (void)orset_merge(set, &values, (struct view){0});
     }
@@ -233,12 +235,18 @@ static uint64_t fingerprint_of(const struct orset_state *state, struct buffer *e
 static void describe(struct collection_part *part, const struct orset *set) {
     const struct orset_header *header = &set->header;
     const struct orset_state *state = &header->state;
-    const struct ttl *ttl = &state->registers.ttl;
-    bool has_cells = header->roots[ORSET_ELEMENTS].size > 0;
+    const struct ttl_claims claims = state->registers.claims;
+    const bool has_claims = registers_have_claims(&state->registers);
+    const struct ttl_status status = registers_ttl(&state->registers);
+    const struct ttl *ttl = has_claims ? &status.next.ttl : &state->registers.ttl;
+    bool hides_versions = orset_header_has_expired(header) && (header->expired_born_min.ms < set->hidden_before.ms ||
+                                                               header->jobs[ORSET_JOB_MOVE].size > 0);
+    bool has_cells = header->roots[ORSET_ELEMENTS].size > 0 || orset_header_has_expired(header);
     bool has_expired = ttl->at.ms != 0 && state->registers.expired_before.ms >= ttl->cutoff.ms &&
                        header->born_min.ms >= ttl->cutoff.ms;
     bool has_writers =
         state->context.count > 0 && state->context.runs[0].actor != state->context.runs[state->context.count - 1].actor;
+    has_writers = has_writers || (claims.count > 0 && claims.items[0].actor != claims.items[claims.count - 1].actor);
     part->kind = orset_header_kind(header);
     bool all_fields_expire =
         part->kind == VALUE_FIELD && header->expiring_count == header->counts[VALUE_FIELD - KIND_FIRST];
@@ -251,8 +259,8 @@ static void describe(struct collection_part *part, const struct orset *set) {
         (orset_header_is_untidy(header, set->floor) || orset_header_owes_writes(header) ? PART_IS_UNTIDY : 0) |
         (header->expiring_count > 0 ? PART_HAS_FIELD_TTLS : 0) |
         (all_fields_expire && !MUTANT(HASH_OUTLIVES_FIELDS) ? PART_ENDS_WITH_FIELDS : 0) |
-        (has_writers || state->partial.count > 0 ? PART_MAY_FORGET : 0) |
-        (dot_set_has(state->context, PAGE_WALK_END) ? PART_HAS_PAGES : 0);
+        (has_writers || state->partial.count > 0 ? PART_MAY_FORGET : 0) | (has_claims ? PART_HAS_TTL_CLAIMS : 0) |
+        (hides_versions ? PART_HAS_EXPIRED : 0) | (dot_set_has(state->context, PAGE_WALK_END) ? PART_HAS_PAGES : 0);
 }
 
 static struct object with_part(const struct object *object, const struct collection_part *part,
@@ -346,7 +354,7 @@ static bool header_as_update(const struct object *object, struct arena *arena, s
         return false;
     }
     struct update update = update_of(set);
-    if (tree_is_inline(&set->trees[ORSET_ELEMENTS]) && tree_is_inline(&set->trees[ORSET_SEEN])) {
+    if (orset_is_inline(set) && tree_is_inline(&set->trees[ORSET_SEEN])) {
         (void)update_add_cells(&update, set, ALL_KEYS, SIZE_MAX);
     }
     return orset_status(set) == FOREST_COMPLETE &&

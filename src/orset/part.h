@@ -19,6 +19,7 @@ struct part_env {
     struct forest_limits limits;
     struct hybrid_time floor;
     size_t step_bytes;
+    bool keeps_single_ttl; /* some member may not support TTL claims (orset/registers.h) */
     /* A view that was not complete, for the owner of the environment to look at; NULL at first. */
     const struct orset *failed;
 };

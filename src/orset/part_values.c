@@ -168,7 +168,8 @@ static struct value *read_values(struct orset *set, struct wall_time now, size_t
         return NULL;
     }
     struct wall_time expires_at = orset_expires_at(set, now);
-    struct expiry expiry = {expires_at, expires_at.ms != 0 ? registers->ttl.stamp : (struct hybrid_time){0}};
+    struct expiry expiry = {expires_at,
+                            expires_at.ms != 0 ? registers_ttl(registers).next.ttl.stamp : (struct hybrid_time){0}};
     struct value *values = ARENA_ARRAY(set->arena, struct value, total + 1);
     struct named_element *elements = ARENA_ARRAY(set->arena, struct named_element, EXPANDED_AT_ONCE);
     size_t bytes = total * VALUE_OVERHEAD_BYTES;

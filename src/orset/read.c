@@ -12,8 +12,8 @@ uint64_t orset_live_count(const struct orset *set) {
 }
 
 struct wall_time orset_expires_at(const struct orset *set, struct wall_time now) {
-    const struct registers *registers = &set->header.state.registers;
-    return registers_ttl_is_due(registers, now) ? (struct wall_time){0} : registers->ttl.at;
+    const struct wall_time at = registers_ttl(&set->header.state.registers).next.ttl.at;
+    return expiry_is_due(at, now) ? (struct wall_time){0} : at;
 }
 
 struct cell orset_find(struct orset *set, enum value_type kind, struct view name) {

@@ -4,7 +4,7 @@
 
 /* registers = u64 greatest, u8 (flags | added kind), [varint (greatest - added)], [varint (greatest - TTL stamp)],
  *             [varint at, varint (cutoff - at)], [varint expired before, dot set], [dot set closed],
- *             [u64 state hash, u64 print] */
+ *             [u64 state hash, u64 print], [varint passed, claims] */
 enum {
     KIND_MASK = 0x07,
     HAS_REPEAT = 0x08,
@@ -42,11 +42,38 @@ struct registers registers_merge(const struct registers *a, const struct registe
         .added = a_added_last ? a->added : b->added,
         .added_kind = a_added_last ? a->added_kind : b->added_kind,
         .ttl = ttl_wins(&a->ttl, &b->ttl) ? a->ttl : b->ttl,
+        .claims = ttl_claims_merge(a->claims, b->claims, arena),
+        .passed = a->passed.ms > b->passed.ms ? a->passed : b->passed,
         .expired = dot_set_union(a->expired, b->expired, arena),
         .expired_before = a->expired_before.ms > b->expired_before.ms ? a->expired_before : b->expired_before,
         .closed = dot_set_union(a->closed, b->closed, arena),
         .repeat = repeat_wins(a, b) ? a->repeat : b->repeat,
     };
+}
+
+struct ttl_status registers_ttl(const struct registers *registers) {
+    if (registers->claims.count == 0 && registers->ttl.at.ms == 0) {
+        return (struct ttl_status){.began = {UINT64_MAX}};
+    }
+    return ttl_claims_status(registers->claims, registers->ttl, registers_passed(registers));
+}
+
+struct wall_time registers_hidden_before(const struct registers *registers) {
+    bool may_hide = registers_have_claims(registers) && registers_passed(registers).ms != 0;
+    return may_hide ? registers_ttl(registers).ended.ttl.cutoff : (struct wall_time){0};
+}
+
+struct registers registers_without_claims(const struct registers *registers) {
+    struct registers plain = *registers;
+    if (registers_have_claims(registers)) {
+        const struct ttl_claim *latest = ttl_claims_latest(registers->claims);
+        plain.ttl = registers_ttl(registers).next.ttl;
+        plain.ttl.stamp =
+            latest != NULL && latest->stamp.value > registers->ttl.stamp.value ? latest->stamp : registers->ttl.stamp;
+        plain.claims = (struct ttl_claims){0};
+        plain.passed = (struct wall_time){0};
+    }
+    return plain;
 }
 
 bool registers_ttl_is_due(const struct registers *registers, struct wall_time now) {
@@ -83,6 +110,10 @@ void registers_write(struct buffer *buffer, const struct registers *registers) {
         write_u64(buffer, registers->repeat.state_hash);
         write_u64(buffer, registers->repeat.print);
     }
+    if (registers_have_claims(registers)) {
+        write_varint(buffer, registers->passed.ms);
+        ttl_claims_write(buffer, registers->claims, registers->greatest);
+    }
 }
 
 static struct hybrid_time read_time(struct reader *reader, struct hybrid_time greatest) {
@@ -91,7 +122,7 @@ static struct hybrid_time read_time(struct reader *reader, struct hybrid_time gr
     return (struct hybrid_time){greatest.value - older};
 }
 
-struct registers registers_read(struct reader *reader, struct arena *arena) {
+struct registers registers_read(struct reader *reader, bool has_claims, struct arena *arena) {
     struct registers registers = {.greatest = {read_u64(reader)}};
     uint8_t flags = read_u8(reader);
     int kind = flags & KIND_MASK;
@@ -125,6 +156,12 @@ struct registers registers_read(struct reader *reader, struct arena *arena) {
         registers.repeat.state_hash = read_u64(reader);
         registers.repeat.print = read_u64(reader);
         is_valid = is_valid && registers.repeat.state_hash != 0;
+    }
+    if (has_claims) {
+        registers.passed.ms = read_varint(reader);
+        registers.claims = ttl_claims_read(reader, registers.greatest, arena);
+        is_valid = is_valid && registers_have_claims(&registers) &&
+                   registers.passed.ms <= hybrid_time_wall(registers.greatest).ms;
     }
     reader->failed = reader->failed || !is_valid;
     return registers;

@@ -1,9 +1,11 @@
 /* What a collection has as a whole, apart from its context. Every message about a collection carries these registers,
  * and merging them is commutative, associative and idempotent.
  *
- * A TTL that is due hides the elements that were born before it. A write that finds such elements records them as
- * *expired*, by their dots and the time. Every replica then drops them, so a later TTL cannot bring them back. An
- * element that no such write saw survives if a concurrent EXPIRE or PERSIST wins.
+ * The TTL is a set of claims (orset/ttl_claims.h). A deadline hides the elements that were born before it. Once all
+ * replicas agree on that, they record those elements as `expired`, by their dots and the time, and drop them.
+ *
+ * Release 0.3.0 has one last-write-wins TTL instead, and the first write that finds it due records the elements as
+ * expired. A collection follows that rule, and keeps its old format, until every member supports claims.
  *
  * A flush removes the TTL, and each later write passes that on. A replica that has not heard of the flush therefore
  * shows the flushed elements without a TTL until it does. */
@@ -11,14 +13,8 @@
 #define GRAMME_ORSET_REGISTERS_H
 
 #include "orset/dot_set.h"
+#include "orset/ttl_claims.h"
 #include "version/object.h"
-
-struct ttl {
-    struct hybrid_time stamp; /* the latest wins */
-    struct wall_time at;      /* 0: none */
-    /* It hides the elements born before this. That is `at`, unless its writer had seen a faster clock. */
-    struct wall_time cutoff;
-};
 
 /* A write that adds the members again which a set already has takes dots like any other, so that it wins over a
  * concurrent removal. WATCH must not see it, so it records what the collection's print was before (orset/print.h). */
@@ -32,7 +28,9 @@ struct registers {
     /* The latest write that added an element. Its kind is the key's type when concurrent writes left several. */
     struct hybrid_time added;
     enum value_type added_kind;
-    struct ttl ttl;
+    struct ttl ttl; /* the single TTL; a flush and a restore also use it, to override older claims */
+    struct ttl_claims claims;
+    struct wall_time passed; /* the latest cutoff that a coordinator has found due, even if it is void */
     struct dot_set expired;
     struct wall_time expired_before;
     /* All dots of the writers that will never write again, and whose writes every replica has (orset/upkeep.h). */
@@ -41,10 +39,27 @@ struct registers {
 };
 
 struct registers registers_merge(const struct registers *a, const struct registers *b, struct arena *arena);
-/* By this clock, or because a writer has found it so. */
+
+/* Whether release 0.3.0 cannot read the registers. */
+static inline bool registers_have_claims(const struct registers *registers) {
+    return registers->claims.count > 0 || registers->passed.ms != 0;
+}
+
+/* Deadlines up to this time have passed, whatever the local clock says. */
+static inline struct wall_time registers_passed(const struct registers *registers) {
+    return registers->passed.ms > registers->expired_before.ms ? registers->passed : registers->expired_before;
+}
+
+struct ttl_status registers_ttl(const struct registers *registers);
+/* The versions born before this time are hidden (orset/expired.h). */
+struct wall_time registers_hidden_before(const struct registers *registers);
+/* Registers with the same next deadline that release 0.3.0 can read, for a copy without the hidden versions. */
+struct registers registers_without_claims(const struct registers *registers);
+/* Whether the single TTL is due, by this clock or because a writer has found it so. */
 bool registers_ttl_is_due(const struct registers *registers, struct wall_time now);
 
+/* The caller's format must say whether registers_have_claims(). */
 void registers_write(struct buffer *buffer, const struct registers *registers);
-struct registers registers_read(struct reader *reader, struct arena *arena);
+struct registers registers_read(struct reader *reader, bool has_claims, struct arena *arena);
 
 #endif

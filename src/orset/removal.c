@@ -74,7 +74,8 @@ static uint64_t cost_of_search(struct dot_set seen, struct dot_set dots) {
     return cost;
 }
 
-struct view removal_apply(struct orset *set, const struct removal *removal, struct key_range range) {
+struct view removal_apply(struct orset *set, enum orset_tree tree, const struct removal *removal,
+                          struct key_range range) {
     struct dot_set seen = orset_seen_anywhere(set);
     struct dot_set spared = dot_set_minus(seen, removal->dots, set->arena);
     bool goes_by_dots = removal->born_before.ms == UINT64_MAX && removal->floor.value == 0;
@@ -88,17 +89,17 @@ struct view removal_apply(struct orset *set, const struct removal *removal, stru
     struct tree_cursor cursor;
     enum tree_search_result result;
     do {
-        result = tree_search(&cursor, &set->trees[ORSET_ELEMENTS], range, may_match, &search, set->step_bytes);
+        result = tree_search(&cursor, &set->trees[tree], range, may_match, &search, set->step_bytes);
         struct view key = result == TREE_SEARCH_NONE ? range.end : arena_copy(set->arena, cursor.key);
         struct cell cell =
-            result == TREE_SEARCH_FOUND ? orset_decode_cell(set, ORSET_ELEMENTS, key, cursor.value) : (struct cell){0};
+            result == TREE_SEARCH_FOUND ? orset_decode_cell(set, tree, key, cursor.value) : (struct cell){0};
         if (seeks_survivors) {
-            orset_unlink(set, (struct key_range){range.first, key});
+            orset_unlink(set, tree, (struct key_range){range.first, key});
         }
         if (cell.count == 0) {
             return result == TREE_SEARCH_PAUSED ? key : range.end;
         }
-        orset_put_cell(set, key, cell, removal_survivors(removal, cell, set->arena));
+        orset_put_cell_in(set, tree, key, cell, removal_survivors(removal, cell, set->arena));
         range.first = range_of_key(key, set->arena).end;
     } while (!range_is_empty(range) && !orset_step_is_full(set));
     return range.first;

@@ -24,6 +24,7 @@ struct removal removal_of_dead(const struct orset *set);
 
 struct cell removal_survivors(const struct removal *removal, struct cell cell, struct arena *arena);
 /* Returns the key up to which it got: the end of the range, unless the step is full. It always makes progress. */
-struct view removal_apply(struct orset *set, const struct removal *removal, struct key_range range);
+struct view removal_apply(struct orset *set, enum orset_tree tree, const struct removal *removal,
+                          struct key_range range);
 
 #endif

@@ -1,5 +1,6 @@
 #include "orset/staged.h"
 
+#include "orset/expired.h"
 #include "orset/merge.h"
 #include "orset/scores.h"
 #include "orset/seen.h"
@@ -44,7 +45,16 @@ void staged_announce(struct orset *cleared, struct hybrid_time time, enum value_
     registers->greatest = time;
     registers->added = time;
     registers->added_kind = kind;
-    registers->ttl = (struct ttl){time, expires_at, expires_at};
+    const struct ttl ttl = {time, expires_at, expires_at};
+    const struct ttl_claim *of_clear = ttl_claims_latest(registers->claims);
+    if (of_clear == NULL) {
+        registers->ttl = ttl;
+        return;
+    }
+    /* The staged elements may have been born before the old collection expired, so no earlier deadline may count. */
+    const struct ttl_claim claim = {.actor = of_clear->actor, .stamp = time, .own = {ttl, of_clear->own.deleted}};
+    registers->claims = ttl_claims_with(registers->claims, &claim, cleared->arena);
+    expired_follow_registers(cleared);
 }
 
 bool staged_absorb(struct orset *staged, struct orset *cleared, size_t bytes_max) {

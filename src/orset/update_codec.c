@@ -10,6 +10,7 @@
  * A piece of one key has no end, and its entry has no key. */
 enum {
     UPDATE_FORMAT = 1,
+    UPDATE_WITH_CLAIMS_FORMAT = 2,
     PIECE_FORM = 1,
     PIECE_IS_ONE_KEY = 2,
     PIECE_HAS_BEYOND = 4,
@@ -67,7 +68,7 @@ void update_encode(struct buffer *buffer, const struct update *update, struct ar
             writer_table_add(&writers, piece->entries[i].cell, arena);
         }
     }
-    write_u8(buffer, UPDATE_FORMAT);
+    write_u8(buffer, registers_have_claims(&update->state.registers) ? UPDATE_WITH_CLAIMS_FORMAT : UPDATE_FORMAT);
     orset_state_write(buffer, &update->state);
     dot_set_write(buffer, update->applied);
     writer_table_write(buffer, &writers);
@@ -117,7 +118,8 @@ static bool is_seen(const struct decoder *decoder, const struct piece *piece, st
     for (uint32_t i = 0; i < cell.count; i++) {
         const struct version *version = &cell.versions[i];
         if ((!dot_set_has(decoder->state->context, version->dot) && !dot_set_has(piece->beyond, version->dot)) ||
-            version->time.value > decoder->state->registers.greatest.value) {
+            version->time.value > decoder->state->registers.greatest.value ||
+            (version_is_expiry_reset(version) && !registers_have_claims(&decoder->state->registers))) {
             return false;
         }
     }
@@ -166,8 +168,9 @@ static struct piece read_piece(struct decoder *decoder, struct view start) {
 bool update_decode(struct view bytes, struct arena *arena, struct update *ret_update) {
     struct decoder decoder = {.reader = reader_of(bytes), .arena = arena};
     struct reader *reader = &decoder.reader;
-    require(&decoder, read_u8(reader) == UPDATE_FORMAT);
-    struct update update = {.state = orset_state_read(reader, arena)};
+    const uint8_t format = read_u8(reader);
+    require(&decoder, format == UPDATE_FORMAT || format == UPDATE_WITH_CLAIMS_FORMAT);
+    struct update update = {.state = orset_state_read(reader, format == UPDATE_WITH_CLAIMS_FORMAT, arena)};
     decoder.state = &update.state;
     update.applied = dot_set_read(reader, arena);
     decoder.writers = writer_table_read(reader, arena);

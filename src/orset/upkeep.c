@@ -1,6 +1,7 @@
 #include "orset/upkeep.h"
 
 #include "base/mutant.h"
+#include "orset/expired.h"
 #include "orset/expiries.h"
 #include "orset/removal.h"
 #include "orset/scores.h"
@@ -16,20 +17,23 @@ static bool has_cells(const struct orset *set) {
     return !tree_is_empty(&set->trees[ORSET_ELEMENTS]);
 }
 
-static bool has_flushed_ttl(const struct orset_header *header, struct hybrid_time floor) {
-    const struct ttl *ttl = &header->state.registers.ttl;
-    return ttl->at.ms != 0 && ttl->stamp.value <= floor.value;
+/* The stamp of the latest TTL that the flush removes, or 0. */
+static struct hybrid_time flushed_ttl(const struct orset_header *header, struct hybrid_time floor) {
+    return ttl_claims_last_deadline(header->state.registers.claims, header->state.registers.ttl, floor);
 }
 
 static void apply_floor(struct orset *set) {
     struct orset_header *header = &set->header;
-    if (has_flushed_ttl(header, set->floor) && !MUTANT(FLUSH_KEEPS_TTL)) {
-        header->state.registers.ttl = (struct ttl){.stamp = header->state.registers.ttl.stamp};
+    const struct hybrid_time flushed = flushed_ttl(header, set->floor);
+    if (flushed.value != 0 && !MUTANT(FLUSH_KEEPS_TTL)) {
+        header->state.registers.ttl = (struct ttl){.stamp = flushed};
     }
-    if (header->time_min.value <= set->floor.value && has_cells(set)) {
+    if (header->time_min.value <= set->floor.value && (has_cells(set) || expired_has_any(set))) {
         header->time_min.value = set->floor.value + 1;
         header->jobs[ORSET_JOB_SWEEP] = ALL_KEYS.first;
+        expired_begin_drop(set);
     }
+    expired_follow_registers(set);
 }
 
 void upkeep_merge_registers(struct orset *set, const struct registers *registers) {
@@ -40,6 +44,15 @@ void upkeep_merge_registers(struct orset *set, const struct registers *registers
     apply_floor(set);
     bool expires_more =
         after->expired_before.ms > before.expired_before.ms || !dot_set_equal(after->expired, before.expired);
+    if (expires_more && header->expired_born_min.ms < after->expired_before.ms && expired_has_any(set)) {
+        expired_begin_drop(set);
+        if (dot_set_covers(after->expired, orset_seen_anywhere(set))) {
+            header->expired_born_min = after->expired_before;
+        }
+        if (orset_is_inline(set)) {
+            expired_tidy(set);
+        }
+    }
     if (expires_more && header->born_min.ms < after->expired_before.ms && has_cells(set)) {
         header->jobs[ORSET_JOB_SWEEP] = ALL_KEYS.first;
         if (dot_set_covers(after->expired, orset_seen_anywhere(set))) {
@@ -48,7 +61,32 @@ void upkeep_merge_registers(struct orset *set, const struct registers *registers
     }
 }
 
-static void expire_if_due(struct orset *set, struct wall_time now) {
+static void record_expired(struct orset *set, struct wall_time cutoff) {
+    const struct registers found = {
+        .greatest = hybrid_time_of_wall(cutoff), .expired = orset_seen_anywhere(set), .expired_before = cutoff};
+    upkeep_merge_registers(set, &found);
+}
+
+void orset_drop_expired(struct orset *set, struct wall_time cutoff) {
+    ENSURE(cutoff.ms <= set->hidden_before.ms);
+    if (cutoff.ms != 0) {
+        record_expired(set, cutoff);
+    }
+}
+
+static void pass_deadlines(struct orset *set, struct wall_time now) {
+    const struct registers *registers = &set->header.state.registers;
+    for (struct ttl next = registers_ttl(registers).next.ttl; expiry_is_due(next.at, now);
+         next = registers_ttl(registers).next.ttl) {
+        const struct registers found = {.greatest = hybrid_time_of_wall(next.cutoff), .passed = next.cutoff};
+        upkeep_merge_registers(set, &found);
+        if (MUTANT(EXPIRY_IS_FINAL)) {
+            record_expired(set, next.cutoff);
+        }
+    }
+}
+
+static void expire_by_single_ttl(struct orset *set, struct wall_time now) {
     const struct registers *registers = &set->header.state.registers;
     struct wall_time cutoff = registers->ttl.cutoff;
     if (!registers_ttl_is_due(registers, now)) {
@@ -56,16 +94,14 @@ static void expire_if_due(struct orset *set, struct wall_time now) {
     }
     bool has_expired = has_cells(set) && set->header.born_min.ms < cutoff.ms;
     if (has_expired || registers->expired_before.ms < cutoff.ms) {
-        struct registers found = {
-            .greatest = hybrid_time_of_wall(cutoff), .expired = orset_seen_anywhere(set), .expired_before = cutoff};
-        upkeep_merge_registers(set, &found);
+        record_expired(set, cutoff);
     }
 }
 
 static void sweep(struct orset *set) {
     struct view *job = &set->header.jobs[ORSET_JOB_SWEEP];
     struct removal dead = removal_of_dead(set);
-    struct view reached = removal_apply(set, &dead, (struct key_range){*job, ALL_KEYS.end});
+    struct view reached = removal_apply(set, ORSET_ELEMENTS, &dead, (struct key_range){*job, ALL_KEYS.end});
     *job = view_equal(reached, ALL_KEYS.end) ? (struct view){0} : reached;
 }
 
@@ -73,6 +109,9 @@ static bool finish_jobs(struct orset *set) {
     const struct view *jobs = set->header.jobs;
     if (jobs[ORSET_JOB_SWEEP].size > 0) {
         sweep(set);
+    }
+    if (jobs[ORSET_JOB_SWEEP].size == 0 && jobs[ORSET_JOB_MOVE].size > 0) {
+        expired_move(set);
     }
     if (jobs[ORSET_JOB_SWEEP].size == 0 && jobs[ORSET_JOB_INDEX].size > 0) {
         scores_rebuild(set);
@@ -85,7 +124,12 @@ static bool finish_jobs(struct orset *set) {
 
 bool orset_prepare(struct orset *set, struct wall_time now) {
     apply_floor(set);
-    expire_if_due(set, now);
+    if (orset_uses_claims(set)) {
+        pass_deadlines(set, now);
+    }
+    if (!registers_have_claims(&set->header.state.registers)) {
+        expire_by_single_ttl(set, now);
+    }
     bool is_ready = finish_jobs(set);
     set->now = now;
     set->expired_count = expiries_count_until(set, now);
@@ -93,8 +137,10 @@ bool orset_prepare(struct orset *set, struct wall_time now) {
 }
 
 bool orset_header_is_untidy(const struct orset_header *header, struct hybrid_time floor) {
-    bool has_flushed = header->roots[ORSET_ELEMENTS].size > 0 && header->time_min.value <= floor.value;
-    return has_flushed || has_flushed_ttl(header, floor) || header->forest.garbage.value != 0 ||
+    bool has_flushed = (header->roots[ORSET_ELEMENTS].size > 0 || orset_header_has_expired(header)) &&
+                       header->time_min.value <= floor.value;
+    return has_flushed || flushed_ttl(header, floor).value != 0 || header->roots[ORSET_EXPIRED_SPARE].size > 0 ||
+           header->jobs[ORSET_JOB_DROP].size > 0 || header->forest.garbage.value != 0 ||
            header->forest.unchecked.value != 0 || orset_header_blocks_commands(header);
 }
 
@@ -102,6 +148,7 @@ void orset_tidy(struct orset *set) {
     apply_floor(set);
     if (finish_jobs(set)) {
         uint32_t nodes_max = (uint32_t)(set->step_bytes / COLLECT_WORK_BYTES + 1);
+        expired_tidy(set);
         forest_collect(set->forest, nodes_max);
         tree_reclaim(set->trees, ORSET_TREES, nodes_max);
     }
@@ -138,7 +185,7 @@ static void forget_range(struct orset *set, struct key_range range) {
     struct orset_header *header = &set->header;
     struct dot_set context = header->state.context;
     enum value_type kind = orset_header_kind(header);
-    if (header->state.partial.count > 0 || kind == VALUE_TOMBSTONE ||
+    if (header->state.partial.count > 0 || kind == VALUE_TOMBSTONE || expired_has_any(set) ||
         header->counts[kind - KIND_FIRST] != orset_header_count(header)) {
         orset_forget_all(set);
         return;
@@ -195,36 +242,35 @@ static bool has_mark(const void *context, const struct tree_summary *summary) {
     return summary->marks[*(const uint32_t *)context] > 0;
 }
 
-static bool cell_has_writer(struct cell cell, uint64_t actor) {
-    for (uint32_t i = 0; i < cell.count; i++) {
-        if (cell.versions[i].dot.actor == actor) {
-            return true;
-        }
+/* Looks at the first cell of the range that may have the writer. Unless it does, the range is cut off after the keys
+ * that were ruled out. */
+static bool first_match_has_writer(struct orset *set, enum orset_tree tree, uint32_t place, struct key_range *range) {
+    const uint32_t mark = mark_of_writer(place);
+    struct tree_cursor cursor;
+    enum tree_search_result result = tree_search(&cursor, &set->trees[tree], *range, has_mark, &mark, set->step_bytes);
+    if (result == TREE_SEARCH_NONE) {
+        return false;
     }
-    return false;
+    const struct key_range found = range_of_key(cursor.key, set->arena);
+    range->end = result == TREE_SEARCH_FOUND ? found.end : found.first;
+    return result == TREE_SEARCH_FOUND && cell_has_writer(orset_decode_cell(set, tree, found.first, cursor.value),
+                                                          set->header.writers.writers[place].actor);
 }
 
 enum writer_search orset_find_writer(struct orset *set, uint64_t actor, struct view *from) {
     uint32_t place = writer_table_find(&set->header.writers, actor);
-    uint32_t mark = mark_of_writer(place);
     struct key_range range = range_overlap((struct key_range){*from, ALL_KEYS.end}, ALL_KEYS);
-    struct tree_cursor cursor;
     if (set->header.state.partial.count > 0) {
         return WRITER_IS_USED;
     }
-    while (place < set->header.writers.count) {
-        enum tree_search_result result =
-            tree_search(&cursor, &set->trees[ORSET_ELEMENTS], range, has_mark, &mark, set->step_bytes);
-        if (result == TREE_SEARCH_NONE) {
-            break;
+    while (place < set->header.writers.count && !range_is_empty(range)) {
+        for (uint32_t i = 0; i < CELL_TREES; i++) {
+            if (first_match_has_writer(set, cell_tree(i), place, &range)) {
+                return WRITER_IS_USED;
+            }
         }
-        if (result == TREE_SEARCH_FOUND &&
-            cell_has_writer(orset_decode_cell(set, ORSET_ELEMENTS, cursor.key, cursor.value), actor)) {
-            return WRITER_IS_USED;
-        }
-        range.first =
-            result == TREE_SEARCH_FOUND ? range_of_key(cursor.key, set->arena).end : arena_copy(set->arena, cursor.key);
-        if (result == TREE_SEARCH_PAUSED || orset_step_is_full(set)) {
+        range = (struct key_range){range.end, ALL_KEYS.end};
+        if (!range_is_empty(range) && orset_step_is_full(set)) {
             *from = range.first;
             return WRITER_SEARCH_PAUSED;
         }

@@ -9,14 +9,15 @@
 
 #include "orset/orset.h"
 
-/* Call it before each command. It drops the elements that have expired or were flushed, so that every stored element is
- * visible and counts and ranks are exact. False: the step was full; commit it, and call this again in a later step.
+/* Call it before each command. It hides the elements that have expired and drops those that were flushed, so that
+ * counts and ranks are exact. False: the step was full; commit it, and call this again in a later step.
  *
- * Fields with a TTL of their own are not dropped, but only counted, so that orset/read.h can hide them.
- *
- * A committed expiry is final on all replicas. Merge the registers of a read quorum first, or a replica that has missed
- * a later EXPIRE or PERSIST deletes the elements. */
+ * Fields with a TTL of their own stay in place and are only counted, so that orset/read.h can hide them. */
 bool orset_prepare(struct orset *set, struct wall_time now);
+
+/* Makes the expiry of the versions born before `cutoff` final on all replicas, and lets orset_tidy() free them. Every
+ * replica must have hidden them both before and after two garbage-collection epochs, or a renewal may be on its way. */
+void orset_drop_expired(struct orset *set, struct wall_time cutoff);
 
 /* Whether orset_tidy() has work. */
 bool orset_header_is_untidy(const struct orset_header *header, struct hybrid_time floor);

@@ -2,11 +2,13 @@
 
 #include "base/mutant.h"
 #include "base/sort.h"
+#include "orset/expired.h"
 #include "orset/expiries.h"
 #include "orset/print.h"
 #include "orset/read.h"
 #include "orset/scores.h"
 #include "orset/seen.h"
+#include "orset/write_ttl.h"
 #include "tree/cursor.h"
 
 /* What a range context counts for in a step, when a removal makes a piece of it. */
@@ -39,21 +41,13 @@ void orset_command_begin(struct orset_write *write, struct hybrid_time time) {
     struct hybrid_time floor = write->set->floor;
     if (registers->ttl.stamp.value < floor.value && floor.value < time.value && !MUTANT(FLUSH_KEEPS_TTL)) {
         registers->ttl = (struct ttl){.stamp = floor};
-    }
-}
-
-/* A replica that has missed writes cannot tell whether the collection is empty. */
-static void drop_ttl_if_empty(struct orset_write *write) {
-    const struct orset_header *header = &write->set->header;
-    if (header->state.registers.ttl.at.ms != 0 && orset_live_count(write->set) == 0 &&
-        header->state.partial.count == 0 && !MUTANT(EMPTY_KEEPS_TTL)) {
-        orset_set_ttl(write, (struct wall_time){0});
+        expired_follow_registers(write->set);
     }
 }
 
 void orset_command_end(struct orset_write *write) {
     if (write->has_removed) {
-        drop_ttl_if_empty(write);
+        write_ttl_after_removing(write);
     }
 }
 
@@ -108,7 +102,9 @@ static struct dot take_dot(struct orset_write *write) {
  * the best-known key. That also removes versions which this replica knows of only from later writes. */
 static void remove_range(struct orset_write *write, struct key_range range, struct dot_set also_seen) {
     struct orset *set = write->set;
-    orset_unlink(set, range);
+    for (uint32_t i = 0; i < CELL_TREES; i++) {
+        orset_unlink(set, cell_tree(i), range);
+    }
     if (tree_summarise(&set->trees[ORSET_SEEN], range).count > set->step_bytes / INTERVAL_WORK_BYTES) {
         also_seen = dot_set_union(set->header.state.partial, also_seen, set->arena);
     }
@@ -119,34 +115,40 @@ static void remove_range(struct orset_write *write, struct key_range range, stru
     write->has_removed = true;
 }
 
+/* A pop or a trim has not seen the expired elements in its range, so it removes only the runs of elements between them.
+ * Names follow the clock, so there are few runs, unless a client chooses stream ids. The limit bounds the delta then.
+ */
+static void remove_around_expired(struct orset_write *write, struct key_range range) {
+    enum { RUNS_MAX = 1024 };
+    struct orset *set = write->set;
+    struct tree_cursor cursor;
+    for (uint32_t runs = 1;
+         tree_seek(&cursor, &set->trees[ORSET_ELEMENTS], range.first) && key_range_has(range, cursor.key); runs++) {
+        const struct key_range first = range_of_key(cursor.key, set->arena);
+        range.first = runs < RUNS_MAX ? expired_first_key(set, (struct key_range){first.end, range.end}) : range.end;
+        remove_range(write, (struct key_range){first.first, range.first}, (struct dot_set){0});
+    }
+}
+
 struct dot orset_remove_names(struct orset_write *write, enum value_type kind, struct view first, struct view last) {
     struct arena *arena = write->set->arena;
     ENSURE((kind == VALUE_ITEM || kind == VALUE_ENTRY) && view_compare(first, last) <= 0);
     struct key_range range = {element_key(kind, first, arena), range_of_key(element_key(kind, last, arena), arena).end};
-    remove_range(write, range, (struct dot_set){0});
+    if (expired_has_any(write->set)) {
+        remove_around_expired(write, range);
+    } else {
+        remove_range(write, range, (struct dot_set){0});
+    }
     return take_dot(write);
-}
-
-void orset_set_ttl(struct orset_write *write, struct wall_time at) {
-    struct orset_header *header = &write->set->header;
-    struct registers *registers = &header->state.registers;
-    struct wall_time seen = header->born_max.ms > registers->expired_before.ms && orset_header_count(header) > 0
-                                ? header->born_max
-                                : registers->expired_before;
-    bool has_seen_later = at.ms != 0 && seen.ms >= at.ms && !MUTANT(TTL_IGNORES_FAST_CLOCKS);
-    write->repeats_persist = at.ms == 0 && write->before.registers.ttl.at.ms == 0;
-    registers->ttl = (struct ttl){write->time, at, {has_seen_later ? seen.ms + 1 : at.ms}};
 }
 
 /* ---- single elements ---- */
 
 static struct version new_version(struct orset_write *write, enum version_role role) {
-    struct wall_time expired_before = write->set->header.state.registers.expired_before;
-    struct wall_time born = write->now.ms > expired_before.ms ? write->now : expired_before;
     return (struct version){
         .dot = take_dot(write),
         .time = write->time,
-        .born = MUTANT(BORN_BY_HYBRID_CLOCK) ? hybrid_time_wall(write->time) : born,
+        .born = MUTANT(BORN_BY_HYBRID_CLOCK) ? hybrid_time_wall(write->time) : write_ttl_birth(write),
         .role = role,
     };
 }
@@ -160,9 +162,8 @@ static struct view touch_element(struct orset_write *write, enum value_type kind
 static struct view begin_adding(struct orset_write *write, enum value_type kind, struct view name) {
     struct orset_header *header = &write->set->header;
     struct registers *registers = &header->state.registers;
-    /* Concurrent removals can empty a collection although neither of them did so alone. */
-    if (!write->has_removed && !registers_ttl_is_due(registers, write->now)) {
-        drop_ttl_if_empty(write);
+    if (registers->added.value != write->time.value) {
+        write_ttl_before_adding(write);
     }
     /* Elements that a hash was hiding have ended with its last field, even if they are of the new kind. */
     bool replaces_hash = kind != VALUE_FIELD && write->set->expired_count > 0 && orset_live_count(write->set) == 0;
@@ -197,7 +198,8 @@ struct dot orset_set_expiring(struct orset_write *write, enum value_type kind, s
     version.bytes = bytes;
     version.expires_at = expires_at;
     write->repeats += is_repeat(write, kind, name, before, bytes) ? 1 : 0;
-    orset_put_cell(write->set, key, before, cell_replace(before, version, write->writer, write->set->arena));
+    before = cell_union(before, expired_get_cell(write->set, key), write->set->arena);
+    whole_cell_put(write->set, key, before, cell_replace(before, version, write->writer, write->set->arena));
     return version.dot;
 }
 
@@ -205,10 +207,10 @@ struct dot orset_set_after(struct orset_write *write, enum value_type kind, stru
                            const struct cell_past *past) {
     struct orset *set = write->set;
     struct view key = begin_adding(write, kind, name);
-    struct cell before = orset_get_cell(set, key);
+    struct cell before = whole_cell_get(set, key);
     struct version version = new_version(write, VERSION_VALUE);
     version.bytes = bytes;
-    orset_put_cell(set, key, before, cell_replace_past(before, version, past, set->arena));
+    whole_cell_put(set, key, before, cell_replace_past(before, version, past, set->arena));
     (void)seen_add(set, range_of_key(key, set->arena), past->dots);
     /* The writers of these totals may be new to this replica, which must not take them for forgotten. */
     for (uint32_t i = 0; i < past->resets.count; i++) {
@@ -216,6 +218,32 @@ struct dot orset_set_after(struct orset_write *write, enum value_type kind, stru
     }
     write->writer.known = orset_seen_anywhere(set);
     return version.dot;
+}
+
+void orset_reset_expired_totals(struct orset_write *write, enum value_type kind, struct view name) {
+    struct orset *set = write->set;
+    if (!expired_has_any(set)) {
+        return;
+    }
+    const struct view key = element_key(kind, name, set->arena);
+    const struct cell live = orset_get_cell(set, key);
+    const struct cell expired = expired_get_cell(set, key);
+    struct wall_time cutoff = {0};
+    for (uint32_t i = 0; i < expired.count; i++) {
+        cutoff.ms = expired.versions[i].born.ms >= cutoff.ms ? expired.versions[i].born.ms + 1 : cutoff.ms;
+    }
+    if (expired.count == 0 || cutoff.ms > set->hidden_before.ms || cell_has_writer(live, write->writer.actor)) {
+        return;
+    }
+    const struct resets resets = cell_resets_for_removal(expired, write->writer, set->arena);
+    struct cell after = cell_union(live, cell_compact_expired(expired, write->writer.actor, set->arena), set->arena);
+    if (resets.count > 0) {
+        struct version version = new_version(write, VERSION_HIDDEN);
+        version.resets = resets;
+        version.needs_cutoff = cutoff;
+        after = cell_with(after, &version, set->arena);
+    }
+    whole_cell_put(set, key, cell_union(live, expired, set->arena), after);
 }
 
 struct dot orset_increment(struct orset_write *write, enum value_type kind, struct view name, struct fixed addend) {
@@ -232,9 +260,9 @@ struct dot orset_increment(struct orset_write *write, enum value_type kind, stru
 
 struct dot orset_remove(struct orset_write *write, enum value_type kind, struct view name) {
     struct view key = touch_element(write, kind, name);
-    struct cell before = orset_get_cell(write->set, key);
+    struct cell before = whole_cell_get(write->set, key);
     struct version version = new_version(write, VERSION_HIDDEN);
-    orset_put_cell(write->set, key, before, cell_replace(before, version, write->writer, write->set->arena));
+    whole_cell_put(write->set, key, before, cell_replace(before, version, write->writer, write->set->arena));
     write->has_removed = true;
     return version.dot;
 }
@@ -345,6 +373,28 @@ static void write_resets(struct orset_write *write) {
     } while (result == TREE_SEARCH_FOUND && !orset_step_is_full(set));
 }
 
+/* Expired totals need resets too, in case their expiry is void. One step's worth of them joins the deleted elements. */
+static void delete_expired(struct orset_write *write, enum orset_tree tree) {
+    struct orset *set = write->set;
+    const uint32_t open_marks = open_writer_marks(write);
+    struct key_range rest = ALL_KEYS;
+    struct tree_cursor cursor;
+    if (tree_is_empty(&set->trees[ORSET_DELETED])) {
+        const struct tree empty = set->trees[ORSET_DELETED];
+        set->trees[ORSET_DELETED] = set->trees[tree];
+        set->trees[tree] = empty;
+    }
+    while (!orset_step_is_full(set) && tree_search(&cursor, &set->trees[tree], rest, may_need_resets, &open_marks,
+                                                   set->step_bytes) == TREE_SEARCH_FOUND) {
+        const struct key_range found = range_of_key(cursor.key, set->arena);
+        const struct cell expired = orset_decode_cell(set, tree, found.first, cursor.value);
+        const struct cell before = orset_get_cell_in(set, ORSET_DELETED, found.first);
+        orset_put_cell_in(set, ORSET_DELETED, found.first, before, cell_union(before, expired, set->arena));
+        rest.first = found.end;
+    }
+    (void)tree_remove_range(&set->trees[tree], (struct key_range){0});
+}
+
 struct dot orset_clear(struct orset_write *write, struct dot_set also_seen) {
     struct orset *set = write->set;
     struct orset_header *header = &set->header;
@@ -355,6 +405,9 @@ struct dot orset_clear(struct orset_write *write, struct dot_set also_seen) {
     struct tree empty = set->trees[ORSET_DELETED];
     set->trees[ORSET_DELETED] = set->trees[ORSET_ELEMENTS];
     set->trees[ORSET_ELEMENTS] = empty;
+    for (uint32_t i = 1; i < CELL_TREES && expired_has_any(set); i++) {
+        delete_expired(write, cell_tree(i));
+    }
     scores_drop(set);
     expiries_clear(set);
     memset(header->counts, 0, sizeof(header->counts));
@@ -363,7 +416,7 @@ struct dot orset_clear(struct orset_write *write, struct dot_set also_seen) {
     header->jobs[ORSET_JOB_PURGE] = (struct view){0};
     header->jobs[ORSET_JOB_RESETS] = MUTANT(DEL_WITHOUT_RESETS) ? ALL_KEYS.end : ALL_KEYS.first;
     remove_range(write, ALL_KEYS, also_seen);
-    orset_set_ttl(write, (struct wall_time){0});
+    write_ttl_after_deleting(write);
     struct dot dot = take_dot(write);
     write_resets(write);
     return dot;

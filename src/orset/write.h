@@ -23,6 +23,7 @@ struct orset_write {
     uint32_t touched_count;
     struct orset_state before;
     uint64_t repeats;     /* dots that left a member or a score as it was, or reclaimed an expired field */
+    bool keeps_ttl;       /* the caller sets it if an addition to an empty part does not create the key */
     bool repeats_persist; /* it has removed a TTL that was not there */
 };
 
@@ -52,6 +53,8 @@ void orset_remove_if_expired(struct orset_write *write, struct view field);
 /* Replaces only the versions that a client saw; the others stay as siblings. */
 struct dot orset_set_after(struct orset_write *write, enum value_type kind, struct view name, struct view bytes,
                            const struct cell_past *past);
+/* Call it before orset_increment(). It may take a dot for an expiry reset (orset/cell.h). */
+void orset_reset_expired_totals(struct orset_write *write, enum value_type kind, struct view name);
 struct dot orset_increment(struct orset_write *write, enum value_type kind, struct view name, struct fixed addend);
 struct dot orset_remove(struct orset_write *write, enum value_type kind, struct view name);
 /* Removes the items or entries whose names are from `first` to `last`, both included. */
@@ -64,7 +67,7 @@ struct dot orset_remove_names(struct orset_write *write, enum value_type kind, s
  * and the job writes the other resets later. Until then, a concurrent increment may show its writer's whole total. It
  * does so for good if the job is cut short by the next deletion or by a loss of data. */
 struct dot orset_clear(struct orset_write *write, struct dot_set also_seen);
-/* 0 removes the TTL. It takes no dot, so it cannot bring back an element. */
+/* 0 removes the TTL. It takes no dot, so it cannot bring back an element that was removed. */
 void orset_set_ttl(struct orset_write *write, struct wall_time at);
 
 /* One step of ORSET_JOB_RESETS, ORSET_JOB_PURGE or ORSET_JOB_RECLAIM. */

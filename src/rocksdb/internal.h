@@ -18,8 +18,8 @@
 enum { READERS_MOST = 64, SYNCS_REMEMBERED = 4, LARGE_VALUE_BYTES = 64 * 1024 };
 
 /* RocksDB's column families: those of the leaf, the default one that RocksDB insists on, and two marks (JOURNAL_MARK
- * and TREES_MARK in rocksdb_leaf.c). The last three are empty. */
-enum { DEFAULT_FAMILY = LEAF_FAMILY_COUNT, MARK_FAMILY, TREES_FAMILY, FAMILIES };
+ * and those of formats in rocksdb_leaf.c). The last four are empty. */
+enum { DEFAULT_FAMILY = LEAF_FAMILY_COUNT, MARK_FAMILY, TREES_FAMILY, TTL_CLAIMS_FAMILY, FAMILIES };
 
 extern const char *const rocksdb_family_names[FAMILIES];
 
@@ -60,7 +60,7 @@ struct rocksdb_leaf {
     pthread_t readers[READERS_MOST];
     uint32_t reader_count;
 
-    pthread_mutex_t trees_mutex; /* guards families[TREES_FAMILY], which is NULL in a store of format 1 */
+    pthread_mutex_t trees_mutex; /* guards the families that mark formats, which are NULL in an older store */
     pthread_mutex_t flush_mutex; /* held while a volume goes into tables, family by family, and while a copy is made */
     pthread_mutex_t sync_mutex;  /* held by whoever syncs */
     pthread_mutex_t due_mutex;

@@ -32,9 +32,11 @@ enum {
 /* This family exists from before the first object with a collection part, and is never dropped. Older releases would
  * discard such an object as damaged. They refuse to open a database with an unknown family, and print its name. */
 #define TREES_MARK "data format 2: this folder needs Gramme 0.3.0 or later"
+/* This family does the same for the first collection with TTL claims. */
+#define TTL_CLAIMS_MARK "data format 3: this folder needs a Gramme later than 0.3.0"
 
-const char *const rocksdb_family_names[FAMILIES] = {"objects", "hints",      "metadata",
-                                                    "default", JOURNAL_MARK, TREES_MARK};
+const char *const rocksdb_family_names[FAMILIES] = {"objects",    "hints",    "metadata",     "default",
+                                                    JOURNAL_MARK, TREES_MARK, TTL_CLAIMS_MARK};
 
 struct rocksdb_leaf_options rocksdb_leaf_defaults(void) {
     return (struct rocksdb_leaf_options){
@@ -163,31 +165,37 @@ static void configure_family(struct rocksdb_leaf *leaf, enum leaf_family family)
 }
 
 /* If the families cannot be listed, the database is new, or opening it reports the same error. */
-static bool lists_trees_mark(const struct rocksdb_leaf *leaf) {
+static int count_families(const struct rocksdb_leaf *leaf) {
     char *error = NULL;
     size_t count = 0;
-    bool is_listed = false;
+    int families = TREES_FAMILY;
     char **names = rocksdb_list_column_families(leaf->database_options, leaf->path, &count, &error);
     for (size_t i = 0; i < count; i++) {
-        is_listed = is_listed || strcmp(names[i], TREES_MARK) == 0;
+        for (int mark = families; mark < FAMILIES; mark++) {
+            families = strcmp(names[i], rocksdb_family_names[mark]) == 0 ? mark + 1 : families;
+        }
     }
     rocksdb_list_column_families_destroy(names, count);
     rocksdb_free(error);
-    return is_listed;
+    return families;
 }
 
-bool rocksdb_leaf_mark_trees(struct rocksdb_leaf *leaf) {
+bool rocksdb_leaf_mark_format(struct rocksdb_leaf *leaf, enum data_format format) {
+    const int last = TREES_FAMILY + (int)format - DATA_FORMAT_WITH_TREES;
     char *error = NULL;
+    bool is_marked = true;
     pthread_mutex_lock(&leaf->trees_mutex);
-    if (leaf->families[TREES_FAMILY] == NULL && !atomic_load(&leaf->failed) && !rocksdb_leaf_is_full(leaf)) {
-        rocksdb_column_family_handle_t *family =
-            rocksdb_create_column_family(leaf->database, leaf->family_options[LEAF_METADATA], TREES_MARK, &error);
-        leaf->families[TREES_FAMILY] = error == NULL ? family : NULL;
-        if (error != NULL && family != NULL) {
-            rocksdb_column_family_handle_destroy(family);
+    for (int mark = TREES_FAMILY; mark <= last && is_marked; mark++) {
+        if (leaf->families[mark] == NULL && !atomic_load(&leaf->failed) && !rocksdb_leaf_is_full(leaf)) {
+            rocksdb_column_family_handle_t *family = rocksdb_create_column_family(
+                leaf->database, leaf->family_options[LEAF_METADATA], rocksdb_family_names[mark], &error);
+            leaf->families[mark] = error == NULL ? family : NULL;
+            if (error != NULL && family != NULL) {
+                rocksdb_column_family_handle_destroy(family);
+            }
         }
+        is_marked = leaf->families[mark] != NULL;
     }
-    bool is_marked = leaf->families[TREES_FAMILY] != NULL;
     pthread_mutex_unlock(&leaf->trees_mutex);
     if (error != NULL) {
         rocksdb_leaf_fail(leaf, error);
@@ -195,11 +203,14 @@ bool rocksdb_leaf_mark_trees(struct rocksdb_leaf *leaf) {
     return is_marked;
 }
 
-bool rocksdb_leaf_has_trees(struct rocksdb_leaf *leaf) {
+enum data_format rocksdb_leaf_format(struct rocksdb_leaf *leaf) {
+    enum data_format format = DATA_FORMAT_FIRST;
     pthread_mutex_lock(&leaf->trees_mutex);
-    bool is_marked = leaf->families[TREES_FAMILY] != NULL;
+    for (int mark = TREES_FAMILY; mark < FAMILIES && leaf->families[mark] != NULL; mark++) {
+        format++;
+    }
     pthread_mutex_unlock(&leaf->trees_mutex);
-    return is_marked;
+    return format;
 }
 
 char *rocksdb_leaf_open_database(struct rocksdb_leaf *leaf, enum open_mode mode) {
@@ -217,7 +228,7 @@ char *rocksdb_leaf_open_database(struct rocksdb_leaf *leaf, enum open_mode mode)
         leaf->database = rocksdb_open_for_read_only_column_families(
             leaf->database_options, leaf->path, MARK_FAMILY, rocksdb_family_names, options, leaf->families, 0, &error);
     } else {
-        int count = lists_trees_mark(leaf) ? FAMILIES : TREES_FAMILY;
+        int count = count_families(leaf);
         leaf->database = rocksdb_open_column_families(leaf->database_options, leaf->path, count, rocksdb_family_names,
                                                       options, leaf->families, &error);
     }

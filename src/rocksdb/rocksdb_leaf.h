@@ -108,9 +108,9 @@ void rocksdb_leaf_reclaim_space(struct rocksdb_leaf *leaf);
 /* Does nothing unless compactions are deferred. From any thread that may wait for a disk. */
 void rocksdb_leaf_resume_compactions(struct rocksdb_leaf *leaf);
 bool rocksdb_leaf_is_full(const struct rocksdb_leaf *leaf);
-/* Marks the store as format 2 (`mark_trees` in store/leaf.h), and says whether it is marked. From any thread. */
-bool rocksdb_leaf_mark_trees(struct rocksdb_leaf *leaf);
-bool rocksdb_leaf_has_trees(struct rocksdb_leaf *leaf);
+/* Raise and return the store's format (`mark_format` in store/leaf.h). From any thread. */
+bool rocksdb_leaf_mark_format(struct rocksdb_leaf *leaf, enum data_format format);
+enum data_format rocksdb_leaf_format(struct rocksdb_leaf *leaf);
 bool rocksdb_leaf_has_failed(const struct rocksdb_leaf *leaf);
 /* The leaf is to be closed: writes that wait for room fail. */
 void rocksdb_leaf_give_up(struct rocksdb_leaf *leaf);

@@ -286,8 +286,8 @@ static void port_take_summary_log(struct leaf_port *port, struct buffer *log) {
     buffer_release(&port_of(port)->leaf->summary_log);
 }
 
-static bool port_mark_trees(struct leaf_port *port) {
-    return rocksdb_leaf_mark_trees(port_of(port)->leaf);
+static bool port_mark_format(struct leaf_port *port, enum data_format format) {
+    return rocksdb_leaf_mark_format(port_of(port)->leaf, format);
 }
 
 static const struct leaf_port_operations operations = {
@@ -300,7 +300,7 @@ static const struct leaf_port_operations operations = {
     .scan_some = port_scan_some,
     .expect = port_expect,
     .take_summary_log = port_take_summary_log,
-    .mark_trees = port_mark_trees,
+    .mark_format = port_mark_format,
 };
 
 struct leaf_port *rocksdb_leaf_open_port(struct rocksdb_leaf *leaf, void (*wake)(void *self), void *self) {

@@ -56,7 +56,7 @@ static void describe(struct backup *backup, time_t began) {
     (void)gmtime_r(&began, &utc);
     (void)strftime(when, sizeof(when), "%Y-%m-%dT%H:%M:%SZ", &utc);
     (void)node_leaf_usage(node->leaf, &usage);
-    append_line(text, "%s", node_leaf_has_trees(node->leaf) ? BACKUP_FORMAT_WITH_TREES : BACKUP_FORMAT);
+    append_line(text, BACKUP_FORMAT_PREFIX "%d", (int)node_leaf_format(node->leaf));
     append_line(text, "gramme-version " GRAMME_VERSION);
     memcpy(cluster.bytes, config->secrets.cluster.bytes, sizeof(cluster.bytes));
     node_id_to_text(cluster, id);

@@ -11,9 +11,8 @@
 #include "server/loop.h"
 
 #define BACKUP_MANIFEST "gramme.backup"
-#define BACKUP_FORMAT   "gramme-backup 1"
-/* The store may hold collection parts, which releases before 0.3.0 would skip as damaged. */
-#define BACKUP_FORMAT_WITH_TREES "gramme-backup 2"
+/* The store's data format follows, because an older release would skip newer records as damaged. */
+#define BACKUP_FORMAT_PREFIX "gramme-backup "
 
 /* As driver->backup (shared/driver.h): NULL, and shard_backup_done() follows; or why not. One at a time.
  * The argument is an absolute path, the decimal id of a checkpoint to stage, or such an id and then the path to move

@@ -189,8 +189,8 @@ struct rocksdb_leaf *node_leaf_engine(struct node_leaf *leaf) {
     return leaf->rocksdb;
 }
 
-bool node_leaf_has_trees(struct node_leaf *leaf) {
-    return leaf->rocksdb != NULL && rocksdb_leaf_has_trees(leaf->rocksdb);
+enum data_format node_leaf_format(struct node_leaf *leaf) {
+    return leaf->rocksdb != NULL ? rocksdb_leaf_format(leaf->rocksdb) : DATA_FORMAT_FIRST;
 }
 
 bool node_leaf_copy(struct node_leaf *leaf, const char *path, char ret_text[NODE_LEAF_TEXT_SIZE]) {

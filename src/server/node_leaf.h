@@ -57,8 +57,8 @@ enum { NODE_LEAF_TEXT_SIZE = 512 };
 bool node_leaf_copy(struct node_leaf *leaf, const char *path, char ret_text[NODE_LEAF_TEXT_SIZE]);
 /* NULL with `storage memory`. */
 struct rocksdb_leaf *node_leaf_engine(struct node_leaf *leaf);
-/* Whether the store on disk has format 2 (store/leaf.h). From any thread. */
-bool node_leaf_has_trees(struct node_leaf *leaf);
+/* The format of the store on disk (store/leaf.h). From any thread. */
+enum data_format node_leaf_format(struct node_leaf *leaf);
 
 /* What made the leaf fail; empty when nothing did. From any thread. */
 void node_leaf_failure(struct node_leaf *leaf, char ret_text[NODE_LEAF_TEXT_SIZE]);

@@ -21,10 +21,10 @@ struct store {
     struct scans scans;
     struct buffer summary_entries; /* of this turn */
     uint64_t summary_checksum;
-    struct buffer leaf_key; /* scratch */
-    bool needs_mark;        /* before the first object with a collection part (leaf.h) */
-    uint32_t atomic_depth;  /* of begin_atomic() */
-    bool was_behind;        /* at the outermost begin_atomic() */
+    struct buffer leaf_key;  /* scratch */
+    enum data_format format; /* the engine is known to be marked with it (leaf.h) */
+    uint32_t atomic_depth;   /* of begin_atomic() */
+    bool was_behind;         /* at the outermost begin_atomic() */
     size_t turn_read_bytes;
     uint64_t hits;
     uint64_t misses;
@@ -36,7 +36,7 @@ struct store *store_new(struct leaf_port *port, struct store_options options) {
     struct store *store = heap_take_zeroed(sizeof(*store));
     store->port = port;
     store->options = options;
-    store->needs_mark = port->operations->mark_trees != NULL;
+    store->format = port->operations->mark_format != NULL ? DATA_FORMAT_FIRST : DATA_FORMAT_LATEST;
     object_buffer_init(&store->objects);
     record_cache_init(&store->cache, port->synchronous ? 0 : options.buffer_bytes);
     group_commit_init(&store->group, port, options.pacing_bytes);
@@ -192,26 +192,34 @@ static struct object_entry *entry_to_change(struct store *store, const struct re
 }
 
 /* A hint has a format byte, a count and that many node ids in front of its record (replica/hint_record.h). */
-static bool needs_format_2(enum storage_family family, struct view bytes) {
+static enum data_format format_of_record(enum storage_family family, struct view bytes) {
     struct reader reader = reader_of(bytes);
     struct record record;
     if (family == STORAGE_HINTS) {
         (void)read_u8(&reader);
         (void)read_bytes(&reader, read_u8(&reader) * sizeof(struct node_id));
     }
-    return record_decode(read_bytes(&reader, reader_left(&reader)), &record) &&
-           (object_bytes_have_collection(record.object_bytes) || object_bytes_have_lifetime(record.object_bytes));
+    if (!record_decode(read_bytes(&reader, reader_left(&reader)), &record)) {
+        return DATA_FORMAT_FIRST;
+    }
+    if (object_bytes_have_collection(record.object_bytes)) {
+        return object_bytes_have_ttl_claims(record.object_bytes) ? DATA_FORMAT_WITH_TTL_CLAIMS : DATA_FORMAT_WITH_TREES;
+    }
+    return object_bytes_have_lifetime(record.object_bytes) ? DATA_FORMAT_WITH_TREES : DATA_FORMAT_FIRST;
 }
 
-static bool mark_format_2(struct store *store) {
-    store->needs_mark = !store->port->operations->mark_trees(store->port);
-    return !store->needs_mark;
+static bool mark_format(struct store *store, enum data_format format) {
+    if (store->format < format && store->port->operations->mark_format(store->port, format)) {
+        store->format = format;
+    }
+    return store->format >= format;
 }
 
 static enum storage_status write_record(void *self, enum storage_family of, struct partition partition, struct view key,
                                         struct view record, enum durability durability, uint64_t token) {
     struct store *store = self;
-    if (store->needs_mark && storage_holds_keys(partition) && needs_format_2(of, record) && !mark_format_2(store)) {
+    if (store->format < DATA_FORMAT_LATEST && storage_holds_keys(partition) &&
+        !mark_format(store, format_of_record(of, record))) {
         return STORAGE_ERROR;
     }
     const struct record_name name = name_of(store, of, partition, key);
@@ -339,9 +347,8 @@ static enum storage_status remember_keyspaces(void *self, struct view table, uin
     struct store *store = self;
     uint8_t key[METADATA_SHARD_KEY_BYTES];
     struct keyspace_table decoded;
-    bool needs_mark =
-        store->needs_mark && keyspace_table_decode(table, &decoded) && keyspace_table_is_extended(&decoded);
-    if (store->group.failed || (needs_mark && !mark_format_2(store))) {
+    bool needs_mark = keyspace_table_decode(table, &decoded) && keyspace_table_is_extended(&decoded);
+    if (store->group.failed || (needs_mark && !mark_format(store, DATA_FORMAT_WITH_TREES))) {
         return STORAGE_ERROR;
     }
     metadata_keyspaces_key(key, store->options.shard_index);

@@ -202,6 +202,11 @@ void orset_source_write(struct orset_write *write, struct hybrid_time time, stru
             orset_remove_if_expired(write, changes->changes[i].name);
         }
     }
+    for (uint32_t i = 0; i < changes->count; i++) {
+        if (changes->changes[i].verb == ELEMENT_ADD) {
+            orset_reset_expired_totals(write, changes->kind, changes->changes[i].name);
+        }
+    }
     if (changes->count >= SORTED_CHANGES_MIN && changes->kind != VALUE_ITEM && changes->kind != VALUE_ENTRY) {
         write_in_key_order(write, changes);
     } else {

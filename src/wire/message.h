@@ -61,6 +61,7 @@ enum {
     PROTOCOL_WITH_REDO = 10,           /* OPERATION_REDO, OPERATION_MERGE, and a SETTLE that is decided */
     PROTOCOL_WITH_LONG_SCRIPTS = 10,   /* locks can be renewed (wire/transfer_message.h); SCRIPT KILL */
     PROTOCOL_WITH_REDIS_7_4 = 10,      /* coordinators run the commands and options that came after Redis 7.0 */
+    PROTOCOL_WITH_TTL_CLAIMS = 11,     /* orset/ttl_claims.h, and PROOF_EXPIRED */
     PROTOCOL_WITH_TREES = 10,          /* objects with a collection part, and wire/catch_up_message.h */
     PROTOCOL_WITH_READ_BATCHES = 10,   /* wire/compare_message.h */
     PROTOCOL_WITH_EVICTION = 10,       /* budgets of keyspaces, lifetimes of objects, wire/eviction_message.h */

@@ -160,7 +160,40 @@ class DataWithPages:
         assert PagedCollections.tell(node, asked)[-1] == [[b"stream", [[b"3-1", [b"field", b"third"]]]]]
 
 
+class CollectionTtls:
+    """Collections with the single TTL of 0.3.0: pending, removed, due, and already recorded as expired."""
+    KEYS = ("lasting", "persisted", "expired", "begun again")
+    MEMBERS = [b"%06d" % number * 10 for number in range(300)]
+
+    @classmethod
+    def first(cls):
+        for key in cls.KEYS:
+            yield encode("SADD", key, *cls.MEMBERS)
+            yield encode("PEXPIREAT", key, YEAR_2100_MS)
+        yield encode("PEXPIRE", "begun again", 500)
+
+    @staticmethod
+    def second():
+        return [encode("PERSIST", "persisted"), encode("PEXPIRE", "expired", 500), encode("SADD", "begun again", "a")]
+
+    @classmethod
+    def facts(cls, node):
+        return [tuple(replies(node, [encode("SCARD", key), encode("PEXPIRETIME", key)])) for key in cls.KEYS]
+
+    @classmethod
+    def check(cls, node):
+        assert cls.facts(node) == [(300, YEAR_2100_MS), (300, -1), (0, -2), (1, -1)], cls.facts(node)
+
+    @classmethod
+    def grow(cls, node):
+        say(node, [encode("SADD", key, "new") for key in cls.KEYS])
+        say(node, [encode("PEXPIREAT", key, YEAR_2100_MS - 1) for key in cls.KEYS])
+        assert cls.facts(node) == [(count, YEAR_2100_MS - 1) for count in (301, 301, 1, 2)], cls.facts(node)
+
+
 def data_of(name):
+    if name.startswith("0.3.0-ttls"):
+        return CollectionTtls
     if name.startswith("0.2.0-histories"):
         return Histories
     return Collections if name.startswith("protocol-") else Data if name.startswith("0.1.0") else DataWithPages

@@ -45,7 +45,8 @@ static void add_concurrent_elements(struct store *store, uint64_t actor, enum va
 static void check_structure(struct store *store) {
     struct orset *set = store_prepare(store);
     uint64_t counts[KIND_COUNT] = {0};
-    uint64_t digest = 0;
+    uint64_t digest = tree_summarise(&set->trees[ORSET_EXPIRED], ALL_KEYS).digest +
+                      tree_summarise(&set->trees[ORSET_EXPIRED_SPARE], ALL_KEYS).digest;
     uint64_t expiring = 0;
     struct tree_cursor cursor;
     for (bool has_entry = tree_seek(&cursor, &set->trees[ORSET_ELEMENTS], VIEW("")); has_entry;) {

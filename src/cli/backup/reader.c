@@ -61,8 +61,13 @@ static bool read_manifest(struct backup_folder *folder, char ret_error[BACKUP_ER
                  folder->path, strerrordesc_np(error));
         return false;
     }
-    if (!view_starts_with(buffer_view(&folder->manifest), VIEW(BACKUP_FORMAT "\n")) &&
-        !view_starts_with(buffer_view(&folder->manifest), VIEW(BACKUP_FORMAT_WITH_TREES "\n"))) {
+    bool is_known = false;
+    for (int format = DATA_FORMAT_FIRST; format <= DATA_FORMAT_LATEST && !is_known; format++) {
+        char line[32];
+        snprintf(line, sizeof(line), BACKUP_FORMAT_PREFIX "%d\n", format);
+        is_known = view_starts_with(buffer_view(&folder->manifest), view_of_string(line));
+    }
+    if (!is_known) {
         snprintf(ret_error, BACKUP_ERROR_SIZE,
                  "%.500s has a backup format that this release cannot read, or its manifest is damaged", folder->path);
         return false;

@@ -2,6 +2,7 @@
 
 #include "base/heap.h"
 #include "cli/restore/pages.h"
+#include "orset/expired.h"
 #include "orset/merge.h"
 #include "orset/upkeep.h"
 #include "server/node.h"
@@ -102,6 +103,9 @@ static struct orset *merge_copies(struct restore_collection *collection, struct 
     do {
         merged->work_bytes = 0;
     } while (!orset_prepare(merged, collection->now));
+    for (uint32_t i = 1; i < CELL_TREES; i++) {
+        orset_unlink(merged, cell_tree(i), ALL_KEYS); /* expired elements are not restored */
+    }
     return merged;
 }
 
@@ -128,6 +132,7 @@ static enum step_status read_parts(struct restore_collection *collection, struct
         return STEP_DAMAGED;
     }
     *ret_update = update_of(merged);
+    ret_update->state.registers = registers_without_claims(&ret_update->state.registers);
     ret_update->state.context = dot_set_union(context, ret_update->state.context, &collection->scratch);
     const struct update without_cells = *ret_update;
     range.end = update_add_cells(ret_update, merged, range, 2 * (size_t)STEP_BYTES);

@@ -28,10 +28,8 @@ static struct orset *open_prepared(const struct object *object, const struct app
 
 /* A hash may consist of counters alone. Its part is then still empty, and an addition would drop the TTL. */
 static void move_counters(struct orset_write *write, struct element_write *sums, struct hybrid_time time) {
-    struct ttl *ttl = &write->set->header.state.registers.ttl;
-    const struct ttl before = *ttl;
+    write->keeps_ttl = true;
     orset_source_write(write, time, sums);
-    *ttl = before.stamp.value > write->set->floor.value ? before : *ttl;
 }
 
 /* A merge can leave a key with a part and with counters, until the conversion moves them (upgrade/conversion.h).
@@ -160,6 +158,11 @@ struct dot collection_next_dot(const struct orset *set, uint64_t local_actor) {
 
 static void restore(struct orset_write *write, const struct effect *effect) {
     write->set->step_bytes = SIZE_MAX; /* its sender has bounded the update */
+    /* A later single TTL overrides the deadline that has passed, which would show the expired elements again. */
+    const struct ttl ended = registers_ttl(&write->set->header.state.registers).ended.ttl;
+    if (effect->restored_part.state.registers.ttl.stamp.value >= ended.stamp.value) {
+        orset_drop_expired(write->set, write->set->hidden_before);
+    }
     (void)orset_merge(write->set, &effect->restored_part, (struct view){0});
     for (uint32_t i = 0; i < effect->restored_part.piece_count; i++) {
         orset_write_touch(write, effect->restored_part.pieces[i].range);

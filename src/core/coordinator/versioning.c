@@ -49,8 +49,10 @@ static bool is_retired(const struct shard *shard, const struct request *request,
 
 /* ---- dots ---- */
 
-static bool takes_dots(const struct effect *effect) {
-    return effect == NULL || (effect->kind != EFFECT_EXPIRY && effect->kind != EFFECT_RESTORE);
+/* A collection's TTL takes no dot, but its claim names the writer (orset/ttl_claims.h). */
+static bool needs_actor(const struct copy *copy, const struct effect *effect) {
+    return effect == NULL ||
+           (effect->kind == EFFECT_EXPIRY ? copy->object.collection != NULL : effect->kind != EFFECT_RESTORE);
 }
 
 /* The low bits of a new actor name the latest flush of the key's database that this shard has been asked about. */
@@ -165,7 +167,7 @@ bool versioning_assign(struct shard *shard, struct request *request, const struc
     }
     version->stamp.mark = request_writes_hint(shard, request) ? shard->label->now : LABEL_FIRST;
     version->before = copy->record.local;
-    if (takes_dots(effect)) {
+    if (needs_actor(copy, effect)) {
         bool needs_new_actor = increments && flush_may_delete_counter(shard, request->operation.key, copy);
         version->after =
             next_dot(shard, request, copy, past, needs_new_actor ? (struct local_actor){0} : version->before);
@@ -199,7 +201,7 @@ static bool continues_sum(const struct copy *copy, const struct effect *effect, 
 void versioning_commit(struct shard *shard, struct request *request, struct copy *copy, const struct draft *draft,
                        const struct effect *effect) {
     struct request_version *version = &request->write.version;
-    if (!takes_dots(effect)) {
+    if (!needs_actor(copy, effect)) {
         return;
     }
     struct dot first = version->stamp.dot;

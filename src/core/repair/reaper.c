@@ -201,6 +201,9 @@ static bool is_as_meant(struct shard *shard, enum proof_aim aim, const struct pr
     if (aim == PROOF_STABLE) {
         return digest_equal(stable_point_claim(shard, key->key, copy), key->what);
     }
+    if (aim == PROOF_EXPIRED) {
+        return key->what.low != 0 && stable_point_hidden_before(shard, &copy->object).ms >= key->what.low;
+    }
     if (aim == PROOF_PRUNES) {
         struct dot entry = proof_entry(key->what);
         const struct local_actor *local = &copy->record.local;
@@ -310,6 +313,9 @@ static void let_go(struct shard *shard, const struct message_proof *message, con
     struct reaper *reaper = shard->reaper;
     if (message->aim == PROOF_STABLE) {
         reaper->pruned += forget_in_part(shard, message->partition, key->key, copy) ? 1 : 0;
+    } else if (message->aim == PROOF_EXPIRED) {
+        const struct wall_time cutoff = {key->what.low};
+        reaper->pruned += stable_point_drop_expired(shard, message->partition, key->key, copy, cutoff) ? 1 : 0;
     } else if (message->aim == PROOF_PRUNES) {
         bool is_done = replica_prune(shard, message->partition, key->key, copy, proof_entry(key->what));
         reaper->pruned += is_done ? 1 : 0;
@@ -557,6 +563,10 @@ static void take_record(struct shard *shard, struct partition partition, const s
         propose(shard, partition, scanned->key, PROOF_REAPS, trees_entry(shard, scanned->key, record.object_bytes),
                 object_greatest_time(&object));
         return;
+    }
+    if (due_part_has_expired(&object)) {
+        const struct digest cutoff = {.low = stable_point_hidden_before(shard, &object).ms};
+        propose(shard, partition, scanned->key, PROOF_EXPIRED, cutoff, (struct hybrid_time){0});
     }
     if (due_has_fields_to_reclaim(shard, &object)) {
         reclaim_fields(shard, partition, scanned->key, record.object_bytes);

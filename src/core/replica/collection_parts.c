@@ -11,6 +11,14 @@ bool collections_use_trees(const struct shard *shard) {
     return shard->has_trees || lanes_all_surely_speak(shard, PROTOCOL_WITH_TREES);
 }
 
+bool collections_have_ttl_claims(const struct shard *shard) {
+    return shard->options.has_ttl_claims || shard->collection_work->has_ttl_claims;
+}
+
+bool collections_keep_single_ttl(const struct shard *shard) {
+    return !collections_have_ttl_claims(shard) && !lanes_all_surely_speak(shard, PROTOCOL_WITH_TTL_CLAIMS);
+}
+
 bool collections_have_gaps(struct shard *shard, struct view object_bytes) {
     struct object object;
     struct orset_header header;
@@ -61,6 +69,7 @@ void collections_after_store(struct shard *shard, struct partition partition, st
                              const struct collection_part *part, enum durability durability) {
     uint32_t count;
     shard->has_trees = true;
+    shard->collection_work->has_ttl_claims |= (part->flags & PART_HAS_TTL_CLAIMS) != 0;
     const struct forest_change *changes = part_node_changes(part, &shard->scratch, &count);
     if (part->generation != 0) {
         tree_nodes_store(shard, (struct node_owner){partition, key, part->generation}, changes, count, durability);

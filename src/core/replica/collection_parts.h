@@ -10,6 +10,10 @@ struct shard;
 
 /* Whether collections may get a part. That begins when every member is known to run 0.3.0 or later, and never ends. */
 bool collections_use_trees(const struct shard *shard);
+/* Whether the store is known to hold TTL claims, which release 0.3.0 cannot read. */
+bool collections_have_ttl_claims(const struct shard *shard);
+/* Whether collections must not get TTL claims yet, because a member may run release 0.3.0. */
+bool collections_keep_single_ttl(const struct shard *shard);
 
 /* Whether the encoded object has a part that knows of writes which it has not applied. */
 bool collections_have_gaps(struct shard *shard, struct view object_bytes);

@@ -39,6 +39,10 @@ uint32_t due_next_prunable(const struct shard *shard, const struct object *objec
     return place;
 }
 
+bool due_part_has_expired(const struct object *object) {
+    return object->collection != NULL && (object->collection->flags & PART_HAS_EXPIRED) != 0;
+}
+
 /* When all that the object holds is deleted or surely expired; 0: never, by itself. Of a collection whose last elements
  * were removed one beside the other nothing may be left, not even a tombstone. */
 static uint64_t reapable_ms(const struct object *object) {
@@ -46,6 +50,9 @@ static uint64_t reapable_ms(const struct object *object) {
     if (object->collection != NULL && object->collection->kind != VALUE_TOMBSTONE) {
         uint64_t end_ms = part_end(object->collection).ms;
         at_ms = end_ms != 0 ? end_ms + DUE_MARGIN_MS : 0;
+    }
+    if (due_part_has_expired(object) && (object->collection->flags & PART_IS_UNTIDY) != 0) {
+        return 0; /* some of the hidden elements may be about to become visible */
     }
     for (uint32_t index = 0; at_ms != 0 && index < object->value_count; index++) {
         const struct value *value = &object->values[index];
@@ -146,6 +153,9 @@ static struct due_time time_for(struct shard *shard, struct view key, const stru
         time.at_ms = pass_ms(shard, at_ms);
     } else if (awaits_upgrade) {
         time.at_ms = DUE_AFTER_UPGRADE;
+    }
+    if (due_part_has_expired(object)) {
+        time.at_ms = sooner_ms(time.at_ms, now_ms(shard) + DUE_TOMBSTONES_MS);
     }
     if (reclaimable_ms(object) != 0) {
         time.at_ms = sooner_ms(time.at_ms, pass_ms(shard, reclaimable_ms(object)));

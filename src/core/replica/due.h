@@ -123,6 +123,8 @@ void due_expired_key_purged(struct shard *shard, struct partition partition, uin
 
 /* Everything in the object is deleted, or has expired on every member's clock. */
 bool due_is_reapable(const struct shard *shard, const struct object *object);
+/* The object is a collection that still stores elements which its TTL has hidden. */
+bool due_part_has_expired(const struct object *object);
 /* The object is a hash that lives on, and some of its fields have expired on every member's clock. */
 bool due_has_fields_to_reclaim(const struct shard *shard, const struct object *object);
 /* The index of the next version entry to prune, starting at `from`, or the number of entries if there is none. */

@@ -3,6 +3,7 @@
 #include "base/fiber.h"
 #include "base/mutant.h"
 #include "links/progress.h"
+#include "replica/collection_parts.h"
 #include "replica/collection_work.h"
 #include "replica/tree_nodes.h"
 #include "shared/shard_state.h"
@@ -84,7 +85,8 @@ struct long_task *long_task_begin(struct shard *shard, struct partition partitio
                   .self = task,
                   .limits = shard->options.tree_limits,
                   .floor = floor_of_key(&shard->floor, key),
-                  .step_bytes = shard->options.tree_step_bytes},
+                  .step_bytes = shard->options.tree_step_bytes,
+                  .keeps_single_ttl = collections_keep_single_ttl(shard)},
         .inputs = inputs,
         .function = function,
         .name = name,

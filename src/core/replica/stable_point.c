@@ -1,5 +1,6 @@
 #include "replica/stable_point.h"
 
+#include "orset/print.h"
 #include "orset/upkeep.h"
 #include "replica/collections.h"
 #include "replica/due.h"
@@ -21,12 +22,23 @@ static bool is_unused(struct collection_access *access, const struct copy *copy,
     return orset_find_writer(set, actor, &from) == WRITER_IS_UNUSED && orset_status(set) == FOREST_COMPLETE;
 }
 
+static void forget_replaced_claims(const struct shard *shard, struct orset *set) {
+    struct registers *registers = &set->header.state.registers;
+    const struct ttl_claims claims = registers->claims;
+    for (uint32_t i = 0; i < claims.count; i++) {
+        if (actor_has_ended(shard->due->runs, claims.items[i].actor)) {
+            registers->claims = ttl_claims_forget(registers->claims, claims.items[i].actor, set->arena);
+        }
+    }
+}
+
 bool stable_point_forget(struct shard *shard, struct partition partition, struct view key, const struct copy *copy,
                          struct object *ret_object) {
     const struct collection_part *part = copy->object.collection;
     struct collection_access *access = collections_access(shard, partition, key);
     struct orset *set = part != NULL ? part_open(&copy->object, &access->env, &shard->scratch) : NULL;
-    if (set == NULL || set->header.jobs[ORSET_JOB_RESETS].size > 0 || object_awaits_pages(&copy->object)) {
+    if (set == NULL || set->header.jobs[ORSET_JOB_RESETS].size > 0 || (part->flags & PART_HAS_EXPIRED) != 0 ||
+        object_awaits_pages(&copy->object)) {
         return false;
     }
     if (copy->object.is_split) { /* this must go before the part forgets that it has the pages */
@@ -53,6 +65,7 @@ bool stable_point_forget(struct shard *shard, struct partition partition, struct
             }
         }
     }
+    forget_replaced_claims(shard, set);
     bool has_resets = tree_summarise(&set->trees[ORSET_ELEMENTS], ALL_KEYS).hidden > 0;
     if (has_resets && ring_is_first_of_all(shard->ring, partition, shard->self)) {
         orset_begin_purge(set, context);
@@ -73,4 +86,21 @@ struct digest stable_point_claim(struct shard *shard, struct view key, const str
         claim.high = result.collection != NULL ? result.collection->fingerprint : 1;
     }
     return claim;
+}
+
+struct wall_time stable_point_hidden_before(struct shard *shard, const struct object *object) {
+    struct orset_header header;
+    bool has_header =
+        object->collection != NULL && orset_header_decode(object->collection->bytes, &shard->scratch, &header);
+    return has_header ? registers_hidden_before(&header.state.registers) : (struct wall_time){0};
+}
+
+bool stable_point_drop_expired(struct shard *shard, struct partition partition, struct view key,
+                               const struct copy *copy, struct wall_time cutoff) {
+    struct collection_access *access = collections_access(shard, partition, key);
+    struct orset *set = part_open(&copy->object, &access->env, &shard->scratch);
+    const struct orset_state before = set->header.state;
+    orset_drop_expired(set, cutoff);
+    print_carry_over(&before, &set->header.state);
+    return orset_status(set) == FOREST_COMPLETE && collections_store_view(access, copy, set) == STORAGE_FOUND;
 }

@@ -11,4 +11,10 @@ struct digest stable_point_claim(struct shard *shard, struct view key, const str
 bool stable_point_forget(struct shard *shard, struct partition partition, struct view key, const struct copy *copy,
                          struct object *ret_object);
 
+/* Expired elements have a proof of their own, which a busy collection passes too: only the time before which it hides
+ * its elements must hold. This returns that time, or 0. */
+struct wall_time stable_point_hidden_before(struct shard *shard, const struct object *object);
+bool stable_point_drop_expired(struct shard *shard, struct partition partition, struct view key,
+                               const struct copy *copy, struct wall_time cutoff);
+
 #endif

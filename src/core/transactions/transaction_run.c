@@ -1,6 +1,7 @@
 #include "transactions/transaction_run.h"
 
 #include "coordinator/router.h"
+#include "replica/collection_parts.h"
 #include "replica/collections.h"
 #include "shared/shard_state.h"
 #include "transactions/lock_leases.h"
@@ -87,7 +88,8 @@ static struct used_key *use_key(struct transaction_run *run, struct transaction_
                   .self = used,
                   .limits = shard->options.tree_limits,
                   .floor = floor_of_key(&shard->floor, name),
-                  .step_bytes = shard->options.tree_step_bytes},
+                  .step_bytes = shard->options.tree_step_bytes,
+                  .keeps_single_ttl = collections_keep_single_ttl(shard)},
         .nodes = {.key = name,
                   .partition = locked->partition,
                   .part = object.collection,

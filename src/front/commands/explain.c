@@ -378,14 +378,17 @@ static void add_value(struct value_list *list, struct value value, struct arena 
 static void add_cell(struct held *held, size_t place, const struct piece_entry *entry, struct value_list *list,
                      struct arena *arena) {
     const struct collection_part *part = held->objects[place].collection;
-    struct expiry expiry = {part->expires_at, held->cells[place].state.registers.ttl.stamp};
-    if ((part->flags & PART_HAS_FIELD_TTLS) != 0) { /* with a stamp, one field's time would hold for all */
+    const struct registers *registers = &held->cells[place].state.registers;
+    const struct expiry ended = {.at = registers_hidden_before(registers)};
+    struct expiry expiry = {part->expires_at, registers->ttl.stamp};
+    /* With a stamp, one element's time would hold for all. */
+    if ((part->flags & (PART_HAS_FIELD_TTLS | PART_HAS_TTL_CLAIMS)) != 0) {
         expiry = (struct expiry){.at = expiry_sooner(part->expires_at, cell_expires_at(entry->cell))};
     }
     for (size_t index = 0; index < entry->cell.count; index++) {
         const struct version *at = &entry->cell.versions[index];
         if (at->role == VERSION_VALUE || at->role == VERSION_TOTAL) {
-            add_value(list, value_of_version(entry->key, at, expiry, arena), arena);
+            add_value(list, value_of_version(entry->key, at, at->born.ms < ended.at.ms ? ended : expiry, arena), arena);
         }
         if (at->role == VERSION_TOTAL) {
             uint32_t count = held->total_counts[place]++;

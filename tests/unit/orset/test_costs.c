@@ -215,6 +215,36 @@ static void test_expiry_and_a_flush_read_only_the_path_to_their_survivor(void **
     assert_at_most(flushed->loads, 4 * PATH_NODES);
 }
 
+static void add_members(struct replica *replica, uint64_t first) {
+    struct number_name name;
+    struct orset_write *write = replica_begin(replica);
+    for (uint64_t number = first; number < first + LATER; number++) {
+        (void)orset_set(write, VALUE_MEMBER, number_name(&name, number), VALUE);
+    }
+    replica_end(replica);
+}
+
+static void test_a_second_expiry_is_cheap_and_a_late_renewal_takes_bounded_steps(void **state) {
+    (void)state;
+    struct replica *a = replica_new(1);
+    add_members(a, 0);
+    replica_expire(a, 10);
+    struct replica *b = replica_copy(a, 2);
+    replica_expire(b, 1000);
+    a->now.ms += 20;
+    add_members(a, LATER);
+    replica_expire(a, 10);
+    a->now.ms += 20;
+    a->loads = a->step_memory_max = 0;
+    replica_set(a, VALUE_MEMBER, VIEW("new"), VALUE);
+    assert_at_most(a->loads, 4 * PATH_NODES);
+    assert_at_most(buffer_size(&a->delta), KIB);
+    assert_int_equal(replica_count(a), 1);
+    replica_receive(a, b);
+    assert_int_equal(replica_count(a), 2 * LATER + 1);
+    assert_at_most(a->step_memory_max, STEP_MEMORY_MAX);
+}
+
 static void test_a_second_deletion_does_not_write_all_resets_of_the_first(void **state) {
     (void)state;
     struct replica *a = replica_new(1);
@@ -288,6 +318,7 @@ int main(void) {
         cmocka_unit_test_teardown(test_a_deletion_reads_only_the_path_to_its_survivor, rig_teardown),
         cmocka_unit_test_teardown(test_a_trim_reads_only_its_edges_and_its_survivor, rig_teardown),
         cmocka_unit_test_teardown(test_expiry_and_a_flush_read_only_the_path_to_their_survivor, rig_teardown),
+        cmocka_unit_test_teardown(test_a_second_expiry_is_cheap_and_a_late_renewal_takes_bounded_steps, rig_teardown),
         cmocka_unit_test_teardown(test_a_second_deletion_does_not_write_all_resets_of_the_first, rig_teardown),
         cmocka_unit_test_teardown(test_a_long_delta_waits_for_the_disk_once_for_each_level, rig_teardown),
         cmocka_unit_test_teardown(test_a_walk_through_a_cold_tree_is_linear, rig_teardown),
