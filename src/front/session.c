@@ -175,13 +175,21 @@ static enum input_step input_run_next(struct front *front, struct session *sessi
     return status == RESP_MORE ? INPUT_EMPTY : INPUT_USED;
 }
 
+/* A broken connection discards its replies, so no full socket slows its commands down. Its steps are short, or other
+ * clients would wait for all of its input. */
+static bool has_used_its_step(const struct session *session, int begun) {
+    enum { DISCARDED_BYTES_MAX = 16 * 1024 };
+    return session->skips_reads ? begun > 0 && session_unread(session) >= DISCARDED_BYTES_MAX
+                                : begun >= UNREAD_COMMANDS_A_STEP && session_unread(session) >= OUTPUT_PAUSE_BYTES;
+}
+
 /* Begins commands while it may; `input` loses what was used. */
 static void session_run(struct front *front, struct session *session, struct view *input, const struct turn *turn) {
     enum input_step step = INPUT_USED;
     struct expected expected = {.count = 0};
     session->is_running = true;
     for (int begun = 0; step == INPUT_USED && session_may_begin(front, session, input->size); begun++) {
-        if (begun >= UNREAD_COMMANDS_A_STEP && session_unread(session) >= OUTPUT_PAUSE_BYTES) {
+        if (has_used_its_step(session, begun)) {
             break;
         }
         session->waits_for_key = false;
