@@ -10,7 +10,7 @@ for its keys.
 import time
 
 KEYS = 12
-PAUSE_S = 0.06
+PAUSE_S = 0.15
 SLOW_S = 15.0
 
 

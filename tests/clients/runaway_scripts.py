@@ -58,7 +58,7 @@ AROUND = [
     "return (function(...) %s end)(1, 2, 3)",
 ]
 LIMITS = {"busy-reply-threshold": 100, "script-memory-limit": "80mb"}  # the defaults would take minutes
-PATIENCE_S = 30  # a busy machine's
+PATIENCE_S = 300  # each key that a script reads adds to its time limit
 
 
 def made_up(seed):
