@@ -123,8 +123,10 @@ static void route_to_thread(struct shard *shard, const struct operation *operati
 static void route_by_owner(struct shard *shard, const struct operation *operation, const struct origin *origin,
                            struct partition partition) {
     int place = router_choose_owner(shard, shard->ring, operation, partition, 0);
-    /* A later replica that coordinates a SET keeps it in a line, because the first may be back for the next SET. */
-    if (operation_is_repeatable_write(operation) && (place > 0 || write_lines_have(shard, operation->key))) {
+    /* A later replica that coordinates a SET keeps it in a line, because the first may be back for the next SET.
+     * So does the first replica during a membership change, which may send the next SET to another node. */
+    const bool may_move = place > 0 || (place == 0 && ring_phase(shard->ring) != RING_REST);
+    if (operation_is_repeatable_write(operation) && (may_move || write_lines_have(shard, operation->key))) {
         write_lines_add(shard, operation, origin, partition, shard->ring);
         return;
     }
