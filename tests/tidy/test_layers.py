@@ -83,7 +83,7 @@ EXTRA_HEADERS = {
     "base/ensure.c": {"unistd.h"},
     "base/compress.c": {"zstd.h"},
     "base/fiber.c": {"ucontext.h", "sanitizer/tsan_interface.h"},
-    "base/float_text.c": {"stdio.h"},
+    "base/float_text.c": {"float.h", "stdio.h"},
     "base/geohash.c": {"math.h"},
     "base/memory_budget.h": {"stdatomic.h"},
     "base/poison.h": {"sanitizer/asan_interface.h", "sanitizer/msan_interface.h"},
