@@ -30,7 +30,8 @@ class Stage:
     def __init__(self, ports: int = 0) -> None:
         ports = ports or free_ports(PORTS)
         self.process = subprocess.Popen(["node", "stage.js", "--port", str(ports), "--redis-port", str(ports + 4)], cwd=SHOP,
-                                        stdout=subprocess.PIPE, text=True, env={**os.environ, "GRAMME": BINARY},
+                                        stdout=subprocess.PIPE, text=True,
+                                        env={**os.environ, "GRAMME": BINARY, "GRAMME_EXTRA_SILENCE_MS": "0"},
                                         preexec_fn=die_with_parent)
         assert self.process.stdout
         said = self.process.stdout.readline()
