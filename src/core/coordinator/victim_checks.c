@@ -4,6 +4,8 @@
 #include "coordinator/region_choice.h"
 #include "coordinator/relay.h"
 #include "coordinator/router_choice.h"
+#include "orset/header.h"
+#include "replica/replica.h"
 #include "shared/shard_state.h"
 #include "version/object_codec.h"
 
@@ -37,6 +39,11 @@ static void count_answer(struct shard *shard, struct victim_check *check) {
     }
 }
 
+static bool load_victim(struct shard *shard, const struct cache_entry *entry, struct copy *ret_copy) {
+    const struct view key = arena_copy(&shard->scratch, view_of(entry->key, entry->key_bytes));
+    return replica_load_to_read(shard, ring_partition_of_key(shard->ring, key), key, ret_copy) == STORAGE_FOUND;
+}
+
 /* Returns false if a region is unreachable. */
 static bool start_check(struct shard *shard, struct cache_entry *entry) {
     struct victim_checks *checks = &shard->eviction->checks;
@@ -56,6 +63,8 @@ static bool start_check(struct shard *shard, struct cache_entry *entry) {
     checks->count++;
     checks->bytes += check->bytes;
     cache_index_set_leaving(shard->cache_index, entry, true);
+    struct copy copy;
+    (void)load_victim(shard, entry, &copy); /* the disk reads the copy while the regions answer */
     for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
         if (must_ask(shard, region)) {
             check->awaited++;
@@ -89,6 +98,24 @@ void victim_checks_start(struct shard *shard, const struct key_budget *budget) {
     }
 }
 
+static bool part_covers(const struct collection_part *local, const struct collection_part *remote,
+                        struct arena *arena) {
+    struct orset_header ours;
+    struct orset_header theirs;
+    return local != NULL && orset_header_decode(local->bytes, arena, &ours) &&
+           orset_header_decode(remote->bytes, arena, &theirs) &&
+           dot_set_covers(ours.state.context, theirs.state.context) &&
+           dot_set_covers(dot_set_union(ours.state.context, ours.state.partial, arena), theirs.state.partial);
+}
+
+/* A change of the TTL takes no dot, so only the timestamp shows it. */
+static bool has_seen(struct shard *shard, const struct cache_entry *entry, const struct object *remote) {
+    struct copy copy;
+    return remote->context.greatest.value <= entry->written.value && load_victim(shard, entry, &copy) &&
+           context_covered_by(&remote->context, &copy.object.context) &&
+           (remote->collection == NULL || part_covers(copy.object.collection, remote->collection, &shard->scratch));
+}
+
 /* A delete that has missed a write would leave a part of a collection or a counter. */
 static bool allows_eviction(struct shard *shard, const struct cache_entry *entry, struct view remote) {
     struct object object = object_empty();
@@ -96,7 +123,7 @@ static bool allows_eviction(struct shard *shard, const struct cache_entry *entry
         return false;
     }
     const struct key_life life = object_life(&object);
-    return !life.is_key || (life.expires_at_ms != 0 && object.context.greatest.value <= entry->written.value);
+    return !life.is_key || (life.expires_at_ms != 0 && has_seen(shard, entry, &object));
 }
 
 void victim_checks_answered(struct shard *shard, uint64_t slot, const struct result *result) {
