@@ -178,26 +178,6 @@ static enum excuse excuse_concurrency(const struct key_facts *facts, const struc
     return operation->outcome == OP_IN_DOUBT ? EXCUSE_IN_DOUBT : blindness_of(facts, operation);
 }
 
-/* Emptying a collection and adding to it again wins over a concurrent expiry, as PERSIST does. */
-static enum excuse excuse_recreation(const struct key_facts *facts, const struct change *expiry,
-                                     const struct op_record *read) {
-    const struct element_log *log = &facts->key->log;
-    bool may_be_emptied = false;
-    for (size_t index = 0; facts->key->type != VALUE_STRING && index < log->change_count; index++) {
-        const struct change *change = &log->changes[index];
-        const struct op_record *other = operation_of(facts, change);
-        const enum excuse excuse = excuse_concurrency(facts, other, operation_of(facts, expiry)->start);
-        if (excuse == EXCUSE_NONE || !change_may_apply(facts->history, change) || other->start.ns > read->end.ns) {
-            continue;
-        }
-        if (may_be_emptied && change->kind == CHANGE_PUT && other->clocks.slowest_ms < expiry->deadline_ms) {
-            return excuse;
-        }
-        may_be_emptied = may_be_emptied || clears(change) || change->kind == CHANGE_REMOVE;
-    }
-    return EXCUSE_NONE;
-}
-
 /* Why another expiry may have won over this one. */
 static enum excuse excuse_override(const struct key_facts *facts, const struct change *expiry,
                                    const struct op_record *read) {
@@ -209,8 +189,7 @@ static enum excuse excuse_override(const struct key_facts *facts, const struct c
             excuse = excuse_concurrency(facts, other, operation->start);
         }
     }
-    return first_of(first_of(excuse, excuse_blind_clear(facts, operation, read)),
-                    excuse_recreation(facts, expiry, read));
+    return first_of(excuse, excuse_blind_clear(facts, operation, read));
 }
 
 /* Unlike DEL, XTRIM removes only the entries that it finds. It can see a removal in doubt that a later read misses. */
