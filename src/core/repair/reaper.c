@@ -7,6 +7,7 @@
 #include "replica/collection_work.h"
 #include "replica/collections.h"
 #include "replica/due.h"
+#include "replica/partial_expiry.h"
 #include "replica/label.h"
 #include "replica/old_pages.h"
 #include "replica/replica.h"
@@ -563,6 +564,9 @@ static void take_record(struct shard *shard, struct partition partition, const s
         propose(shard, partition, scanned->key, PROOF_REAPS, trees_entry(shard, scanned->key, record.object_bytes),
                 object_greatest_time(&object));
         return;
+    }
+    if (expiry_is_due(partial_expiry_of(&object), shard_wall(shard))) {
+        collection_work_add(shard, partition, scanned->key, WORK_TIDY);
     }
     if (due_part_has_expired(&object)) {
         const struct digest cutoff = {.low = stable_point_hidden_before(shard, &object).ms};

@@ -3,6 +3,7 @@
 #include "orset/upkeep.h"
 #include "replica/collections.h"
 #include "replica/due.h"
+#include "replica/partial_expiry.h"
 #include "replica/tree_nodes.h"
 #include "shared/shard_state.h"
 #include "tree/cursor.h"
@@ -12,6 +13,10 @@ enum { ITEMS_PER_STEP = 16, RECLAIMS_PER_STEP = 4 };
 /* Each returns FOUND if there is more to do, and ABSENT if the work is done. */
 
 static enum storage_status tidy(struct collection_access *access, const struct copy *copy, struct orset *set) {
+    if (expiry_is_due(partial_expiry_of(&copy->object), shard_wall(access->shard))) {
+        (void)orset_prepare(set, shard_wall(access->shard));
+        return collections_store_view(access, copy, set);
+    }
     if (!orset_header_is_untidy(&set->header, set->floor)) {
         if (orset_header_owes_writes(&set->header) && access->family == STORAGE_OBJECTS) {
             collection_work_add(access->shard, access->partition, access->key, WORK_WRITE);

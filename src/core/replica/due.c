@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "links/lane.h"
 #include "replica/collection_parts.h"
+#include "replica/partial_expiry.h"
 #include "ring/page.h"
 #include "shared/shard_state.h"
 #include "shared/summary.h"
@@ -156,6 +157,9 @@ static struct due_time time_for(struct shard *shard, struct view key, const stru
     }
     if (due_part_has_expired(object)) {
         time.at_ms = sooner_ms(time.at_ms, now_ms(shard) + DUE_TOMBSTONES_MS);
+    }
+    if (partial_expiry_of(object).ms != 0) {
+        time.at_ms = sooner_ms(time.at_ms, pass_ms(shard, partial_expiry_of(object).ms));
     }
     if (reclaimable_ms(object) != 0) {
         time.at_ms = sooner_ms(time.at_ms, pass_ms(shard, reclaimable_ms(object)));
