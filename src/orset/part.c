@@ -169,7 +169,10 @@ struct orset *part_open(const struct object *object, struct part_env *env, struc
     }
     set->keeps_single_ttl = env->keeps_single_ttl;
     if (part == NULL && !object_is_absent(object)) {
-        const struct update values = update_of_values(object, arena);
+        struct update values = update_of_values(object, arena);
+        if (orset_uses_claims(set)) {
+            update_claim_deletion(&values, object, arena);
+        }
         (void)orset_merge(set, &values, (struct view){0});
     }
     return set;

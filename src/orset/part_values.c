@@ -119,6 +119,22 @@ struct update update_of_values(const struct object *object, struct arena *arena)
     return update;
 }
 
+void update_claim_deletion(struct update *update, const struct object *object, struct arena *arena) {
+    struct registers *registers = &update->state.registers;
+    ENSURE(object->collection == NULL);
+    if (registers->ttl.stamp.value == 0 || object_hour(object).stamp.value != 0) {
+        return;
+    }
+    const struct value *deletion = object_latest(object);
+    const struct ttl_claim claim = {.actor = deletion->dot.actor,
+                                    .stamp = deletion->time,
+                                    .kind = TTL_DELETED,
+                                    .began = hybrid_time_wall(deletion->time),
+                                    .own = {registers->ttl, deletion->time}};
+    registers->claims = ttl_claims_with(registers->claims, &claim, arena);
+    registers->ttl = (struct ttl){0};
+}
+
 /* ---- cells to values ---- */
 
 /* A value takes about this much memory besides its bytes, in all the forms that it goes through. */

@@ -64,6 +64,23 @@ static void count_deadline(struct ttl_status *status, const struct contest *cont
     }
 }
 
+/* A claim keeps only the last deadline that its writer saw pass, which stands for all earlier ones. If it is void, it
+ * still hides the elements that were born before the claims that void it began. */
+static void count_ended(struct ttl_status *status, const struct contest *contest, const struct ttl_deadline *ended,
+                        struct wall_time passed) {
+    if (!is_void(contest, ended)) {
+        count_deadline(status, contest, ended, passed);
+        return;
+    }
+    for (uint32_t i = 0; i < contest->claims.count; i++) {
+        const struct ttl_claim *claim = claim_at(contest, i);
+        if (claim != NULL && claim->began.ms < ended->ttl.cutoff.ms) {
+            const struct ttl_deadline earlier = {{ended->ttl.stamp, claim->began, claim->began}, ended->deleted};
+            count_deadline(status, contest, &earlier, passed);
+        }
+    }
+}
+
 const struct ttl_claim *ttl_claims_latest(struct ttl_claims claims) {
     const struct ttl_claim *latest = NULL;
     for (uint32_t i = 0; i < claims.count; i++) {
@@ -87,7 +104,7 @@ struct ttl_status ttl_claims_status(struct ttl_claims claims, struct ttl single,
             continue;
         }
         status.deleted = claim->own.deleted.value > status.deleted.value ? claim->own.deleted : status.deleted;
-        count_deadline(&status, &contest, &claim->ended, passed);
+        count_ended(&status, &contest, &claim->ended, passed);
         if (claim->kind == TTL_INHERITED) {
             bool is_longer = inherited == NULL ||
                              (inherited->own.ttl.cutoff.ms != 0 && ends_after(claim, inherited->own.ttl.cutoff));

@@ -180,9 +180,16 @@ static void merge_parts(struct part_merge *merge, const struct object *copy, str
     struct object ours = *copy;
     ours.is_split = !object_is_absent(&ours) && (ours.is_split || merge->theirs.is_split);
     merge->theirs.is_split = ours.is_split || merge->theirs.is_split;
-    merge->set = part_as_update(&merge->theirs, arena, &merge->update) ? part_open(&ours, env, arena) : NULL;
+    const bool is_valid = part_as_update(&merge->theirs, arena, &merge->update);
+    if (is_valid && registers_have_claims(&merge->update.state.registers)) {
+        env->keeps_single_ttl = false; /* a claim proves that every member supports claims */
+    }
+    merge->set = is_valid ? part_open(&ours, env, arena) : NULL;
     if (merge->set == NULL) {
         return;
+    }
+    if (merge->theirs.collection == NULL && orset_uses_claims(merge->set)) {
+        update_claim_deletion(&merge->update, &merge->theirs, arena);
     }
     merge->result = orset_merge(merge->set, &merge->update, (struct view){0});
     if (part_is_complete(merge->set, env)) {

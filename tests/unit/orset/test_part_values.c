@@ -35,7 +35,7 @@ static uint64_t merged_expiry_ms(const struct object *ours, const struct object 
     struct orset *set = part_open(ours, &env, arena);
     const struct update update = update_of_values(theirs, arena);
     (void)orset_merge(set, &update, (struct view){0});
-    return set->header.state.registers.ttl.at.ms;
+    return registers_ttl(&set->header.state.registers).next.ttl.at.ms;
 }
 
 static void test_a_replica_that_missed_a_deletion_does_not_bring_back_the_ttl(void **state) {
