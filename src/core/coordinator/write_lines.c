@@ -41,6 +41,7 @@ struct line_write {
     struct ring *ring;    /* retained; places are indexes into its preference list */
     uint32_t distance_ms; /* the round trips between regions that its answer takes */
     struct instant deadline;
+    struct instant limit; /* all tries together take no longer than one request may (links/progress.h) */
 
     enum line_write_state state;
     int place;                /* of the latest try */
@@ -139,10 +140,20 @@ static void start_over(struct shard *shard, struct line_write *write, struct rin
     map_insert(&lines_of(shard)->writes, &write->node, shard->next_request++);
 }
 
+static void postpone_deadline(struct line_write *write, struct instant until) {
+    write->deadline = later_of(write->deadline, until.ns < write->limit.ns ? until : write->limit);
+}
+
+/* The longest deadline for a request that must end by the write's limit, however much progress it makes. */
+static uint32_t deadline_within_limit_ms(const struct shard *shard, const struct line_write *write) {
+    const uint64_t left_ns = is_future(shard, write->limit) ? write->limit.ns - shard_now(shard).ns : 0;
+    return (uint32_t)(left_ns / NS_PER_MS / DEADLINES_MOST);
+}
+
 /* A deadline counts time without progress, so it starts again while the writes ahead make progress. */
 static void extend_deadline(struct line_write *write, struct instant from) {
     uint64_t ms = progress_pace_ms(write->bytes.size) + write->operation.deadline_ms + write->distance_ms;
-    write->deadline = later_of(write->deadline, instant_after_ms(from, ms));
+    postpone_deadline(write, instant_after_ms(from, ms));
 }
 
 /* The time that a coordinator can be given. */
@@ -168,6 +179,9 @@ static int choose_place(struct shard *shard, struct line_write *write) {
     const struct operation *operation = &write->operation;
     const struct partition partition = write->line->partition;
     struct ring *latest = write->ring == shard->ring ? shard->ring : region_ring(shard, ring_home(write->ring));
+    if (deadline_within_limit_ms(shard, write) <= operation->deadline_ms / 4) {
+        return NO_PLACE;
+    }
     if (write->ring != latest && write->open == 0) {
         start_over(shard, write, latest);
     }
@@ -191,6 +205,8 @@ static void try_here(struct shard *shard, struct line_write *write) {
     uint32_t left = left_ms(shard, write);
     uint32_t half = (operation.deadline_ms + 1) / 2;
     operation.deadline_ms = left > operation.deadline_ms ? operation.deadline_ms : left > half ? left : half;
+    uint32_t within_limit = deadline_within_limit_ms(shard, write);
+    operation.deadline_ms = operation.deadline_ms < within_limit ? operation.deadline_ms : within_limit;
     write->state = WRITE_LOCAL;
     load_ended(shard, write->bytes.size); /* the request counts instead */
     coordinator_begin(shard, &operation, &(struct origin){.kind = ORIGIN_RELAY, .token = write->node.hash},
@@ -427,8 +443,11 @@ void write_lines_add(struct shard *shard, const struct operation *operation, con
         write->distance_ms = region_round_trip_ms(shard, region_serving(ring), partition) +
                              write_scope_delay_ms(shard, &write->operation);
     }
-    extend_deadline(write, shard_now(shard));
     load_began(shard, write->bytes.size);
+    const uint64_t deadline_ms = operation->deadline_ms > WRITE_LEASE_MS ? operation->deadline_ms : WRITE_LEASE_MS;
+    write->limit = instant_after_ms(shard_now(shard), DEADLINES_MOST * deadline_ms +
+                                                          progress_pace_ms(shard->load.bytes) + write->distance_ms);
+    extend_deadline(write, shard_now(shard));
     map_insert(&lines_of(shard)->writes, &write->node, shard->next_request++);
     list_push_back(&write->line->unsent, &write->link);
     advance(shard, write->line);
@@ -495,16 +514,17 @@ void write_lines_on_renewal(struct shard *shard, const struct source *source, st
         (write->open & bit_of_member(write, source->lane->peer->member)) != bit_of(write->place)) {
         return;
     }
-    struct buffer *output = source_output(shard, source, 0);
+    const uint64_t wait_ms = (uint64_t)lease.lease_ms + WRITE_LEASE_MARGIN_MS + write->distance_ms;
+    const bool is_within_limit = instant_after_ms(shard_now(shard), wait_ms).ns <= write->limit.ns;
+    struct buffer *output = is_within_limit ? source_output(shard, source, 0) : NULL;
     if (output == NULL) {
         return;
     }
     message_encode_lease(output, MESSAGE_LEASE_RENEWED, &lease);
-    uint64_t wait_ms = (uint64_t)lease.lease_ms + WRITE_LEASE_MARGIN_MS + write->distance_ms;
     write->state = WRITE_RENEWED;
     write->news = write->line->progress = shard_now(shard);
     write->lease_end = later_of(write->lease_end, instant_after_ms(write->news, wait_ms));
-    write->deadline = later_of(write->deadline, instant_after_ms(write->lease_end, WRITE_LEASE_MS));
+    postpone_deadline(write, instant_after_ms(write->lease_end, WRITE_LEASE_MS));
     advance(shard, write->line);
 }
 
