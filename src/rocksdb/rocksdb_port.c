@@ -95,6 +95,15 @@ static enum leaf_status get_without_waiting(struct rocksdb_port *port, enum leaf
     return port->pinned != NULL ? LEAF_DONE : LEAF_ABSENT;
 }
 
+/* Only tools open a database read-only. A tool would just wait for the reader thread, at the cost of two context
+ * switches for each record, so it waits for the disk itself. */
+static enum leaf_status get_on_this_thread(struct rocksdb_port *port, enum leaf_family family, struct view key) {
+    if (port->leaf->options.is_read_only) {
+        return rocksdb_leaf_get(port->leaf, family, key, &port->pinned);
+    }
+    return port->port.defers_reads ? LEAF_PENDING : get_without_waiting(port, family, key);
+}
+
 /* What the journal has counts; the tables are asked for the rest. */
 static bool find_in_journal(struct rocksdb_port *port, enum leaf_family family, struct view key,
                             struct leaf_entry *ret_entry) {
@@ -116,7 +125,7 @@ static enum leaf_status port_get(struct leaf_port *port, enum leaf_family family
         *ret_value = entry.value;
         return entry.is_delete ? LEAF_ABSENT : LEAF_DONE;
     }
-    enum leaf_status status = port->defers_reads ? LEAF_PENDING : get_without_waiting(self, family, key);
+    enum leaf_status status = get_on_this_thread(self, family, key);
     if (status == LEAF_DONE) {
         *ret_value = pinned_view(self->pinned);
     }

@@ -371,13 +371,9 @@ bool backup_reader_next(struct backup_reader *reader, struct backup_key *ret_key
 
 /* The record is valid until the next use of the port. */
 static bool get(struct leaf_port *port, enum leaf_family family, struct view place, struct view *ret_sealed) {
-    struct leaf_completion read = {0};
-    read.status = port->operations->get(port, family, place, 0, &read.value);
-    if (read.status == LEAF_PENDING && !(port->operations->wait(port) && port->operations->take(port, &read))) {
-        return false;
-    }
-    *ret_sealed = read.value;
-    return read.status == LEAF_DONE;
+    enum leaf_status status = port->operations->get(port, family, place, 0, ret_sealed);
+    ENSURE(status != LEAF_PENDING); /* the database is read-only */
+    return status == LEAF_DONE;
 }
 
 static struct view place_of(struct partition partition, uint64_t hash, struct view name, struct arena *arena) {

@@ -76,10 +76,26 @@ static void a_large_value_is_always_read_by_another_thread(void **state) {
     close_all(leaf, port, &folder);
 }
 
+static void a_read_only_database_is_always_read_at_once(void **state) {
+    (void)state;
+    static const uint8_t large[1024 * 1024];
+    struct folder folder;
+    assert_true(rocksdb_leaf_close(leaf_with_flushed(&folder, view_of(large, sizeof(large)))));
+    struct rocksdb_leaf_options options = rocksdb_leaf_defaults();
+    options.is_read_only = true;
+    char text[ROCKSDB_LEAF_TEXT_BYTES];
+    struct rocksdb_leaf *leaf = rocksdb_leaf_open(folder.database, &options, text);
+    assert_non_null(leaf);
+    struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
+    assert_true(is_read_at_once(port, VIEW("key"), sizeof(large)));
+    close_all(leaf, port, &folder);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_cold_block_is_read_by_another_thread_and_a_warm_one_at_once),
         cmocka_unit_test(a_large_value_is_always_read_by_another_thread),
+        cmocka_unit_test(a_read_only_database_is_always_read_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
