@@ -84,7 +84,7 @@ struct request *request_new(struct shard *shard, const struct operation *operati
     }
     if (keyspace_is_cache(request->keyspace)) {
         *cache_writes_near(shard, operation->key) += writes_unlocked(request) ? 1 : 0;
-        if (origin->kind != ORIGIN_NOBODY && !operation_evicts(operation)) {
+        if (origin->kind != ORIGIN_NOBODY && origin->kind != ORIGIN_VICTIM_CHECK && !operation_evicts(operation)) {
             cache_usage_note(shard, operation->key);
         }
     }

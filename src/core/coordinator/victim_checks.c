@@ -3,9 +3,9 @@
 #include "coordinator/eviction.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/relay.h"
+#include "coordinator/router.h"
 #include "coordinator/router_choice.h"
 #include "orset/header.h"
-#include "replica/replica.h"
 #include "shared/shard_state.h"
 #include "version/object_codec.h"
 
@@ -32,6 +32,7 @@ static void count_answer(struct shard *shard, struct victim_check *check) {
     }
     shard->eviction->checks.count--;
     shard->eviction->checks.bytes -= check->bytes;
+    blob_give(&shard->blobs, &check->local);
     cache_index_wake(shard);
     struct cache_entry *entry = cache_index_find_hash(shard, check->key_hash);
     if (entry != NULL && entry->state == ENTRY_LEAVING && (check->has_objection || !eviction_delete(shard, entry))) {
@@ -39,17 +40,16 @@ static void count_answer(struct shard *shard, struct victim_check *check) {
     }
 }
 
-static bool load_victim(struct shard *shard, const struct cache_entry *entry, struct copy *ret_copy) {
-    const struct view key = arena_copy(&shard->scratch, view_of(entry->key, entry->key_bytes));
-    return replica_load_to_read(shard, ring_partition_of_key(shard->ring, key), key, ret_copy) == STORAGE_FOUND;
+static struct operation read_of(struct shard *shard, const struct cache_entry *entry) {
+    return (struct operation){.kind = OPERATION_READ,
+                              .deadline_ms = shard->options.deadline_ms,
+                              .key = arena_copy(&shard->scratch, view_of(entry->key, entry->key_bytes))};
 }
 
 /* Returns false if a region is unreachable. */
 static bool start_check(struct shard *shard, struct cache_entry *entry) {
     struct victim_checks *checks = &shard->eviction->checks;
-    const struct operation read = {.kind = OPERATION_READ,
-                                   .deadline_ms = shard->options.deadline_ms,
-                                   .key = arena_copy(&shard->scratch, view_of(entry->key, entry->key_bytes))};
+    const struct operation read = read_of(shard, entry);
     const struct partition partition = ring_partition_of_key(shard->ring, read.key);
     if (!reaches_all(shard, &read, partition)) {
         return false;
@@ -63,16 +63,20 @@ static bool start_check(struct shard *shard, struct cache_entry *entry) {
     checks->count++;
     checks->bytes += check->bytes;
     cache_index_set_leaving(shard->cache_index, entry, true);
-    struct copy copy;
-    (void)load_victim(shard, entry, &copy); /* the disk reads the copy while the regions answer */
+    router_route(shard, &read, &origin);
+    return true;
+}
+
+static void ask_other_regions(struct shard *shard, const struct cache_entry *entry, uint64_t slot) {
+    const struct operation read = read_of(shard, entry);
+    const struct origin origin = {.kind = ORIGIN_VICTIM_CHECK, .token = slot};
     for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
         if (must_ask(shard, region)) {
-            check->awaited++;
-            relay_to_replica(shard, &read, &origin, partition, region_ring(shard, region));
+            shard->eviction->checks.slots[slot].awaited++;
+            relay_to_replica(shard, &read, &origin, ring_partition_of_key(shard->ring, read.key),
+                             region_ring(shard, region));
         }
     }
-    count_answer(shard, check); /* the initial 1, which keeps an immediate answer from ending the check */
-    return true;
 }
 
 static bool has_room(const struct shard *shard) {
@@ -109,21 +113,22 @@ static bool part_covers(const struct collection_part *local, const struct collec
 }
 
 /* A change of the TTL takes no dot, so only the timestamp shows it. */
-static bool has_seen(struct shard *shard, const struct cache_entry *entry, const struct object *remote) {
-    struct copy copy;
-    return remote->context.greatest.value <= entry->written.value && load_victim(shard, entry, &copy) &&
-           context_covered_by(&remote->context, &copy.object.context) &&
-           (remote->collection == NULL || part_covers(copy.object.collection, remote->collection, &shard->scratch));
+static bool has_seen(struct shard *shard, const struct victim_check *check, const struct object *remote) {
+    struct object local;
+    return object_decode(blob_view(&check->local), &shard->scratch, &local) &&
+           remote->context.greatest.value <= local.context.greatest.value &&
+           context_covered_by(&remote->context, &local.context) &&
+           (remote->collection == NULL || part_covers(local.collection, remote->collection, &shard->scratch));
 }
 
 /* A delete that has missed a write would leave a part of a collection or a counter. */
-static bool allows_eviction(struct shard *shard, const struct cache_entry *entry, struct view remote) {
+static bool allows_eviction(struct shard *shard, const struct victim_check *check, struct view remote) {
     struct object object = object_empty();
     if (remote.size > 0 && !object_decode(remote, &shard->scratch, &object)) {
         return false;
     }
     const struct key_life life = object_life(&object);
-    return !life.is_key || (life.expires_at_ms != 0 && has_seen(shard, entry, &object));
+    return !life.is_key || (life.expires_at_ms != 0 && has_seen(shard, check, &object));
 }
 
 void victim_checks_answered(struct shard *shard, uint64_t slot, const struct result *result) {
@@ -133,7 +138,12 @@ void victim_checks_answered(struct shard *shard, uint64_t slot, const struct res
     if (result->outcome != OUTCOME_DONE) {
         shard->eviction->has_failure = true;
         check->has_objection = true;
-    } else if (entry == NULL || !allows_eviction(shard, entry, result->object)) {
+    } else if (check->local.size > 0) {
+        check->has_objection = check->has_objection || !allows_eviction(shard, check, result->object);
+    } else if (entry != NULL && result->object.size > 0) {
+        check->local = blob_copy(&shard->blobs, result->object);
+        ask_other_regions(shard, entry, slot);
+    } else {
         check->has_objection = true;
     }
     count_answer(shard, check);

@@ -1,5 +1,5 @@
 /* A volatile policy may delete a key only while it has a TTL, and a client of another region may have removed that TTL.
- * So a shard first reads a pinned victim in every other region:
+ * So a shard first reads a pinned victim in its own region, and then in every other one:
  *
  *      CANDIDATE --chosen--> QUEUED --all regions are reachable--> LEAVING --none objects--> deleted
  *          ^                                                          |
@@ -9,6 +9,7 @@
 #ifndef GRAMME_CORE_COORDINATOR_VICTIM_CHECKS_H
 #define GRAMME_CORE_COORDINATOR_VICTIM_CHECKS_H
 
+#include "base/blobs.h"
 #include "replica/cache_index.h"
 #include "wire/operation.h"
 
@@ -16,8 +17,9 @@ enum { VICTIM_CHECKS_MAX = 1024 };
 
 struct victim_check {
     uint64_t key_hash;
-    uint32_t awaited; /* answers; 0: the slot is free */
-    uint32_t bytes;   /* that an answer is expected to have */
+    uint32_t awaited;  /* answers; 0: the slot is free */
+    uint32_t bytes;    /* that an answer is expected to have */
+    struct blob local; /* the object as this region has it; empty until that read has ended */
     bool has_objection;
 };
 
