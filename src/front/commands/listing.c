@@ -35,6 +35,7 @@ struct chain {
     bool has_type; /* SCAN TYPE */
     enum value_type type;
     uint32_t matched;
+    uint32_t choice; /* of RANDOMKEY: the cluster answers with several keys, always in the same order */
     struct slot slot;
     uint64_t wanted; /* keys of the slot to return; 0: only count them */
     bool has_pattern;
@@ -340,6 +341,9 @@ static void finish_randomkey(struct answer *answer) {
         resp_write_null(answer->reply, answer->pending->protocol);
     } else {
         struct reader reader = pending_pieces(answer->pending);
+        for (uint32_t skipped = 0; chain.is_of_cluster && skipped < chain.choice % chain.matched; skipped++) {
+            (void)read_sized(&reader);
+        }
         resp_write_bulk(answer->reply, read_sized(&reader));
     }
 }
@@ -358,5 +362,6 @@ void run_randomkey(struct call *call) {
         chain.asks_left = RANDOM_ASKS_MOST;
     }
     chain.cursor = hash64(view_of(drawn, sizeof(drawn)), 0);
+    chain.choice = (uint32_t)(chain.cursor >> 32);
     begin(call, &randomkey_kind, &chain, (struct view){0});
 }
