@@ -25,7 +25,7 @@ static int setup(void **state) {
     const struct view *words = fixture.words;
     fixture = (struct fixture){
         .words = {VIEW("first"), VIEW(""), VIEW("third")},
-        .watched = {{VIEW("k"), UINT64_MAX, 0, 0}, {VIEW("j"), 0, 2000, 1000}},
+        .watched = {{VIEW("k"), UINT64_MAX, {0}, 0}, {VIEW("j"), 0, {2000}, 1000}},
         .messages =
             {
                 {.text = VIEW("return 1"), .protocol = 2},
