@@ -80,7 +80,7 @@ def test_types_are_told_apart():
         with Cluster(3, settings=settings, room=4) as cluster:
             keys = make_of_each_type(cluster.nodes[0], 20)
             asked = cluster.nodes if answers_for == "node" else cluster.nodes[1:2]
-            wait_until(lambda: count_or_loading(asked) == 20 * len(keys), "whoever shows a key has it")
+            wait_until(lambda: count_or_loading(asked) == 20 * len(keys), "each node has the keys that it lists")
             for kind, expected in keys.items():
                 for options in ((), ("COUNT", 1000)):
                     found = [key for node in asked for key in scan(node, "TYPE", kind.upper(), *options)[0]]

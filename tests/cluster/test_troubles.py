@@ -97,7 +97,7 @@ def test_a_clock_a_secret_and_a_memory():
             texts = [gramme(node, "status")[1] + gramme(node, "check")[1] for node in (asked, odd)]
             return all(text.count(f"{address(node)} {sentence}") == 2 for text in texts
                        for node, sentence in sentences.items())
-        wait_until(all_are_told, "whoever is asked tells of each")
+        wait_until(all_are_told, "every node reports each problem")
         said = gramme(asked, "check")[1]
         assert not any(f"{address(asked)} {sentence}" in said for sentence in sentences.values()), said
         code, said = gramme(asked, "wait-healthy", "--timeout", "0")
