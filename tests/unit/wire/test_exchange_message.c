@@ -35,7 +35,7 @@ static void roots_come_back(void **state) {
 static void summaries_come_back(void **state) {
     (void)state;
     struct buffer frames;
-    struct message_summary summary = {{1, 2}, {3, 4}, 5, 6, 7, 8, {0}};
+    struct message_summary summary = {{1, 2}, {3, 4}, 5, 6, 7, 8, {.list = {0}}};
     struct message_summary read;
     buffer_init(&frames);
     message_encode_summary(&frames, MESSAGE_ALL_SAME, &summary);
