@@ -10,7 +10,8 @@ set(GRAMME_LAYER_INCLUDES ${CMAKE_BINARY_DIR}/layers)
 if(GRAMME_SANITIZE STREQUAL thread)
     set(GRAMME_HOT_LAYERS base store rocksdb)
 else()
-    set(GRAMME_HOT_LAYERS base tree ring version orset shared links store)
+    set(GRAMME_HOT_LAYERS base tree ring version orset wire types script shared links replica members repair store
+        rocksdb sim)
 endif()
 
 # gramme_layer(<name> [FLAT] [SOURCE <folder>] [DEPENDS <layer>...] [PACKAGES <target>...])

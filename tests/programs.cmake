@@ -5,7 +5,8 @@
 set(GRAMME_LONG_TESTS
     core/test_gossip_rounds sim/test_forced_removal tree/test_model
     ring/test_ring_changes ring/test_ring_history sim/test_seeds
-    transcript/test_large transcript/test_soak types/test_collection)
+    transcript/test_large transcript/test_soak types/test_collection
+    rocksdb/test_journal_power types/test_stream_groups)
 
 # test_labels(<result> <folder>/<test_x> <label>...)
 function(test_labels result test)

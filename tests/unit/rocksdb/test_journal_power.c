@@ -1,6 +1,7 @@
 /* The power goes: what was synced is there afterwards, and of the rest what a disk happened to have written: no end, a
  * part, or pages here and there. However that falls, the journal has the writes up to some moment, and all that was
  * acknowledged as synced. */
+#include "budget.h"
 #include "folder.h"
 #include "rocksdb/journal.h"
 
@@ -18,7 +19,7 @@
 enum {
     ROUNDS = 300,
     WRITES_MOST = 120,
-    LIVES = 4,
+    LIVES = BUDGET(4),
     FILES_MOST = 1000,
     VALUE_BYTES_MOST = 9000,
     VOLUME_BYTES = 48 * 1024,

@@ -1,4 +1,5 @@
 /* Consumer groups on replicas that miss writes and merge. The differential test compares their replies with Redis. */
+#include "budget.h"
 #include "orset_rig.h"
 #include "types/orset_source.h"
 #include "types/stream_call.h"
@@ -332,7 +333,7 @@ static void a_long_search_pauses_and_is_not_repeated(void **state) {
 
 /* ---- random histories ---- */
 
-enum { REPLICAS = 3, STEPS = 120, SEEDS = 300 };
+enum { REPLICAS = 3, STEPS = 120, SEEDS = BUDGET(300) };
 
 static void acknowledge_reply(struct replica *replica, bool *is_handled) {
     char reply[TEXT_BYTES];
