@@ -208,10 +208,10 @@ static void a_key_is_not_held_for_who_is_gone(void **state) {
     rig_free(rig);
 }
 
-static void a_hold_ends_at_its_deadline(void **state) {
+static void a_lock_ends_300_ms_after_its_deadline(void **state) {
     (void)state;
     struct rig *rig = with_hold((struct rig_options){0});
-    pass_ms(rig, 999);
+    pass_ms(rig, 1299);
     client(rig, "SET k v");
     says_nothing(rig);
     pass_ms(rig, 1);
@@ -380,7 +380,7 @@ int main(void) {
         cmocka_unit_test(settle_that_waits_too_long_writes_nothing),
         cmocka_unit_test(a_hold_ends_with_its_askers_link),
         cmocka_unit_test(a_key_is_not_held_for_who_is_gone),
-        cmocka_unit_test(a_hold_ends_at_its_deadline),
+        cmocka_unit_test(a_lock_ends_300_ms_after_its_deadline),
         cmocka_unit_test(nothing_is_written_after_a_flush),
         cmocka_unit_test(a_flush_does_not_part_what_is_written_together),
         cmocka_unit_test(what_lies_below_a_floor_as_a_whole_is_written),

@@ -388,7 +388,7 @@ static struct rig *with_lock_for_b(void) {
 static void a_lock_that_expires_gives_up_its_dots(void **state) {
     (void)state;
     struct rig *rig = with_lock_for_b();
-    pass_ms(rig, 1100);
+    pass_ms(rig, 1400);
     client(rig, "SET k w");
     assert_true(was_said(rig, "disk: write k aa1=w"));
     rig_free(rig);

@@ -5,9 +5,10 @@
  *                                          |
  *                                          +--> unlocked: a SETTLE without changes, or the deadline
  *
- * If the transaction's node becomes unreachable, or a decided SETTLE fails, the key's delta may still arrive from a
- * redo record (merge_write.h). The lock then lingers until the delta arrives, so that the next transaction is likely to
- * read it. It waits for at most 300 ms, plus the transaction's deadline if the key's coordinator refused the SETTLE.
+ * If the deadline passes, the transaction's node becomes unreachable, or a decided SETTLE fails, the key's delta may
+ * still arrive from a redo record (merge_write.h). The lock then lingers until the delta arrives, so that the next
+ * transaction is likely to read it. It waits for at most 300 ms, plus the transaction's deadline if the key's
+ * coordinator refused the SETTLE.
  *
  * The answer includes the version that the transaction's writes will have. A SET that another replica coordinates in
  * the meantime, because of a failure, is therefore later and wins, as if the transaction had run before it. */

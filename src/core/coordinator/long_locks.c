@@ -30,10 +30,15 @@ bool long_locks_renew(struct shard *shard, struct view ids, uint32_t lease_ms) {
 
 bool long_locks_outlast_deadline(struct shard *shard, struct request *request) {
     struct instant end = instant_after_ms(request->lock.since, (uint32_t)request->operation.expires_at_ms);
-    if (!belongs_to_transaction(request) || end.ns <= shard_now(shard).ns) {
+    if (!belongs_to_transaction(request)) {
         return false;
     }
-    timers_schedule(&shard->timers, &request->deadline.timer, end);
+    if (end.ns > shard_now(shard).ns) {
+        timers_schedule(&shard->timers, &request->deadline.timer, end);
+    } else {
+        /* If a SETTLE was lost, the transaction notices that only now, and then sends the delta. */
+        locks_linger(shard, request);
+    }
     return true;
 }
 

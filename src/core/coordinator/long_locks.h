@@ -10,7 +10,8 @@
 
 /* Keeps the locks with these varint ids for `lease_ms` from now. Returns false if one has ended or is broken. */
 bool long_locks_renew(struct shard *shard, struct view ids, uint32_t lease_ms);
-/* At the deadline of a request. Returns true if it stays, because it is a lock that was granted with a longer lease. */
+/* At the deadline of a request. Returns true if it stays, because it is a lock with a longer lease, or one that now
+ * lingers (locks.h). */
 bool long_locks_outlast_deadline(struct shard *shard, struct request *request);
 /* At each heartbeat. */
 void long_locks_attend_queues(struct shard *shard);
