@@ -75,6 +75,7 @@ struct node {
     bool is_up;
     bool is_paused;
     bool memory_is_short;
+    bool refuses_clients;    /* open connections stay */
     struct instant started;  /* last */
     struct instant resumed;  /* when its last pause ended */
     struct instant relieved; /* when its memory was short last, and is not any more */

@@ -447,7 +447,7 @@ int main(int count, char **arguments) {
     if (run->has_regions && run->node_count != 0) {
         return usage_error("--regions cannot be used with --nodes", NULL);
     }
-    if (run_has_features(run) && run->region_faults >= REGION_FAULT_BIT(ADD)) {
+    if (run_has_features(run) && (run->region_faults & ~REGION_FAULT_BIT(WIPE)) >= REGION_FAULT_BIT(ADD)) {
         return usage_error("features cannot be used with the region faults add, remove and lose", NULL);
     }
     if (command.helps) {

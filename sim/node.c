@@ -323,7 +323,7 @@ void node_link_closed(struct node *node, uint32_t shard, struct link *link) {
 /* ---- sessions ---- */
 
 bool node_session_open(struct node *node, uint32_t shard, struct sim_session *session) {
-    if (!node->is_up || !shard_lets_clients_in(node->shards[0].shard)) {
+    if (!node->is_up || node->refuses_clients || !shard_lets_clients_in(node->shards[0].shard)) {
         return false;
     }
     struct sim_shard *at = &node->shards[shard % node->shard_count];

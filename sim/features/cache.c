@@ -123,10 +123,14 @@ static void stop(struct feature_run *run, void *state) {
 }
 
 /* Once no node reports a lag, each client must find its keys in the next region as it has left them. */
-static void run_outage(struct feature_run *run, void *state) {
+static void resume(struct feature_run *run, void *state) {
     feature_run_await_shipping(run);
     world_trace(&run->world, "the cache clients resume in the next region");
     cache_clients_resume_in_next_region(state);
+}
+
+static void run_outage(struct feature_run *run, void *state) {
+    resume(run, state);
     struct node *node = cluster_node_of_member(&run->cluster, ring_nth_by_id(run->cluster.ring, 0));
     node_crash(node, 0);
     feature_run_pass_s(run, 5);
@@ -161,6 +165,7 @@ const struct feature cache_feature = {
                [FEATURE_START] = start,
                [FEATURE_HEALING] = end_silent_evictions,
                [FEATURE_STOP] = stop,
+               [FEATURE_RESUME] = resume,
                [FEATURE_CHECK] = run_outage,
                [FEATURE_RELEASE] = release},
     .watch = watch,

@@ -33,6 +33,11 @@ static void stop(struct feature_run *run, void *state) {
     ((struct tracking_clients *)state)->phase = TRACKING_IDLE;
 }
 
+static void resume(struct feature_run *run, void *state) {
+    (void)run;
+    ((struct tracking_clients *)state)->phase = TRACKING_LOAD;
+}
+
 static void audit(struct feature_run *run, void *state) {
     struct tracking_clients *clients = state;
     feature_run_await_shipping(run);
@@ -63,6 +68,7 @@ const struct feature client_caches_feature = {
                [FEATURE_START] = start,
                [FEATURE_HEALING] = only_read,
                [FEATURE_STOP] = stop,
+               [FEATURE_RESUME] = resume,
                [FEATURE_CHECK] = audit,
                [FEATURE_RELEASE] = release},
 };

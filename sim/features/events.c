@@ -115,6 +115,7 @@ const struct feature events_feature = {
                [FEATURE_BEFORE_FAULTS] = before_faults,
                [FEATURE_START] = start,
                [FEATURE_HEALING] = stop,
+               [FEATURE_RESUME] = start,
                [FEATURE_CHECK] = check,
                [FEATURE_RELEASE] = release},
 };

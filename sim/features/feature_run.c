@@ -3,12 +3,13 @@
 #include "base/heap.h"
 #include "regions/shipping.h"
 #include "replica/trees.h"
+#include "sim/regions/disk_loss.h"
 #include "sim/trace_line.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
-enum { HALF = 500000 };
+enum { HALF = 500000, BEFORE_WIPE_MS_MAX = 1500 };
 
 /* ---- for the features ---- */
 
@@ -96,6 +97,14 @@ const char *cluster_divergence(struct cluster *cluster) {
         }
     }
     return NULL;
+}
+
+void feature_run_await_equal_replicas(struct feature_run *run) {
+    uint32_t waited = 0;
+    do {
+        feature_run_pass_s(run, 1);
+    } while (++waited < FEATURE_RUN_SETTLE_S_MAX && !run->world.failed && cluster_divergence(&run->cluster) != NULL);
+    feature_run_fail(run, run->world.failed ? NULL : cluster_divergence(&run->cluster));
 }
 
 /* ---- setting up ---- */
@@ -287,6 +296,29 @@ static void heal(struct feature_run *run) {
                      steward_is_done(&run->nemesis.steward) ? NULL : "liveness: a change of the members does not end");
 }
 
+static void refuse_clients(struct cluster *cluster, uint32_t regions) {
+    for (struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        node->refuses_clients = (regions >> node->region & 1) != 0;
+    }
+}
+
+/* A region loses its disks while the other regions ship writes to it, and has clients while it is refilled. Its own
+ * writes have all been shipped before, so the checkers need no excuse. */
+static void lose_disks(struct feature_run *run) {
+    const uint32_t region = region_draw(&run->regions, cluster_serving_regions(&run->cluster));
+    feature_run_await_equal_replicas(run);
+    feature_run_fail(run, disk_loss_await_ready(&run->cluster));
+    refuse_clients(&run->cluster, 1U << region);
+    enter(run, FEATURE_RESUME);
+    world_run(&run->world, instant_after_ms(run->world.now, rng_below(&run->rng, BEFORE_WIPE_MS_MAX)));
+    refuse_clients(&run->cluster, 0);
+    disk_loss_strike(&run->link_faults, region);
+    enter(run, FEATURE_HEALING);
+    heal(run);
+    enter(run, FEATURE_STOP);
+    feature_run_fail(run, disk_loss_await_ready(&run->cluster));
+}
+
 void feature_run_seed(const struct run_options *options, struct run_result *ret_result) {
     struct feature_run *run = heap_take_zeroed(sizeof(*run));
     run->options = options;
@@ -298,6 +330,9 @@ void feature_run_seed(const struct run_options *options, struct run_result *ret_
     enter(run, FEATURE_HEALING);
     heal(run);
     enter(run, FEATURE_STOP);
+    if ((run->regions.faults & REGION_FAULT_BIT(WIPE)) != 0 && !run->world.failed) {
+        lose_disks(run);
+    }
     enter(run, FEATURE_CHECK);
     enter(run, FEATURE_RELEASE);
     run_collect_totals(&run->nemesis, run->result);

@@ -19,6 +19,7 @@ enum feature_phase {
     FEATURE_START,         /* the faults are about to begin */
     FEATURE_HEALING,       /* the faults are about to end */
     FEATURE_STOP,          /* all nodes are up again; stop writing */
+    FEATURE_RESUME,        /* only before a loss of disks: write again, until another HEALING and STOP */
     FEATURE_CHECK,         /* time may pass; leave all nodes up and the clients stopped */
     FEATURE_RELEASE,       /* also report totals and violations; it runs after a failure too, unlike FEATURE_CHECK */
     FEATURE_PHASES
@@ -71,6 +72,7 @@ void feature_run_describe(struct feature_run *run, const char *format, ...) __at
 void feature_run_pass_s(struct feature_run *run, uint64_t seconds);
 /* Waits until no node has writes left to send to another region. */
 void feature_run_await_shipping(struct feature_run *run);
+void feature_run_await_equal_replicas(struct feature_run *run);
 
 /* NULL if all replicas are equal and no hint is left. All nodes must be up. */
 const char *cluster_divergence(struct cluster *cluster);

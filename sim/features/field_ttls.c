@@ -80,6 +80,15 @@ static void stop(struct feature_run *run, void *state) {
     fields->stopped_at.ms = cluster_clocks(&run->cluster).slowest_ms;
 }
 
+static void resume(struct feature_run *run, void *state) {
+    struct fields *fields = state;
+    (void)run;
+    each_owner(fields, line_client_start);
+    for (uint32_t i = 0; i < RACERS; i++) {
+        line_client_start(&fields->races.racers[i].client);
+    }
+}
+
 static void check(struct feature_run *run, void *state) {
     struct fields *fields = state;
     uint32_t waited_s = 0;
@@ -108,6 +117,7 @@ const struct feature field_ttls_feature = {
                [FEATURE_START] = start,
                [FEATURE_HEALING] = stop_races,
                [FEATURE_STOP] = stop,
+               [FEATURE_RESUME] = resume,
                [FEATURE_CHECK] = check,
                [FEATURE_RELEASE] = release},
     .watch = watch,

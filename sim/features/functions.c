@@ -156,11 +156,7 @@ static void stop(struct feature_run *run, void *state) {
 
 static void audit(struct feature_run *run, void *state) {
     struct shop *shop = state;
-    uint32_t waited = 0;
-    do {
-        feature_run_pass_s(run, 1);
-    } while (++waited < FEATURE_RUN_SETTLE_S_MAX && !run->world.failed && cluster_divergence(&run->cluster) != NULL);
-    feature_run_fail(run, run->world.failed ? NULL : cluster_divergence(&run->cluster));
+    feature_run_await_equal_replicas(run);
     shop->clerk.ask = ask_for_cart;
     shop->clerk.take = take_cart;
     run_clerk(shop, CARTS, "liveness: a cart cannot be read after healing");
@@ -178,6 +174,7 @@ const struct feature functions_feature = {
                [FEATURE_BEFORE_FAULTS] = load_function,
                [FEATURE_START] = start,
                [FEATURE_STOP] = stop,
+               [FEATURE_RESUME] = start,
                [FEATURE_CHECK] = audit,
                [FEATURE_RELEASE] = release},
 };

@@ -48,45 +48,59 @@ static void take(struct line_client *client, const struct resp_reply *reply) {
     }
 }
 
-static void pass_ms(struct region_run *run, uint64_t ms) {
-    world_run(run->world, instant_after_ms(run->world->now, ms));
+static void pass_ms(struct world *world, uint64_t ms) {
+    world_run(world, instant_after_ms(world->now, ms));
 }
 
-static bool all_are_ready(struct region_run *run) {
+static bool all_are_ready(const struct cluster *cluster) {
     bool are_ready = true;
-    for (const struct node *node = run->cluster->nodes; node < run->cluster->nodes + run->cluster->node_count; node++) {
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
         for (uint32_t i = 0; node_takes_part(node) && i < node->shard_count; i++) {
             const struct shard_health health =
                 node->is_up ? shard_health(node->shards[i].shard) : (struct shard_health){0};
             are_ready = are_ready && health.readiness == READINESS_READY && health.members_missing == 0 &&
                         health.uninformed == 0;
         }
-        if (node->is_up && shard_lost_partitions(node->shards[0].shard) > 0) {
-            violate(run, "(any)", "a node reports lost data, although another region has it");
-        }
     }
     return are_ready;
 }
 
-static void await_ready(struct region_run *run) {
-    for (uint32_t waited = 0; !all_are_ready(run) && !run->world->failed; waited += POLL_MS) {
-        if (waited >= REFILL_MS_MAX) {
-            violate(run, "(any)", "a region that lost its disks does not become ready");
+const char *disk_loss_await_ready(struct cluster *cluster) {
+    for (uint32_t waited = 0; waited <= REFILL_MS_MAX; waited += POLL_MS) {
+        for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+            if (node->is_up && shard_lost_partitions(node->shards[0].shard) > 0) {
+                return "a node reports lost data, although another region has it";
+            }
         }
-        pass_ms(run, POLL_MS);
+        if (all_are_ready(cluster) || cluster->world->failed) {
+            return NULL;
+        }
+        pass_ms(cluster->world, POLL_MS);
     }
+    return "a region that lost its disks does not become ready";
 }
 
-static void wipe_region(struct region_run *run, uint32_t region) {
-    world_trace(run->world, "region r%u loses its disks", region);
-    for (struct node *node = run->cluster->nodes; node < run->cluster->nodes + run->cluster->node_count; node++) {
-        if (node->region == region && node_takes_part(node) && rng_chance(&run->plan.rng, 850000) &&
-            nemesis_crash(run->nemesis, node, DOWN_MS_MAX)) {
+void disk_loss_strike(struct link_faults *faults, uint32_t region) {
+    struct cluster *cluster = faults->cluster;
+    world_trace(faults->world, "region r%u loses its disks", region);
+    for (struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        if (node->region == region && node_takes_part(node) && rng_chance(&faults->plan->rng, 850000) &&
+            nemesis_crash(faults->nemesis, node, DOWN_MS_MAX)) {
             node->has_trees = false;
             node->has_ttl_claims = false;
-            run->nemesis->node_wiped(run->nemesis->self, node);
+            faults->nemesis->node_wiped(faults->nemesis->self, node);
             memory_leaf_wipe(node->leaf);
         }
+    }
+    link_faults_start(faults);
+    pass_ms(faults->world, rng_below(&faults->plan->rng, FAULTS_MS_MAX));
+    link_faults_heal(faults);
+}
+
+static void await_ready(struct region_run *run) {
+    const char *problem = disk_loss_await_ready(run->cluster);
+    if (problem != NULL) {
+        violate(run, "(any)", problem);
     }
 }
 
@@ -109,14 +123,11 @@ bool disk_loss_run(struct region_run *run) {
     ENSURE(loss.is_permanent != NULL);
     await_ready(run);
     line_client_start(&loss.reader);
-    pass_ms(run, SURVEY_MS);
+    pass_ms(run->world, SURVEY_MS);
     for (uint32_t round = 0; round < ROUNDS && !run->world->failed; round++) {
         const uint32_t region = region_draw(&run->plan, regions);
         run->refilling = 1U << region;
-        wipe_region(run, region);
-        link_faults_start(&run->faults);
-        pass_ms(run, rng_below(&run->plan.rng, FAULTS_MS_MAX));
-        link_faults_heal(&run->faults);
+        disk_loss_strike(&run->faults, region);
         await_ready(run);
     }
     run->refilling = 0;

@@ -6,11 +6,16 @@
 #ifndef GRAMME_SIM_REGIONS_DISK_LOSS_H
 #define GRAMME_SIM_REGIONS_DISK_LOSS_H
 
-#include <stdbool.h>
+#include "sim/regions/link_faults.h"
 
 struct region_run;
 
 /* Returns false if the run has no such fault, or no second region is left. */
 bool disk_loss_run(struct region_run *run);
+
+/* Empties most or all disks of the region, and injects faults between regions for a few seconds. */
+void disk_loss_strike(struct link_faults *faults, uint32_t region);
+/* Lets time pass until all nodes have caught up. Returns a violation, or NULL. */
+const char *disk_loss_await_ready(struct cluster *cluster);
 
 #endif

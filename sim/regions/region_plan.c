@@ -65,7 +65,7 @@ struct region_plan region_plan_draw(const struct run_options *options, struct ru
     if (options->region_faults != 0 || options->is_quiet_network) {
         plan.faults = options->region_faults;
     }
-    plan.faults &= run_has_features(options) ? REGION_FAULT_BIT(ADD) - 1 : UINT32_MAX;
+    plan.faults &= run_has_features(options) ? (REGION_FAULT_BIT(ADD) - 1) | REGION_FAULT_BIT(WIPE) : UINT32_MAX;
     if (one_in(&plan, 4) && options->faults == 0 && !options->has_upgrade) {
         plan.has_local_faults = false;
     }
