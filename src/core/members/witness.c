@@ -108,9 +108,11 @@ void witness_receive(struct shard *shard, const struct source *source, uint8_t k
         witness_hear(of, message.store, message.run, message.bound);
         shard->witness->has_news = true;
     } else if (kind == MESSAGE_STORES_BEFORE && message_decode_stores_before(body, before)) {
+        const bool knew_of_none = of->retired[0] == 0;
         for (size_t i = 0; i < WITNESS_RETIRED; i++) {
             witness_hear_retired(of, before[i]);
         }
+        shard->witness->has_missed_store |= knew_of_none && of->retired[0] != 0;
         shard->witness->has_news = true;
     }
 }

@@ -41,8 +41,9 @@ struct witness {
     struct witnessed *of; /* by member */
     bool has_news;        /* since it was written down */
     struct instant writes_next;
-    struct witnessed own; /* this node's store, and those that it had before, as others tell */
-    bool began_empty;     /* this process found an empty folder, and others remember another store of this node */
+    struct witnessed own;  /* this node's store, and those that it had before, as others tell */
+    bool began_empty;      /* this process found an empty folder, and others remember another store of this node */
+    bool has_missed_store; /* a member has replaced its store, and this node has met none of its earlier ones */
 };
 
 void witness_init(struct shard *shard);

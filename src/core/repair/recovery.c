@@ -67,9 +67,16 @@ static void distrust_store(struct shard *shard) {
     }
 }
 
+/* A founder that has never met a peer's earlier store began after that store was lost, so it has none of its writes. */
+static bool is_younger_than_cluster(const struct shard *shard) {
+    return shard->witness->has_missed_store && ring_joint(shard->ring) == 0 &&
+           ring_replica_owned_count(shard->ring, shard->self) > 0;
+}
+
 static void verify_origin(struct shard *shard) {
     enum store_origin origin = shard->recovery->origin;
-    bool had_earlier_store = shard->options.had_earlier_store || witness_knows_earlier_store(shard);
+    bool had_earlier_store =
+        shard->options.had_earlier_store || witness_knows_earlier_store(shard) || is_younger_than_cluster(shard);
     if (had_earlier_store && (origin == ORIGIN_FIRST || (origin == ORIGIN_UNVERIFIED && recovery_has_regions(shard)))) {
         distrust_store(shard);
     } else if (had_earlier_store && origin == ORIGIN_UNVERIFIED) {
@@ -325,6 +332,7 @@ void recovery_beat(struct shard *shard) {
 static void take_peer_states(struct shard *shard, const struct lane *lane, struct view body) {
     struct reader list = reader_of(body);
     struct replica_state_entry entry;
+    verify_origin(shard);
     forget_peer_states(shard, lane);
     while (message_next_replica_state(&list, &entry)) {
         if (entry.partition.value < ring_partition_count(shard->ring)) {

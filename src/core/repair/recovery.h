@@ -7,7 +7,8 @@
  *          |                                                                              |
  *          +--a member remembers one (members/witness.h), or the driver says so--> REPLACEMENT <--+
  *
- * No phase of a move ends without every member, so a store that has missed one is a REPLACEMENT too.
+ * No phase of a move ends without every member, so a store that has missed one is a REPLACEMENT too. Before the
+ * first such phase, so is a founder's store that began only after another member had lost its own.
  *
  * Each replica that the shard owns has a state (wire/recovery_message.h):
  *
