@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "coordinator/key_lock.h"
+#include "links/lane.h"
 #include "members/clock_bound.h"
 #include "members/flush.h"
 #include "replica/cache_index.h"
@@ -81,6 +82,23 @@ static bool flush_may_delete_counter(const struct shard *shard, struct view key,
         }
     }
     return false;
+}
+
+/* An actor that continues its expired counter cancels the old sum for good, although an unreachable member may have
+ * renewed the TTL in time. A new actor leaves that sum in the object. The limit stops a key with many short windows
+ * from growing throughout an outage. */
+static bool counter_may_be_renewed(const struct shard *shard, const struct copy *copy) {
+    enum { EXPIRED_COUNTERS_MAX = 16 };
+    uint32_t expired = 0;
+    bool has_own = false;
+    for (uint32_t i = 0; i < copy->object.value_count; i++) {
+        const struct value *value = &copy->object.values[i];
+        if (value->type == VALUE_COUNTER && !value_is_live(value, shard_wall(shard))) {
+            expired++;
+            has_own = has_own || value->dot.actor == copy->record.local.actor;
+        }
+    }
+    return has_own && expired <= EXPIRED_COUNTERS_MAX && !lanes_reach_all(shard);
 }
 
 /* A context may claim a dot that was never assigned. It would cover that dot's value, so the dot is unusable. */
@@ -168,7 +186,8 @@ bool versioning_assign(struct shard *shard, struct request *request, const struc
     version->stamp.mark = request_writes_hint(shard, request) ? shard->label->now : LABEL_FIRST;
     version->before = copy->record.local;
     if (needs_actor(copy, effect)) {
-        bool needs_new_actor = increments && flush_may_delete_counter(shard, request->operation.key, copy);
+        bool needs_new_actor = increments && (flush_may_delete_counter(shard, request->operation.key, copy) ||
+                                              counter_may_be_renewed(shard, copy));
         version->after =
             next_dot(shard, request, copy, past, needs_new_actor ? (struct local_actor){0} : version->before);
         version->stamp.dot = (struct dot){version->after.actor, version->after.n};
