@@ -413,6 +413,26 @@ static void advance(struct shard *shard, struct request *request) {
     }
 }
 
+/* A tombstone or an expired value says that the key is missing, which only a replica that is in sync may say. */
+static bool shows_key(const struct shard *shard, const struct object *object) {
+    return object->is_split || object_has_live(object, shard_wall(shard));
+}
+
+/* An addition can create a collection again on replicas that have lost it. Their copies lack all the older elements, so
+ * the read also needs a replica that is in sync. */
+static void count_own_copy_while_catching_up(struct shard *shard, struct request *request, struct view bytes) {
+    struct quorum *quorum = &request->quorum;
+    struct object object;
+    if (!object_decode(bytes, &shard->scratch, &object) || !shows_key(shard, &object)) {
+        return;
+    }
+    quorum_count_copy(quorum, quorum_self(quorum), false);
+    const bool is_collection = object.collection != NULL || object_has_elements(&object);
+    if (is_collection && shard->options.is_refilling && quorum->primary_read_quorum == 0) {
+        quorum->primary_read_quorum = 1;
+    }
+}
+
 static void read_own_copy(struct shard *shard, struct request *request) {
     struct participant *self = quorum_self(&request->quorum);
     struct view object;
@@ -434,8 +454,11 @@ static void read_own_copy(struct shard *shard, struct request *request) {
     bool keeps_object = is_plain_get(request) && object.size <= OWN_OBJECT_BYTES_MAX;
     request_keep(shard, &request->read.own_object, keeps_object ? object : (struct view){0});
     participant_mark_answered(shard, self);
-    bool is_in_sync = quorum_is_replica(&request->quorum, self) && request_replica_is_in_sync(shard, request);
-    if (request->read.own == OWN_COPY_PRESENT || is_in_sync) {
+    bool is_replica = quorum_is_replica(&request->quorum, self);
+    bool is_in_sync = is_replica && request_replica_is_in_sync(shard, request);
+    if (request->read.own == OWN_COPY_PRESENT && is_replica && !is_in_sync) {
+        count_own_copy_while_catching_up(shard, request, object);
+    } else if (request->read.own == OWN_COPY_PRESENT || is_in_sync) {
         quorum_count_copy(&request->quorum, self, is_in_sync);
     }
     advance(shard, request);
@@ -496,12 +519,17 @@ void read_on_hedge(struct shard *shard, struct request *request) {
 
 enum take_outcome {
     TAKEN,
-    TAKEN_EMPTY, /* the object has no values or only some of its elements, so it counts like an absence */
+    TAKEN_EMPTY, /* the object shows no key or only some of its elements, so it counts like an absence */
     TAKE_REFUSED,
     TAKE_LACKS_BYTES,
     TAKE_AFTER_DISK,
     TAKE_AFTER_CATCH_UP,
 };
+
+static bool is_catching_up(const struct request *request, const struct participant *participant,
+                           const struct message_read_answer *answer) {
+    return !answer->informed && quorum_is_replica(&request->quorum, participant);
+}
 
 static bool decode_answer(struct shard *shard, struct participant *participant,
                           const struct message_read_answer *answer, struct object *ret_object) {
@@ -514,7 +542,7 @@ static bool decode_answer(struct shard *shard, struct participant *participant,
 }
 
 static enum take_outcome merge_object(struct shard *shard, struct request *request, struct participant *participant,
-                                      struct copy *copy, const struct object *object) {
+                                      struct copy *copy, const struct object *object, bool may_lack_data) {
     struct view key = request->operation.key;
     struct collection_merge merge = {0};
     enum storage_status status = STORAGE_FOUND;
@@ -523,6 +551,8 @@ static enum take_outcome merge_object(struct shard *shard, struct request *reque
     } else {
         merge.is_changed = replica_merged(shard, key, copy, object, &merge.object);
     }
+    const bool is_absence =
+        may_lack_data && status == STORAGE_FOUND && !shows_key(shard, merge.is_changed ? &merge.object : &copy->object);
     if (status == STORAGE_FOUND && merge.is_changed) {
         status = replica_store_merged(shard, request->partition, key, copy, &merge.object,
                                       participant_replica_id(request, quorum_self(&request->quorum)));
@@ -535,7 +565,7 @@ static enum take_outcome merge_object(struct shard *shard, struct request *reque
                         merge.progress == MERGE_BEHIND ? CATCH_UP_FOR_CLIENT : CATCH_UP_IN_BACKGROUND);
     }
     return merge.progress == MERGE_BEHIND && !MUTANT(READ_SKIPS_CATCH_UP) ? TAKE_AFTER_CATCH_UP
-           : merge.has_gaps                                               ? TAKEN_EMPTY
+           : merge.has_gaps || is_absence                                 ? TAKEN_EMPTY
                                                                           : TAKEN;
 }
 
@@ -564,7 +594,8 @@ static enum take_outcome merge_answer(struct shard *shard, struct request *reque
     }
     request->read.has_merged = true;
     clock_observe(&shard->clock, shard_wall(shard), object.context.greatest);
-    enum take_outcome outcome = merge_object(shard, request, participant, own, &object);
+    enum take_outcome outcome =
+        merge_object(shard, request, participant, own, &object, is_catching_up(request, participant, answer));
     return outcome == TAKEN && is_empty ? TAKEN_EMPTY : outcome;
 }
 
@@ -610,16 +641,30 @@ static enum take_outcome take_object(struct shard *shard, struct request *reques
     return outcome;
 }
 
+static enum take_outcome take_same(struct shard *shard, struct request *request, struct participant *participant,
+                                   const struct message_read_answer *answer) {
+    bool counts = request->read.own != OWN_COPY_PARTIAL || answer->informed;
+    if (counts && is_catching_up(request, participant, answer)) {
+        struct copy own;
+        enum storage_status status = replica_load(shard, request->partition, request->operation.key, &own);
+        if (status == STORAGE_PENDING) {
+            return TAKE_AFTER_DISK;
+        }
+        counts = status == STORAGE_FOUND && shows_key(shard, &own.object);
+    }
+    participant_mark_answered(shard, participant);
+    participant->digest = request->read.own_digest;
+    if (counts) {
+        quorum_count_copy(&request->quorum, participant, answer->informed);
+    }
+    return TAKEN;
+}
+
 static enum take_outcome take_answer(struct shard *shard, struct request *request, struct participant *participant,
                                      const struct message_read_answer *answer) {
     switch (answer->status) {
     case ANSWER_SAME:
-        participant_mark_answered(shard, participant);
-        participant->digest = request->read.own_digest;
-        if (request->read.own != OWN_COPY_PARTIAL || answer->informed) {
-            quorum_count_copy(&request->quorum, participant, answer->informed);
-        }
-        break;
+        return take_same(shard, request, participant, answer);
     case ANSWER_OBJECT:
     case ANSWER_OUTLINE:
         return take_object(shard, request, participant, answer);
