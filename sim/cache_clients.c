@@ -25,12 +25,13 @@ static void replace_key(struct cache_client *client, struct cache_key *key) {
 /* ---- checking ---- */
 
 static void excuse(struct cache_clients *all, struct cache_key *key) {
-    key->is_unknown = true;
-    all->excused++;
+    key->doubt = key->doubt != EXCUSE_NONE ? key->doubt : EXCUSE_OTHER_REGION;
+    all->excuses.granted[key->doubt]++;
+    all->excuses.excused_operations++;
 }
 
 static void violate(struct cache_clients *all, struct cache_key *key, const char *what, int64_t found) {
-    if (key->has_remote_delete) {
+    if (key->doubt != EXCUSE_NONE || key->has_remote_delete) {
         excuse(all, key);
     } else if (!all->cluster->world->failed) {
         (void)snprintf(all->violation, sizeof(all->violation),
@@ -121,9 +122,11 @@ static void check_reply(struct cache_client *client, struct cache_key *key, cons
 
 static void watch_key(struct cache_client *client, struct cache_key *key, const struct trace_record *record) {
     if (record->kind == TRACE_UNREAD) {
-        key->is_unknown = true;
+        key->doubt = EXCUSE_UNREAD;
     } else {
-        key->is_unknown = key->is_unknown || key->eviction.n != 0 || (client->replies_left > 0 && client->key == key);
+        if (key->eviction.n != 0 || (client->replies_left > 0 && client->key == key)) {
+            key->doubt = EXCUSE_EVICTING_DELETE;
+        }
         key->eviction = record->dot;
     }
 }
@@ -148,7 +151,7 @@ static void end_command(struct cache_client *client, bool is_in_doubt) {
     struct cache_clients *all = client->all;
     all->in_doubt += is_in_doubt ? 1 : 0;
     if (is_in_doubt && client->key != NULL && client->verb != CACHE_READ) {
-        client->key->is_unknown = true;
+        client->key->doubt = EXCUSE_IN_DOUBT;
     }
     client->replies_left = 0;
     world_schedule(all->cluster->world, &client->next, 1 + rng_below(&all->rng, THINK_MS * NS_PER_MS));
@@ -163,7 +166,7 @@ static void take_reply(struct cache_client *client, const struct resp_reply *rep
                 reply->text.size > 0 ? (const char *)reply->text.data : "", reply->count);
     client->all->ok += is_error ? 0 : 1;
     client->all->failed += is_error && !is_in_doubt ? 1 : 0;
-    if (!is_error && client->key != NULL && !client->key->is_unknown) {
+    if (!is_error && client->key != NULL) {
         check_reply(client, client->key, reply);
     }
     end_command(client, is_in_doubt);
@@ -223,7 +226,7 @@ static struct cache_key *choose_own_key(struct cache_client *client) {
     const uint32_t replicas = cluster_has_regions(all->cluster)
                                   ? (uint32_t)__builtin_popcount(cluster_replicas(all->cluster, name))
                                   : all->cluster->options.replica_count;
-    if (key->is_unknown ||
+    if (key->doubt != EXCUSE_NONE ||
         (key->eviction.n != 0 && final_durable_copies_of_dot(all->cluster, 0, name, key->eviction).owners < replicas)) {
         replace_key(client, key);
     }

@@ -9,6 +9,7 @@
 #define GRAMME_SIM_CACHE_CLIENTS_H
 
 #include "sim/cluster.h"
+#include "sim/excuses.h"
 
 enum { CACHE_CLIENTS = 6, CACHE_CLIENT_KEYS = 18, CACHE_KEY_NAME_SIZE = 32 };
 
@@ -21,7 +22,7 @@ struct cache_key {
     int64_t sum;    /* of its value or its items; 0: it is missing */
     int64_t length; /* of a list */
     bool has_ttl;
-    bool is_unknown;
+    enum excuse doubt;      /* why the client no longer knows what the key holds, or EXCUSE_NONE */
     bool has_remote_delete; /* another region has evicted it by a delete, and may have lacked its latest writes */
     struct dot eviction; /* of a delete that evicts it and may not have reached W replicas; n is 0 if there is none */
 };
@@ -49,7 +50,7 @@ struct cache_clients {
     bool evicts_silently; /* a fault, which keeps replicas different */
     uint64_t ok, failed, in_doubt;
     uint64_t hits, misses; /* of reads of keys that were written */
-    uint64_t excused;      /* wrong replies for a key that has a remote delete */
+    struct excuse_counts excuses;
     char violation[200];
 };
 

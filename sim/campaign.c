@@ -1,6 +1,7 @@
 #include "sim/campaign.h"
 
 #include "base/ensure.h"
+#include "sim/ceilings.h"
 #include "sim/mutant_runs.h"
 #include "sim/regions/region_plan.h"
 #include "sim/scenarios.h"
@@ -231,6 +232,7 @@ struct tally {
     double simulated_s;
     uint64_t operations;
     struct excuse_counts excuses;
+    struct ceiling_tally ceilings;
     uint64_t seeds_with[FAULT_CLASSES];
     uint64_t strikes[FAULT_CLASSES];
 };
@@ -246,6 +248,7 @@ static void tally_job(struct tally *tally, const struct crew *crew, uint32_t pla
     }
     if (result->passed) {
         tally->passed++;
+        ceilings_add(&tally->ceilings, &crew->jobs[place].options, result);
     } else {
         tally->failed++;
         fprintf(stderr, "\n");
@@ -325,6 +328,7 @@ int campaign_run(const struct campaign_options *options) {
     crew_release(&crew);
     if (options->scenario_paths == NULL) {
         tell_tally(options, &progress, &tally, begun);
+        tally.failed += ceilings_report(&tally.ceilings);
     }
     printf("%s%llu passed, %llu failed\n", progress.is_terminal ? "\n" : "", (unsigned long long)tally.passed,
            (unsigned long long)tally.failed);

@@ -2,6 +2,7 @@
 
 #include "members/roster.h"
 #include "sim/final.h"
+#include "sim/recent_faults.h"
 #include "sim/redo_check.h"
 #include "sim/solo.h"
 
@@ -151,6 +152,11 @@ static void close_windows(struct convergence *convergence) {
 
 static void look(struct world *world, struct world_event *event) {
     struct convergence *convergence = CONTAINER_OF(event, struct convergence, look);
+    if (!faults_are_recent(convergence->cluster, convergence->history)) {
+        for (uint32_t index = 0; index < convergence->history->key_count; index++) {
+            excuse_close(&convergence->history->keys[index], EXCUSE_BIT(COORDINATOR_CHANGE), world->now);
+        }
+    }
     extend_landing_times(convergence);
     if (members_are_at_rest(convergence->cluster)) {
         close_windows(convergence);

@@ -25,6 +25,12 @@ const char *excuse_name(enum excuse excuse) {
         [EXCUSE_OTHER_REGION] = "other-region",
         [EXCUSE_LAG_UNKNOWN] = "lag-unknown",
         [EXCUSE_REGION_LOST] = "region-lost",
+        [EXCUSE_LATE_EXPIRY] = "late-expiry",
+        [EXCUSE_PURGE_UNDER_WAY] = "purge-under-way",
+        [EXCUSE_SILENT_NODE] = "silent-node",
+        [EXCUSE_EXPIRY_FAILOVER] = "expiry-failover",
+        [EXCUSE_MISSED_RENEWAL] = "missed-renewal",
+        [EXCUSE_EVICTING_DELETE] = "evicting-delete",
     };
     return names[excuse];
 }

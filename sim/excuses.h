@@ -37,6 +37,13 @@ enum excuse {
 
     EXCUSE_LAG_UNKNOWN, /* the lag leaves out a write, because W nodes have failed or a failure is unnoticed */
     EXCUSE_REGION_LOST, /* a region was destroyed, and the write was younger than its reported lag */
+
+    EXCUSE_LATE_EXPIRY,     /* one of the last reads repairs a replica, because an earlier one has recorded an expiry */
+    EXCUSE_PURGE_UNDER_WAY, /* one of the last reads repairs a replica, while tombstones are being purged */
+    EXCUSE_SILENT_NODE,     /* a live node is marked dead, in a run with network faults or pauses */
+    EXCUSE_EXPIRY_FAILOVER, /* `expired` is lost or repeated just before a crash or just after the restart */
+    EXCUSE_MISSED_RENEWAL,  /* `expired` comes from a node that has missed the end of the TTL */
+    EXCUSE_EVICTING_DELETE, /* a command on a cache's key meets the delete that evicts the key */
     EXCUSE_KINDS,
 };
 

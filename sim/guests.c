@@ -3,6 +3,7 @@
 #include "links/lane.h"
 #include "members/users.h"
 #include "shared/shard_state.h"
+#include "sim/recent_faults.h"
 #include "users/table.h"
 
 #include <stdarg.h>
@@ -135,7 +136,8 @@ static bool is_in_reach(const struct guest_session *session, uint32_t index) {
     const struct shard *shard = first_shard(session->session.node);
     struct member_index member;
     return ring_find_member(shard->ring, session->guests->cluster->nodes[index].id, &member) &&
-           ring_is_awaited(shard->ring, member) && peer_is_alive(shard, member);
+           ring_is_awaited(shard->ring, member) &&
+           (peer_is_alive(shard, member) || !faults_are_recent(session->guests->cluster, session->guests->history));
 }
 
 /* Who comes back while a change is being told is not told of it before that is answered. */

@@ -4,6 +4,7 @@
 #include "coordinator/router_choice.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
+#include "sim/recent_faults.h"
 
 #include <stdlib.h>
 
@@ -75,7 +76,7 @@ static bool look_at_region(struct isolation *isolation, struct agreement *known,
     }
     const struct node_id first = coordinator->id;
     const bool is_agreed = !node_id_equal(first, nobody);
-    if (!is_agreed || !node_id_equal(first, *last)) {
+    if ((!is_agreed || !node_id_equal(first, *last)) && isolation->has_cause) {
         excuse_open(key, EXCUSE_COORDINATOR_CHANGE, isolation->cluster->world->now);
     }
     *last = first;
@@ -86,6 +87,7 @@ static void look(struct world *world, struct world_event *event) {
     struct isolation *isolation = CONTAINER_OF(event, struct isolation, look);
     const size_t count = (size_t)ring_partition_count(isolation->cluster->ring) * VIEWS;
     struct agreement *known = memset(ARENA_ARRAY(&world->scratch, struct agreement, count), 0, count * sizeof(*known));
+    isolation->has_cause = faults_are_recent(isolation->cluster, isolation->history);
     for (uint32_t index = 0; index < isolation->history->key_count; index++) {
         struct key_record *key = &isolation->history->keys[index];
         if (key->part == PART_NONE) {

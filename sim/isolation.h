@@ -1,7 +1,9 @@
 /* Transactions run as if one after the other, as long as the nodes agree on each key's coordinator. This module opens a
  * window (sim/excuses.h) while they disagree. A client whose reply breaks isolation marks its operation as suspect
  * (sim/client_transactions.c). At the end of the run a suspect is a violation, unless it or an operation that
- * overlapped it ran in a window. */
+ * overlapped it ran in a window.
+ *
+ * A window also needs a recent fault (sim/recent_faults.h), so that a routing bug cannot excuse itself. */
 #ifndef GRAMME_SIM_ISOLATION_H
 #define GRAMME_SIM_ISOLATION_H
 
@@ -14,6 +16,7 @@ struct isolation {
     struct history *history;
     struct world_event look;
     struct node_id *firsts; /* whom they agreed on last, by key and region */
+    bool has_cause;         /* a fault was recent at the last look */
 };
 
 void isolation_init(struct isolation *isolation, struct cluster *cluster, struct history *history);

@@ -429,10 +429,7 @@ static void converge(struct run *run, struct run_result *result) {
     if (!run->world.failed && run->plan.has_bank) {
         run->world.failed = !bank_check(&run->bank, &run->history, result->violation, sizeof(result->violation));
     }
-    /* Owners let go one after the other: a read in between repairs what is going. */
-    if (!run->world.failed && run->repairs != repairs_before && run->account.let_go == let_go_before) {
-        fail(run, result, "G5: reads still repair after exchange made all replicas equal");
-    }
+    run_check_repairs(run, repairs_before, let_go_before);
 }
 
 static void run_workloads(const struct run_options *options, struct run_result *ret_result) {

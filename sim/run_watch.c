@@ -7,6 +7,7 @@
 #include "sim/detection.h"
 #include "sim/final.h"
 #include "sim/parts.h"
+#include "sim/recent_faults.h"
 #include "sim/trace_line.h"
 #include "types/collection.h"
 #include "version/counter.h"
@@ -70,7 +71,6 @@ static void note_left(struct run *run, const struct node *node, uint32_t partiti
     }
 }
 
-/* G10: a former owner deletes its copy only when every owner has, durably, all that it has. */
 static bool records_expiry(struct run *run, const struct object *object) {
     struct orset_header header;
     return object != NULL && object->collection != NULL &&
@@ -81,12 +81,22 @@ static bool records_expiry(struct run *run, const struct object *object) {
 /* A read that finds a collection's TTL due records that, so the next read may find a replica that lacks the record. */
 static void count_repair(struct run *run, const struct trace_record *record) {
     if (record->kind == TRACE_REPAIRED) {
-        run->repairs += history_find_key(&run->history, record->key)->has_late_expiry ? 0 : 1;
+        const bool is_late = history_find_key(&run->history, record->key)->has_late_expiry;
+        run->repairs += excuse_grant(&run->history, is_late ? EXCUSE_LATE_EXPIRY : EXCUSE_NONE, NULL) ? 0 : 1;
     } else if (record->kind == TRACE_STORED && run->has_converged && records_expiry(run, record->object)) {
         history_find_key(&run->history, record->key)->has_late_expiry = true;
     }
 }
 
+/* Replicas purge one after the other, and a read in between repairs what is being purged. */
+void run_check_repairs(struct run *run, uint64_t repairs_before, uint64_t purges_before) {
+    const enum excuse excuse = run->account.let_go != purges_before ? EXCUSE_PURGE_UNDER_WAY : EXCUSE_NONE;
+    if (run->repairs != repairs_before && !excuse_grant(&run->history, excuse, NULL)) {
+        run_report(run, "G5: reads still repair after exchange made all replicas equal");
+    }
+}
+
+/* G10: a former owner deletes its copy only when every owner has, durably, all that it has. */
 static void check_let_go(struct run *run, const struct shard *shard, const struct trace_record *record) {
     struct ring *ring = ring_seen_from(run->cluster.ring, ring_home(shard->ring));
     struct partition partition = ring_partition_of_key(ring, record->key);
@@ -140,9 +150,21 @@ static bool reads_are_strict(const struct run *run) {
     return keyspace->primary_read_quorum >= keyspace->read_quorum;
 }
 
+/* A node may find damage long after the fault, and then cannot answer for a while. */
+static bool replica_may_fail(struct run *run) {
+    return run->nemesis.last_loss.ns != 0 || faults_are_recent(&run->cluster, &run->history);
+}
+
+static void note_unread(struct run *run, struct key_record *key) {
+    if (replica_may_fail(run)) {
+        key->unread = run->world.now;
+        excuse_open(key, EXCUSE_UNREAD, run->world.now);
+    }
+}
+
 /* With strict quorums a fallback's copy is only an extra one, and excuses nothing. */
 static void note_sloppy(struct run *run, struct view key) {
-    if (!reads_are_strict(run)) {
+    if (!reads_are_strict(run) && replica_may_fail(run)) {
         excuse_open(history_find_key(&run->history, key), EXCUSE_SLOPPY_QUORUM, run->world.now);
     }
 }
@@ -213,7 +235,8 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
         trace_line(&run->world, node->index, record);
     }
     struct workload *workload = &run->workload;
-    if (!detection_holds(&run->nemesis, node, record, workload->violation, sizeof(workload->violation))) {
+    if (!detection_holds(&run->nemesis, &run->history, node, record, workload->violation,
+                         sizeof(workload->violation))) {
         run->world.failed = true;
     }
     isolation_watch(&run->isolation, record);
@@ -227,8 +250,7 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
         note_sloppy(run, record->key);
         run->hints++;
     } else if (record->kind == TRACE_UNREAD) {
-        history_find_key(&run->history, record->key)->unread = run->world.now;
-        excuse_open(history_find_key(&run->history, record->key), EXCUSE_UNREAD, run->world.now);
+        note_unread(run, history_find_key(&run->history, record->key));
     } else if (record->kind == TRACE_STORED) {
         note_fallback(run, node, record->key);
     } else if (record->kind == TRACE_STAMPED) {

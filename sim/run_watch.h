@@ -13,5 +13,7 @@ void run_watch_workload(struct run *run);
 __attribute__((format(printf, 2, 3))) void run_report(struct run *run, const char *format, ...);
 /* Reports a problem that redo_check.h has found; NULL means none. */
 void run_check_redo(struct run *run, const char *problem);
+/* G5: no read has had to repair a replica since the run had those counts. */
+void run_check_repairs(struct run *run, uint64_t repairs_before, uint64_t purges_before);
 
 #endif

@@ -1,6 +1,7 @@
 #include "sim/upgrades.h"
 
 #include "links/lane.h"
+#include "sim/recent_faults.h"
 #include "wire/message.h"
 
 enum { LOOK_MS = 100 };
@@ -26,7 +27,8 @@ static void look(struct world *world, struct world_event *event) {
         }
         has_old_nodes = has_old_nodes || is_old;
     }
-    if (has_old_nodes || !all_know_of_the_upgrade(cluster)) {
+    const bool may_be_unknown = upgrades->history != NULL && faults_are_recent(cluster, upgrades->history);
+    if (has_old_nodes || (may_be_unknown && !all_know_of_the_upgrade(cluster))) {
         world_schedule(world, event, LOOK_MS * NS_PER_MS);
     } else if (upgrades->history != NULL) {
         upgrades->history->upgraded = world->now;

@@ -152,7 +152,7 @@ static void release(struct feature_run *run, void *state) {
     struct run_result *result = run->result;
     feature_run_describe(run, "; %" PRIu64 " hits, %" PRIu64 " misses", clients->hits, clients->misses);
     feature_run_report(run, clients->violation);
-    result->excuses.granted[EXCUSE_OTHER_REGION] = result->excuses.excused_operations = clients->excused;
+    excuse_counts_add(&result->excuses, &clients->excuses);
     result->ok += clients->ok;
     result->failed += clients->failed;
     result->in_doubt += clients->in_doubt;

@@ -100,9 +100,9 @@ static void check(struct feature_run *run, void *state) {
 static void release(struct feature_run *run, void *state) {
     struct events *events = state;
     event_clients_stop(&events->clients);
-    feature_run_describe(
-        run, "; %" PRIu64 " expiries, excused %" PRIu64 " near a crash and %" PRIu64 " after a missed renewal",
-        events->check.expiries, events->check.near_crash, events->check.missed_renewals);
+    feature_run_describe(run, "; %" PRIu64 " expiries", events->check.expiries);
+    run->result->excuses.granted[EXCUSE_EXPIRY_FAILOVER] += events->check.near_crash;
+    run->result->excuses.granted[EXCUSE_MISSED_RENEWAL] += events->check.missed_renewals;
     run->result->ok += events->clients.results[WRITE_APPLIED];
     run->result->failed += events->clients.results[WRITE_NOT_APPLIED];
     run->result->in_doubt += events->clients.results[WRITE_IN_DOUBT];

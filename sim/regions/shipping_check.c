@@ -5,6 +5,7 @@
 #include "sim/account_state.h"
 #include "sim/element_account_state.h"
 #include "sim/final.h"
+#include "sim/recent_faults.h"
 #include "sim/regions/region_state.h"
 
 #include <stdio.h>
@@ -137,7 +138,7 @@ static bool is_failure_unnoticed(struct region_run *run, uint32_t regions, struc
             if (other != node && other->region == node->region &&
                 (!other->is_up || other->run != shard->peers[i].run) &&
                 peer_still_answers(shard, (struct member_index){i}, partition)) {
-                return true;
+                return faults_are_recent(run->cluster, run->history);
             }
         }
     }

@@ -223,6 +223,114 @@ static void only_a_flush_that_a_node_has_kept_removes_an_increment(void **state)
     account_release(&account);
 }
 
+static void a_window_excuses_a_stale_read_only_of_its_key_and_in_its_time(void **state) {
+    for (enum excuse kind = EXCUSE_IN_DOUBT; kind <= EXCUSE_COORDINATOR_CHANGE; kind++) {
+        const bool covers_reads = kind == EXCUSE_SLOPPY_QUORUM || kind == EXCUSE_STALE_REPLICA ||
+                                  kind == EXCUSE_FLUSH || kind == EXCUSE_OTHER_REGION;
+        free_history(state);
+        make_history(state);
+        struct history *history = *state;
+        change_keys(history, 1, 1, OP_OK, put(7));
+        read_first(history, 3, NOTHING);
+        excuse_open(&history->keys[SECOND], kind, at(2));
+        assert_false(holds(history));
+        excuse_open(&history->keys[FIRST], kind, at(2));
+        converge(history, 4);
+        assert_int_equal(holds(history), covers_reads);
+        assert_int_equal(history->granted[kind], covers_reads);
+        read_first(history, 5, NOTHING);
+        assert_false(holds(history));
+    }
+}
+
+static void no_window_excuses_a_value_that_nobody_wrote(void **state) {
+    struct history *history = *state;
+    for (enum excuse kind = EXCUSE_IN_DOUBT; kind <= EXCUSE_COORDINATOR_CHANGE; kind++) {
+        excuse_open(&history->keys[FIRST], kind, at(1));
+    }
+    change_keys(history, 1, 2, OP_OK, put(7));
+    read_first(history, 3, 8);
+    assert_false(holds(history));
+}
+
+static void a_type_conflict_excuses_a_sole_writer_only_while_it_lasts(void **state) {
+    struct history *history = *state;
+    excuse_open(&history->keys[FIRST], EXCUSE_TYPE_CONFLICT, at(1));
+    converge(history, 3);
+    assert_int_equal(key_excuse_for(&history->keys[FIRST], FIELD, 7, at(2)), EXCUSE_TYPE_CONFLICT);
+    assert_int_equal(key_excuse_for(&history->keys[FIRST], FIELD, 7, at(4)), EXCUSE_NONE);
+}
+
+static void the_only_region_that_writes_must_read_its_writes(void **state) {
+    struct history *history = *state;
+    history->keys[FIRST].writing_regions = 1;
+    history->keys[FIRST].recent_regions = 3;
+    excuse_open_between_regions(&history->keys[FIRST], at(1));
+    change_keys(history, 1, 1, OP_OK, put(7));
+    read_first(history, 2, NOTHING);
+    history->operations[1].regions = 2;
+    assert_true(holds(history));
+    history->operations[1].regions = 1;
+    assert_false(holds(history));
+}
+
+static void a_lost_region_excuses_half_a_transaction_only_if_it_ran_there(void **state) {
+    struct history *history = *state;
+    change_keys(history, 2, 1, OP_IN_DOUBT, put(7));
+    converge(history, 2);
+    read_both(history, 3, 7, NOTHING);
+    assert_false(holds(history));
+    history->operations[0].is_in_lost_region = true;
+    assert_true(holds(history));
+    assert_int_equal(history->granted[EXCUSE_REGION_LOST], 1);
+}
+
+static void a_blind_set_may_lose_only_to_a_later_timestamp(void **state) {
+    struct history *history = *state;
+    history->keys[FIRST].type = VALUE_STRING;
+    change_keys(history, 1, 1, OP_OK, (struct change){.kind = CHANGE_CLEAR});
+    excuse_open(&history->keys[FIRST], EXCUSE_UNREAD, at(2));
+    change_keys(history, 1, 2, OP_OK, put(7));
+    converge(history, 3);
+    read_first(history, 4, NOTHING);
+    assert_false(holds(history));
+    history->operations[0].clocks.latest_stamp_ms = 2500;
+    assert_true(holds(history));
+    history->keys[FIRST].part = PART_MARKER;
+    assert_true(holds(history));
+    assert_int_equal(history->granted[EXCUSE_UNREAD], 2);
+}
+
+static void a_trim_may_leave_an_entry_only_while_its_removal_is_in_doubt(void **state) {
+    struct history *history = *state;
+    change_keys(history, 1, 1, OP_OK, put(7));
+    change_keys(history, 1, 2, OP_IN_DOUBT, (struct change){.kind = CHANGE_REMOVE, .element = FIELD});
+    change_keys(history, 1, 3, OP_OK, (struct change){.kind = CHANGE_CLEAR});
+    read_first(history, 4, 7);
+    converge(history, 5);
+    assert_false(holds(history));
+    history->keys[FIRST].type = VALUE_ENTRY;
+    assert_true(holds(history));
+    read_first(history, 6, 7);
+    assert_false(holds(history));
+}
+
+static void an_addition_that_missed_a_persist_may_drop_elements_only_before_an_upgrade_ends(void **state) {
+    struct history *history = *state;
+    history->keys[FIRST].type = VALUE_FIELD;
+    change_keys(history, 1, 1, OP_OK, put(7));
+    change_keys(history, 1, 2, OP_OK, (struct change){.kind = CHANGE_EXPIRE, .deadline_ms = 4000});
+    change_keys(history, 1, 3, OP_OK, (struct change){.kind = CHANGE_EXPIRE});
+    excuse_open(&history->keys[FIRST], EXCUSE_UNREAD, at(5));
+    change_keys(history, 1, 5, OP_OK, (struct change){.kind = CHANGE_PUT, .element = FIELD + 1, .value = 8});
+    converge(history, 6);
+    read_first(history, 7, NOTHING);
+    assert_true(element_log_show(&history->keys[FIRST].log, FIELD + 1, 8));
+    assert_false(holds(history));
+    history->upgraded = at(6);
+    assert_true(holds(history));
+}
+
 #define WITH_HISTORY(test) cmocka_unit_test_setup_teardown(test, make_history, free_history)
 
 int main(void) {
@@ -238,6 +346,14 @@ int main(void) {
         WITH_HISTORY(a_transaction_must_not_see_half_of_a_concurrent_one),
         WITH_HISTORY(a_set_that_lost_to_a_del_is_no_sign_of_a_later_removal),
         WITH_HISTORY(only_a_flush_that_a_node_has_kept_removes_an_increment),
+        WITH_HISTORY(a_window_excuses_a_stale_read_only_of_its_key_and_in_its_time),
+        WITH_HISTORY(no_window_excuses_a_value_that_nobody_wrote),
+        WITH_HISTORY(a_type_conflict_excuses_a_sole_writer_only_while_it_lasts),
+        WITH_HISTORY(the_only_region_that_writes_must_read_its_writes),
+        WITH_HISTORY(a_lost_region_excuses_half_a_transaction_only_if_it_ran_there),
+        WITH_HISTORY(a_blind_set_may_lose_only_to_a_later_timestamp),
+        WITH_HISTORY(a_trim_may_leave_an_entry_only_while_its_removal_is_in_doubt),
+        WITH_HISTORY(an_addition_that_missed_a_persist_may_drop_elements_only_before_an_upgrade_ends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,54 @@
+#include "sim/recent_faults.h"
+
+#include "shared/shard_state.h"
+
+/* A node refuses to coordinate only when its clock is much further off. */
+enum { HARMLESS_SKEW_MS = 20000 };
+
+static bool path_is_faulty(const struct network *network, const struct node *from, const struct node *to) {
+    const struct region_link *link = &network->links[from->region][to->region];
+    return network->cut[from->index][to->index] || network->slow_ns[from->index][to->index] != 0 ||
+           network->unsent[from->index] != 0 || link->is_down || link->bytes_per_ms != 0;
+}
+
+static bool node_is_faulty(const struct node *node) {
+    const struct cluster *cluster = node->cluster;
+    bool is_faulty = !node->is_up || node->is_paused || node->memory_is_short || node_has_failed(node);
+    for (uint32_t i = 0; !is_faulty && i < cluster->node_count; i++) {
+        is_faulty = path_is_faulty(&cluster->network, node, &cluster->nodes[i]);
+    }
+    /* Only node_leave() sets this flag. */
+    return is_faulty || node->shards[0].shard->is_leaving;
+}
+
+static bool has_fault_now(const struct cluster *cluster) {
+    const struct network_faults *network = &cluster->network.faults;
+    const struct clock_range clocks = cluster_clocks(cluster);
+    bool has_fault = network->loss_per_million != 0 || network->tail_per_million != 0 ||
+                     network->break_per_million != 0 || cluster->disk.slow_per_million != 0 ||
+                     cluster->disk.read_error_per_million != 0 || ring_phase(cluster->ring) != RING_REST ||
+                     clocks.fastest_ms > clocks.slowest_ms + HARMLESS_SKEW_MS;
+    for (const struct node *node = cluster->nodes; !has_fault && node < cluster->nodes + cluster->node_count; node++) {
+        has_fault = node_takes_part(node) && node_is_faulty(node);
+    }
+    return has_fault;
+}
+
+static struct instant later(struct instant a, struct instant b) {
+    return a.ns > b.ns ? a : b;
+}
+
+bool faults_are_recent(const struct cluster *cluster, struct history *history) {
+    const struct instant now = cluster->world->now;
+    struct instant last = history->last_fault;
+    /* A fault or a membership change may begin and end between two calls. */
+    if (has_fault_now(cluster) || history->ring_version != ring_version(cluster->ring)) {
+        last = now;
+    }
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        last = later(later(last, node->started), later(node->resumed, node->relieved));
+    }
+    history->ring_version = ring_version(cluster->ring);
+    history->last_fault = later(last, cluster->network.last_wait);
+    return now.ns <= instant_after_ms(history->last_fault, FAULT_RECOVERY_MS).ns;
+}

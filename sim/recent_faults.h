@@ -1,0 +1,18 @@
+/* Whether the simulator has given the nodes a reason to misjudge each other.
+ *
+ * Some excuses follow from what a node says, such as that a peer is unreachable. A bug that makes the node say so would
+ * excuse its own results. Such an excuse therefore also needs a recent fault, start or membership change. */
+#ifndef GRAMME_SIM_RECENT_FAULTS_H
+#define GRAMME_SIM_RECENT_FAULTS_H
+
+#include "sim/cluster.h"
+#include "sim/history.h"
+
+/* Long enough to give up a silent connection and to dial again. */
+enum { FAULT_RECOVERY_MS = 7000 };
+
+/* True during a fault and for FAULT_RECOVERY_MS after it. Each call records the present faults in the history, so a run
+ * must call this regularly, as sim/convergence.c does. */
+bool faults_are_recent(const struct cluster *cluster, struct history *history);
+
+#endif
