@@ -21,6 +21,7 @@ from old_collections import LIVE_KEYS, Histories, is_busy, patiently, reference_
 FOLDER = os.path.join(ROOT, "tests", "cluster", "old_data")
 SETTINGS = {"exchange-period-ms": 1000, "partitions": 16,
             "deadline-ms": 20000}  # a busy machine takes its time over a thousand pages
+CACHE_ARCHIVE = "0.3.0-cache.tar.xz"  # of test_old_cache.py
 YEAR_2100_MS = 4102444800000
 SMALL = 100
 GONE = 25
@@ -272,16 +273,21 @@ def write(version):
         nodes[2].kill()
         for node in nodes[:2]:
             node.stop()
-        about = {"cluster_id": cluster.cluster_id, "secret": cluster.secret, "nodes": [node.id for node in nodes]}
-        os.makedirs(FOLDER, exist_ok=True)
-        with tarfile.open(os.path.join(FOLDER, f"{version}.tar.xz"), "w:xz", preset=9) as archive:
-            text = json.dumps(about).encode()
-            entry = tarfile.TarInfo("about.json")
-            entry.size = len(text)
-            archive.addfile(entry, io.BytesIO(text))
-            for folder in filter(os.path.exists, [*(node.folder for node in nodes), backups]):
-                archive.add(folder, os.path.basename(folder),
-                            filter=lambda entry: None if "/LOG" in entry.name or "/OPTIONS" in entry.name else entry)
+        archive_folders(cluster, f"{version}.tar.xz", backups)
+
+
+def archive_folders(cluster, name, *more_folders):
+    nodes = cluster.nodes
+    about = {"cluster_id": cluster.cluster_id, "secret": cluster.secret, "nodes": [node.id for node in nodes]}
+    os.makedirs(FOLDER, exist_ok=True)
+    with tarfile.open(os.path.join(FOLDER, name), "w:xz", preset=9) as archive:
+        text = json.dumps(about).encode()
+        entry = tarfile.TarInfo("about.json")
+        entry.size = len(text)
+        archive.addfile(entry, io.BytesIO(text))
+        for folder in filter(os.path.exists, [*(node.folder for node in nodes), *more_folders]):
+            archive.add(folder, os.path.basename(folder),
+                        filter=lambda entry: None if "/LOG" in entry.name or "/OPTIONS" in entry.name else entry)
 
 
 @contextlib.contextmanager
@@ -318,7 +324,7 @@ def opens_whole(name):
 
 
 def test_what_older_versions_stored_opens_whole():
-    names = sorted(os.listdir(FOLDER))
+    names = sorted(set(os.listdir(FOLDER)) - {CACHE_ARCHIVE})
     assert names
     for name in names:
         opens_whole(name)
