@@ -26,6 +26,7 @@ struct sim_session {
     /* When the client hangs up; 0: never. The node learns of it only by asking, and `received` still gets replies. */
     struct instant hangs_up_at;
     bool has_blocked; /* since the client last sent something */
+    bool is_stalled;  /* the client does not read its replies */
     bool is_dirty;
     struct list_node dirty;
     struct list_node all; /* of its shard */
@@ -75,7 +76,8 @@ struct node {
     bool is_up;
     bool is_paused;
     bool memory_is_short;
-    bool refuses_clients;    /* open connections stay */
+    bool refuses_clients; /* open connections stay */
+    struct memory_budget memory_budget;
     struct instant started;  /* last */
     struct instant resumed;  /* when its last pause ended */
     struct instant relieved; /* when its memory was short last, and is not any more */
@@ -106,6 +108,7 @@ struct region_layout {
 
 struct cluster_options {
     struct region_layout regions;
+    size_t memory_limit; /* only for the shared memory budget; 0: none */
     size_t outbox_bytes;
     size_t expiry_queue_bytes; /* 0: the default */
     uint32_t notify_flags;
@@ -230,6 +233,7 @@ void node_pools_init(struct cluster *cluster);
 /* False when the node is down. */
 bool node_session_open(struct node *node, uint32_t shard, struct sim_session *session);
 void node_session_send(struct sim_session *session, struct view bytes);
+void node_session_stall(struct sim_session *session, bool is_stalled);
 void node_session_close(struct sim_session *session);
 
 /* ---- from the network ---- */

@@ -87,6 +87,10 @@ static void shard_flush_sessions(struct sim_shard *shard) {
     struct list_node *at;
     while ((at = list_take_first(&shard->dirty_sessions)) != NULL) {
         struct sim_session *session = CONTAINER_OF(at, struct sim_session, dirty);
+        if (session->is_stalled && !session_must_close(session->session)) {
+            session->is_dirty = false;
+            continue;
+        }
         struct buffer *output = session_output(session->session);
         struct view bytes = arena_copy(&shard->node->cluster->world->scratch, buffer_view(output));
         session->is_dirty = false;
@@ -330,6 +334,7 @@ bool node_session_open(struct node *node, uint32_t shard, struct sim_session *se
     session->node = node;
     session->shard = at->index;
     session->hangs_up_at = (struct instant){0};
+    session->is_stalled = false;
     session->is_dirty = false;
     session->dirty = (struct list_node){0};
     session->all = (struct list_node){0};
@@ -346,6 +351,15 @@ void node_session_send(struct sim_session *session, struct view bytes) {
     session->has_blocked = false;
     shard_session_input(shard->shard, session->session, bytes, node_moment(node));
     turn_end(shard);
+}
+
+void node_session_stall(struct sim_session *session, bool is_stalled) {
+    session->is_stalled = is_stalled;
+    if (session->node != NULL && !is_stalled) {
+        struct sim_shard *shard = &session->node->shards[session->shard];
+        driver_session_wake(shard, session->session);
+        turn_end(shard);
+    }
 }
 
 void node_session_close(struct sim_session *session) {
@@ -421,11 +435,15 @@ static void shard_prepare(struct node *node, struct sim_shard *shard) {
                                                                  .shard_index = shard->index});
 }
 
-static struct budget budget_of(const struct node *node) {
-    struct budget budget = {0};
-    if (cluster_has_regions(node->cluster) || node->cluster->options.expiry_queue_bytes != 0) {
-        budget = budget_for(0, node->shard_count);
-    }
+/* The limit can be far below a server's minimum, so that small values fill the budget. */
+static void reset_memory_budget(struct node *node) {
+    budget_init_shared(&node->memory_budget, node->cluster->options.memory_limit);
+    node->memory_budget.full_bytes = 3 * node->memory_budget.tight_bytes;
+}
+
+static struct budget budget_of(struct node *node) {
+    struct budget budget = budget_for(0, node->shard_count);
+    budget.shared = node->cluster->options.memory_limit != 0 ? &node->memory_budget : NULL;
     if (cluster_has_regions(node->cluster)) {
         budget.outbox_bytes = node->cluster->options.outbox_bytes;
     }
@@ -557,6 +575,7 @@ void node_start(struct node *node) {
         .shard_count = node->shard_count,
         .configured_keyspaces = &node->cluster->keyspaces,
     };
+    reset_memory_budget(node);
     summary_disturb_log(node);
     enum leaf_status status = store_open_metadata(node->shards[0].port, &opening, &birth);
     ENSURE(status == LEAF_DONE && !birth.is_foreign);

@@ -180,6 +180,14 @@ static void close_connection(struct player *player, struct view *line) {
     node_session_close(&client_named(player, play_take_word(line)).connection->session);
 }
 
+static void stop_reading(struct player *player, struct view *line) {
+    node_session_stall(&client_named(player, play_take_word(line)).connection->session, true);
+}
+
+static void resume_reading(struct player *player, struct view *line) {
+    node_session_stall(&client_named(player, play_take_word(line)).connection->session, false);
+}
+
 static void check(struct player *player, struct view *line) {
     const struct view text = play_take_until(line, " -> ");
     const struct view patterns = play_take_until(line, "\n");
@@ -190,6 +198,8 @@ static void check(struct player *player, struct view *line) {
 
 const struct verb play_client_verbs[] = {
     {"close", .run = close_connection},
+    {"stop-reading", .run = stop_reading},
+    {"resume-reading", .run = resume_reading},
     {"check", .run = check},
     {0},
 };

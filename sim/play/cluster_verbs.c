@@ -37,6 +37,7 @@ static struct cluster_options take_cluster_options(struct player *player, struct
     options.max_requests = take_option(player, line, "max-requests", 4096);
     options.exchange_period_ms = take_option(player, line, "anti-entropy-ms", 5000);
     options.outbox_bytes = take_option(player, line, "outbox-bytes", 1000000);
+    options.memory_limit = take_option(player, line, "memory-limit", 0);
     options.buffer_bytes = take_option(player, line, "cache-bytes", 1000000);
     options.slow_reads = take_option(player, line, "cold-reads", 0) != 0;
     options.notify_flags = take_option(player, line, "events", 0) != 0 ? NOTIFY_ALL | NOTIFY_KEYEVENT : 0;
@@ -223,6 +224,21 @@ static void expect_no_loss(struct player *player, struct node *node) {
     }
 }
 
+static void expect_nothing_reserved(struct player *player, struct node *node) {
+    const struct memory_budget *budget = &node->memory_budget;
+    size_t bytes = budget->mail_bytes;
+    uint32_t permits = 0;
+    for (enum memory_use use = 0; use < MEMORY_USE_COUNT; use++) {
+        bytes += memory_budget_used(budget, use);
+    }
+    for (enum memory_permit permit = 0; permit < PERMIT_COUNT; permit++) {
+        permits += memory_permit_holder(budget, permit) != NULL ? 1 : 0;
+    }
+    if (bytes > 0 || permits > 0) {
+        play_fail(player, "node %u has reserved %zu bytes and %u permits", node->index, bytes, permits);
+    }
+}
+
 const struct verb play_cluster_verbs[] = {
     {"nodes", .run = create_cluster},
     {"replicas", .run = name_replicas},
@@ -232,6 +248,7 @@ const struct verb play_cluster_verbs[] = {
     {"not-ready", .on_node = expect_not_ready},
     {"caught-up", .on_node = await_caught_up},
     {"catching-up", .on_node = expect_catching_up},
+    {"nothing-reserved", .on_node = expect_nothing_reserved},
     {"data-lost", .on_node = expect_loss},
     {"no-data-lost", .on_node = expect_no_loss},
     {0},

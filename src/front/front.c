@@ -22,7 +22,7 @@ struct front *front_new(struct front_options options, struct front_port port) {
     list_init(&front->sessions);
     list_init(&front->tombstone_holds);
     list_init(&front->reservations.sessions);
-    list_init(&front->reservations.reads);
+    list_init(&front->reservations.postponed);
     pool_init(&front->session_pool, sizeof(struct session), SESSIONS_PER_SLAB);
     pool_init(&front->pending_pool, sizeof(struct pending), PENDING_PER_SLAB);
     pool_init(&front->batch_pool, sizeof(struct batch), BATCHES_PER_SLAB);

@@ -45,7 +45,7 @@ struct front_port {
     void (*expect)(void *self, struct view key);
     /* Much is under way: a session that has commands in flight waits for those before it begins others. NULL: never. */
     bool (*is_crowded)(void *self);
-    /* Asks for a call of reservations_poll() and postponed_reads_poll() soon. Needed only with a memory budget. */
+    /* Asks for a call of reservations_poll() and postponed_poll() soon. Needed only with a memory budget. */
     void (*poll_memory)(void *self);
     /* The session's output went from empty to non-empty, it wants to be closed after its output (session_output()), or
      * it can go on with input that it kept (front_resume()). */

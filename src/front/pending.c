@@ -1,7 +1,7 @@
 #include "front/pending.h"
 
 #include "front/latency.h"
-#include "front/postponed_reads.h"
+#include "front/postponed.h"
 #include "front/tracking/accesses.h"
 
 #include "front/notifications.h"
@@ -123,15 +123,17 @@ void pending_orphan_all(struct front *front, struct session *session) {
     session->held_bytes = 0;
 }
 
+uint32_t pending_usual_deadline_ms(const struct front *front, const struct operation *operation) {
+    bool waits_for_many = (operation->flags & OPERATION_ON_KEYS) != 0 || operation->kind == OPERATION_TABLE;
+    return front->options.deadline_ms * (waits_for_many ? DEADLINES_OF_MANY : 1);
+}
+
 static struct operation as_submitted(const struct front *front, const struct pending *pending,
                                      const struct operation *operation) {
     struct operation submitted = *operation;
     submitted.event = front->notify_flags != 0 ? (uint8_t)front_label_operation(front, pending->command, operation) : 0;
     bool is_brief = operation->deadline_ms > 0 && operation->deadline_ms < front->options.deadline_ms;
-    bool waits_for_many = (operation->flags & OPERATION_ON_KEYS) != 0 || operation->kind == OPERATION_TABLE;
-    submitted.deadline_ms = is_brief         ? operation->deadline_ms
-                            : waits_for_many ? front->options.deadline_ms * DEADLINES_OF_MANY
-                                             : front->options.deadline_ms;
+    submitted.deadline_ms = is_brief ? operation->deadline_ms : pending_usual_deadline_ms(front, operation);
     return submitted;
 }
 
@@ -404,7 +406,7 @@ static const struct result *refusal_of_read(struct front *front, struct flight *
     static const struct result full = {.outcome = OUTCOME_REFUSED,
                                        .detail = {(const uint8_t *)BACKLOG_FULL_ERROR, sizeof(BACKLOG_FULL_ERROR) - 1}};
     const struct pending *pending = flight->pending;
-    const bool was_reserved = postponed_reads_release(front, flight);
+    const bool was_reserved = postponed_release(front, flight);
     if (!pending_is_long_read(pending, result->object.size)) {
         return NULL;
     }

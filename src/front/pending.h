@@ -79,12 +79,13 @@ struct pending {
     uint32_t answered;
     uint32_t option; /* the handler's */
     bool is_done;
-    bool is_blocked; /* it waits for others, or has done so (commands/blocking.h): among front.blocked */
-    bool is_asleep;  /* nothing is in flight, and something else lets it go on */
-    bool is_muted;   /* its reply is dropped (CLIENT REPLY) */
-    bool uses_queue; /* its operation goes through transaction_queue.h */
-    bool writes;     /* one of its operations does */
-    int protocol;    /* of the session when the command came */
+    bool is_blocked;   /* it waits for others, or has done so (commands/blocking.h): among front.blocked */
+    bool is_asleep;    /* nothing is in flight, and something else lets it go on */
+    bool is_muted;     /* its reply is dropped (CLIENT REPLY) */
+    bool uses_queue;   /* its operation goes through transaction_queue.h */
+    bool is_divisible; /* a group of transactions, which run one by one if it fails */
+    bool writes;       /* one of its operations does */
+    int protocol;      /* of the session when the command came */
     enum pending_tracking tracking;
     struct tally tally;
     struct blob detail; /* of the worst failure, when that is REFUSED */
@@ -109,6 +110,7 @@ struct pending {
 
 /* Whether the command only reads, and would hold much memory with a further result of that size. */
 bool pending_is_long_read(const struct pending *pending, size_t bytes);
+uint32_t pending_usual_deadline_ms(const struct front *front, const struct operation *operation);
 /* Adds a piece to those of a chain. */
 void pending_add_piece(struct front *front, struct pending *pending, struct view piece);
 static inline struct reader pending_pieces(const struct pending *pending) {

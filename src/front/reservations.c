@@ -42,7 +42,8 @@ bool reservations_waited_too_long(const struct front *front, struct instant sinc
 
 static size_t report_clients(struct front *front) {
     struct reservations *all = &front->reservations;
-    size_t bytes = front->backlogs.bytes + front->backlogs.gathered_bytes + all->sent_bytes + all->read_bytes;
+    size_t bytes = front->backlogs.bytes + front->backlogs.gathered_bytes + all->sent_bytes + all->read_bytes +
+                   all->late_write_bytes;
     return memory_budget_report(front->options.memory, MEMORY_FOR_CLIENTS, &all->clients, bytes - all->free_bytes);
 }
 
@@ -325,7 +326,7 @@ void reservations_poll(struct front *front, struct instant now) {
         relink(front, session_of(node));
     }
     bool is_tight = report_clients(front) > front->options.memory->tight_bytes;
-    if (has_waiters || !list_empty(&all->reads) ||
+    if (has_waiters || !list_empty(&all->postponed) ||
         (is_tight && !list_empty(&all->sessions) && !reservations_are_stalled(front))) {
         front->port.poll_memory(front->port.self);
     }
@@ -337,6 +338,9 @@ void reservations_tick(struct front *front) {
     const uint64_t idle_ms = front->options.deadline_ms / 2;
     if (front->options.memory == NULL) {
         return;
+    }
+    if (all->late_write_bytes > 0) {
+        reservations_note_progress(front); /* those writes end by their own deadlines */
     }
     if (report_clients(front) > front->options.memory->tight_bytes) {
         recount_all(front);

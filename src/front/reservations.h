@@ -6,7 +6,7 @@
  *      INPUT          --waiting is hopeless-----> NONE; the command is skipped, and gets BUSY
  *      COMMAND        --waiting is hopeless-----> EXPIRED --the command gets BUSY--> NONE
  *
- * Other threads free memory without notice, so a front polls while anything waits. Reads wait in postponed_reads.h. */
+ * Other threads free memory without notice, so a front polls while anything waits. See also postponed.h. */
 #ifndef GRAMME_FRONT_RESERVATIONS_H
 #define GRAMME_FRONT_RESERVATIONS_H
 
@@ -39,11 +39,12 @@ struct reservation {
 
 struct reservations {
     struct list sessions;
-    struct list reads; /* postponed_reads.h */
+    struct list postponed; /* postponed.h */
     size_t sent_bytes;
     size_t free_bytes; /* not counted, or many waiting sessions would leave no room for any of them */
     size_t write_bytes;
-    size_t read_bytes; /* for the results of reads that are being repeated */
+    size_t read_bytes;       /* for the results of reads that are being repeated */
+    size_t late_write_bytes; /* for writes that have turned out to be large */
     struct memory_account clients, writes;
     struct instant recounted;
 };

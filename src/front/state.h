@@ -107,7 +107,8 @@ struct flight {
     enum flight_access access;
     bool has_client; /* in its operation */
     struct blob tracked_key;
-    size_t reserved_bytes;       /* for its result (postponed_reads.h) */
+    bool reserves_for_write;
+    size_t reserved_bytes;       /* for its result (postponed.h) */
     struct instant postponed_at; /* first; 0: never */
 };
 

@@ -224,6 +224,7 @@ static void run_group(struct front *front, struct group *group, const struct ope
     }
     struct pending *pending = pending_begin_apart(front, &group_kind);
     pending->extra = blob_copy(&front->blobs, view_of((const void *)&group, sizeof(struct group *)));
+    pending->is_divisible = group->member_count > 1;
     pending_submit(front, pending, 0, operation);
 }
 

@@ -45,6 +45,18 @@ def test_many_clients_read_long_replies():
         run_at_once(node, 20, ["MGET", *["key"] * 8], [value] * 8)
 
 
+def test_many_short_writes_return_a_large_value():
+    value = b"x" * (6 * MIB)
+    with bounded_cluster() as cluster, contextlib.ExitStack() as stack:
+        node = cluster.nodes[0]
+        assert node.ask("SET", "key", value) == "OK"
+        clients = [stack.enter_context(node.connect(120)) for _ in range(40)]
+        for client in clients:
+            client.send(encode("SET", "key", "other", "NX", "GET"))
+        with ThreadPoolExecutor(len(clients)) as pool:
+            assert all(pool.map(lambda client: client.read_reply() == value, clients))
+
+
 def test_large_values_follow_small_ones_from_another_node():
     with bounded_cluster(2) as cluster:
         assert cluster.nodes[0].ask("SET", "large", b"x" * (2 * MIB)) == "OK"

@@ -4,7 +4,7 @@
 #include "front/session.h"
 #include "shared/shard_state.h"
 
-enum { MEMORY_LIMIT = 256 << 20, PART_BYTES = 100000 };
+enum { MEMORY_LIMIT = 256 << 20, PART_BYTES = 100000, BACKLOG_BYTES = MEMORY_LIMIT / 7 };
 
 static struct rig *node_new(struct memory_budget *shared) {
     struct budget budget = budget_for(MEMORY_LIMIT, 1);
@@ -115,12 +115,51 @@ static void a_client_that_stops_sending_loses_its_permit(void **state) {
     node_free(rig, &shared);
 }
 
+static struct buffer *back_up(struct rig *rig, char peer) {
+    struct buffer *output = link_output(rig_link(rig, peer, 0, false)->link);
+    (void)buffer_reserve(output, BACKLOG_BYTES + PART_BYTES);
+    buffer_commit(output, BACKLOG_BYTES);
+    return output;
+}
+
+static void a_backed_up_replica_gets_only_the_writes_that_need_it(void **state) {
+    (void)state;
+    struct memory_budget shared;
+    struct budget budget = budget_for(MEMORY_LIMIT, 1);
+    budget_init_shared(&shared, MEMORY_LIMIT);
+    budget.shared = &shared;
+    for (int slow_count = 1; slow_count <= 2; slow_count++) {
+        struct rig *rig = rig_new((struct rig_options){.budget = budget});
+        rig_key(rig, "k", "ABC");
+        client(rig, "PING");
+        struct buffer *outputs[] = {back_up(rig, 'B'), slow_count == 2 ? back_up(rig, 'C') : NULL};
+        const struct view words[] = {VIEW("SET "), rig_key_name(rig, "k"), VIEW(" v\r\n")};
+        step_begin(rig);
+        for (size_t i = 0; i < 3; i++) {
+            shard_session_input(rig->shard, rig->sessions[0], words[i], rig->moment);
+        }
+        int sent_count = 0;
+        for (int i = 0; i < slow_count; i++) {
+            buffer_consume(outputs[i], BACKLOG_BYTES);
+            sent_count += buffer_size(outputs[i]) > 0 ? 1 : 0;
+        }
+        const char receiver = buffer_size(outputs[0]) > 0 ? 'B' : 'C';
+        step_end(rig);
+        assert_int_equal(sent_count, slow_count - 1);
+        disk_done(rig);
+        answer(rig, receiver, "stored");
+        assert_string_equal(last_reply(rig, 0), "OK");
+        node_free(rig, &shared);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_read_waits_for_memory_and_keeps_its_place),
         cmocka_unit_test(a_large_write_outwaits_other_writes),
         cmocka_unit_test(commands_fail_when_no_memory_is_being_freed),
         cmocka_unit_test(a_client_that_stops_sending_loses_its_permit),
+        cmocka_unit_test(a_backed_up_replica_gets_only_the_writes_that_need_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 #include "coordinator/commit.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/large_reads.h"
+#include "coordinator/large_writes.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/lifetimes.h"
 #include "coordinator/long_writes.h"
@@ -275,6 +276,22 @@ static enum step_outcome begin_long_write(struct shard *shard, struct batch *bat
     return STEP_LEFT;
 }
 
+/* A follower stays in the queue, and is postponed when its own turn comes. */
+static enum step_outcome reserve_memory(struct shard *shard, const struct batch *batch, struct request *request,
+                                        const struct result *result) {
+    const size_t computed_bytes = request->write.computed.size;
+    const size_t bytes = result->object.size > computed_bytes ? result->object.size : computed_bytes;
+    if (!request_reads_before_writing(request) || request->write.round > 0 ||
+        !large_writes_must_wait(shard, &request->operation, &request->origin, bytes)) {
+        return STEP_APPLIED;
+    }
+    if (request != batch->leader) {
+        return STEP_REFUSED;
+    }
+    request_finish_postponed(shard, request, bytes);
+    return STEP_LEFT;
+}
+
 static enum step_outcome apply_operation(struct shard *shard, struct batch *batch, struct request *request,
                                          struct result *ret_result) {
     struct draft *draft = &batch->draft;
@@ -293,6 +310,10 @@ static enum step_outcome apply_operation(struct shard *shard, struct batch *batc
     }
     if (effect->is_long) {
         return begin_long_write(shard, batch, request, &env);
+    }
+    const enum step_outcome reserved = reserve_memory(shard, batch, request, ret_result);
+    if (reserved != STEP_APPLIED) {
+        return reserved;
     }
     if (shard->notify_flags != 0 && request->write.round == 0) {
         request_events_keep(shard, request, &draft->object, ret_result->outcome, effect);

@@ -125,6 +125,40 @@ static void trace_hint(struct shard *shard, const struct request *request, const
 
 enum urgency { SEND_NOW, SEND_LATER };
 
+/* How many other replicas get the write at once: N-1, or fewer if the partition is stable and healthy. */
+static uint32_t count_urgent(const struct shard *shard, const struct request *request) {
+    const struct quorum *quorum = &request->quorum;
+    bool is_healthy = quorum->placements[PLACEMENT_OTHER].replica_count == 0 && quorum->self < quorum->replica_count &&
+                      request_replica_is_in_sync(shard, request);
+    for (uint32_t i = 0; i < quorum->replica_count && is_healthy; i++) {
+        is_healthy = participant_is_reachable(shard, request, &quorum->participants[i]);
+    }
+    return is_healthy ? quorum_answers_awaited(quorum) : quorum->replica_count - 1U;
+}
+
+static bool is_backed_up(const struct shard *shard, const struct buffer *output) {
+    enum { BACKLOG_BYTES_MIN = 8 * 1024 * 1024 };
+    const struct memory_budget *budget = shard->load.budget.shared;
+    return buffer_size(output) > BACKLOG_BYTES_MIN && budget != NULL &&
+           buffer_size(output) > budget->write_bytes / shard->options.shard_count;
+}
+
+/* Nothing slows down the writes for a replica that the quorum does not wait for. Such a replica therefore misses writes
+ * while its connection is backed up, and gets them from hints or anti-entropy. */
+static bool others_suffice(struct shard *shard, struct request *request, const struct participant *slow, size_t bytes) {
+    struct quorum *quorum = &request->quorum;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < quorum->replica_count; i++) {
+        const struct participant *other = &quorum->participants[i];
+        if (other != slow && i != quorum->self && !participant_is_missing(other)) {
+            const struct buffer *output = lane_output(shard, other->member, request->partition, bytes);
+            count += output != NULL && (other->state != PARTICIPANT_IDLE || !is_backed_up(shard, output)) ? 1 : 0;
+        }
+    }
+    return quorum->self < quorum->replica_count && quorum_is_replica(quorum, slow) &&
+           count >= count_urgent(shard, request);
+}
+
 static void send_put(struct shard *shard, struct request *request, struct participant *participant, struct view object,
                      const struct digest *base, enum urgency urgency) {
     struct member_index member = participant->member;
@@ -135,7 +169,7 @@ static void send_put(struct shard *shard, struct request *request, struct partic
                  : urgency == SEND_LATER ? lane_output_later(shard, member, request->partition, object.size)
                                          : lane_output(shard, member, request->partition, object.size);
     }
-    if (output == NULL) {
+    if (output == NULL || (is_backed_up(shard, output) && others_suffice(shard, request, participant, object.size))) {
         participant->state = PARTICIPANT_FAILED;
         return;
     }
@@ -171,17 +205,6 @@ static void send_to_regions(struct shard *shard, struct request *request, struct
         put.request = request->write.receipts.put;
         bundle_ship(shard, &put, since);
     }
-}
-
-/* How many other replicas get the write at once: N-1, or fewer if the partition is stable and healthy. */
-static uint32_t count_urgent(const struct shard *shard, const struct request *request) {
-    const struct quorum *quorum = &request->quorum;
-    bool is_healthy = quorum->placements[PLACEMENT_OTHER].replica_count == 0 && quorum->self < quorum->replica_count &&
-                      request_replica_is_in_sync(shard, request);
-    for (uint32_t i = 0; i < quorum->replica_count && is_healthy; i++) {
-        is_healthy = participant_is_reachable(shard, request, &quorum->participants[i]);
-    }
-    return is_healthy ? quorum_answers_awaited(quorum) : quorum->replica_count - 1U;
 }
 
 /* The fastest replica that was not asked yet, or NULL. A tie goes to one whose connection has output in this turn

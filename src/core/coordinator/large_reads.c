@@ -1,7 +1,8 @@
 #include "coordinator/large_reads.h"
 
+#include "coordinator/large_writes.h"
 #include "front/backlog.h"
-#include "front/postponed_reads.h"
+#include "front/postponed.h"
 #include "front/reservations.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
@@ -15,11 +16,20 @@ bool large_reads_may_postpone(const struct shard *shard, const struct operation 
            shard->load.budget.shared != NULL && (origin->kind == ORIGIN_CLIENT || origin->may_postpone);
 }
 
-static struct result postponement(struct shard *shard, size_t bytes) {
+struct result large_reads_postponement(struct shard *shard, size_t bytes) {
     uint8_t *size = arena_take(&shard->scratch, VARINT_BYTES_MOST);
     return (struct result){.outcome = OUTCOME_BUSY,
                            .context = view_of(size, (size_t)(varint_store(size, bytes) - size)),
                            .detail = VIEW(BACKLOG_FULL_ERROR)};
+}
+
+size_t large_reads_postponed_bytes(const struct result *result) {
+    if (result->outcome != OUTCOME_BUSY || result->context.size == 0) {
+        return 0;
+    }
+    struct reader reader = reader_of(result->context);
+    const uint64_t reported = read_varint(&reader);
+    return reported < LIMIT_MESSAGE_BYTES ? (size_t)reported : LIMIT_MESSAGE_BYTES;
 }
 
 /* ---- results ---- */
@@ -40,22 +50,22 @@ static bool is_congested(struct shard *shard, const struct source *source, size_
 static bool intercept_for_client(struct shard *shard, const struct operation *operation, uint64_t token,
                                  const struct result *result) {
     const struct memory_budget *budget = shard->load.budget.shared;
-    size_t bytes = result->object.size;
-    if (result->outcome == OUTCOME_BUSY && result->context.size > 0) {
-        struct reader reader = reader_of(result->context);
-        const uint64_t reported = read_varint(&reader);
-        bytes = reported < LIMIT_MESSAGE_BYTES ? (size_t)reported : LIMIT_MESSAGE_BYTES;
-    } else if (result->outcome != OUTCOME_DONE ||
-               (!is_large(result) && memory_budget_used(budget, MEMORY_FOR_CLIENTS) <= budget->tight_bytes) ||
-               postponed_reads_reserve(shard->front, token, bytes, shard_now(shard))) {
+    if (result->outcome != OUTCOME_DONE ||
+        (!is_large(result) && memory_budget_used(budget, MEMORY_FOR_CLIENTS) <= budget->tight_bytes) ||
+        postponed_reserve_read(shard->front, token, result->object.size, shard_now(shard))) {
         return false;
     }
-    postponed_reads_add(shard->front, token, operation, bytes, shard_now(shard));
-    return true;
+    return postponed_add(shard->front, token, operation, result->object.size, shard_now(shard));
 }
 
 bool large_reads_intercept(struct shard *shard, const struct operation *operation, const struct origin *origin,
                            const struct result *result) {
+    const size_t postponed_bytes = large_reads_postponed_bytes(result);
+    if (postponed_bytes > 0 && origin->kind == ORIGIN_CLIENT) {
+        return (large_reads_may_postpone(shard, operation, origin) ||
+                large_writes_may_postpone(shard, operation, origin)) &&
+               postponed_add(shard->front, origin->token, operation, postponed_bytes, shard_now(shard));
+    }
     if (!large_reads_may_postpone(shard, operation, origin)) {
         return false;
     }
@@ -65,7 +75,7 @@ bool large_reads_intercept(struct shard *shard, const struct operation *operatio
     if (!is_large(result) || !is_congested(shard, &origin->source, result->object.size)) {
         return false;
     }
-    const struct result postponed = postponement(shard, result->object.size);
+    const struct result postponed = large_reads_postponement(shard, result->object.size);
     origin_answer(shard, origin, &postponed);
     return true;
 }
@@ -104,7 +114,7 @@ bool large_reads_take_permit(struct shard *shard, const struct operation *operat
         return false;
     }
     if (!memory_permit_take(budget, PERMIT_DECODE, shard)) {
-        *result = postponement(shard, budget->transit_bytes);
+        *result = large_reads_postponement(shard, budget->transit_bytes);
         return false;
     }
     large_reads_schedule_poll(shard);
@@ -130,5 +140,5 @@ void large_reads_on_alarm(struct shard *shard) {
         memory_permit_give(shard->load.budget.shared, PERMIT_DECODE, shard);
     }
     reservations_poll(shard->front, shard_now(shard));
-    postponed_reads_poll(shard->front, shard_wall(shard), &shard->scratch);
+    postponed_poll(shard->front, shard_wall(shard), &shard->scratch);
 }

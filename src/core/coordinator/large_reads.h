@@ -1,6 +1,6 @@
 /* Keeps the results of clients' reads within the node's memory budget (docs/internals/memory.md). A result that does
  * not fit, here or on the way to its client, is dropped. The client's shard learns only its size, and repeats the read
- * later (front/postponed_reads.h). */
+ * later (front/postponed.h). */
 #ifndef GRAMME_CORE_COORDINATOR_LARGE_READS_H
 #define GRAMME_CORE_COORDINATOR_LARGE_READS_H
 
@@ -8,13 +8,17 @@
 
 enum {
     PROTOCOL_WITH_POSTPONED_READS = 11,
-    /* Of a READ, only in a message: it may be answered BUSY, with the size of its result as a varint in `context`. */
+    /* Only in a message: the operation may be answered with large_reads_postponement(). */
     OPERATION_MAY_POSTPONE = OPERATION_SETS_FLOOR,
 };
 
 bool large_reads_may_postpone(const struct shard *shard, const struct operation *operation,
                               const struct origin *origin);
-/* Returns true if the result has been dropped. The caller must then not answer the origin. */
+/* BUSY, with the size as a varint in `context`. */
+struct result large_reads_postponement(struct shard *shard, size_t bytes);
+/* The size that a postponement reports, or 0 for any other result. */
+size_t large_reads_postponed_bytes(const struct result *result);
+/* Returns true if the read or write (large_writes.h) has been postponed. The caller must then not answer the origin. */
 bool large_reads_intercept(struct shard *shard, const struct operation *operation, const struct origin *origin,
                            const struct result *result);
 /* A result has been sent to another shard of this node, or has arrived from one. */

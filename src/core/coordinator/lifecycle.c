@@ -323,6 +323,12 @@ void request_finish_with(struct shard *shard, struct request *request, enum outc
     request_finish(shard, request, &(struct result){.outcome = outcome, .detail = view_of_string(error)});
 }
 
+void request_finish_postponed(struct shard *shard, struct request *request, size_t bytes) {
+    ENSURE(request->write.round == 0 && list_empty(&request->write.followers));
+    const struct result result = large_reads_postponement(shard, bytes);
+    request_finish(shard, request, &result);
+}
+
 void request_succeed(struct shard *shard, struct request *request) {
     const struct result result = kept_reply(request);
     request_finish(shard, request, &result);

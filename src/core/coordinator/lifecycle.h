@@ -35,5 +35,7 @@ void request_refuse(struct shard *shard, struct request *request, struct view er
 /* Ends a request that has written nothing, without an answer. Another module has answered it or will do so. */
 void request_leave(struct shard *shard, struct request *request);
 void request_finish_followers(struct shard *shard, struct request *leader, const struct result *result);
+/* Ends a write that has to wait for memory (large_writes.h). */
+void request_finish_postponed(struct shard *shard, struct request *request, size_t bytes);
 
 #endif

@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "coordinator/handover_state.h"
 #include "coordinator/key_lock.h"
+#include "coordinator/large_writes.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
@@ -110,6 +111,10 @@ void locks_grant(struct shard *shard, struct request *request, const struct copy
     if (!source_is_heard(&request->origin.source)) {
         /* The lock would be held for a silent node. If that node was only paused, its transaction starts again. */
         request_finish_with(shard, request, OUTCOME_UNCHANGED, "");
+        return;
+    }
+    if (large_writes_must_wait(shard, &request->operation, &request->origin, copy->record.object_bytes.size)) {
+        request_finish_postponed(shard, request, copy->record.object_bytes.size);
         return;
     }
     request->state = REQUEST_LOCKING;

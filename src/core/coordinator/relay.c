@@ -2,6 +2,7 @@
 
 #include "coordinator/coordinator.h"
 #include "coordinator/large_reads.h"
+#include "coordinator/large_writes.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/router.h"
 #include "coordinator/router_choice.h"
@@ -232,7 +233,8 @@ static bool relay_send(struct shard *shard, struct relay *relay) {
     if (!relay->by_mail && shard->peers[relay->target.value].version < PROTOCOL_WITH_PAGES) {
         operation.flags &= ~(uint32_t)(OPERATION_WHOLE | OPERATION_AT_FIRST); /* it has no large collections */
     }
-    if (large_reads_may_postpone(shard, &operation, &relay->origin) &&
+    if ((large_reads_may_postpone(shard, &operation, &relay->origin) ||
+         large_writes_may_postpone(shard, &operation, &relay->origin)) &&
         (relay->by_mail || shard->peers[relay->target.value].version >= PROTOCOL_WITH_POSTPONED_READS)) {
         operation.flags |= OPERATION_MAY_POSTPONE;
     }

@@ -276,8 +276,8 @@ void router_on_operation(struct shard *shard, const struct source *source, struc
     }
     struct origin origin = {.source = *source, .token = message.request};
     bool is_mail = source->lane == NULL;
-    if (message.operation.kind == OPERATION_READ) {
-        origin.may_postpone = (message.operation.flags & OPERATION_MAY_POSTPONE) != 0;
+    if ((message.operation.flags & OPERATION_MAY_POSTPONE) != 0) {
+        origin.may_postpone = is_mail || source->lane->peer->version >= PROTOCOL_WITH_POSTPONED_READS;
         message.operation.flags &= ~(uint32_t)OPERATION_MAY_POSTPONE;
     }
     if (message.hopped || is_mail) {

@@ -1,6 +1,7 @@
 #include "transactions/script.h"
 
 #include "coordinator/commit.h"
+#include "coordinator/large_writes.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/participants.h"
 #include "queues/item_leases.h"
@@ -96,6 +97,16 @@ static enum scripting_end run(struct shard *shard, struct request *request, cons
     return end;
 }
 
+size_t script_large_bytes(const struct shard *shard, const struct scripting *scripting,
+                          const struct operation *operation) {
+    size_t bytes = buffer_size(&scripting->reply);
+    for (const struct scripting_key *key = scripting->run.first_key; key != NULL; key = key->next) {
+        const size_t value_bytes = key->copy.is_changed ? object_value_bytes(&key->copy.object) : 0;
+        bytes += large_writes_is_large(shard, value_bytes) ? value_bytes : 0;
+    }
+    return bytes > operation->value.size ? bytes : 0;
+}
+
 void script_end_batch(struct shard *shard) {
     scripting_forget(&shard->runners->lone);
 }
@@ -130,6 +141,14 @@ bool script_apply(struct shard *shard, struct request *request, const struct cop
         }
         request_fail(shard, request);
         return false;
+    }
+    const size_t bytes = script_large_bytes(shard, scripting, &request->operation);
+    if (large_writes_must_wait(shard, &request->operation, &request->origin, bytes)) {
+        *draft = key->before;
+        if (!is_follower) {
+            request_finish_postponed(shard, request, bytes);
+        }
+        return is_follower;
     }
     /* The batch checks this too, but only after the messages would have been published. */
     const char *error = commit_size_error(shard, request, copy, &key->copy.object);

@@ -14,4 +14,11 @@ bool script_apply(struct shard *shard, struct request *request, const struct cop
                   struct result *ret_result);
 void script_end_batch(struct shard *shard);
 
+struct scripting;
+
+/* The size of a finished run's reply and of the large values that it has written. 0 if the operation itself is larger,
+ * because the session has reserved memory for that. */
+size_t script_large_bytes(const struct shard *shard, const struct scripting *scripting,
+                          const struct operation *operation);
+
 #endif

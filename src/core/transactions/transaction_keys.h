@@ -97,6 +97,7 @@ struct transaction {
     uint64_t number;           /* among this shard's transactions */
     uint32_t key_count;
     struct declared_keys declared;
+    size_t postponed_bytes;      /* for which it has to wait (coordinator/large_writes.h) */
     size_t read_bytes;           /* of the locked keys and of the cluster's answers */
     uint32_t awaited;            /* answers */
     uint32_t attempt;            /* 1 until the first restart */

@@ -1,5 +1,7 @@
 #include "transactions/transactions.h"
 
+#include "coordinator/large_reads.h"
+#include "coordinator/large_writes.h"
 #include "coordinator/locks.h"
 #include "coordinator/old_formats.h"
 #include "coordinator/region_choice.h"
@@ -16,6 +18,7 @@
 #include "transactions/lock_leases.h"
 #include "transactions/no_op_keys.h"
 #include "transactions/runners.h"
+#include "transactions/script.h"
 #include "transactions/transaction_commit.h"
 #include "transactions/transaction_run.h"
 #include "transactions/transfer.h"
@@ -79,7 +82,10 @@ static void ask(struct shard *shard, struct transaction_key *key, bool may_wait)
     struct transaction *transaction = key->transaction;
     const uint32_t left = transaction_left_ms(shard, transaction);
     const uint32_t period = lock_leases_period_ms(shard, transaction);
-    const struct origin origin = {.kind = ORIGIN_TRANSACTION, .token = key->id};
+    const struct origin origin = {.kind = ORIGIN_TRANSACTION,
+                                  .may_postpone =
+                                      large_writes_may_postpone(shard, &transaction->operation, &transaction->origin),
+                                  .token = key->id};
     const uint8_t read_quorum = transaction_converts(transaction) ? transaction->operation.read_quorum : 0;
     key->state = KEY_ASKED;
     transaction->awaited++;
@@ -189,7 +195,7 @@ static void free_and_answer(struct shard *shard, struct transaction *transaction
     const struct origin origin = transaction->origin;
     struct blob reply = transaction->reply;
     struct blob detail = transaction->detail;
-    const struct result result = {
+    struct result result = {
         .outcome = transaction->failure,
         .regions = transaction->regions,
         .no_ops = transaction->no_ops,
@@ -197,6 +203,11 @@ static void free_and_answer(struct shard *shard, struct transaction *transaction
         .object = transaction->failure == OUTCOME_DONE ? blob_view(&reply) : (struct view){0},
         .detail = blob_view(&detail),
     };
+    if (transaction->failure == OUTCOME_BUSY && transaction->postponed_bytes > 0) {
+        result = large_reads_postponement(shard, transaction->postponed_bytes + transaction->read_bytes);
+    }
+    const bool is_postponed =
+        result.outcome == OUTCOME_BUSY && large_reads_intercept(shard, &transaction->operation, &origin, &result);
     list_remove(&transaction->all);
     timers_cancel(&shard->timers, &transaction->alarm.timer);
     arena_release(&transaction->declared.arena);
@@ -204,7 +215,9 @@ static void free_and_answer(struct shard *shard, struct transaction *transaction
     blob_give(&shard->blobs, &transaction->events);
     blob_give(&shard->blobs, &transaction->published);
     pool_give(&shard->transactions->pool, transaction);
-    origin_answer(shard, &origin, &result);
+    if (!is_postponed) {
+        origin_answer(shard, &origin, &result);
+    }
     blob_give(&shard->blobs, &reply);
     blob_give(&shard->blobs, &detail);
 }
@@ -339,6 +352,12 @@ static bool was_paused(const struct shard *shard, const struct transaction *tran
 
 static void finish_run(struct shard *shard, struct transaction *transaction) {
     const struct scripting *scripting = transaction_run_scripting(transaction);
+    const size_t bytes = script_large_bytes(shard, scripting, &transaction->operation);
+    if (large_writes_must_wait(shard, &transaction->operation, &transaction->origin, bytes)) {
+        transaction->postponed_bytes = bytes;
+        end_with(shard, transaction, OUTCOME_BUSY, (struct view){0});
+        return;
+    }
     blob_give(&shard->blobs, &transaction->reply);
     transaction->reply = blob_copy(&shard->blobs, buffer_view(&scripting->reply));
     if (!no_op_keys_find(shard, transaction)) {
@@ -404,7 +423,7 @@ static void run(struct shard *shard, struct transaction *transaction, uint64_t s
 /* Returns false if the transaction has run out of time or memory, or a request has failed. */
 static bool check_limits(struct shard *shard, struct transaction *transaction) {
     bool is_late = transaction_left_ms(shard, transaction) == 0;
-    if (transaction->read_bytes > shard->load.budget.transaction_bytes) {
+    if (transaction->read_bytes + transaction->postponed_bytes > shard->load.budget.transaction_bytes) {
         end_with(shard, transaction, OUTCOME_REFUSED, VIEW(LIMIT_ERROR_TRANSACTION_MEMORY));
     } else if (is_late && transaction->leases.is_long && !transaction->had_conflict && must_stay_short(shard)) {
         end_with(shard, transaction, OUTCOME_REFUSED, VIEW(LIMIT_ERROR_OLD_MEMBER));
@@ -552,6 +571,7 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
         /* The coordinator is gone, or its answer cannot be read. Nothing is written yet, so another may be asked. */
         transaction->must_restart = true;
     } else {
+        transaction->postponed_bytes += large_reads_postponed_bytes(result);
         transaction_take_failure(shard, transaction, result);
     }
     const struct result paged = {.outcome = OUTCOME_REFUSED, .detail = VIEW(OLD_FORMAT_AWAITS_UPGRADE)};

@@ -1,0 +1,29 @@
+#include "coordinator/large_writes.h"
+
+#include "front/postponed.h"
+#include "shared/shard_state.h"
+
+/* Delegated operations must keep their order. */
+bool large_writes_may_postpone(const struct shard *shard, const struct operation *operation,
+                               const struct origin *origin) {
+    const bool reads_key = operation->kind == OPERATION_EXPIRE ||
+                           (operation->kind == OPERATION_PUT && (operation->flags & OPERATION_READS) != 0);
+    if (!reads_key || (operation->flags & OPERATION_DELEGATED) != 0 || shard->load.budget.shared == NULL) {
+        return false;
+    }
+    return origin->kind == ORIGIN_CLIENT ? postponed_lacks_reservation(shard->front, origin->token)
+                                         : origin->may_postpone;
+}
+
+bool large_writes_is_large(const struct shard *shard, size_t bytes) {
+    enum { SMALL_WRITES = 512 }; /* fit into the clients' share without a reservation */
+    const struct memory_budget *budget = shard->load.budget.shared;
+    return budget != NULL && bytes > budget->tight_bytes / SMALL_WRITES;
+}
+
+bool large_writes_must_wait(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                            size_t bytes) {
+    return large_writes_is_large(shard, bytes) && large_writes_may_postpone(shard, operation, origin) &&
+           (origin->kind != ORIGIN_CLIENT ||
+            !postponed_reserve_write(shard->front, origin->token, bytes, shard_now(shard)));
+}
