@@ -597,6 +597,9 @@ static void run_parked(struct shard *shard, const struct parked *parked) {
     case PARKED_NODE_READ:
         node_reads_resume(shard, body);
         break;
+    case PARKED_EXPIRY_CHECK:
+        expiry_announcer_on_loaded(shard, parked->request);
+        break;
     case PARKED_WATCH:
         watchers_check_key(shard, blob_view(&parked->key));
         break;

@@ -202,48 +202,64 @@ void expiry_announcer_on_alarm(struct shard *shard) {
     }
 }
 
-static void end_check(struct shard *shard, struct expiry_entry *entry, const struct result *result) {
+/* Returns false if the check must wait for the disk. `object` is NULL after such a wait. */
+static bool end_check(struct shard *shard, struct expiry_entry *entry, enum outcome outcome,
+                      const struct object *object) {
     const struct partition partition = entry->partition;
     const uint64_t at_ms = expiry_position_ms(entry->earliest.due.ns);
     const struct request *holder = key_lock_holder(shard, expiry_entry_key(entry));
     bool may_be_renewed =
         holder != NULL && request_has(holder, OPERATION_HOLD) && shard_wall(shard).ms < at_ms + TRANSACTION_WAIT_MS;
-    struct object object = object_empty();
     const bool is_announcer = state_of(shard, partition)->is_announcer;
-    const bool is_read = result->outcome == OUTCOME_DONE &&
-                         (result->object.size == 0 || object_decode(result->object, &shard->scratch, &object));
-    if (is_announcer && is_read && !may_be_renewed && expiry_queue_confirm(shard, entry, &object)) {
-        return;
+    if (is_announcer && outcome == OUTCOME_DONE && !may_be_renewed) {
+        const enum storage_status status = expiry_queue_confirm(shard, entry, object);
+        if (status == STORAGE_FOUND || status == STORAGE_PENDING) {
+            return status == STORAGE_FOUND;
+        }
     }
-    if (!is_announcer || (result->outcome != OUTCOME_BUSY && shard_wall(shard).ms > at_ms + GIVE_UP_MS)) {
+    if (!is_announcer || (outcome != OUTCOME_BUSY && shard_wall(shard).ms > at_ms + GIVE_UP_MS)) {
         shard->notifications->dropped += is_announcer ? 1 : 0;
         expiry_queue_remove(shard, entry);
-        return;
+        return true;
     }
-    if (is_read || result->outcome == OUTCOME_BUSY) {
+    if (outcome == OUTCOME_DONE || outcome == OUTCOME_BUSY) {
         pause_for(shard, partition, HEARTBEAT_MS / 2); /* until the next tick */
     } else {
         lose_touch(shard, partition);
     }
     expiry_queue_put_back(shard, entry);
+    return true;
 }
 
-void expiry_announcer_answered(struct shard *shard, uint64_t token, const struct result *result) {
+/* Tree nodes stay in memory only while something is parked on their key, so a later retry could miss them again. */
+static void continue_check(struct shard *shard, uint64_t token, enum outcome outcome, const struct object *object) {
     struct expiry_announcer *announcer = shard->expiry_announcer;
     struct check *check = announcer != NULL ? &announcer->checks[token % CHECKS_MAX] : NULL;
     if (check == NULL || check->token != token) {
         return;
     }
-    if (check->entry != NULL) {
-        end_check(shard, check->entry, result);
+    if (check->entry != NULL && !end_check(shard, check->entry, outcome, object)) {
+        replica_park(shard, PARKED_EXPIRY_CHECK, expiry_entry_key(check->entry), token);
+        return;
     }
     check->token = 0;
     announcer->partitions[check->partition.value].has_news = true;
     announcer->check_count--;
     announcer->checked_bytes -= check->bytes;
-    if (announcer->check_count <= CHECKS_MAX / 2 && result->outcome == OUTCOME_DONE) {
+    if (announcer->check_count <= CHECKS_MAX / 2 && outcome == OUTCOME_DONE) {
         wake(shard);
     }
+}
+
+void expiry_announcer_answered(struct shard *shard, uint64_t token, const struct result *result) {
+    struct object object = object_empty();
+    const bool is_malformed = result->outcome == OUTCOME_DONE && result->object.size > 0 &&
+                              !object_decode(result->object, &shard->scratch, &object);
+    continue_check(shard, token, is_malformed ? OUTCOME_REFUSED : result->outcome, &object);
+}
+
+void expiry_announcer_on_loaded(struct shard *shard, uint64_t token) {
+    continue_check(shard, token, OUTCOME_DONE, NULL);
 }
 
 void expiry_announcer_on_scanned(struct shard *shard, uint64_t token, enum storage_status status,

@@ -318,16 +318,21 @@ static void announce_checked(struct shard *shard, const struct lookup *found, co
     }
 }
 
-bool expiry_queue_confirm(struct shard *shard, struct expiry_entry *entry, const struct object *object) {
-    struct lookup found = look_up(shard, entry->partition, arena_copy(&shard->scratch, expiry_entry_key(entry)));
+/* The header has the first and the last expiry of the fields. Only the tree has the times between. */
+static bool needs_expiry_tree(const struct lookup *found, const struct object *object) {
     const struct field_expiries fields = field_expiries_of(object);
+    return fields.first.ms <= found->taken_ms && fields.first.ms < fields.last.ms;
+}
+
+enum storage_status expiry_queue_confirm(struct shard *shard, struct expiry_entry *entry, const struct object *object) {
+    struct lookup found = look_up(shard, entry->partition, arena_copy(&shard->scratch, expiry_entry_key(entry)));
     const size_t record_bytes = entry->record_bytes;
     struct part_env *trees = NULL;
     struct copy copy;
-    if (fields.first.ms <= found.taken_ms &&
-        fields.first.ms < fields.last.ms) { /* only the tree has the times between */
-        if (replica_load_to_read(shard, found.partition, found.key, &copy) != STORAGE_FOUND) {
-            return false;
+    if (object == NULL || needs_expiry_tree(&found, object)) {
+        const enum storage_status status = replica_load_to_read(shard, found.partition, found.key, &copy);
+        if (status != STORAGE_FOUND) {
+            return status;
         }
         object = &copy.object;
         trees = &collections_access(shard, found.partition, found.key)->env;
@@ -335,13 +340,13 @@ bool expiry_queue_confirm(struct shard *shard, struct expiry_entry *entry, const
     const uint64_t first_ms = next_expiry_ms(shard, object, found.announced_ms, trees);
     const uint64_t next_ms = next_expiry_ms(shard, object, found.taken_ms, trees);
     if (trees != NULL && trees->failed != NULL) {
-        return false;
+        return orset_status(trees->failed) == FOREST_WAITING ? STORAGE_PENDING : STORAGE_ERROR;
     }
     announce_checked(shard, &found, object, first_ms);
     expiry_queue_remove(shard, entry);
     found.entry = NULL;
     set_entry(shard, &found, next_ms, record_bytes);
-    return true;
+    return STORAGE_FOUND;
 }
 
 /* ---- scans ---- */

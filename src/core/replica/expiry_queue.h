@@ -93,9 +93,9 @@ static inline struct view expiry_entry_key(const struct expiry_entry *entry) {
 
 /* Makes the partition's next due entry CHECKING, and stores it in `check`. False if none is due. */
 bool expiry_queue_take(struct shard *shard, struct partition partition, struct expiry_entry **check);
-/* Ends a check with what R replicas have. Returns false, and does nothing, if the fields of a hash are still on disk.
- */
-bool expiry_queue_confirm(struct shard *shard, struct expiry_entry *entry, const struct object *object);
+/* Ends a check with what R replicas have, and returns STORAGE_FOUND. Any other result leaves the check as it is. After
+ * STORAGE_PENDING, park on the key and call again with a NULL `object`: the fields of a hash are coming from disk. */
+enum storage_status expiry_queue_confirm(struct shard *shard, struct expiry_entry *entry, const struct object *object);
 /* These two also end a check. */
 void expiry_queue_put_back(struct shard *shard, struct expiry_entry *entry);
 void expiry_queue_remove(struct shard *shard, struct expiry_entry *entry);

@@ -198,6 +198,7 @@ enum parked_kind {
     PARKED_CATCH_UP,         /* `request` is its id (catch_ups.h) */
     PARKED_CATCH_UP_REQUEST, /* another replica's */
     PARKED_NODE_READ,        /* coordinator/node_reads.h */
+    PARKED_EXPIRY_CHECK,     /* `request` is its token (coordinator/expiry_announcer.h) */
 };
 
 void replica_park(struct shard *shard, enum parked_kind kind, struct view key, uint64_t request);
