@@ -197,7 +197,8 @@ struct hybrid_time collection_write_time(const struct object *object, struct hyb
     if (backdated_to.value == 0 || MUTANT(RESTORE_IS_NEWEST)) {
         return assigned;
     }
-    struct hybrid_time past = hybrid_time_max(object_greatest_time(object), flushed_until);
+    struct hybrid_time past =
+        object_is_placeholder(object) ? flushed_until : hybrid_time_max(object_greatest_time(object), flushed_until);
     if (object->collection != NULL && expiry_is_due(object->collection->expires_at, hybrid_time_wall(assigned))) {
         past = hybrid_time_max(past, hybrid_time_of_wall((struct wall_time){object->collection->expires_at.ms + 1}));
     }
@@ -211,6 +212,9 @@ bool collection_apply_effect(struct draft *draft, struct effect *effect, const s
     const bool was_absent = object_is_absent(object);
     const bool has_counters = object_has_element_counters(object);
     struct orset *set = effect->view != NULL && !has_counters ? effect->view : open_prepared(object, env);
+    if (effect->backdated_to.value != 0 && object_is_placeholder(object)) {
+        set->header.state.registers.greatest.value = 0; /* a placeholder's timestamp is its birth, and not a write */
+    }
     struct hybrid_time greatest = set->header.state.registers.greatest;
     struct hybrid_time time = collection_write_time(object, stamp->time, effect->backdated_to, set->floor);
     time.value = time.value > greatest.value ? time.value : greatest.value + 1;
