@@ -2,10 +2,12 @@
 """`gramme import` from sources that are behind, full, restarted or stopping, and from unusual files."""
 
 import contextlib
+import re
 import select
 import signal
 import socket
 import sys
+import tarfile
 import tempfile
 import threading
 from pathlib import Path
@@ -26,6 +28,12 @@ def replica_of(primary):
 
 def exit_code(importer):
     return importer.process.wait(harness.WAIT_SECONDS)
+
+
+def marker_of_0_3_0(source):
+    """What an interrupted import of that release has left, with the port of this source."""
+    with tarfile.open(harness.ROOT + "/tests/cluster/old_backups/0.3.0-import.tar.xz") as archive:
+        return re.sub(rb":\d+", b":%d" % source.port, archive.extractfile("marker").read())
 
 
 class Link:
@@ -87,18 +95,40 @@ def test_a_source_that_has_lost_data_changes_nothing_without_consent():
             redis.restart()
             importer.wait_for(FOLLOWING, times=2)
             redis.save()
-            redis("MSET", "counter", 2, "unsaved", 1)
+            redis("INCR", "counter")
             wanted = contents(redis)
             importer.wait_until(lambda: contents(node) == wanted, "the writes arrive")
             redis.restart()
             assert exit_code(importer) == 1 and LOST in importer.output()
         assert LOST in gramme("import", *words, "--follow", code=1)
-        ask(node, "SET", MARKER, address(redis))  # as release 0.3.0 wrote it
+        ask(node, "SET", MARKER, marker_of_0_3_0(redis))
         assert LOST in gramme("import", *words, "--follow", code=1)
         assert_same(contents(node), wanted)
         with Importer(*words, "--follow", "--replace") as importer:
             importer.wait_for(FOLLOWING)
         assert_same(contents(node), contents(redis))
+
+
+def test_an_import_of_0_3_0_continues_and_a_restart_brings_no_deleted_key_back():
+    with Redis("--repl-ping-replica-period", 3600) as redis, start_gramme() as cluster:
+        node = cluster.nodes[0]
+        redis("MSET", "copied", 1, "counter", 1)
+        ask(node, "MSET", "copied", 1, MARKER, marker_of_0_3_0(redis))
+        with Importer(redis.url, address(node), "--follow") as importer:
+            importer.wait_for(FOLLOWING)
+            assert ask(node, "GET", MARKER).startswith(b"gramme-import 2\n")
+            importer.process.send_signal(signal.SIGSTOP)
+            redis.save()
+            redis.restart()
+            redis("INCR", "counter")  # needs no consent, because the snapshot has all that the importer has read
+            importer.process.send_signal(signal.SIGCONT)
+            importer.wait_for(FOLLOWING, times=2)
+            redis.save()
+            redis("DEL", "copied")
+            importer.wait_until(lambda: not ask(node, "EXISTS", "copied"), "the deletion arrives")
+            redis.restart()
+            assert exit_code(importer) == 1 and LOST in importer.output()
+        assert ask(node, "MGET", "copied", "counter") == [None, b"2"]
 
 
 def test_an_interrupted_import_continues_after_ordinary_deletions():

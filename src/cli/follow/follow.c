@@ -121,7 +121,11 @@ static bool apply_batch(struct follower *follower, uint32_t database, size_t cou
             dirty[dirty_count++] = batch[i].key;
         }
     }
-    bool is_complete = replay_changes(&follower->import->target, &follower->changes, database, batch, count);
+    if (dirty_count < count) {
+        server_import_check_batch(follower->server);
+    }
+    bool is_complete =
+        job_ok(follower->job) && replay_changes(&follower->import->target, &follower->changes, database, batch, count);
     server_import_keys(follower->server, &follower->updates, database, dirty, dirty_count);
     arena_release(&arena);
     return is_complete;

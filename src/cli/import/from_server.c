@@ -35,7 +35,7 @@ bool server_import_open(struct server_import *server, const struct address *addr
 
 /* Asking all primaries of a Redis Cluster for each batch would be slow, and their data is replaced only with a new
  * generation. A single server can be a replica, which loads a snapshot without closing its connections. */
-static void check_history_of_batch(struct server_import *server) {
+void server_import_check_batch(struct server_import *server) {
     if (server->source.kind == REMOTE_REDIS || server->checked_generation != server->source.generation) {
         server->checked_generation = server->source.generation;
         source_history_check(server);
@@ -52,7 +52,7 @@ static void copy_batch(struct server_import *server, struct pass *pass, uint32_t
         changes_begin_copy(changes, database, copies[i].key, copies[i].estimated_bytes >= replayed_bytes);
     }
     fetch_values(&server->source, &pipeline, copies, count, replayed_bytes);
-    check_history_of_batch(server);
+    server_import_check_batch(server);
     copier_run(&server->import->copier, pass, database, copies, count);
     for (size_t i = 0; replays && i < count; i++) {
         if (copies[i].state == COPY_ENCODED) {
@@ -97,22 +97,38 @@ static bool source_has_database(struct remote *source, uint32_t database) {
     return exists;
 }
 
-static bool take_absent_keys(struct import *import, uint32_t database, const struct view *keys, size_t count) {
+static bool take_absent_keys(struct import *import, struct pass *pass, uint32_t database, const struct view *keys,
+                             size_t count) {
     struct key_copy *copies = heap_take(count * sizeof(*copies));
     for (size_t i = 0; i < count; i++) {
         copies[i] = (struct key_copy){.key = keys[i], .state = COPY_ABSENT};
     }
-    copier_run(&import->copier, &import->pass, database, copies, count);
+    copier_run(&import->copier, pass, database, copies, count);
     heap_give(copies);
     return job_ok(&import->job);
 }
 
-size_t server_import_find_missing(struct server_import *server, uint32_t database, const struct view *keys,
-                                  size_t count, struct view *ret_missing) {
+uint64_t server_import_compare(struct server_import *server, uint32_t database, const struct view *keys, size_t count) {
+    struct pass pass = {.mode = MODE_COMPARE};
     if (!source_has_database(&server->source, database)) {
-        memcpy(ret_missing, keys, count * sizeof(*keys));
-        return count;
+        take_absent_keys(server->import, &pass, database, keys, count);
+        return pass.different;
     }
+    struct key_copy *copies = fetch_sizes(&server->source, database, keys, count);
+    for (size_t done = 0; done < count && job_ok(&server->import->job);) {
+        struct pipeline pipeline = {.database = database};
+        size_t batch = fetch_batch_count(copies + done, count - done);
+        fetch_values(&server->source, &pipeline, copies + done, batch, FETCH_NO_POSITIONS);
+        copier_run(&server->import->copier, &pass, database, copies + done, batch);
+        pipeline_release(&pipeline);
+        done += batch;
+    }
+    heap_give(copies);
+    return pass.different;
+}
+
+static size_t find_missing(struct server_import *server, uint32_t database, const struct view *keys, size_t count,
+                           struct view *ret_missing) {
     struct pipeline pipeline = {.database = database};
     size_t missing_count = 0;
     for (size_t i = 0; i < count; i++) {
@@ -132,10 +148,11 @@ size_t server_import_find_missing(struct server_import *server, uint32_t databas
 static bool take_target_page(void *self, uint32_t database, const struct view *keys, size_t count) {
     struct server_import *server = self;
     if (!source_has_database(&server->source, database)) {
-        return source_history_check(server) && take_absent_keys(server->import, database, keys, count);
+        return source_history_check(server) &&
+               take_absent_keys(server->import, &server->import->pass, database, keys, count);
     }
     struct view *extra = heap_take(count * sizeof(*extra));
-    size_t extra_count = server_import_find_missing(server, database, keys, count, extra);
+    size_t extra_count = find_missing(server, database, keys, count, extra);
     bool goes_on = take_source_page(server, database, extra, extra_count);
     heap_give(extra);
     return goes_on;

@@ -8,9 +8,10 @@
 struct server_import {
     struct import *import;
     struct remote source;
-    struct buffer libraries;     /* the source's last list (copy/libraries.h) */
-    struct changes *changes;     /* NULL unless the source is followed */
-    uint64_t checked_generation; /* of the source, when its history was last checked */
+    struct buffer libraries;                 /* the source's last list (copy/libraries.h) */
+    struct changes *changes;                 /* NULL unless the source is followed */
+    uint64_t checked_generation;             /* of the source, when its history was last checked */
+    struct stream_position checked_position; /* likewise, of a single server; Gramme has no later write */
     /* May be NULL. Called after each page of a pass, which ends early if it returns false. */
     bool (*after_page)(void *self);
     void *self;
@@ -22,9 +23,10 @@ void server_import_close(struct server_import *server);
 void server_import_libraries(struct server_import *server, struct pass *pass);
 bool server_import_keys(struct server_import *server, struct pass *pass, uint32_t database, const struct view *keys,
                         size_t count);
-/* Selects the keys that the source does not have, and returns their number. */
-size_t server_import_find_missing(struct server_import *server, uint32_t database, const struct view *keys,
-                                  size_t count, struct view *ret_missing);
+/* Call it before a batch of changes is written. Fails the job if the source may have lost data. */
+void server_import_check_batch(struct server_import *server);
+/* Names those of the keys that differ, and returns their number. Changes nothing. */
+uint64_t server_import_compare(struct server_import *server, uint32_t database, const struct view *keys, size_t count);
 /* Runs the import's `pass` over all keys of the source, and over the target's other keys if that pass compares.
  * Returns false if it ended early. */
 bool server_import_pass(void *server);

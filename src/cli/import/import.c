@@ -4,6 +4,9 @@
 #include "cli/remote/topology.h"
 #include "cli/wait_healthy.h"
 
+/* A marker of format 1 is only the source's name. */
+#define MARKER_FORMAT_2 "gramme-import 2"
+
 static bool stop_at_first_key(void *self, uint32_t database, const struct view *keys, size_t count) {
     (void)self, (void)database, (void)keys, (void)count;
     return false;
@@ -17,7 +20,8 @@ static bool check_target(struct import *import) {
     struct remote *target = &import->target;
     const struct resp_reply *marker = remote_ask(target, NULL, 0, WORDS(VIEW("GET"), VIEW(IMPORT_MARKER_KEY)));
     struct view history = marker->text;
-    import->resumes = view_equal(text_split(&history, '\n'), import->source_name);
+    const bool has_history = view_equal(text_split(&history, '\n'), VIEW(MARKER_FORMAT_2));
+    import->resumes = view_equal(has_history ? text_split(&history, '\n') : marker->text, import->source_name);
     buffer_append_view(&import->history, import->resumes ? history : VIEW(""));
     if (!remote_expect(target, marker, "GET")) {
         return false;
@@ -40,8 +44,10 @@ static bool check_target(struct import *import) {
 void import_mark(struct import *import) {
     if (import_writes(import)) {
         struct buffer marker = {0};
+        const bool has_history = buffer_size(&import->history) > 0;
+        buffer_append_view(&marker, has_history ? VIEW(MARKER_FORMAT_2 "\n") : VIEW(""));
         buffer_append_view(&marker, import->source_name);
-        if (buffer_size(&import->history) > 0) {
+        if (has_history) {
             buffer_append_byte(&marker, '\n');
             buffer_append_view(&marker, buffer_view(&import->history));
         }

@@ -1,8 +1,8 @@
 /* What the ways of importing share: their options, and the rules for writing to the target.
  *
  * An import replaces keys, so it refuses a target that has any, unless they come from an unfinished import of the same
- * source. IMPORT_MARKER_KEY names that source on its first line, and then has the `history`. It is the only state that
- * outlives the process. */
+ * source. IMPORT_MARKER_KEY names that source and has the `history` (docs/internals/import.md). It is the only state
+ * that outlives the process. */
 #ifndef GRAMME_CLI_IMPORT_IMPORT_H
 #define GRAMME_CLI_IMPORT_IMPORT_H
 

@@ -1,5 +1,7 @@
 #include "cli/import/source_history.h"
 
+#include "cli/copy/fetch.h"
+#include "cli/copy/libraries.h"
 #include "cli/remote/key_scan.h"
 
 #include <inttypes.h>
@@ -11,6 +13,13 @@ enum { ROLE_PRIMARY, ROLE_REPLICA };
 
 struct shard_identity {
     uint64_t fields[FIELD_COUNT];
+};
+
+struct source_state {
+    struct buffer history;
+    /* These two are zero for a Redis Cluster. */
+    struct stream_position position;
+    struct stream_position origin; /* the first byte that the server lacks of the stream before its own */
 };
 
 static struct shard_identity take_identity(struct view *history) {
@@ -33,7 +42,7 @@ static const struct resp_reply *ask_when_linked(struct remote *source, struct re
     return info;
 }
 
-static void append_identity(struct remote *source, struct remote_node *node, struct buffer *history) {
+static void append_identity(struct remote *source, struct remote_node *node, struct source_state *state) {
     const struct resp_reply *info = ask_when_linked(source, node);
     char line[128];
     remote_expect(source, info, "INFO");
@@ -41,17 +50,22 @@ static void append_identity(struct remote *source, struct remote_node *node, str
              reply_info(info, "master_host").size > 0 ? ROLE_REPLICA : ROLE_PRIMARY,
              hash64(view_of_string(node->address.text), 0), node->run_id, hash64(reply_info(info, "master_replid"), 0),
              hash64(reply_info(info, "master_replid2"), 0));
-    buffer_append_view(history, view_of_string(line));
+    buffer_append_view(&state->history, view_of_string(line));
+    if (source->kind == REMOTE_REDIS) {
+        state->position = fetch_position_of(info);
+        state->origin = (struct stream_position){hash64(reply_info(info, "master_replid2"), 0),
+                                                 text_number(reply_info(info, "second_repl_offset"))};
+    }
 }
 
-static bool read_history(struct remote *source, struct buffer *ret_history) {
+static bool read_state(struct remote *source, struct source_state *ret_state) {
     uint64_t generation;
     do {
         generation = source->generation;
-        buffer_clear(ret_history);
+        buffer_clear(&ret_state->history);
         for (struct remote_node *node = source->nodes; node != NULL; node = node->next) {
             if (node->is_shard) {
-                append_identity(source, node, ret_history);
+                append_identity(source, node, ret_state);
             }
         }
     } while (job_ok(source->job) && generation != source->generation);
@@ -82,45 +96,58 @@ static bool continues_all(struct view now, struct view before) {
     return is_continued;
 }
 
-static bool is_expiring(struct remote *target, uint32_t database, struct view key) {
-    enum { NO_TTL = -1, CLOCK_MARGIN_MS = 1000 };
-    const struct resp_reply *ttl = remote_ask(target, NULL, database, WORDS(VIEW("PTTL"), key));
-    return remote_expect(target, ttl, "PTTL") && ttl->integer != NO_TTL && ttl->integer <= CLOCK_MARGIN_MS;
+static bool has_lost_nothing(const struct server_import *server, const struct source_state *now) {
+    const struct stream_position read = server->checked_position;
+    return continues_all(buffer_view(&now->history), buffer_view(&server->import->history)) ||
+           (read.history != 0 && now->origin.history == read.history && now->origin.offset > read.offset);
 }
 
-static bool expect_keys_in_source(void *self, uint32_t database, const struct view *keys, size_t count) {
-    struct server_import *server = self;
-    struct job *job = &server->import->job;
-    struct arena arena = {0};
-    struct view *missing = ARENA_ARRAY(&arena, struct view, count);
-    size_t missing_count = server_import_find_missing(server, database, keys, count, missing);
-    for (size_t i = 0; i < missing_count && job_ok(job); i++) {
-        if (!is_expiring(&server->import->target, database, missing[i])) {
-            job_fail(job,
-                     "the source may have lost data in a restart: it lacks keys that Gramme has, such as %s in "
-                     "database %u. Gramme keeps its keys. Restore the source and run the import again, or run it "
-                     "with --replace to delete those keys from Gramme",
-                     quote(missing[i]).text, database);
-        }
+static bool are_keys_equal(void *server, uint32_t database, const struct view *keys, size_t count) {
+    return server_import_compare(server, database, keys, count) == 0;
+}
+
+static bool are_libraries_equal(struct server_import *server) {
+    struct pass pass = {.mode = MODE_COMPARE};
+    struct buffer list = {0};
+    if (libraries_fetch(&server->source, &list)) {
+        libraries_copy(&server->import->copier, &pass, buffer_view(&list), VIEW(""));
     }
-    arena_release(&arena);
-    return job_ok(job);
+    const bool has_lost_one = buffer_size(&list) < buffer_size(&server->libraries);
+    buffer_release(&list);
+    return pass.different == 0 && !has_lost_one;
+}
+
+/* A key that only the source has may be one whose deletion it has lost. Without a history nothing suggests a restart,
+ * so such a key is taken for one that has not been copied yet. */
+static bool expect_equal_data(struct server_import *server) {
+    struct import *import = server->import;
+    job_print(&import->job, "the source may have restarted, so it is compared with Gramme before anything is written");
+    return (key_scan(&import->target, are_keys_equal, server) &&
+            (buffer_size(&import->history) == 0 ||
+             (are_libraries_equal(server) && key_scan(&server->source, are_keys_equal, server)))) ||
+           job_fail(&import->job,
+                    "the source may have lost data in a restart: it differs from Gramme, which keeps its keys. Restore "
+                    "the source and run the import again, or run it with --replace to make Gramme equal to the source");
 }
 
 bool source_history_start(struct server_import *server) {
-    return read_history(&server->source, &server->import->history);
+    struct source_state now = {0};
+    const bool is_read = read_state(&server->source, &now);
+    buffer_swap(&now.history, &server->import->history);
+    buffer_release(&now.history);
+    return is_read;
 }
 
 bool source_history_check(struct server_import *server) {
     struct import *import = server->import;
-    struct buffer now = {0};
-    if (import_writes(import) && read_history(&server->source, &now) &&
-        !view_equal(buffer_view(&now), buffer_view(&import->history)) &&
-        (continues_all(buffer_view(&now), buffer_view(&import->history)) ||
-         key_scan(&import->target, expect_keys_in_source, server))) {
-        buffer_swap(&now, &import->history);
+    struct source_state now = {0};
+    if (import_writes(import) && read_state(&server->source, &now) &&
+        !view_equal(buffer_view(&now.history), buffer_view(&import->history)) &&
+        (has_lost_nothing(server, &now) || expect_equal_data(server))) {
+        buffer_swap(&now.history, &import->history);
         import_mark(import);
     }
-    buffer_release(&now);
+    server->checked_position = now.position;
+    buffer_release(&now.history);
     return job_ok(&import->job);
 }
