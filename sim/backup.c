@@ -44,6 +44,10 @@ static void on_received(struct sim_session *session, struct view bytes) {
         backup->polled_nodes |= commit_summary_covers(&summary, cluster->nodes[i].id) ? 1u << i : 0;
     }
     backup_cut_polled(&backup->cut, &summary, (struct poll_times){backup->sent_ms, now_ms(backup)});
+    if (backup->cut.verdict == CUT_REGION_BEHIND) {
+        backup->plan.copies_all_regions = true;
+        backup->cut = (struct backup_cut){.copies_all_regions = true};
+    }
     buffer_clear(&backup->input);
     continue_after(backup, backup->cut.delay_ms);
 }

@@ -1,5 +1,5 @@
-/* A client that takes a backup as `gramme backup` does (store/backup_cut.h). It opens the snapshots of the running
- * nodes one after the other, in the order of their indexes. */
+/* A client that takes a backup as `gramme backup --to` does (store/backup_cut.h). It opens the snapshots of the
+ * running nodes one after the other, in the order of their indexes. */
 #ifndef GRAMME_SIM_BACKUP_H
 #define GRAMME_SIM_BACKUP_H
 

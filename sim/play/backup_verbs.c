@@ -15,7 +15,8 @@ static void begin_backup(struct player *player, struct view *line) {
 static void await_backup(struct player *player, struct view *line) {
     static const char *const verdicts[] = {[CUT_INCONSISTENT] = "inconsistent",
                                            [CUT_UNCHECKED] = "unchecked",
-                                           [CUT_CONSISTENT_IN_REGION] = "consistent-in-region",
+                                           [CUT_REGION_UNREACHABLE] = "region-unreachable",
+                                           [CUT_REGION_BEHIND] = "region-behind",
                                            [CUT_CONSISTENT] = "consistent"};
     const struct sim_backup *backup = &player->backup;
     char sum[32];
@@ -28,6 +29,7 @@ static void await_backup(struct player *player, struct view *line) {
     (void)snprintf(sum, sizeof(sum), "%lld",
                    (long long)backup_contents_sum(&backup->contents, play_take_word(line), &player->world.scratch));
     play_set_variable(player, VIEW("cut"), view_of_string(verdicts[backup->cut.verdict]));
+    play_set_variable(player, VIEW("copied"), backup->plan.copies_all_regions ? VIEW("all") : VIEW("local"));
     play_set_variable(player, VIEW("sum"), arena_copy(&player->texts, view_of_string(sum)));
 }
 

@@ -22,6 +22,7 @@ struct backup {
     uint64_t token;
     struct instant since;
     uint64_t checkpoint; /* the id of a staged one, or 0 */
+    unsigned marks;
     char path[PATH_SIZE];
     char partial[PATH_SIZE];
     char problem[PATH_SIZE + NODE_LEAF_TEXT_SIZE + 64]; /* an error line; empty: it was made */
@@ -97,6 +98,7 @@ static bool fill(struct backup *backup) {
         return false;
     }
     describe(backup, began); /* after the copy, because the format of the store can change meanwhile */
+    backup_manifest_mark(&backup->reply, backup->marks);
     bool is_synced = folder_sync(inside);
     (void)snprintf(inside, sizeof(inside), "%s/" BACKUP_MANIFEST, backup->partial);
     is_synced = is_synced && folder_write_file(inside, buffer_view(&backup->reply)) && folder_sync(backup->partial);
@@ -205,7 +207,9 @@ const char *backup_begin(struct loop *loop, struct view argument, uint64_t token
     (void)snprintf(backup->path, sizeof(backup->path), "%.*s", (int)path.size, (const char *)path.data);
     (void)snprintf(backup->partial, sizeof(backup->partial), "%.*s.partial-%016llx%08x", (int)path.size,
                    (const char *)path.data, (unsigned long long)node->run, atomic_fetch_add(&node->backups, 1));
-    (void)view_to_uint64(view_slice(argument, 0, digits), &backup->checkpoint);
+    const bool has_marks = digits > 0 && path.size > 0;
+    backup->marks = has_marks ? (unsigned)(argument.data[digits - 1] - '0') : 0;
+    (void)view_to_uint64(view_slice(argument, 0, has_marks ? digits - 1 : digits), &backup->checkpoint);
     if (path.size > 0) {
         log_event(CONFIG_LOG_INFO, "backup-begun", "path=\"%s\"", backup->path);
     }

@@ -8,15 +8,14 @@
 #ifndef GRAMME_SERVER_BACKUP_H
 #define GRAMME_SERVER_BACKUP_H
 
+#include "server/backup_format.h"
 #include "server/loop.h"
 
 #define BACKUP_MANIFEST "gramme.backup"
-/* The store's data format follows, because an older release would skip newer records as damaged. */
-#define BACKUP_FORMAT_PREFIX "gramme-backup "
 
 /* As driver->backup (shared/driver.h): NULL, and shard_backup_done() follows; or why not. One at a time.
- * The argument is an absolute path, the decimal id of a checkpoint to stage, or such an id and then the path to move
- * that checkpoint to (rocksdb/backup/staged_checkpoint.h). */
+ * The argument is an absolute path, the decimal id of a checkpoint to stage, or such an id, one digit with the
+ * manifest's marks, and the path to move that checkpoint to (rocksdb/backup/staged_checkpoint.h). */
 const char *backup_begin(struct loop *loop, struct view argument, uint64_t token);
 /* Serves GRAMME.SNAPSHOT (rocksdb/backup/snapshots.h) in the same way. OPEN is answered with the manifest. */
 const char *backup_serve(struct loop *loop, struct view argument, uint64_t token);

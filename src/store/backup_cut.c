@@ -6,22 +6,19 @@ enum {
     LAST_ATTEMPT = 6,
     POLL_DELAY_MS = 2,
     RETRY_DELAY_MS = 700, /* grows with each attempt, so that clients get most of the time */
-    AWAITED_LAG_MS_MAX = 10000,
 };
 
 static bool stayed_idle(struct commit_activity before, struct commit_activity after) {
     return !before.is_committing && !after.is_committing && before.fingerprint == after.fingerprint;
 }
 
-/* A region that is unreachable or far behind must not prevent the backup of another. */
 static bool awaits_other_regions(const struct backup_cut *cut, const struct commit_summary *summary) {
-    return cut->copies_all_regions ||
-           (!summary->lacks_remote_quorum && summary->lag_ms <= AWAITED_LAG_MS_MAX && cut->attempt < LAST_ATTEMPT);
+    return cut->copies_all_regions || !summary->lacks_remote_quorum;
 }
 
 /* A lag counts only if it was sampled after all commits had ended, which takes a second poll. */
 static void note_remote_writes(struct backup_cut *cut, const struct commit_summary *summary, struct poll_times times) {
-    const bool is_unchanged = cut->polls > 1 && stayed_idle(cut->before.local, summary->local) &&
+    const bool is_unchanged = (cut->attempt > 0 || cut->polls > 1) && stayed_idle(cut->before.local, summary->local) &&
                               stayed_idle(cut->before.remote, summary->remote);
     cut->idle_since_ms = is_unchanged ? cut->idle_since_ms : times.answered_ms;
     if (cut->copies_all_regions || !summary->has_other_regions) {
@@ -35,7 +32,7 @@ static void note_remote_writes(struct backup_cut *cut, const struct commit_summa
 
 static void begin_checking(struct backup_cut *cut) {
     cut->state = CUT_CHECKING;
-    cut->verb = cut->attempt == 0 ? POLL_PEEK : POLL_RESUME;
+    cut->verb = cut->verb == POLL_PEEK ? POLL_PEEK : POLL_RESUME;
 }
 
 static void drain(struct backup_cut *cut, const struct commit_summary *summary, struct poll_times times) {
@@ -64,24 +61,27 @@ static enum cut_verdict judge(const struct backup_cut *cut, const struct commit_
     if (cut->has_remote_writes && stayed_idle(cut->before.remote, after->remote)) {
         return CUT_CONSISTENT;
     }
-    return cut->copies_all_regions ? CUT_INCONSISTENT : CUT_CONSISTENT_IN_REGION;
+    return awaits_other_regions(cut, after) ? CUT_INCONSISTENT : CUT_REGION_UNREACHABLE;
 }
 
 static void check(struct backup_cut *cut, const struct commit_summary *summary) {
+    const bool awaits_lag = !cut->copies_all_regions && summary->has_other_regions && !summary->lacks_remote_quorum;
     cut->verdict = cut->has_snapshots ? judge(cut, summary) : cut->verdict;
-    const bool may_improve = cut->verdict == CUT_INCONSISTENT ||
-                             (cut->verdict == CUT_CONSISTENT_IN_REGION && awaits_other_regions(cut, summary));
-    if (!may_improve || cut->attempt == LAST_ATTEMPT) {
+    if (cut->verdict != CUT_INCONSISTENT || cut->attempt == LAST_ATTEMPT) {
+        const bool is_stuck_locally = cut->verb == POLL_RESUME && cut->before.local.is_committing;
+        cut->verdict =
+            cut->verdict == CUT_INCONSISTENT && awaits_lag && !is_stuck_locally ? CUT_REGION_BEHIND : cut->verdict;
         cut->state = CUT_DONE;
         return;
     }
     *cut = (struct backup_cut){
         .copies_all_regions = cut->copies_all_regions,
         .state = CUT_DRAINING,
-        .verb = POLL_PAUSE,
+        .verb = awaits_lag && summary->lag_ms > summary->pause_ms ? POLL_PEEK : POLL_PAUSE,
         .delay_ms = cut->attempt * RETRY_DELAY_MS,
-        .verdict = cut->verdict,
         .attempt = cut->attempt + 1,
+        .before = cut->before,
+        .idle_since_ms = cut->idle_since_ms,
     };
 }
 

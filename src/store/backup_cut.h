@@ -7,7 +7,8 @@
  *      DRAINING --nothing is committing--> SNAPSHOTTING --all are open--> CHECKING -----------+--> DONE
  *
  * The first attempt pauses nothing, and always opens snapshots. That suffices without transactions. Otherwise it has
- * flushed the write-ahead logs, which makes the pause of the next attempt short.
+ * flushed the write-ahead logs, which makes the pause of the next attempt short. No attempt pauses while the lag of
+ * a region that is not copied would outlast the pause.
  *
  * Invariant: the verdict describes the snapshots that were opened last. It rests on equal fingerprints before and after
  * them, and not on the pause or on any timeout. */
@@ -20,8 +21,9 @@ enum cut_state { CUT_DRAINING, CUT_SNAPSHOTTING, CUT_CHECKING, CUT_DONE };
 
 enum cut_verdict {
     CUT_INCONSISTENT,
-    CUT_UNCHECKED,            /* a member runs a release without commit polls */
-    CUT_CONSISTENT_IN_REGION, /* a transaction of another region may have arrived in part */
+    CUT_UNCHECKED,          /* a member runs a release without commit polls */
+    CUT_REGION_UNREACHABLE, /* a transaction of that other region may have arrived in part */
+    CUT_REGION_BEHIND,      /* likewise; a cut of all regions does not depend on their lag */
     CUT_CONSISTENT,
 };
 
@@ -39,7 +41,7 @@ struct backup_cut {
     int64_t began_ms;   /* likewise */
     bool has_snapshots; /* likewise */
     struct commit_summary before;
-    int64_t idle_since_ms;  /* the end of the first poll that found the activity of `before` */
+    int64_t idle_since_ms;  /* the end of the first poll, of any attempt, that found the activity of `before` */
     bool has_remote_writes; /* all commits of other regions have ended, and are on the nodes that are copied */
 };
 

@@ -31,6 +31,7 @@ void commit_report_encode(struct buffer *buffer, const struct commit_report *rep
     write_activity(buffer, report->activity);
     write_u32(buffer, report->lag_ms);
     write_u8(buffer, report->owes_hints);
+    write_u64(buffer, report->neighbours);
 }
 
 bool commit_report_decode(struct view bytes, struct commit_report *ret_report) {
@@ -40,6 +41,7 @@ bool commit_report_decode(struct view bytes, struct commit_report *ret_report) {
     ret_report->activity = read_activity(&reader);
     ret_report->lag_ms = read_u32(&reader);
     ret_report->owes_hints = read_u8(&reader) != 0;
+    ret_report->neighbours = read_u64(&reader);
     return reader_finished(&reader) && ret_report->shard_count > 0;
 }
 

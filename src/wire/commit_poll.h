@@ -31,15 +31,16 @@ struct commit_report {
     struct node_id node;
     uint8_t shard_count;
     struct commit_activity activity;
-    uint32_t lag_ms; /* the age of the oldest write that the shard has not shipped to the poll's region */
-    bool owes_hints; /* to a reachable replica */
+    uint32_t lag_ms;     /* the age of the oldest write that the shard has not shipped to the poll's region */
+    bool owes_hints;     /* to a reachable replica */
+    uint64_t neighbours; /* a digest of the members of its region that the shard hears, itself included */
 };
 
 struct commit_summary {
     struct commit_activity local;  /* of the region that serves the client */
     struct commit_activity remote; /* of all other regions */
-    uint32_t lag_ms;
-    uint32_t pause_ms; /* for how long transactions wait at most */
+    uint32_t lag_ms;               /* UINT32_MAX if it is unknown */
+    uint32_t pause_ms;             /* for how long transactions wait at most */
     bool owes_hints;
     bool has_other_regions;
     bool has_old_member; /* which cannot be polled */

@@ -5,19 +5,38 @@ import os
 import random
 import shutil
 import sys
+import tarfile
 import tempfile
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from harness import Cluster, run_tests, wait_until
+from harness import ROOT, Cluster, run_tests, wait_until
 from regions import RegionCluster
 from rolling import wait_healthy
-from test_backup import Folder, back_up
+from test_backup import Folder, address, back_up
 from test_collected_backups import ALONE, collect, kinds, restore, result_of, run
 
 ACCOUNTS = [f"account{index}" for index in range(30)]
 PAY = "for i, key in ipairs(KEYS) do redis.call('INCRBY', key, i == 1 and 1 - #KEYS or 1) end"
+
+
+def formats(backup):
+    return {manifest.read_text().split()[1] for manifest in Path(backup).glob("*/gramme.backup")}
+
+
+def missing(backup):
+    return kinds(result_of("backup", "--verify", backup, code=1)["missing"])
+
+
+def test_a_backup_of_0_3_0_is_restored_without_the_marker_of_its_import():
+    """Release 0.3.0 collected the archive's backup with --regions, after an interrupted import of two keys."""
+    with Folder() as folder, Cluster(1, settings=ALONE) as cluster:
+        with tarfile.open(ROOT + "/tests/cluster/old_backups/0.3.0-import.tar.xz") as archive:
+            archive.extractall(folder)
+        assert formats(folder + "/backup") == {"2"} and result_of("backup", "--verify", folder + "/backup")["keys"] == 3
+        restore(cluster, folder + "/backup")
+        assert run(cluster.nodes[0], [["DBSIZE"], ["GET", "string"], ["LPOP", "list", 9]]) == [2, b"v", [b"a", b"b"]]
 
 
 def test_backups_under_transactions_add_up():
@@ -63,15 +82,28 @@ def test_repeated_restores_into_a_new_cluster_bring_keys_back_and_double_nothing
             assert run(target, reads) == run(source, reads), flags
 
 
-def test_an_unreachable_region_fails_a_restore_and_a_backup_of_all_regions():
+def test_keys_that_expire_during_a_restore_do_not_fail_it():
+    with Folder() as folder, Cluster(1, settings=ALONE) as old, Cluster(1, settings=ALONE) as new:
+        run(old.nodes[0], [["SET", index, "v", "PX", 100 * index] for index in range(1, 100)])
+        collect(old, folder)
+        new.nodes[0].ask("CLIENT", "PAUSE", 1000, "WRITE")
+        assert restore(new, folder)["complete"]
+
+
+def test_an_unreachable_region_fails_restores_and_backups():
     with Folder() as folder, RegionCluster({"east": 1, "west": 1}, 1, 0, {"partitions": 16, "shards": 1}) as cluster:
         east, west = cluster.nodes
         wait_healthy(east)
         run(east, [["SET", "key", "old"]])
+        assert formats(collect(cluster, folder)["path"]) == {"1"}
+        result_of("backup", address(cluster), "--cluster", "--regions", folder + "/all")
+        assert formats(folder + "/all") == {"3"} and missing(f"{folder}/all/{east.id}") == {"other-region"}
         west.kill()
-        assert kinds(collect(cluster, folder)["notes"]) == {"other-region", "transactions"}
+        assert not result_of("backup", address(cluster), "--cluster", folder + "/east", code=1)["complete"]
+        for path in collect(cluster, folder, code=1)["path"], folder + "/east":
+            assert formats(path) == {"3"} and missing(path) == {"transactions"}
         lacking = collect(cluster, folder, "--regions", code=1)
-        assert kinds(result_of("backup", "--verify", lacking["path"], code=1)["missing"]) == {"other-region"}
+        assert missing(lacking["path"]) == {"other-region"}
         run(east, [["DEL", "key"]])
         assert "unseen-writes" in kinds(restore(cluster, folder, "--timeout", 1, "--accept-missing", code=1)["missing"])
         assert east.ask("GET", "key") is None

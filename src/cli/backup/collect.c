@@ -18,23 +18,36 @@ struct collector {
     const struct backup_options *options;
     struct arena arena;
     struct view cluster_id;
-    struct node_copy *copies;
-    size_t count;
+    struct node_copy *copies; /* of all members, the chosen ones first */
+    size_t member_count;
+    size_t count; /* of those that are copied */
+    enum member_scope scope;
     struct repository repository;
     struct restore_report report;
     json_t *removed;
     bool has_lost_data; /* older backups may have the only copy of it */
 };
 
-static void add_members(struct collector *collector, char *text, struct view asked_node) {
-    for (const char *line; (line = information_next_member_in(&text, collector->options->scope)) != NULL;) {
+static bool has_member(const struct collector *collector, struct node_id id) {
+    for (size_t i = 0; i < collector->member_count; i++) {
+        if (node_id_equal(collector->copies[i].cut.id, id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void add_members(struct collector *collector, struct view members, enum member_scope scope,
+                        struct view asked_node) {
+    char *text = memcpy(arena_take(&collector->arena, members.size), members.data, members.size);
+    for (const char *line; (line = information_next_member_in(&text, scope)) != NULL;) {
         struct node_copy copy = {.node = information_field(line, "id"), .timeout_s = collector->job->timeout_s};
-        if (node_id_from_text(copy.node.text, &copy.cut.id) &&
+        if (node_id_from_text(copy.node.text, &copy.cut.id) && !has_member(collector, copy.cut.id) &&
             address_parse(information_field(line, "address").text, &copy.address)) {
             copy.route =
                 view_equal(asked_node, view_of_string(copy.node.text)) ? collector->options->address : copy.address;
-            collector->copies = arena_grow(&collector->arena, collector->copies, collector->count, sizeof(copy));
-            collector->copies[collector->count++] = copy;
+            collector->copies = arena_grow(&collector->arena, collector->copies, collector->member_count, sizeof(copy));
+            collector->copies[collector->member_count++] = copy;
         }
     }
 }
@@ -55,7 +68,9 @@ static bool find_members(struct collector *collector) {
         job_fail(job, "%s %s", address->text, trouble_of_error(ids->text).text);
     } else {
         collector->cluster_id = arena_copy(&collector->arena, reply_field(ids, "cluster-id")->text);
-        add_members(collector, (char *)members.data + members.begin, reply_field(ids, "node-id")->text);
+        add_members(collector, buffer_view(&members), collector->scope, reply_field(ids, "node-id")->text);
+        collector->count = collector->member_count;
+        add_members(collector, buffer_view(&members), MEMBERS_ALL, reply_field(ids, "node-id")->text);
     }
     buffer_release(&members);
     client_release(&client);
@@ -92,45 +107,63 @@ static uint64_t copied_bytes(const struct collector *collector) {
     return bytes;
 }
 
-static void open_snapshots(struct collector *collector) {
+static enum cut_verdict open_snapshots(struct collector *collector) {
     const struct cut_plan plan = {
         .job = collector->job,
         .nodes = ARENA_ARRAY(&collector->arena, struct cut_node *, collector->count),
         .count = collector->count,
         .command = VIEW("GRAMME.SNAPSHOT"),
-        .copies_all_regions = collector->options->scope == MEMBERS_ALL,
+        .copies_all_regions = collector->scope == MEMBERS_ALL,
     };
-    struct buffer notes = {0};
     for (size_t i = 0; i < collector->count; i++) {
         plan.nodes[i] = &collector->copies[i].cut;
     }
-    cut_add_to_manifest(&notes, cut_take(&plan));
-    if (plan.copies_all_regions) {
-        manifest_add_number(&notes, "all-regions", 1);
-    }
-    for (size_t i = 0; i < collector->count; i++) {
-        collector->copies[i].notes = arena_copy(&collector->arena, buffer_view(&notes));
-    }
-    buffer_release(&notes);
+    return cut_take(&plan);
 }
 
-static void copy_nodes(struct collector *collector, const struct stored_backup *backup) {
-    enum { POLL_MS = 20 };
-    pthread_barrier_t start;
-    pthread_barrier_init(&start, NULL, (unsigned)collector->count + 1);
-    for (size_t i = 0; i < collector->count; i++) {
+/* Returns when the threads of the copies from `first` on are ready for the cut. */
+static void prepare_copies(struct collector *collector, const struct stored_backup *backup, size_t first,
+                           pthread_barrier_t *start) {
+    pthread_barrier_init(start, NULL, (unsigned)(collector->count - first) + 1);
+    for (size_t i = first; i < collector->count; i++) {
         struct node_copy *copy = &collector->copies[i];
         copy->folder = backup_path(backup->path, copy->node.text);
-        copy->start = &start;
+        copy->start = start;
         if (!collector->options->is_full) {
             find_previous(&collector->repository, copy);
         }
         int error = pthread_create(&copy->thread, NULL, node_copy_run, copy);
         ENSURE(error == 0);
     }
-    (void)pthread_barrier_wait(&start);
-    open_snapshots(collector);
-    (void)pthread_barrier_wait(&start);
+    (void)pthread_barrier_wait(start);
+}
+
+static void include_all_regions(struct collector *collector) {
+    collector->scope = MEMBERS_ALL;
+    collector->count = collector->member_count;
+    (void)restore_report_add(
+        &collector->report, FINDING_NOTE, "all-regions",
+        "the writes of another region did not arrive in time, so the backup needs the nodes of all regions");
+}
+
+static void copy_nodes(struct collector *collector, const struct stored_backup *backup) {
+    enum { POLL_MS = 20 };
+    const size_t chosen_count = collector->count;
+    pthread_barrier_t start_of_chosen;
+    pthread_barrier_t start_of_others;
+    prepare_copies(collector, backup, 0, &start_of_chosen);
+    enum cut_verdict verdict = open_snapshots(collector);
+    if (verdict == CUT_REGION_BEHIND) {
+        include_all_regions(collector);
+    }
+    prepare_copies(collector, backup, chosen_count, &start_of_others);
+    verdict = verdict == CUT_REGION_BEHIND ? open_snapshots(collector) : verdict;
+    cut_explain(&collector->report, verdict);
+    for (size_t i = 0; i < collector->count; i++) {
+        collector->copies[i].marks = cut_marks(verdict, collector->scope == MEMBERS_ALL);
+    }
+    (void)pthread_barrier_wait(&start_of_chosen);
+    (void)pthread_barrier_wait(&start_of_others);
     for (size_t i = 0; i < collector->count; i++) {
         while (pthread_tryjoin_np(collector->copies[i].thread, NULL) != 0) {
             if (isatty(STDERR_FILENO) != 0) {
@@ -139,7 +172,8 @@ static void copy_nodes(struct collector *collector, const struct stored_backup *
             job_sleep(collector->job, POLL_MS);
         }
     }
-    pthread_barrier_destroy(&start);
+    pthread_barrier_destroy(&start_of_chosen);
+    pthread_barrier_destroy(&start_of_others);
 }
 
 /* Opens the backup as a restore would. It stays partial if it has nothing to restore. */
@@ -151,7 +185,7 @@ static enum backup_state judge(struct collector *collector, const struct stored_
     struct backup_reader *reader =
         folders.count > 0 ? backup_reader_open(folders.paths, folders.count, &collector->report, error) : NULL;
     if (reader != NULL) {
-        backup_coverage_free(backup_coverage_new(reader, &collector->report));
+        backup_coverage_free(backup_coverage_new(reader, &collector->report, collector->scope));
         collector->has_lost_data = history_reports_lost_data(reader);
         backup_reader_close(reader);
         state = restore_report_is_complete(&collector->report) ? BACKUP_COMPLETE : BACKUP_INCOMPLETE;
@@ -264,7 +298,7 @@ static void make_backup(struct collector *collector) {
 }
 
 void backup_collect(struct job *job, const struct backup_options *options) {
-    struct collector collector = {.job = job, .options = options, .removed = json_array()};
+    struct collector collector = {.job = job, .options = options, .scope = options->scope, .removed = json_array()};
     restore_report_init(&collector.report);
     backup_allow_many_files();
     if (find_members(&collector)) {

@@ -1,9 +1,10 @@
 #include "cli/backup/coverage.h"
 
 #include "base/heap.h"
-#include "cli/backup/cut.h"
+#include "cli/backup/manifest.h"
 #include "members/roster.h"
 #include "ring/regions.h"
+#include "server/backup_format.h"
 
 #include <stdio.h>
 
@@ -20,6 +21,7 @@ struct backup_coverage {
     enum member_state *states; /* by position in the ring */
     uint32_t write_quorum;
     bool is_quorum_assumed;
+    bool needs_all_regions;
     bool has_several_regions; /* that are serving */
     json_t *lost_keys;        /* findings, made when they get their first item */
     json_t *outdated_keys;
@@ -212,11 +214,9 @@ static bool is_covered(const struct backup_coverage *coverage) {
 }
 
 /* With --regions, the operator has asked for the writes that have not left their region yet. */
-static void report_other_region(struct backup_coverage *coverage, const struct backup_reader *reader,
-                                struct region region) {
-    const bool is_wanted = manifest_number(buffer_view(&backup_reader_folder(reader, 0)->manifest), "all-regions") != 0;
+static void report_other_region(struct backup_coverage *coverage, struct region region) {
     (void)restore_report_add(
-        coverage->report, is_wanted ? FINDING_MISSING : FINDING_NOTE, "other-region",
+        coverage->report, coverage->needs_all_regions ? FINDING_MISSING : FINDING_NOTE, "other-region",
         "this is a backup of region %s; it may lack the writes of region %s that had not arrived there yet",
         ring_region_name(coverage->ring, ring_home(coverage->ring)), ring_region_name(coverage->ring, region));
 }
@@ -246,7 +246,7 @@ static void choose_region(struct backup_coverage *coverage, const struct backup_
     look_from(coverage, best, reader);
     for (struct region region = {0}; region.value < ring_region_count(coverage->ring); region.value++) {
         if (region.value != best.value && scores[region.value] > 0 && scores[region.value] < COVERED_SCORE) {
-            report_other_region(coverage, reader, region);
+            report_other_region(coverage, region);
         }
     }
 }
@@ -272,11 +272,25 @@ static void report_member_count(struct restore_report *report, const struct back
     }
 }
 
-struct backup_coverage *backup_coverage_new(const struct backup_reader *reader, struct restore_report *report) {
+static bool has_mark(const struct backup_reader *reader, const char *line) {
+    for (size_t i = 0; i < backup_reader_count(reader); i++) {
+        if (manifest_number(buffer_view(&backup_reader_folder(reader, i)->manifest), line) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct backup_coverage *backup_coverage_new(const struct backup_reader *reader, struct restore_report *report,
+                                            enum member_scope scope) {
     struct backup_coverage *coverage = heap_take_zeroed(sizeof(*coverage));
     coverage->report = report;
     coverage->ring = newest_ring(reader);
-    cut_add_to_report(report, cut_of_manifest(buffer_view(&backup_reader_folder(reader, 0)->manifest)));
+    coverage->needs_all_regions = scope == MEMBERS_ALL || has_mark(reader, BACKUP_LINE_ALL_REGIONS);
+    if (has_mark(reader, BACKUP_LINE_INCONSISTENT)) {
+        (void)restore_report_add(report, FINDING_MISSING, "transactions",
+                                 "the backup may have a part of a transaction");
+    }
     if (coverage->ring == NULL) {
         report_member_count(report, reader);
         return coverage;

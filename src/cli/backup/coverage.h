@@ -11,12 +11,15 @@
 #define GRAMME_CLI_BACKUP_COVERAGE_H
 
 #include "cli/backup/reader.h"
+#include "cli/information.h"
 #include "cli/restore/report.h"
 
 struct backup_coverage;
 
-/* Adds the members and partitions that the backups lack to the report, which must outlive the coverage. */
-struct backup_coverage *backup_coverage_new(const struct backup_reader *reader, struct restore_report *report);
+/* Adds the members and partitions that the backups lack to the report, which must outlive the coverage.
+ * MEMBERS_ALL demands every region, even if the manifests do not. */
+struct backup_coverage *backup_coverage_new(const struct backup_reader *reader, struct restore_report *report,
+                                            enum member_scope scope);
 void backup_coverage_free(struct backup_coverage *coverage);
 
 /* Adds the key to the report if damaged copies may have held its newest value. */

@@ -1,7 +1,7 @@
 #include "cli/backup/cut.h"
 
-#include "cli/backup/manifest.h"
 #include "cli/remote/remote.h"
+#include "server/backup_format.h"
 #include "server/clock.h"
 
 enum { BUSY_DELAY_MS = 100 };
@@ -95,40 +95,24 @@ enum cut_verdict cut_take(const struct cut_plan *plan) {
 
 /* ---- the verdict ---- */
 
-static const struct {
-    const char *name;
-    enum finding_weight weight;
-    const char *message;
-} flaws[CUT_CONSISTENT] = {
-    [CUT_INCONSISTENT] = {"inconsistent", FINDING_MISSING,
-                          "the backup may have a part of a transaction, because commits did not end or the nodes were "
-                          "too slow while they were paused; take another backup when the cluster is healthy"},
-    [CUT_UNCHECKED] = {"unchecked", FINDING_NOTE,
-                       "the backup may have a part of a transaction, because a node ran release 0.3.0 or earlier"},
-    [CUT_CONSISTENT_IN_REGION] = {"region", FINDING_NOTE,
-                                  "the backup may have a part of a transaction from another region, which was "
-                                  "unreachable or behind; a backup with --regions avoids that"},
-};
-
-void cut_add_to_manifest(struct buffer *manifest, enum cut_verdict verdict) {
-    if (verdict < CUT_CONSISTENT) {
-        buffer_append_view(manifest, VIEW("cut "));
-        buffer_append_view(manifest, view_of_string(flaws[verdict].name));
-        buffer_append_byte(manifest, '\n');
+unsigned cut_marks(enum cut_verdict verdict, bool copies_all_regions) {
+    if (verdict == CUT_UNCHECKED) {
+        return 0; /* the backup must serve for a rollback */
     }
+    return (copies_all_regions ? (unsigned)BACKUP_MARK_ALL_REGIONS : 0U) |
+           (verdict != CUT_CONSISTENT ? (unsigned)BACKUP_MARK_INCONSISTENT : 0U);
 }
 
-enum cut_verdict cut_of_manifest(struct view manifest) {
-    for (unsigned verdict = 0; verdict < CUT_CONSISTENT; verdict++) {
-        if (view_equal(manifest_value(manifest, "cut"), view_of_string(flaws[verdict].name))) {
-            return (enum cut_verdict)verdict;
-        }
-    }
-    return CUT_CONSISTENT;
-}
-
-void cut_add_to_report(struct restore_report *report, enum cut_verdict verdict) {
+void cut_explain(struct restore_report *report, enum cut_verdict verdict) {
+    static const char *const reasons[CUT_CONSISTENT] = {
+        [CUT_INCONSISTENT] = "commits did not end or the nodes were too slow while they were paused; take another "
+                             "backup when the cluster is healthy",
+        [CUT_UNCHECKED] = "a node runs release 0.3.0 or earlier",
+        [CUT_REGION_UNREACHABLE] = "another region is unreachable; add --regions if this machine can reach it",
+        [CUT_REGION_BEHIND] = "the writes of another region did not arrive in time; add --regions",
+    };
     if (verdict < CUT_CONSISTENT) {
-        (void)restore_report_add(report, flaws[verdict].weight, "transactions", "%s", flaws[verdict].message);
+        (void)restore_report_add(report, FINDING_NOTE, "transactions", "transactions may not be whole, because %s",
+                                 reasons[verdict]);
     }
 }

@@ -30,9 +30,9 @@ struct cut_plan {
 
 enum cut_verdict cut_take(const struct cut_plan *plan);
 
-/* The manifest's line is left out for a consistent cut, and by releases up to 0.3.0. */
-void cut_add_to_manifest(struct buffer *manifest, enum cut_verdict verdict);
-enum cut_verdict cut_of_manifest(struct view manifest);
-void cut_add_to_report(struct restore_report *report, enum cut_verdict verdict);
+/* For the manifests (server/backup_format.h). */
+unsigned cut_marks(enum cut_verdict verdict, bool copies_all_regions);
+/* Adds a note unless the cut is consistent. */
+void cut_explain(struct restore_report *report, enum cut_verdict verdict);
 
 #endif

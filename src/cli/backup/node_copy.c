@@ -216,7 +216,7 @@ static bool copy_snapshot(struct transfer *transfer) {
                                               : fail(transfer, "%s", transfer->client.error);
     }
     buffer_append_view(&transfer->manifest, buffer_view(&cut->reply));
-    buffer_append_view(&transfer->manifest, transfer->copy->notes);
+    backup_manifest_mark(&transfer->manifest, transfer->copy->marks);
     bool is_copied = copy_records(transfer);
     snapshot_request_encode(&request, &(struct snapshot_request){.verb = SNAPSHOT_CLOSE, .id = transfer->snapshot});
     if (transfer->client.descriptor >= 0) {

@@ -7,6 +7,7 @@
 #include "cli/random_number.h"
 #include "cli/remote/remote.h"
 #include "cli/troubles.h"
+#include "server/backup_format.h"
 #include "server/client.h"
 #include "wire/resp_writer.h"
 
@@ -38,6 +39,7 @@ struct copy {
 struct copies {
     struct copy *items;
     size_t count;
+    unsigned marks; /* of their manifests */
 };
 
 static struct copy *copies_add(struct copies *copies, const struct address *address) {
@@ -83,18 +85,17 @@ static bool copy_connect(struct copy *copy, struct view checkpoint) {
     return copy->cut.state == CUT_NODE_READY;
 }
 
-/* A node of release 0.3.0 or earlier has staged nothing, and makes its checkpoint now. The manifest cannot record an
- * inconsistent cut, so no folder is written for one. */
-static void copy_ask(struct copy *copy, struct view checkpoint, enum cut_verdict verdict) {
-    const struct view words[] = {VIEW("GRAMME.BACKUP"), view_of_string(copy->path), VIEW("FROM"), checkpoint};
+/* A node of release 0.3.0 or earlier has staged nothing, and makes its checkpoint now. */
+static void copy_ask(struct copy *copy, struct view checkpoint, enum cut_verdict verdict, unsigned marks) {
+    const char digit = (char)('0' + marks);
+    const struct view words[] = {VIEW("GRAMME.BACKUP"), view_of_string(copy->path), VIEW("FROM"), checkpoint,
+                                 view_of(&digit, 1)};
     struct cut_node *cut = &copy->cut;
     if (cut->state == CUT_NODE_REFUSED && verdict != CUT_UNCHECKED) {
         take_refusal(copy, buffer_view(&cut->reply));
-    } else if (cut->state == CUT_NODE_READY && verdict == CUT_INCONSISTENT) {
-        snprintf(copy->why, sizeof(copy->why), "transactions kept committing");
     } else if (cut->state != CUT_NODE_DISCONNECTED) {
         buffer_clear(&cut->request);
-        resp_write_command(&cut->request, words, cut->state == CUT_NODE_READY ? 4 : 2);
+        resp_write_command(&cut->request, words, cut->state == CUT_NODE_READY ? 5 : 2);
         copy->is_asked = client_send(&copy->client, buffer_view(&cut->request), ASK_MS);
     }
 }
@@ -134,15 +135,16 @@ static bool make_copies(struct job *job, struct copies *copies, enum member_scop
         plan.nodes[i] = &copies->items[i].cut;
     }
     const enum cut_verdict verdict = cut_take(&plan);
+    copies->marks = cut_marks(verdict, plan.copies_all_regions);
     for (size_t i = 0; i < copies->count; i++) {
-        copy_ask(&copies->items[i], view_of_string(checkpoint), verdict);
+        copy_ask(&copies->items[i], view_of_string(checkpoint), verdict, copies->marks);
     }
     for (size_t i = 0; i < copies->count; i++) {
         copy_await(&copies->items[i], job->timeout_s);
     }
     struct restore_report report;
     restore_report_init(&report);
-    cut_add_to_report(&report, verdict);
+    cut_explain(&report, verdict);
     restore_report_print(&report, job->command);
     restore_report_release(&report);
     arena_release(&arena);
@@ -194,12 +196,13 @@ static int print_copies(const struct command *command, const struct copies *copi
             command_complain(command, "the backup of %s failed: %s", copy->address.text, copy->why);
         }
     }
+    const bool is_complete = made == copies->count && (copies->marks & BACKUP_MARK_INCONSISTENT) == 0;
     if (json) {
-        printf("],\"complete\":%s}\n", made == copies->count ? "true" : "false");
+        printf("],\"complete\":%s}\n", is_complete ? "true" : "false");
     } else {
         printf("%zu of %zu nodes made a backup, each on its own machine\n", made, copies->count);
     }
-    return made == copies->count ? EXIT_CODE_OK : EXIT_CODE_FAILURE;
+    return is_complete ? EXIT_CODE_OK : EXIT_CODE_FAILURE;
 }
 
 void backup_on_nodes(struct job *job, const struct backup_options *options) {

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 static uint64_t count_live_keys(struct job *job, struct backup_reader *reader, struct restore_report *report) {
-    struct backup_coverage *coverage = backup_coverage_new(reader, report);
+    struct backup_coverage *coverage = backup_coverage_new(reader, report, MEMBERS_LOCAL);
     const struct wall_time now = {unix_time_ms()};
     bool shows_progress = isatty(STDERR_FILENO) != 0;
     struct arena arena = {0};

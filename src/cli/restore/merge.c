@@ -1,5 +1,6 @@
 /* Merges the keys of a backup into another cluster with their original versions, and reads a sample back. A key that
  * was deleted in that cluster would not come back in this way, so it is rewritten afterwards. */
+#include "cli/remote/reply.h"
 #include "cli/restore/pages.h"
 #include "cli/restore/run.h"
 #include "cli/restore/shown_key.h"
@@ -16,13 +17,14 @@
 
 #include <stdio.h>
 
-enum { SAMPLE = 100 };
+enum { SAMPLE = 100, CLOCK_MARGIN_MS = 2000, RETRY_DELAY_MS = 100 };
 
 struct sampled {
     struct buffer key;
     bool is_collection; /* then the only value is what DUMP gives */
     struct digest values[LIMIT_SIBLINGS];
     uint32_t count;
+    struct wall_time expires_at; /* of the value that expires first */
 };
 
 struct merger {
@@ -143,6 +145,10 @@ static void keep_sample(struct merger *merger, struct view key, const struct obj
     struct sampled *sampled = &merger->sample[place];
     buffer_clear(&sampled->key);
     buffer_append_view(&sampled->key, key);
+    sampled->expires_at = (struct wall_time){0};
+    for (uint32_t i = 0; i < object->value_count; i++) {
+        sampled->expires_at = expiry_sooner(sampled->expires_at, object->values[i].expiry.at);
+    }
     sampled->is_collection = latest != NULL && value_is_element(latest);
     if (sampled->is_collection) {
         sampled->values[0] = digest_of_collection(merger, object, value_kind(latest), now);
@@ -291,14 +297,21 @@ static bool holds(const struct resp_reply *reply, const struct sampled *sampled)
 }
 
 /* Asks as a client does, in the key's database. */
-static bool ask_for(struct merger *merger, const struct sampled *sampled, const struct resp_reply **ret_reply) {
+static bool ask_for(struct merger *merger, const struct sampled *sampled, int64_t deadline_ms,
+                    const struct resp_reply **ret_reply) {
     struct view key = buffer_view(&sampled->key);
     char number[4];
     int size = snprintf(number, sizeof(number), "%u", database_of_key(key));
     const struct view choice[] = {VIEW("SELECT"), view_of(number, (size_t)size)};
     const struct view request[] = {sampled->is_collection ? VIEW("DUMP") : VIEW("GRAMME.GET"), database_strip(key)};
-    return restore_ask(&merger->run->sender, choice, 2, ret_reply) &&
-           restore_ask(&merger->run->sender, request, 2, ret_reply);
+    while (restore_ask(&merger->run->sender, choice, 2, ret_reply) &&
+           restore_ask(&merger->run->sender, request, 2, ret_reply)) {
+        if (!reply_has_code(*ret_reply, "BUSY NOQUORUM NOREPLICAS") || clock_now_ms() >= deadline_ms) {
+            return true;
+        }
+        job_sleep(&merger->run->job, RETRY_DELAY_MS);
+    }
+    return false;
 }
 
 static bool is_among(const struct declined_keys *keys, const struct sampled *sampled) {
@@ -313,14 +326,21 @@ static bool is_among(const struct declined_keys *keys, const struct sampled *sam
 
 static void verify(struct merger *merger) {
     const struct restore *sender = &merger->run->sender;
+    const int64_t deadline_ms = clock_now_ms() + (int64_t)merger->run->job.timeout_s * 1000;
     json_t *finding = NULL;
     for (uint64_t i = 0; i < merger->sampled && i < SAMPLE; i++) {
         const struct resp_reply *reply;
         if (is_among(&sender->kept, &merger->sample[i]) || is_among(&sender->deleted, &merger->sample[i])) {
             continue;
         }
+        const bool is_equal =
+            ask_for(merger, &merger->sample[i], deadline_ms, &reply) && holds(reply, &merger->sample[i]);
+        if (!is_equal &&
+            expiry_is_due(merger->sample[i].expires_at, (struct wall_time){unix_time_ms() + CLOCK_MARGIN_MS})) {
+            continue;
+        }
         merger->run->verified_of++;
-        if (ask_for(merger, &merger->sample[i], &reply) && holds(reply, &merger->sample[i])) {
+        if (is_equal) {
             merger->run->verified++;
             continue;
         }

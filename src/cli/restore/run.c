@@ -2,9 +2,11 @@
 
 #include "cli/backup/history.h"
 #include "cli/backup/repository.h"
+#include "cli/remote/key_scan.h"
 #include "cli/remote/remote.h"
 #include "cli/restore/barrier.h"
 #include "cli/restore/settings.h"
+#include "cli/restore/staging.h"
 #include "ring/database.h"
 #include "ring/page.h"
 #include "server/clock.h"
@@ -17,9 +19,15 @@ static bool is_filtered(const struct restore_options *options) {
     return options->prefix.size > 0 || options->database != ALL_DATABASES;
 }
 
+/* A restored marker would let a finished import continue without consent, and overwrite what clients have written. */
+static bool is_work_in_progress(struct view stored) {
+    return view_equal(stored, VIEW(IMPORT_MARKER_KEY)) || staging_owns_key(stored);
+}
+
 static bool selects(const struct restore_options *options, struct view stored) {
     struct view key = page_owner(stored);
-    return (options->database == ALL_DATABASES || options->database == database_of_key(key)) &&
+    return !is_work_in_progress(key) &&
+           (options->database == ALL_DATABASES || options->database == database_of_key(key)) &&
            view_starts_with(database_strip(key), options->prefix);
 }
 
@@ -113,7 +121,7 @@ static void print_result(struct restore_run *run, bool is_sent, double seconds) 
 static bool write_keys(struct restore_run *run, bool is_same_cluster) {
     uint64_t flushed_ms = restore_ask_info(&run->sender, "gramme_flush_floor_ms");
     bool rewrites = is_same_cluster || flushed_ms != 0 || run->options.replaces;
-    run->coverage = backup_coverage_new(run->reader, &run->report);
+    run->coverage = backup_coverage_new(run->reader, &run->report, MEMBERS_LOCAL);
     run->is_checked = barrier_is_supported(run);
     bool is_sent = rewrites ? restore_by_rewriting(run, flushed_ms) : restore_by_merging(run);
     backup_coverage_free(run->coverage);

@@ -34,6 +34,18 @@ static bool succeeded(struct staging *staging, const struct resp_reply *reply) {
     return reply_is_error(reply) ? fail(staging, reply->text) : job_ok(staging->remote->job);
 }
 
+bool staging_owns_key(struct view stored) {
+    enum { RANDOM_DIGITS = 16 };
+    const struct view suffix = VIEW(RESTORE_BACKDATED_SUFFIX);
+    const size_t tail = VIEW(TEMPORARY_MARK).size + RANDOM_DIGITS;
+    size_t end = stored.size;
+    if (end >= suffix.size && view_equal(view_slice(stored, end - suffix.size, suffix.size), suffix)) {
+        end -= suffix.size;
+    }
+    return view_equal(stored, VIEW(STAGING_LIST)) ||
+           (end >= tail && view_starts_with(view_slice(stored, end - tail, tail), VIEW(TEMPORARY_MARK)));
+}
+
 /* Any client could have added a name to the list, so only names of the right form are deleted. */
 static void discard(struct remote *remote, struct view stored) {
     if (text_contains(stored, TEMPORARY_MARK)) {

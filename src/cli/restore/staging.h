@@ -22,6 +22,8 @@ struct staging {
     char error[256]; /* after STAGING_FAILED */
 };
 
+/* Whether the stored name is STAGING_LIST or that of a temporary key. */
+bool staging_owns_key(struct view stored);
 /* Deletes what interrupted restores have left behind. */
 void staging_clean_up(struct remote *remote);
 enum staging_outcome staging_restore(struct staging *staging, struct view stored_key,

@@ -85,32 +85,38 @@ static bool submit_poll(struct call *call) {
 
 enum { ID_DIGITS_MAX = 20 };
 
-/* The driver gets the id of the checkpoint, which may be empty, and then the path. */
-static void submit_to_folder(struct call *call, struct view id) {
-    uint8_t argument[ID_DIGITS_MAX + PATH_BYTES_MOST];
-    struct view path = path_clean(call->arguments[1], argument + id.size);
+/* The driver gets the id of the checkpoint and the digit of the marks, which may both be empty, and then the path. */
+static void submit_to_folder(struct call *call, struct view id, struct view marks) {
+    uint8_t argument[ID_DIGITS_MAX + 1 + PATH_BYTES_MOST];
+    struct view path = path_clean(call->arguments[1], argument + id.size + marks.size);
     if (call->arguments[1].size > PATH_BYTES_MOST || !path_is_plain(path)) {
         call_error(call, VIEW("ERR the backup folder must be an absolute path of at most 1024 bytes, without '.' or "
                               "'..' components, double quotes or control characters"));
         return;
     }
     memcpy(argument, id.data, id.size);
-    submit_backup(call, BACKUP_TO_FOLDER, view_of(argument, id.size + path.size));
+    memcpy(argument + id.size, marks.data, marks.size);
+    submit_backup(call, BACKUP_TO_FOLDER, view_of(argument, id.size + marks.size + path.size));
 }
 
-/* GRAMME.BACKUP path [FROM id] | STAGE id | PEEK | PAUSE | RESUME */
+static bool is_checkpoint_id(struct view word) {
+    uint64_t id;
+    return word.size <= ID_DIGITS_MAX && view_to_uint64(word, &id) && id != 0;
+}
+
+/* GRAMME.BACKUP path [FROM id marks] | STAGE id | PEEK | PAUSE | RESUME */
 void run_gramme_backup(struct call *call) {
     const struct view last = call->arguments[call->count - 1];
-    uint64_t id;
-    const bool ends_with_id = last.size <= ID_DIGITS_MAX && view_to_uint64(last, &id) && id != 0;
-    if (call->count == 3 && call_is(call, 1, VIEW("stage")) && ends_with_id) {
+    const bool ends_with_marks = last.size == 1 && last.data[0] >= '0' && last.data[0] <= '3';
+    if (call->count == 3 && call_is(call, 1, VIEW("stage")) && is_checkpoint_id(last)) {
         submit_backup(call, BACKUP_TO_FOLDER, last);
-    } else if (call->count == 4 && call_is(call, 2, VIEW("from")) && ends_with_id) {
-        submit_to_folder(call, last);
+    } else if (call->count == 5 && call_is(call, 2, VIEW("from")) && is_checkpoint_id(call->arguments[3]) &&
+               ends_with_marks) {
+        submit_to_folder(call, call->arguments[3], last);
     } else if (call->count > 2) {
         call_error(call, VIEW("ERR wrong number of arguments for 'gramme.backup' command"));
     } else if (!submit_poll(call)) {
-        submit_to_folder(call, VIEW(""));
+        submit_to_folder(call, VIEW(""), VIEW(""));
     }
 }
 

@@ -1,0 +1,23 @@
+/* The format number of a backup's manifest, and the lines that need format 3. A backup has the lowest format that can
+ * describe it, so an older release restores what it understands and refuses the rest. */
+#ifndef GRAMME_SERVER_BACKUP_FORMAT_H
+#define GRAMME_SERVER_BACKUP_FORMAT_H
+
+#include "base/buffer.h"
+
+/* At least the store's data format follows, because an older release would skip newer records as damaged. */
+#define BACKUP_FORMAT_PREFIX "gramme-backup "
+
+/* The values are sent in GRAMME.BACKUP, whose argument is their sum. */
+enum backup_mark {
+    BACKUP_MARK_ALL_REGIONS = 1,  /* the backup is complete only with the folders of every region */
+    BACKUP_MARK_INCONSISTENT = 2, /* it may have a part of a transaction */
+};
+
+#define BACKUP_LINE_ALL_REGIONS  "all-regions"
+#define BACKUP_LINE_INCONSISTENT "inconsistent"
+
+/* Adds a line for each mark, and raises the format if there is one. */
+void backup_manifest_mark(struct buffer *manifest, unsigned marks);
+
+#endif
