@@ -5,13 +5,14 @@
 
 #include <stdio.h>
 
-enum { PERIOD_MS_MAX = 3000, GAP_MS_MAX = 30 };
+enum { PERIOD_MS_MAX = 3000, COMBINED_PERIOD_MS_MAX = 800, GAP_MS_MAX = 30, CHECKS_IN_RECOVERY = 2 };
 
 static void judge(struct run *run) {
     const struct sim_backup *backup = &run->backups.backup;
     if (backup->cut.verdict != CUT_CONSISTENT || backup->missing_nodes > 0 || backup->contents.is_damaged) {
         return;
     }
+    run->backups.checks_left--;
     world_trace(&run->world, "a backup is checked after %u pauses", backup->cut.attempt);
     for (uint32_t branch = 0; branch < BANK_BRANCHES; branch++) {
         char prefix[32];
@@ -31,11 +32,16 @@ static void on_next(struct world *world, struct world_event *event) {
         judge(run);
         sim_backup_release(&backups->backup);
     }
+    if (backups->checks_left == 0) {
+        return;
+    }
     if (backups->backup.plan.asked == NULL && node_takes_part(asked)) {
         const uint32_t gap_ms = (uint32_t)rng_below(&backups->rng, GAP_MS_MAX);
-        sim_backup_start(&backups->backup, (struct sim_backup_plan){asked, VIEW("account:"), gap_ms, true});
+        const bool copies_all_regions = run->regions == NULL || rng_below(&backups->rng, 2) == 0;
+        sim_backup_start(&backups->backup,
+                         (struct sim_backup_plan){asked, VIEW("account:"), gap_ms, copies_all_regions});
     }
-    world_schedule(world, event, 1 + rng_below(&backups->rng, PERIOD_MS_MAX * NS_PER_MS));
+    world_schedule(world, event, 1 + rng_below(&backups->rng, backups->period_ms_max * NS_PER_MS));
 }
 
 /* sim/backup_contents.h cannot read the collections of release 0.2.0. With regions and no local faults, requests must
@@ -44,10 +50,17 @@ void bank_backups_start(struct run *run, const struct run_options *options) {
     const bool has_old_formats = run->plan.has_upgrade && run->plan.old_protocol == PROTOCOL_OF_RELEASE_0_2;
     rng_init(&run->backups.rng, hash64(VIEW("backups"), options->seed));
     run->backups.next.happen = on_next;
+    run->backups.period_ms_max = options->is_combined ? COMBINED_PERIOD_MS_MAX : PERIOD_MS_MAX;
+    run->backups.checks_left = UINT32_MAX;
     if (run->plan.has_bank && !options->is_basic && !has_old_formats &&
-        (run->regions == NULL || run->region_plan.has_local_faults) && rng_below(&run->backups.rng, 2) == 0) {
+        (run->regions == NULL || run->region_plan.has_local_faults) &&
+        (options->is_combined || rng_below(&run->backups.rng, 2) == 0)) {
         world_schedule(&run->world, &run->backups.next, NS_PER_S);
     }
+}
+
+void bank_backups_wind_down(struct run *run) {
+    run->backups.checks_left = CHECKS_IN_RECOVERY;
 }
 
 void bank_backups_stop(struct run *run) {

@@ -476,10 +476,11 @@ static void run_workloads(const struct run_options *options, struct run_result *
     } else {
         pass(run, options->time_ns);
     }
-    bank_backups_stop(run);
+    bank_backups_wind_down(run);
     if (!run->world.failed) {
         heal(run, ret_result);
     }
+    bank_backups_stop(run);
     converge(run, ret_result);
     if (!run->world.failed && run->regions != NULL && disk_loss_run(run->regions)) {
         converge(run, ret_result);
