@@ -69,12 +69,13 @@ def test_repeated_restores_into_a_new_cluster_bring_keys_back_and_double_nothing
     with Folder() as folder, Cluster(1, settings=ALONE) as old, Cluster(1, settings=ALONE) as new:
         source, target = old.nodes[0], new.nodes[0]
         run(source, [["SET", "string", "v"], ["INCRBY", "counter", 40], ["RPUSH", "list", "a", "b"],
-                     ["RPUSH", "large", *["x" * 10000] * 120]])
+                     ["RPUSH", "large", *["x" * 10000] * 120], ["ZADD", "z", 1, "a", 2, "b"], ["ZINCRBY", "z", 5, "a"]])
         collect(old, folder)
         run(target, [["SET", "counter", 40], ["RPUSH", "list", "a", "b"]])  # as an import would
         assert restore(new, folder)["kept"] == 2 and run(target, reads) == run(source, reads)
-        run(target, [["DEL", "string", "counter", "list", "large"]])
-        assert restore(new, folder)["restored"] == 4 and run(target, reads) == run(source, reads)
+        run(target, [["DEL", "string", "counter", "list", "large", "z"]])
+        assert restore(new, folder)["restored"] == 5 and run(target, reads) == run(source, reads)
+        assert restore(new, folder)["complete"]
         run(source, [["INCR", "counter"], ["RPUSH", "list", "c"], ["RPUSH", "large", "c"]])
         collect(old, folder)
         for flags in ["--replace"], []:
@@ -84,9 +85,8 @@ def test_repeated_restores_into_a_new_cluster_bring_keys_back_and_double_nothing
 
 def test_keys_that_expire_during_a_restore_do_not_fail_it():
     with Folder() as folder, Cluster(1, settings=ALONE) as old, Cluster(1, settings=ALONE) as new:
-        run(old.nodes[0], [["SET", index, "v", "PX", 100 * index] for index in range(1, 100)])
+        run(old.nodes[0], [["SET", index, "v", "PX", index] for index in range(1, 2000)])
         collect(old, folder)
-        new.nodes[0].ask("CLIENT", "PAUSE", 1000, "WRITE")
         assert restore(new, folder)["complete"]
 
 

@@ -105,8 +105,7 @@ unsigned cut_marks(enum cut_verdict verdict, bool copies_all_regions) {
 
 void cut_explain(struct restore_report *report, enum cut_verdict verdict) {
     static const char *const reasons[CUT_CONSISTENT] = {
-        [CUT_INCONSISTENT] = "commits did not end or the nodes were too slow while they were paused; take another "
-                             "backup when the cluster is healthy",
+        [CUT_INCONSISTENT] = "commits did not end or the nodes were too slow; try again on a healthy cluster",
         [CUT_UNCHECKED] = "a node runs release 0.3.0 or earlier",
         [CUT_REGION_UNREACHABLE] = "another region is unreachable; add --regions if this machine can reach it",
         [CUT_REGION_BEHIND] = "the writes of another region did not arrive in time; add --regions",

@@ -1,5 +1,6 @@
 /* Merges the keys of a backup into another cluster with their original versions, and reads a sample back. A key that
  * was deleted in that cluster would not come back in this way, so it is rewritten afterwards. */
+#include "cli/copy/key_copy.h"
 #include "cli/remote/reply.h"
 #include "cli/restore/pages.h"
 #include "cli/restore/run.h"
@@ -8,6 +9,7 @@
 
 #include "base/heap.h"
 #include "base/rng.h"
+#include "rdb/payload.h"
 #include "ring/database.h"
 #include "ring/page.h"
 #include "types/redis_payload.h"
@@ -124,13 +126,26 @@ static struct object living(const struct object *object, struct wall_time now, s
     return alive;
 }
 
-/* Whoever holds the same elements dumps them in the same order. */
+/* A rewritten collection can have its elements in another order, which this digest ignores. */
+static struct digest digest_of_dump(struct view payload) {
+    struct arena arena = {0};
+    struct key_copy copy = {0};
+    struct rdb_input input;
+    if (rdb_payload_open(payload, &input)) {
+        struct rdb_reader reader = rdb_reader_of(input, &arena);
+        copy.type = (uint8_t)rdb_read_fixed(&reader, 1);
+        key_copy_parse(&copy, &reader);
+    }
+    arena_release(&arena);
+    return copy.state == COPY_ENCODED ? copy.summary.digest : hash128(payload);
+}
+
 static struct digest digest_of_collection(struct merger *merger, const struct object *object, enum value_type kind,
                                           struct wall_time now) {
     buffer_clear(&merger->encoded);
     redis_payload_write(&merger->encoded,
                         &(struct redis_value){.collection = collection_of(object, kind, now, &merger->arena)});
-    return hash128(buffer_view(&merger->encoded));
+    return digest_of_dump(buffer_view(&merger->encoded));
 }
 
 /* Each key is as likely to be in the sample (reservoir sampling). */
@@ -283,7 +298,7 @@ static bool send_all_keys(struct merger *merger) {
 
 static bool holds(const struct resp_reply *reply, const struct sampled *sampled) {
     if (sampled->is_collection) {
-        return reply->kind == RESP_REPLY_BULK && digest_equal(hash128(reply->text), sampled->values[0]);
+        return reply->kind == RESP_REPLY_BULK && digest_equal(digest_of_dump(reply->text), sampled->values[0]);
     }
     bool holds_all = reply->kind == RESP_REPLY_ARRAY;
     for (uint32_t i = 0; holds_all && i < sampled->count; i++) {
