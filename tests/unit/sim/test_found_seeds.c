@@ -1,6 +1,6 @@
-/* Seeds that once found a bug. A change to the core can give a seed another
- * history, so most bugs that the simulator finds become planted bugs (base/mutant.h) instead. These runs take minutes
- * under sanitizers, so the `simulator` suite runs them without. */
+/* Seeds that once found a bug which has no test of its own. They protect little, because a change to the core gives a
+ * seed another history. Add none: write a scenario for a bug in the product, and a history for a bug in a checker.
+ * These runs take minutes under sanitizers, so the `simulator` suite runs them without. */
 #include "lives.h"
 
 #include <setjmp.h>
@@ -10,39 +10,30 @@
 
 #include <cmocka.h>
 
-/* 11: a replica that had missed a DEL gave the old TTL to the new collection's part. 12 is a correct run, in which a
- * part takes over the dot of a SET's value before it has the SET's removal. */
-static void seeds_that_found_bugs_in_upgrades_pass(void **state) {
-    static const struct {
-        uint64_t seed;
-        uint64_t operations_per_s;
-        uint32_t faults;
-    } found[] = {{11, 100, FAULT_BIT(STOP) | FAULT_BIT(MEMORY)}, {12, 300, FAULT_BIT(LOSS) | FAULT_BIT(PARTITION)}};
+/* A correct run, in which a part takes over the dot of a SET's value before it has the SET's removal. */
+static void the_seed_that_found_a_false_alarm_in_upgrades_passes(void **state) {
     (void)state;
-    for (size_t index = 0; index < sizeof(found) / sizeof(found[0]); index++) {
-        const struct run_options options = {.seed = found[index].seed,
-                                            .node_count = 3,
-                                            .shard_count = 1,
-                                            .client_count = 8,
-                                            .operations_per_s = found[index].operations_per_s,
-                                            .time_ns = 3 * TEN_SECONDS_NS,
-                                            .faults = found[index].faults,
-                                            .has_strict_quorums = true,
-                                            .has_frequent_faults = true,
-                                            .has_upgrade = true,
-                                            .is_basic = true,
-                                            .hashes = HASHES_ALONE,
-                                            .transactions = TRANSACTIONS_NONE,
-                                            .guests = GUESTS_NONE};
-        assert_true(live(&options).passed);
-    }
+    const struct run_options options = {.seed = 12,
+                                        .node_count = 3,
+                                        .shard_count = 1,
+                                        .client_count = 8,
+                                        .operations_per_s = 300,
+                                        .time_ns = 3 * TEN_SECONDS_NS,
+                                        .faults = FAULT_BIT(LOSS) | FAULT_BIT(PARTITION),
+                                        .has_strict_quorums = true,
+                                        .has_frequent_faults = true,
+                                        .has_upgrade = true,
+                                        .is_basic = true,
+                                        .hashes = HASHES_ALONE,
+                                        .transactions = TRANSACTIONS_NONE,
+                                        .guests = GUESTS_NONE};
+    assert_true(live(&options).passed);
 }
 
-/* 93000357: a transfer gave its locks so long a deadline that its client waited for 16 s. 93004607: EXPIRE brought back
- * an expired element that was still a value. 93004722: an LMOVE that converted both of its lists committed them at
- * once, and lost its item. */
+/* 93000357: a transfer gave its locks so long a deadline that its client waited for 16 s. 93004722: an LMOVE that
+ * converted both of its lists committed them at once, and lost its item. */
 static void seeds_that_found_bugs_in_collections_pass(void **state) {
-    static const uint64_t found[] = {93000357, 93004607, 93004722};
+    static const uint64_t found[] = {93000357, 93004722};
     (void)state;
     for (size_t index = 0; index < sizeof(found) / sizeof(found[0]); index++) {
         const struct run_options options = {
@@ -75,34 +66,8 @@ static void seeds_that_found_bugs_in_commits_pass(void **state) {
     }
 }
 
-/* A read whose message was lost did not ask the replicas that became reachable while it waited. */
-static void the_seed_that_found_a_stuck_read_passes(void **state) {
-    (void)state;
-    const struct run_options options = {.seed = 105,
-                                        .node_count = 4,
-                                        .shard_count = 1,
-                                        .client_count = 8,
-                                        .operations_per_s = 300,
-                                        .time_ns = TEN_SECONDS_NS,
-                                        .faults = FAULT_BIT(LOSS) | FAULT_BIT(CRASH),
-                                        .has_frequent_faults = true,
-                                        .has_upgrade = true,
-                                        .is_basic = true,
-                                        .draws_no_scenarios = true,
-                                        .hashes = HASHES_NONE,
-                                        .transactions = TRANSACTIONS_SOME,
-                                        .queues = QUEUES_ALONE,
-                                        .bank = BANK_NONE,
-                                        .guests = GUESTS_NONE};
-    assert_true(live(&options).passed);
-}
-
-static void seeds_that_found_bugs_in_quorums_and_events_pass(void **state) {
+static void seeds_that_found_bugs_in_events_pass(void **state) {
     static const struct run_options found[] = {
-        /* Half of the voters of the table of users abstained for good. */
-        {.seed = 940010, .time_ns = 2 * TEN_SECONDS_NS},
-        /* A strict read gave up without asking the third replica. */
-        {.seed = 940223, .time_ns = 3 * TEN_SECONDS_NS / 2, .checks_events = true},
         /* Overdue entries blocked the expiry queue after a restart. */
         {.seed = 940261, .time_ns = 3 * TEN_SECONDS_NS / 2, .checks_events = true},
         /* A full queue pushed out a key that had arrived after its expiry. */
@@ -118,53 +83,18 @@ static void seeds_that_found_bugs_in_quorums_and_events_pass(void **state) {
     }
 }
 
-static void seeds_that_found_bugs_in_locks_pass(void **state) {
-    static const uint64_t found[] = {
-        87002286, /* the lock of a refused SETTLE ended before its delta was sent again */
-        87003422, /* the checker did not let a marker that was written unread lose to a later timestamp */
-        87003498, /* the read for a lock went on long after its transaction's deadline */
-    };
-    (void)state;
-    for (size_t index = 0; index < sizeof(found) / sizeof(found[0]); index++) {
-        const struct run_options options = {.seed = found[index],
-                                            .node_count = 5,
-                                            .shard_count = 1,
-                                            .client_count = 1,
-                                            .operations_per_s = 10,
-                                            .time_ns = TEN_SECONDS_NS,
-                                            .is_basic = true,
-                                            .hashes = HASHES_NONE,
-                                            .transactions = TRANSACTIONS_NONE,
-                                            .bank = BANK_SOME,
-                                            .guests = GUESTS_NONE};
-        assert_true(live(&options).passed);
-    }
-}
-
 static void seeds_that_found_bugs_in_regions_pass(void **state) {
     static const uint64_t found[] = {
         31,     /* a header was refused for its epoch each time that it was retried */
         100059, /* the checker missed that a script had failed over with undeclared keys */
-        100084, /* after a lost ping, a long link kept being taken for silent */
         100154, /* each miss in a small, busy collection read thousands of tree nodes ahead */
         110209, /* the checker expected a long commit to end its failover */
         100247, /* a catch-up waited five minutes for an answer that was lost in a crash */
-        500537, /* the checker did not let a SET lose to a concurrent DEL with a later timestamp */
-        501280, /* the checker forgot the region of a read when the key converged during it */
-        500057, /* a coordinator that was low on memory kept restarting a catch-up */
-        502326, /* as 500537, for a read in a transaction */
-        502362, /* a failed flush arrived when a link healed, and held up increments */
         502061, /* the checker expected the second round of a DEL to reset a total that it had not read */
-        504438, /* the checker took a sync to another region for a read repair */
         900272, /* a client waited for a local catch-up that was queued behind one from another region */
         900086, /* the checker did not notice that a coordinator's disk had failed during a BLPOP */
-        901501, /* the checker expected a flush in doubt to survive the crash of the only node that knew of it */
-        901765, /* an addition without a read quorum missed a PERSIST */
         902790, /* a replica rejected the duplicate of a proposal that it had stored */
-        910153, /* XTRIM saw an XDEL in doubt that a later read missed */
         912727, /* the checker missed that a new node declines to coordinate until it has met a majority */
-        912997, /* a delayed shipment was passed on to a new replica, and brought back a deleted value */
-        920624, /* the checker kept waiting for a client that had stopped between WATCH and MULTI */
         931747, /* the checker did not count the replicas of a region that was handing off its data */
         934264, /* the checker did not expect a read to record an expiry */
     };
@@ -182,12 +112,10 @@ static void seeds_that_found_bugs_in_regions_pass(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(seeds_that_found_bugs_in_upgrades_pass),
+        cmocka_unit_test(the_seed_that_found_a_false_alarm_in_upgrades_passes),
         cmocka_unit_test(seeds_that_found_bugs_in_collections_pass),
         cmocka_unit_test(seeds_that_found_bugs_in_commits_pass),
-        cmocka_unit_test(the_seed_that_found_a_stuck_read_passes),
-        cmocka_unit_test(seeds_that_found_bugs_in_quorums_and_events_pass),
-        cmocka_unit_test(seeds_that_found_bugs_in_locks_pass),
+        cmocka_unit_test(seeds_that_found_bugs_in_events_pass),
         cmocka_unit_test(seeds_that_found_bugs_in_regions_pass),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

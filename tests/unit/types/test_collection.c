@@ -443,6 +443,18 @@ static void test_one_hour_holds_for_all_fields(void **state) {
     assert_int_equal(object_life(&persisted).expires_at_ms, 0);
 }
 
+static void test_a_new_ttl_does_not_bring_back_a_field_that_missed_the_old_one(void **state) {
+    struct object nothing = object_empty();
+    struct object object = set_at(*state, &nothing, 1, 10, "a", "1");
+    struct object other = set_at(*state, &object, 2, 30, "b", "2");
+    other = set_at(*state, &other, 2, 150, "c", "3");
+    object = expire_at(*state, &object, 20, 100);
+    object = merged(*state, &object, &other);
+    assert_fields(*state, &object, 155, "c=3");
+    object = expire_at(*state, &object, 160, 2000);
+    assert_fields(*state, &object, 1000, "c=3");
+}
+
 static void test_what_had_expired_stays_so(void **state) {
     struct object nothing = object_empty();
     struct object object = set_at(*state, &nothing, 1, 10, "a", "1");
@@ -599,6 +611,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_two_sides_of_a_cut_keep_their_fields, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_last_removal_leaves_a_tombstone, setup, teardown),
         cmocka_unit_test_setup_teardown(test_one_hour_holds_for_all_fields, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_new_ttl_does_not_bring_back_a_field_that_missed_the_old_one, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_what_had_expired_stays_so, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_later_kind_is_shown, setup, teardown),
         cmocka_unit_test_setup_teardown(test_kinds_stand_beside_each_other_until_one_is_written, setup, teardown),
