@@ -11,9 +11,7 @@
 #include "ring/page.h"
 #include "ring/slot.h"
 #include "types/type_call.h"
-#include "wire/limit_errors.h"
 #include "wire/message.h"
-#include "wire/old_format_errors.h"
 
 /* A batch with more keys is taken for a pipeline that a client library has wrapped in MULTI. */
 enum { SHORT_KEYS_MAX = 128 };
@@ -64,8 +62,8 @@ bool batch_exceeds_limits(const struct result *result, size_t key_count) {
     if (result->outcome != OUTCOME_REFUSED) {
         return result->outcome == OUTCOME_BUSY && key_count > MANY_LOCKS;
     }
-    return limit_error_in(result->detail) || view_equal(result->detail, VIEW(OLD_FORMAT_AWAITS_UPGRADE)) ||
-           view_equal(result->detail, VIEW(OLD_FORMAT_BEING_CONVERTED));
+    return reason_is_limit(result->reason) || result->reason == REASON_AWAITS_UPGRADE ||
+           result->reason == REASON_BEING_CONVERTED;
 }
 
 /* ---- single commands ---- */

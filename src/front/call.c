@@ -53,6 +53,11 @@ void call_wrong_arity(struct call *call, const struct command *command) {
     CALL_ERROR_OF(call, VIEW("ERR wrong number of arguments for '"), view_of(name, size), VIEW("' command"));
 }
 
+void call_limit_error(struct call *call, struct view text) {
+    call->front->has_met_limit = true;
+    call_error(call, text);
+}
+
 void call_expire_error(struct call *call) {
     char name[COMMAND_NAME_BYTES];
     size_t size = command_full_name(call->command, name);
@@ -128,9 +133,9 @@ static bool key_is_short(struct call *call, struct view key) {
     if (key.size <= LIMIT_KEY_BYTES) {
         return true;
     }
-    call_error(call, call->session->database == 0
-                         ? VIEW("ERR the key is longer than 65536 bytes")
-                         : VIEW("ERR the key is longer than 65528 bytes, the limit in databases 1 to 15"));
+    call_limit_error(call, call->session->database == 0
+                               ? VIEW("ERR the key is longer than 65536 bytes")
+                               : VIEW("ERR the key is longer than 65528 bytes, the limit in databases 1 to 15"));
     return false;
 }
 
@@ -155,7 +160,7 @@ bool call_value_fits(struct call *call, struct view value) {
     if (value.size <= LIMIT_VALUE_BYTES) {
         return true;
     }
-    call_error(call, VIEW("ERR the value is longer than 16777216 bytes"));
+    call_limit_error(call, VIEW("ERR the value is longer than 16777216 bytes"));
     return false;
 }
 
@@ -462,7 +467,7 @@ static void run_handler(struct call *call) {
     struct resp_limit limit = resp_limit_begin(call->reply, call->front->options.reply_bytes);
     command_handler_of(call->command)(call);
     if (!resp_limit_end(call->reply, limit)) {
-        call_error(call, VIEW(LIMIT_ERROR_REPLY));
+        call_limit_error(call, VIEW(LIMIT_ERROR_REPLY));
     }
 }
 

@@ -35,6 +35,7 @@ void call_refuse_unread(struct front *front, struct session *session, struct vie
 
 /* `text` begins with its code: "ERR syntax error". */
 void call_error(struct call *call, struct view text);
+void call_limit_error(struct call *call, struct view text); /* wire/limit_errors.h */
 void call_error_join(struct call *call, const struct view *pieces, size_t count);
 #define CALL_ERROR_OF(call, ...)                                                                                       \
     call_error_join((call), (const struct view[]){__VA_ARGS__},                                                        \

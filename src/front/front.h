@@ -181,9 +181,9 @@ struct front_call {
     struct wall_time wall;
 };
 /* Runs it in a session that is only for this, and appends its reply. The port answers each operation before submit()
- * returns. */
-void front_call(struct front *front, struct session *session, const struct front_call *called, struct arena *arena,
-                struct buffer *reply);
+ * returns. Returns REASON_LIMIT if the command has failed because of a limit, and otherwise REASON_NONE. */
+enum reason front_call(struct front *front, struct session *session, const struct front_call *called,
+                       struct arena *arena, struct buffer *reply);
 /* Lets a front for such commands answer INFO, CLUSTER and PUBLISH as `of_clients` does. Both ports must have the same
  * `self`. */
 void front_describe_node_as(struct front *front, const struct front *of_clients);

@@ -2,7 +2,6 @@
 
 #include "ring/database.h"
 #include "ring/slot.h"
-#include "wire/limit_errors.h"
 #include "wire/message.h"
 #include "wire/script_message.h"
 
@@ -15,8 +14,7 @@ static void finish_joint(struct answer *answer) {
 /* The command has met a large collection, and has written nothing. `extra` is its message. */
 static bool next_in_steps(struct answer *answer, struct operation *ret_operation) {
     struct script_message message;
-    if (answer->result->outcome != OUTCOME_REFUSED ||
-        !view_equal(answer->result->detail, VIEW(LIMIT_ERROR_NEEDS_STEPS))) {
+    if (answer->result->reason != REASON_NEEDS_STEPS) {
         return false;
     }
     struct view encoded = arena_copy(answer->arena, blob_view(&answer->pending->extra));

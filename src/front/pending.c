@@ -402,7 +402,9 @@ bool pending_is_long_read(const struct pending *pending, size_t bytes) {
 /* The result of a read can be dropped without harm. Returns the error that takes its place, or NULL. */
 static const struct result *refusal_of_read(struct front *front, struct flight *flight, const struct result *result) {
     static const struct result too_long = {
-        .outcome = OUTCOME_REFUSED, .detail = {(const uint8_t *)LIMIT_ERROR_REPLY, sizeof(LIMIT_ERROR_REPLY) - 1}};
+        .outcome = OUTCOME_REFUSED,
+        .reason = REASON_LIMIT,
+        .detail = {(const uint8_t *)LIMIT_ERROR_REPLY, sizeof(LIMIT_ERROR_REPLY) - 1}};
     static const struct result full = {.outcome = OUTCOME_REFUSED,
                                        .detail = {(const uint8_t *)BACKLOG_FULL_ERROR, sizeof(BACKLOG_FULL_ERROR) - 1}};
     const struct pending *pending = flight->pending;
@@ -429,9 +431,8 @@ static void limit_reads_on_copies(struct answer *answer) {
         pending->arena_start = arena_bytes(answer->arena);
     } else if (arena_bytes(answer->arena) > pending->arena_start + ARENA_GROWTH_BYTES_MAX) {
         pending->is_cut_short = true;
-        answer_count_failure(answer, OUTCOME_REFUSED,
-                             VIEW("ERR the values together are larger than the 256 MiB that one command may read "
-                                  "atomically; use fewer keys at a time"));
+        answer_count_limit(answer, VIEW("ERR the values together are larger than the 256 MiB that one command may read "
+                                        "atomically; use fewer keys at a time"));
     }
 }
 
@@ -479,6 +480,7 @@ void pending_answer(struct front *front, struct flight *flight, struct answer *a
     }
     const struct result *refusal = refusal_of_read(front, flight, answer->result);
     answer->result = refusal != NULL ? refusal : answer->result;
+    front->has_met_limit |= reason_is_limit(answer->result->reason);
     answer->pending = flight->pending;
     answer->part = flight->part;
     /* The next operation of a chain goes ahead of the session's later commands on the key. */
@@ -533,9 +535,8 @@ bool answer_keep(struct answer *answer, struct view bytes) {
     struct part *part = pending_part(pending, answer->part);
     pending->gathered_bytes += bytes.size;
     if (pending->gathered_bytes > answer->front->options.reply_bytes) {
-        answer_count_failure(answer, OUTCOME_REFUSED,
-                             pending->gathered_bytes > LIMIT_OUTPUT_BYTES ? VIEW(LIMIT_ERROR_VALUES)
-                                                                          : VIEW(LIMIT_ERROR_REPLY));
+        answer_count_limit(answer, pending->gathered_bytes > LIMIT_OUTPUT_BYTES ? VIEW(LIMIT_ERROR_VALUES)
+                                                                                : VIEW(LIMIT_ERROR_REPLY));
         return false;
     }
     answer->front->backlogs.gathered_bytes += bytes.size;
@@ -683,6 +684,16 @@ void scatter_continue(struct front *front, struct session *session) {
 void answer_error(struct answer *answer, struct view text) {
     latency_error(answer->front, text);
     resp_write_error(answer->reply, text);
+}
+
+void answer_limit_error(struct answer *answer, struct view text) {
+    answer->front->has_met_limit = true;
+    answer_error(answer, text);
+}
+
+void answer_count_limit(struct answer *answer, struct view text) {
+    answer->front->has_met_limit = true;
+    answer_count_failure(answer, OUTCOME_REFUSED, text);
 }
 
 void answer_relay(struct answer *answer, struct view reply) {

@@ -166,6 +166,9 @@ void scatter_continue(struct front *front, struct session *session);
 /* ---- replies from results ---- */
 
 void answer_error(struct answer *answer, struct view text);
+/* Like answer_error() and answer_count_failure(), for one of Gramme's own limits (wire/limit_errors.h). */
+void answer_limit_error(struct answer *answer, struct view text);
+void answer_count_limit(struct answer *answer, struct view text);
 /* A reply as it stands, which the owner of a key has written. */
 void answer_relay(struct answer *answer, struct view reply);
 /* False, with the error written, unless the operation was done or its condition did not hold. */

@@ -129,14 +129,15 @@ static const char *problem_of(const struct front *front, const struct front_call
                                                    : "ERR Wrong number of args calling Redis command from script";
 }
 
-void front_call(struct front *front, struct session *session, const struct front_call *called, struct arena *arena,
-                struct buffer *reply) {
+enum reason front_call(struct front *front, struct session *session, const struct front_call *called,
+                       struct arena *arena, struct buffer *reply) {
     const struct turn turn = {called->now, called->wall, arena};
     const char *problem = problem_of(front, called);
     if (problem != NULL) {
         resp_write_error(reply, view_of_string(problem));
-        return;
+        return REASON_NONE;
     }
+    front->has_met_limit = false;
     front->now = called->now;
     session_take_rights(front, session, called->rights);
     session->is_on_copies = true;
@@ -147,5 +148,7 @@ void front_call(struct front *front, struct session *session, const struct front
     ENSURE(did_run && session->in_flight == 0);
     *called->database = session->database;
     buffer_append_view(reply, buffer_view(&session->output));
+    const bool has_failed = view_starts_with(buffer_view(&session->output), VIEW("-"));
     buffer_clear(&session->output);
+    return has_failed && front->has_met_limit ? REASON_LIMIT : REASON_NONE;
 }

@@ -286,6 +286,7 @@ struct front {
     struct command_index commands;
     struct list sessions; /* in the order in which they were opened */
     struct epoch_sample last_epoch;
+    bool has_met_limit;          /* since front_call() began */
     struct list tombstone_holds; /* oldest first */
     struct pool session_pool;
     struct pool pending_pool;

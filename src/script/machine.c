@@ -187,6 +187,8 @@ void machine_begin(struct machine *machine, const struct script_run *run, const 
     machine->world = world;
     machine->end = MACHINE_GOES_ON;
     machine->end_line = 0;
+    machine->is_at_limit = false;
+    machine->has_limit_error = false;
     machine->was_refused_memory = false;
     machine->longest_string_bytes = 0;
     machine->steps_left = STEPS_PER_POLL;
@@ -223,5 +225,32 @@ int machine_stop(lua_State *lua, const char *error) {
 void machine_pass_on(lua_State *lua) {
     if (machine_of(lua)->end != MACHINE_GOES_ON) {
         (void)lua_error(lua);
+    }
+}
+
+static void push_message(lua_State *lua) {
+    if (lua_istable(lua, -1)) {
+        lua_pushliteral(lua, "err");
+        lua_rawget(lua, -2);
+    } else {
+        lua_pushvalue(lua, -1);
+    }
+}
+
+void machine_keep_limit_error(lua_State *lua) {
+    struct machine *machine = machine_of(lua);
+    push_message(lua);
+    lua_setfield(lua, LUA_REGISTRYINDEX, "limit error");
+    machine->is_at_limit = true;
+    machine->has_limit_error = true;
+}
+
+void machine_note_last_value(lua_State *lua) {
+    struct machine *machine = machine_of(lua);
+    if (machine->has_limit_error) {
+        push_message(lua);
+        lua_getfield(lua, LUA_REGISTRYINDEX, "limit error");
+        machine->is_at_limit = machine->is_at_limit || lua_rawequal(lua, -1, -2) != 0;
+        lua_pop(lua, 2);
     }
 }

@@ -39,7 +39,9 @@ struct machine {
     enum machine_end end; /* once it is set, each function that catches errors passes them on */
     const char *error;    /* MACHINE_ABORTED */
     bool was_refused_memory;
-    int end_line; /* of the script; 0: not known */
+    bool is_at_limit;     /* if the script ends with an error now, a limit is the cause */
+    bool has_limit_error; /* of this run, in the registry */
+    int end_line;         /* of the script; 0: not known */
 
     const struct script_run *run; /* NULL between two */
     const struct script_world *world;
@@ -75,6 +77,10 @@ void machine_update_hook(lua_State *lua);
 int machine_stop(lua_State *lua, const char *error);
 /* After an error was caught, which lies on top: raises it again if the script is at its end. */
 void machine_pass_on(lua_State *lua);
+/* A command has exceeded a limit, and its error is on top of the stack. */
+void machine_keep_limit_error(lua_State *lua);
+/* The script ends with the value on top of the stack. Sets `is_at_limit` if that is the kept error, or its message. */
+void machine_note_last_value(lua_State *lua);
 /* Frees all garbage, and polls the world in between. */
 void machine_collect(struct machine *machine, lua_State *lua, const struct script_world *world);
 

@@ -58,8 +58,12 @@ static enum reply_kind run_command(lua_State *lua) {
     arena_reset(&machine->arena);
     struct view *arguments = ARENA_ARRAY(&machine->arena, struct view, count);
     enum refusal refusal = read_arguments(lua, arguments, count);
+    machine->is_at_limit = false;
     if (refusal != REFUSAL_NONE) {
         reply_push_error(lua, view_of_string(refusals[refusal]));
+        if (refusal == REFUSAL_SIZE) {
+            machine_keep_limit_error(lua);
+        }
         return REPLY_ERROR;
     }
     script_spend(lua, CALL_STEPS);
@@ -72,7 +76,11 @@ static enum reply_kind run_command(lua_State *lua) {
         machine_stop(lua, NULL);
     }
     lua_settop(lua, 0); /* the arguments may have filled the stack */
-    return reply_push(lua, buffer_view(&machine->answer), machine->protocol);
+    const enum reply_kind kind = reply_push(lua, buffer_view(&machine->answer), machine->protocol);
+    if (machine->world->has_met_limit != NULL && machine->world->has_met_limit(machine->world->self)) {
+        machine_keep_limit_error(lua);
+    }
+    return kind;
 }
 
 static int call(lua_State *lua) {
@@ -91,6 +99,7 @@ static int check_command(lua_State *lua) {
     struct view *arguments = ARENA_ARRAY(&machine->arena, struct view, count);
     enum refusal refusal = read_arguments(lua, arguments, count);
     if (refusal != REFUSAL_NONE) {
+        machine->is_at_limit = refusal == REFUSAL_SIZE;
         return raise(lua, refusals[refusal]);
     }
     enum script_permission permission = SCRIPT_MAY;

@@ -3,6 +3,7 @@
 #include "base/float_text.h"
 #include "base/limits.h"
 #include "script/libraries.h"
+#include "script/machine.h"
 #include "wire/resp_writer.h"
 
 #include <lauxlib.h>
@@ -227,6 +228,7 @@ static struct view view_text(lua_State *lua, int index) {
 static void check_room(struct writing *writing, size_t more) {
     script_spend(writing->lua, 1 + more / BYTES_A_STEP);
     if (buffer_size(writing->reply) - writing->begin + more > LIMIT_OUTPUT_BYTES) {
+        machine_of(writing->lua)->is_at_limit = true;
         luaL_error(writing->lua, "the script's reply is too large: the limit is 64 MiB");
     }
 }

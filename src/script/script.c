@@ -7,7 +7,6 @@
 #include "script/own_libraries.h"
 #include "script/reply.h"
 #include "script/sandbox.h"
-#include "wire/limit_errors.h"
 #include "wire/resp_writer.h"
 
 #include <stdlib.h>
@@ -172,6 +171,7 @@ static int tell_error(lua_State *lua) {
         return 1;
     }
     lua_settop(lua, 1);
+    machine_note_last_value(lua);
     if (lua_istable(lua, 1)) {
         lua_pushliteral(lua, "err");
         lua_rawget(lua, 1);
@@ -223,6 +223,7 @@ static int run_function(lua_State *lua) {
         write_failure(lua, job->reply, status == LUA_ERRERR ? "ERR " : "");
         return 0;
     }
+    machine_note_last_value(lua);
     reply_write(lua, job->reply, run->protocol, machine->protocol);
     return 0;
 }
@@ -260,12 +261,6 @@ static void tidy(struct scripts *scripts, const struct script_world *world) {
     }
 }
 
-/* A command was refused for a limit, and the script did not recover from that. */
-static bool reports_limit(const struct buffer *reply, size_t begin) {
-    struct view text = view_slice(buffer_view(reply), begin, buffer_size(reply) - begin);
-    return text.size > 0 && text.data[0] == '-' && limit_error_in(text);
-}
-
 enum script_outcome script_run(struct scripts *scripts, const struct script_run *run, const struct script_world *world,
                                struct buffer *reply) {
     struct machine *machine = &scripts->machine;
@@ -292,11 +287,13 @@ enum script_outcome script_run(struct scripts *scripts, const struct script_run 
     if (is_function && (end != MACHINE_GOES_ON || machine->longest_string_bytes > KEPT_STRING_BYTES_MAX)) {
         library_drop_instance(machine->lua, run->library);
     }
+    const bool fails_at_limit =
+        machine->is_at_limit && buffer_size(reply) > begin && buffer_view(reply).data[begin] == '-';
     tidy(scripts, world);
     if (end != MACHINE_GOES_ON) {
         return end == MACHINE_ABORTED ? SCRIPT_ABORTED : SCRIPT_INTERRUPTED;
     }
-    return reports_limit(reply, begin) ? SCRIPT_ABORTED : SCRIPT_FINISHED;
+    return fails_at_limit ? SCRIPT_ABORTED : SCRIPT_FINISHED;
 }
 
 /* ---- registering a library ---- */

@@ -26,6 +26,8 @@ struct script_world {
     /* Runs a command, and appends its reply: one whole reply in RESP of that protocol, 2 or 3, which the script has
      * chosen. Returns false to interrupt the script. The arguments are valid until this returns. */
     bool (*call)(void *self, const struct view *arguments, size_t count, int protocol, struct buffer *reply);
+    /* Whether the last call has failed because of one of Gramme's own limits. */
+    bool (*has_met_limit)(void *self);
     /* redis.log(); level as Redis counts them, 0 to 3. */
     void (*log)(void *self, int level, struct view text);
     /* redis.acl_check_cmd() */

@@ -214,6 +214,7 @@ const char *redis_payload_read(struct view payload, const struct payload_context
     rdb_expect(reader, !is_empty || reader->unsupported != RDB_SUPPORTED);
     arena_release(&scratch);
     *ret_value = builder.value;
+    ret_value->exceeds_limit = builder.error == NULL && rdb_ok(reader) && reader->unsupported == RDB_LONG_STRING;
     return builder.error != NULL ? builder.error : error_of(reader);
 }
 

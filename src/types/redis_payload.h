@@ -10,6 +10,7 @@ struct redis_value {
     struct view string;
     struct collection *collection; /* NULL for a string */
     bool has_groups;               /* set by redis_payload_read() */
+    bool exceeds_limit;            /* why redis_payload_read() has failed */
     bool keeps_statistics;         /* redis_payload_write() includes those of a stream, which needs Redis 7 */
 };
 

@@ -81,7 +81,7 @@ void scan_reply(struct type_call *call, enum value_type kind, size_t replies,
         }
     }
     if (pattern_budget_is_spent(&budget)) {
-        type_error(call, VIEW(PATTERN_TOO_COMPLEX));
+        type_limit_error(call, VIEW(PATTERN_TOO_COMPLEX));
         return;
     }
     resp_write_array(call->reply, 2);

@@ -188,7 +188,8 @@ static void type_sort(struct type_call *call) {
         return;
     }
     if (!repeats_fit(&sorting, &texts)) {
-        type_error(call, VIEW("ERR the collection would be larger than SORT allows: repeated GET options may add at "
+        type_limit_error(call,
+                         VIEW("ERR the collection would be larger than SORT allows: repeated GET options may add at "
                               "most 1048576 elements or 64 MiB; use fewer GET options"));
         return;
     }

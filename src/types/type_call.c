@@ -19,6 +19,11 @@ void type_error(struct type_call *call, struct view text) {
     }
 }
 
+void type_limit_error(struct type_call *call, struct view text) {
+    call->reason = call->has_failed ? call->reason : REASON_LIMIT;
+    type_error(call, text);
+}
+
 void type_syntax_error(struct type_call *call) {
     type_error(call, VIEW("ERR syntax error"));
 }
@@ -193,6 +198,7 @@ bool type_run(struct type_call *call, const struct type_command *command, struct
     size_t before = buffer_size(call->reply);
     call->collection = NULL;
     call->has_failed = false;
+    call->reason = REASON_NONE;
     call->events.count = 0;
     call->reserves = (struct view){0};
     call->releases = (struct view){0};
@@ -206,6 +212,7 @@ bool type_run(struct type_call *call, const struct type_command *command, struct
     if (is_too_long || exceeds_memory(call)) {
         buffer_truncate(call->reply, before);
         call->has_failed = true;
+        call->reason = is_too_long ? REASON_LIMIT : REASON_DECODE_LIMIT;
         call->reserves = call->releases = (struct view){0};
         resp_write_error(call->reply, is_too_long ? VIEW(LIMIT_ERROR_REPLY) : VIEW(LIMIT_ERROR_ELEMENTS));
     }

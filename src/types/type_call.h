@@ -21,6 +21,7 @@
 #include "types/collection.h"
 #include "wire/command_info.h"
 #include "wire/key_event.h"
+#include "wire/reason.h"
 #include "wire/resp_writer.h"
 
 #define TYPE_WRONG "WRONGTYPE Operation against a key holding the wrong kind of value"
@@ -60,6 +61,7 @@ struct type_call {
     struct collection *collection; /* the key's collection, once it is open */
     struct read_budget *reads;     /* of `stored`, while the command runs */
     struct key_events events;      /* for keyspace notifications; type_run() adds the `del` of an emptied key */
+    enum reason reason;            /* of the error */
     bool has_failed;               /* the reply is an error */
     bool is_long;                  /* see `short_changes_max`; the reply is void */
     bool is_conditional;           /* this run of a TYPE_SETS command depends on the stored elements after all */
@@ -137,6 +139,7 @@ static inline void type_notify_if(struct type_call *call, bool condition, enum k
 
 /* `text` begins with its code: "ERR syntax error". */
 void type_error(struct type_call *call, struct view text);
+void type_limit_error(struct type_call *call, struct view text);
 /* Writes an error whose text is the pieces joined together. */
 void type_error_of(struct type_call *call, const struct view *pieces, size_t count);
 #define TYPE_ERROR_OF(call, ...)                                                                                       \

@@ -25,7 +25,7 @@ void type_dump(struct type_call *call) {
         return;
     }
     if (count * DUMPED_BYTES_MIN > reply_max) {
-        type_error(call, VIEW(LIMIT_ERROR_REPLY));
+        type_limit_error(call, VIEW(LIMIT_ERROR_REPLY));
         return;
     }
     if (kind == VALUE_STRING) {
@@ -38,7 +38,7 @@ void type_dump(struct type_call *call) {
     }
     redis_payload_write(&payload, &value);
     if (read_budget_is_exceeded(&budget)) {
-        type_error(call, VIEW(LIMIT_ERROR_REPLY));
+        type_limit_error(call, VIEW(LIMIT_ERROR_REPLY));
     } else {
         resp_write_bulk(call->reply, buffer_view(&payload));
     }

@@ -2,6 +2,7 @@
 
 #include "base/float_text.h"
 #include "base/limits.h"
+#include "wire/limit_errors.h"
 #include "wire/message.h"
 
 enum edit_kind { EDIT_FIELDS = 1, EDIT_FLOAT = 2, EDIT_ELEMENTS = 3, EDIT_LOG = 4 };
@@ -77,6 +78,8 @@ static void run_step(const struct field_step *step, uint8_t *bytes, struct view 
     tell(told, fits, step->verb == FIELD_ADD ? after : before);
 }
 
+const char edit_too_long[] = LIMIT_ERROR_STRING;
+
 static const char *apply_fields(struct reader steps, struct view before, struct blobs *blobs, struct blob *ret_value,
                                 struct buffer *told) {
     struct field_step step;
@@ -85,7 +88,7 @@ static const char *apply_fields(struct reader steps, struct view before, struct 
         return unreadable;
     }
     if (end > LIMIT_VALUE_BYTES) {
-        return "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
+        return edit_too_long;
     }
     size_t size = end > before.size ? end : before.size;
     *ret_value = blob_take(blobs, size);

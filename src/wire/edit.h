@@ -58,5 +58,7 @@ bool edit_read_told(struct reader *told, int64_t *ret_number);
 
 /* Reads a value that has to be a HyperLogLog. Returns NULL, or the whole error line. */
 const char *edit_read_log(struct view value, struct hyperloglog *ret);
+/* edit_apply() returns this address if the value would exceed its size limit. */
+extern const char edit_too_long[];
 
 #endif

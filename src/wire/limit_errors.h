@@ -1,5 +1,6 @@
 /* The errors that report one of Gramme's own limits, as opposed to a mistake in the command. Redis would have run the
- * command, so a script cannot be expected to handle them: a script that ends with one writes nothing. */
+ * command, so a script cannot be expected to handle them: a script that ends with one writes nothing. Report them
+ * with REASON_LIMIT (reason.h). */
 #ifndef GRAMME_WIRE_LIMIT_ERRORS_H
 #define GRAMME_WIRE_LIMIT_ERRORS_H
 
@@ -8,6 +9,7 @@
 #define LIMIT_ERROR_REPLY                                                                                              \
     "ERR the reply would be longer than 64 MiB or a quarter of memory-limit; nothing was written. Request less data "  \
     "at a time"
+#define LIMIT_ERROR_STRING "ERR string exceeds maximum allowed size (proto-max-bulk-len)"
 #define LIMIT_ERROR_VALUES "ERR the values together are longer than 64 MiB, the limit for one reply"
 #define LIMIT_ERROR_WHOLE_COLLECTION                                                                                   \
     "ERR the collection is larger than one command can read (64 MiB, or less with a low memory-limit); read it in "    \
@@ -42,8 +44,5 @@
 #define LIMIT_ERROR_NEEDS_STEPS "ERR internal error: the command must run in several steps; nothing was written"
 #define LIMIT_ERROR_HISTORY                                                                                            \
     "ERR the key's history is too long: its version vector would exceed 65536 entries; write the data to a new key"
-
-/* Whether the text reports a limit. A script may have wrapped the error in words of its own. */
-bool limit_error_in(struct view text);
 
 #endif

@@ -14,7 +14,7 @@ enum {
 };
 
 /* In the byte of a result's outcome. */
-enum { HAS_WRITTEN = 1 << 6, HAS_REGIONS = 1 << 7 };
+enum { HAS_REASON = 1 << 5, HAS_WRITTEN = 1 << 6, HAS_REGIONS = 1 << 7 };
 /* In the byte of an operation's kind. */
 enum { HAS_CLIENT = 1 << 7 };
 
@@ -124,12 +124,16 @@ uint64_t sole_holder_bit(struct node_id node) {
 
 void result_encode(struct buffer *buffer, const struct result *result) {
     const bool has_regions = result->regions != 0 || !key_filter_is_empty(result->no_ops) || result->sole_holders != 0;
-    write_u8(buffer, (uint8_t)((uint8_t)result->outcome | (has_regions ? HAS_REGIONS : 0) |
-                               (result->has_written ? HAS_WRITTEN : 0)));
+    write_u8(buffer,
+             (uint8_t)((uint8_t)result->outcome | (has_regions ? HAS_REGIONS : 0) |
+                       (result->has_written ? HAS_WRITTEN : 0) | (result->reason != REASON_NONE ? HAS_REASON : 0)));
     if (has_regions) {
         write_u8(buffer, result->regions);
         key_filter_write(buffer, result->no_ops);
         write_varint(buffer, result->sole_holders);
+    }
+    if (result->reason != REASON_NONE) {
+        write_u8(buffer, (uint8_t)result->reason);
     }
     write_sized(buffer, result->object);
     write_sized(buffer, result->context);
@@ -144,6 +148,14 @@ bool result_decode(struct reader *reader, struct result *ret_result) {
         result.regions = read_u8(reader);
         result.no_ops = key_filter_read(reader);
         result.sole_holders = read_varint(reader);
+    }
+    if ((outcome & HAS_REASON) != 0) {
+        outcome -= HAS_REASON;
+        const uint8_t reason = read_u8(reader);
+        if (reason == REASON_NONE || reason >= REASON_COUNT) {
+            return false;
+        }
+        result.reason = (enum reason)reason;
     }
     result.has_written = (outcome & HAS_WRITTEN) != 0;
     outcome &= (uint8_t)~HAS_WRITTEN;

@@ -6,6 +6,7 @@
 #include "base/codec.h"
 #include "wire/key_event.h"
 #include "wire/key_filter.h"
+#include "wire/reason.h"
 
 enum operation_kind {
     OPERATION_READ = 1,    /* R replicas, merged */
@@ -145,6 +146,7 @@ enum outcome {
 
 struct result {
     enum outcome outcome;
+    enum reason reason; /* of the error in `detail`, or of the reply of a command on a collection */
     uint8_t regions;  /* a bit for each region that has coordinated a part of it; 0: only that of the answering node */
     bool has_written; /* for an operation with a `client`: it has certainly changed its key */
     /* Only in a cluster with regions (coordinator/no_ops.h): */
@@ -155,6 +157,10 @@ struct result {
     struct view context;   /* PUT without PLAIN: the encoded context to give the client */
     struct view detail; /* of a slow one that was DONE or UNCHANGED: where its time went (coordinator/participants.h) */
 };
+
+static inline struct result result_refused(enum reason reason, struct view error) {
+    return (struct result){.outcome = OUTCOME_REFUSED, .reason = reason, .detail = error};
+}
 
 /* Nodes that share a bit make WAIT count less, never more. */
 uint64_t sole_holder_bit(struct node_id node);

@@ -171,10 +171,6 @@ static const char *string_error(const struct operation *operation, const struct 
     if (has(operation, NEEDS_STRING) && shown != NULL && value_is_element(shown)) {
         return TYPE_WRONG;
     }
-    if (has(operation, OPERATION_SPLICE) &&
-        spliced_size(operation, shown == NULL ? (struct view){0} : shown->bytes) > LIMIT_VALUE_BYTES) {
-        return "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
-    }
     return has(operation, OPERATION_ADD) ? increment_error(operation, shown) : NULL;
 }
 
@@ -206,6 +202,12 @@ static struct value new_value(const struct operation *operation, const struct va
     };
 }
 
+static struct result replied_because(enum reason reason, const struct apply_env *env) {
+    struct result result = replied(env);
+    result.reason = reason;
+    return result;
+}
+
 static struct result evaluate_put(const struct object *object, const struct operation *operation,
                                   const struct value *shown, const struct apply_env *env, struct effect *effect) {
     struct view bytes = operation->value;
@@ -218,7 +220,8 @@ static struct result evaluate_put(const struct object *object, const struct oper
             blob_give(env->blobs, &effect->computed);
         }
         if (error != NULL || effect->computed.data == NULL) {
-            return error != NULL ? refused(error) : replied(env);
+            const enum reason reason = error == edit_too_long ? REASON_LIMIT : REASON_NONE;
+            return error != NULL ? result_refused(reason, view_of_string(error)) : replied(env);
         }
         bytes = blob_view(&effect->computed);
     } else if (has(operation, OPERATION_SPLICE)) {
@@ -243,6 +246,10 @@ static struct result evaluate_write(const struct object *object, const struct op
     const char *error = string_error(operation, shown);
     if (error != NULL) {
         return refused(error);
+    }
+    if (has(operation, OPERATION_SPLICE) &&
+        spliced_size(operation, shown == NULL ? (struct view){0} : shown->bytes) > LIMIT_VALUE_BYTES) {
+        return result_refused(REASON_LIMIT, VIEW(LIMIT_ERROR_STRING));
     }
     if (operation->kind == OPERATION_EXPIRE) {
         effect->kind = EFFECT_EXPIRY;
@@ -322,7 +329,7 @@ static struct result evaluate_command(const struct object *object, const struct 
     bool is_for_part = writes && !call.writes_old_format;
     effect->is_conditional = call.is_conditional;
     if (writes && !is_for_part && !env->is_replay && !collection_fits(call.collection)) {
-        return refused(COLLECTION_TOO_LARGE);
+        return result_refused(REASON_LIMIT, VIEW(COLLECTION_TOO_LARGE));
     }
     effect->events = call.events;
     effect->leases = call.reserves;
@@ -338,7 +345,7 @@ static struct result evaluate_command(const struct object *object, const struct 
             effect->past.greatest = object->context.greatest;
         }
     }
-    return replied(env);
+    return replied_because(call.reason, env);
 }
 
 static struct result evaluate_conversion(const struct object *object, const struct apply_env *env,
@@ -655,5 +662,5 @@ struct result apply(struct draft *draft, const struct operation *operation, cons
         effect.value.bytes = arena_copy(env->arena, effect.value.bytes);
     }
     blob_give(env->blobs, &effect.computed);
-    return apply_effect(draft, &effect, env) ? result : refused(LIMIT_ERROR_HISTORY);
+    return apply_effect(draft, &effect, env) ? result : result_refused(REASON_LIMIT, VIEW(LIMIT_ERROR_HISTORY));
 }

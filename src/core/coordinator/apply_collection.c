@@ -88,7 +88,7 @@ bool collection_read_whole(const struct object *object, const struct apply_env *
         object_encode(env->reply, &whole);
     }
     *ret_result = fits ? (struct result){.outcome = OUTCOME_DONE, .object = buffer_view(env->reply)}
-                       : (struct result){.outcome = OUTCOME_REFUSED, .detail = VIEW(LIMIT_ERROR_WHOLE_COLLECTION)};
+                       : result_refused(REASON_LIMIT, VIEW(LIMIT_ERROR_WHOLE_COLLECTION));
     return !fits || part_is_complete(set, env->trees);
 }
 

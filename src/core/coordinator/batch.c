@@ -198,6 +198,7 @@ static void keep_reply(struct shard *shard, struct request *request, const struc
     bool has_read = request->write.mode != WRITE_UNREAD && request_reads_before_writing(request);
     if (request->write.round == 0 && (has_read || request_has(request, OPERATION_ON_TYPE))) {
         request->reply.outcome = result->outcome;
+        request->reply.reason = result->reason;
         request_keep(shard, &request->reply.object, result->object);
     }
 }
@@ -329,7 +330,8 @@ static enum step_outcome apply_operation(struct shard *shard, struct batch *batc
     }
     const struct stamp stamp = draft->stamp;
     if (!apply_effect(draft, effect, &env)) {
-        return refuse(LIMIT_ERROR_HISTORY, ret_result);
+        *ret_result = result_refused(REASON_LIMIT, VIEW(LIMIT_ERROR_HISTORY));
+        return STEP_REFUSED;
     }
     update_leases(shard, request, effect);
     keep_reply_context(shard, batch, request, stamp);
@@ -430,7 +432,7 @@ static void run_single(struct shard *shard, struct batch *batch) {
         return;
     }
     if (outcome == STEP_REFUSED) {
-        request_refuse(shard, request, result.detail);
+        request_refuse_because(shard, request, result.reason, result.detail);
     } else if (request->write.mode == WRITE_OPTIMISTIC && !optimistic_suits_draft(&batch->draft)) {
         read_begin(shard, request);
     } else if (batch->draft.is_changed) {
@@ -450,7 +452,7 @@ static void run_series(struct shard *shard, struct batch *batch) {
     const char *error =
         outcome == STEP_APPLIED ? commit_size_error(shard, leader, batch->copy, &batch->draft.object) : NULL;
     if (outcome == STEP_REFUSED || error != NULL) {
-        request_refuse(shard, leader, error != NULL ? view_of_string(error) : result.detail);
+        request_refuse_because(shard, leader, result.reason, error != NULL ? view_of_string(error) : result.detail);
         return;
     }
     if (commit_growth_error(shard, leader) == NULL) {
@@ -585,7 +587,8 @@ static void commit_long(struct shard *shard, struct request *request, struct cop
         request_events_keep(shard, request, &copy->object, write->result.outcome, &write->effect);
     }
     if (write->result.outcome == OUTCOME_REFUSED || error != NULL) {
-        request_refuse(shard, request, error != NULL ? view_of_string(error) : write->result.detail);
+        request_refuse_because(shard, request, write->result.reason,
+                               error != NULL ? view_of_string(error) : write->result.detail);
     } else if (!write->draft.is_changed) {
         request->write.has_no_op = operation_was_no_op(shard, &request->operation, &copy->object, &write->result);
         request_finish(shard, request, &write->result);

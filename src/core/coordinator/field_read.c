@@ -20,7 +20,7 @@ static struct result read_siblings(struct orset *set, struct view name, const st
     const struct view *siblings = cell_siblings(orset_get_cell(set, key), env->now, env->arena, &count);
     for (uint32_t i = 0; i < count; i++) {
         if (buffer_size(env->reply) + siblings[i].size > LIMIT_OUTPUT_BYTES) {
-            return (struct result){.outcome = OUTCOME_REFUSED, .detail = VIEW(LIMIT_ERROR_VALUES)};
+            return result_refused(REASON_LIMIT, VIEW(LIMIT_ERROR_VALUES));
         }
         write_sized(env->reply, siblings[i]);
     }

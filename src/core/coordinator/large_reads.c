@@ -6,7 +6,6 @@
 #include "front/reservations.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
-#include "wire/limit_errors.h"
 
 enum { POLL_MS = 1 };
 
@@ -109,7 +108,7 @@ size_t large_reads_decode_bytes(const struct shard *shard, const struct operatio
 bool large_reads_take_permit(struct shard *shard, const struct operation *operation, const struct origin *origin,
                              struct result *result) {
     struct memory_budget *budget = shard->load.budget.shared;
-    if (!view_equal(result->object, VIEW("-" LIMIT_ERROR_ELEMENTS "\r\n")) ||
+    if (result->reason != REASON_DECODE_LIMIT ||
         large_reads_decode_bytes(shard, operation, origin) == shard->load.budget.command_bytes) {
         return false;
     }

@@ -209,8 +209,10 @@ static bool is_success(enum outcome outcome) {
 
 static struct result kept_reply(const struct request *request) {
     const struct request_reply *reply = &request->reply;
-    return (struct result){
-        .outcome = reply->outcome, .object = blob_view(&reply->object), .context = blob_view(&reply->context)};
+    return (struct result){.outcome = reply->outcome,
+                           .reason = reply->reason,
+                           .object = blob_view(&reply->object),
+                           .context = blob_view(&reply->context)};
 }
 
 /* Frees the request, and returns its key in scratch memory. */
@@ -345,9 +347,13 @@ void request_fail(struct shard *shard, struct request *request) {
 }
 
 void request_refuse(struct shard *shard, struct request *request, struct view error) {
+    request_refuse_because(shard, request, REASON_NONE, error);
+}
+
+void request_refuse_because(struct shard *shard, struct request *request, enum reason reason, struct view error) {
     if (request->write.round > 0) {
         request_fail(shard, request);
     } else {
-        request_finish(shard, request, &(struct result){.outcome = OUTCOME_REFUSED, .detail = error});
+        request_finish(shard, request, &(struct result){.outcome = OUTCOME_REFUSED, .reason = reason, .detail = error});
     }
 }

@@ -32,6 +32,7 @@ void request_succeed(struct shard *shard, struct request *request);
 void request_fail(struct shard *shard, struct request *request);
 /* Ends the request with the error, or with INDOUBT if its first round was already sent. */
 void request_refuse(struct shard *shard, struct request *request, struct view error);
+void request_refuse_because(struct shard *shard, struct request *request, enum reason reason, struct view error);
 /* Ends a request that has written nothing, without an answer. Another module has answered it or will do so. */
 void request_leave(struct shard *shard, struct request *request);
 void request_finish_followers(struct shard *shard, struct request *leader, const struct result *result);

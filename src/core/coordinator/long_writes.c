@@ -28,7 +28,7 @@ static void apply_command(struct long_task *task) {
     buffer_release(&reply);
     long_task_pause(task);
     if (write->result.outcome == OUTCOME_DONE && !apply_effect(&write->draft, &write->effect, &env)) {
-        write->result = (struct result){.outcome = OUTCOME_REFUSED, .detail = VIEW(LIMIT_ERROR_HISTORY)};
+        write->result = result_refused(REASON_LIMIT, VIEW(LIMIT_ERROR_HISTORY));
     }
     if (write->draft.is_changed) {
         long_task_pause(task);

@@ -29,7 +29,7 @@ static void refuse_lock(struct shard *shard, struct request *request) {
         router_choose_old_release(shard, request->partition) >= 0) {
         request_finish_with(shard, request, OUTCOME_NOREPLICAS, "");
     } else {
-        request_refuse(shard, request, VIEW(OLD_FORMAT_AWAITS_UPGRADE));
+        request_refuse_because(shard, request, REASON_AWAITS_UPGRADE, VIEW(OLD_FORMAT_AWAITS_UPGRADE));
     }
 }
 
@@ -40,7 +40,7 @@ static void forward_to_old_replica(struct shard *shard, struct request *request)
     if (router_forward_to_old_release(shard, &operation, &request->origin, request->partition)) {
         request_leave(shard, request);
     } else {
-        request_refuse(shard, request, VIEW(OLD_FORMAT_AWAITS_UPGRADE));
+        request_refuse_because(shard, request, REASON_AWAITS_UPGRADE, VIEW(OLD_FORMAT_AWAITS_UPGRADE));
     }
 }
 
@@ -49,7 +49,7 @@ static void await_conversion(struct shard *shard, struct request *request) {
     if (request_reads_before_writing(request) || request_has(request, OPERATION_AT_FIRST) ||
         router_is_first(shard, request->partition)) {
         shard->up.convert(shard, request->partition, request->operation.key);
-        request_refuse(shard, request, VIEW(OLD_FORMAT_BEING_CONVERTED));
+        request_refuse_because(shard, request, REASON_BEING_CONVERTED, VIEW(OLD_FORMAT_BEING_CONVERTED));
         return;
     }
     struct operation operation = remaining_operation(shard, request);

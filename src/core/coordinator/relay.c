@@ -13,6 +13,7 @@
 #include "shared/kept_operation.h"
 #include "wire/edit.h"
 #include "wire/group_message.h"
+#include "wire/old_reasons.h"
 
 enum { RELAY_TRIES = 3, RELAY_GRACE_MS = 50, LINE_MOST = 8 };
 
@@ -267,7 +268,7 @@ static bool is_disowned(const struct relay *relay) {
 
 struct result relay_refusal(const struct shard *shard, const struct operation *operation, bool met_full_disk) {
     if (met_full_disk || !load_fits_disk(shard, operation)) {
-        return (struct result){.outcome = OUTCOME_REFUSED, .detail = VIEW(DISK_FULL_DETAIL)};
+        return result_refused(REASON_DISK_FULL, VIEW(DISK_FULL_DETAIL));
     }
     bool lacks_region = write_scope_is_unreachable(shard, operation);
     return (struct result){.outcome = OUTCOME_NOREPLICAS,
@@ -565,7 +566,7 @@ static void relay_take_result(struct shard *shard, struct relay *relay, uint64_t
     } else if (relay->open != 0) {
         return; /* another try may still succeed */
     } else if (result->outcome == OUTCOME_NOREPLICAS && (!relay->is_uncertain || may_hedge(relay))) {
-        relay->met_full_disk = relay->met_full_disk || view_equal(result->detail, VIEW(DISK_FULL_DETAIL));
+        relay->met_full_disk = relay->met_full_disk || result->reason == REASON_DISK_FULL;
         if (relay_takes_later_ring(shard, relay)) {
             relay->tries = 1; /* whom it asked may be an owner no more */
         }
@@ -586,6 +587,9 @@ void router_on_result(struct shard *shard, const struct source *source, struct v
         large_reads_mail_received(shard, &message.result);
     }
     const struct peer *peer = source->lane != NULL ? source->lane->peer : NULL;
+    if (peer != NULL && peer->version < PROTOCOL_WITH_REASONS && message.result.outcome > OUTCOME_UNCHANGED) {
+        message.result.reason = reason_of_error_text(message.result.detail);
+    }
     if (peer != NULL && message.result.regions == 0 && !ring_is_local(shard->ring, peer->member)) {
         message.result.regions = (uint8_t)(1U << ring_region_of(shard->ring, peer->member).value);
     }

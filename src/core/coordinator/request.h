@@ -144,6 +144,7 @@ struct request_lifetime {
 /* What the request will answer if its write succeeds. */
 struct request_reply {
     enum outcome outcome; /* DONE or UNCHANGED */
+    enum reason reason;
     struct blob object;
     struct blob context;
 };

@@ -26,6 +26,9 @@ void router_send_result(struct shard *shard, const struct origin *origin, const 
     struct buffer *output = source_output(shard, &origin->source, result->object.size);
     if (output != NULL) {
         struct message_result message = {.request = origin->token, .result = *result};
+        if (origin->source.lane != NULL && origin->source.lane->peer->version < PROTOCOL_WITH_REASONS) {
+            message.result.reason = REASON_NONE;
+        }
         message_encode_result(output, &message);
         if (origin->source.lane == NULL) {
             large_reads_mail_sent(shard, result);
@@ -139,7 +142,7 @@ static void route_by_owner(struct shard *shard, const struct operation *operatio
         return;
     }
     if (place < 0 && !load_fits_disk(shard, operation)) {
-        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, DISK_FULL_DETAIL);
+        origin_answer_because(shard, origin, OUTCOME_REFUSED, REASON_DISK_FULL, DISK_FULL_DETAIL);
         return;
     }
     if (place < 0) {
@@ -193,9 +196,10 @@ void router_route_key(struct shard *shard, const struct operation *operation, co
         route_by_owner(shard, operation, origin, partition);
     } else if (router_may_take_over(shard, operation, partition) && !handover_refuses(shard, operation, partition)) {
         coordinator_begin(shard, operation, origin, partition);
+    } else if (load_fits_disk(shard, operation)) {
+        origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS, "");
     } else {
-        origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS,
-                              load_fits_disk(shard, operation) ? "" : DISK_FULL_DETAIL);
+        origin_answer_because(shard, origin, OUTCOME_NOREPLICAS, REASON_DISK_FULL, DISK_FULL_DETAIL);
     }
 }
 
@@ -239,7 +243,8 @@ static void route(struct shard *shard, const struct operation *operation, const 
     if (!load_admits(shard, operation)) {
         bool is_full = shard->load.memory_is_short &&
                        (origin->kind == ORIGIN_CLIENT || (hopped && operation_is_repeatable_write(operation)));
-        origin_answer_outcome(shard, origin, OUTCOME_BUSY, is_full ? MEMORY_FULL_ADVICE : "");
+        origin_answer_because(shard, origin, OUTCOME_BUSY, is_full ? REASON_MEMORY_FULL : REASON_NONE,
+                              is_full ? MEMORY_FULL_ADVICE : "");
         return;
     }
     struct ring *ring = hopped ? shard->ring : region_choose(shard, operation);

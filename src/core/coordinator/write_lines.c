@@ -488,7 +488,7 @@ void write_lines_on_result(struct shard *shard, struct member_index from, uint64
     bool has_succeeded = result->outcome == OUTCOME_DONE || result->outcome == OUTCOME_UNCHANGED;
     close_tries(shard, write, answered);
     write->may_have_landed = write->may_have_landed || has_succeeded || result->outcome == OUTCOME_INDOUBT;
-    write->met_full_disk = write->met_full_disk || view_equal(result->detail, VIEW(DISK_FULL_DETAIL));
+    write->met_full_disk = write->met_full_disk || result->reason == REASON_DISK_FULL;
     if (is_latest) {
         write->lease_end = (struct instant){0};
     }
@@ -497,7 +497,7 @@ void write_lines_on_result(struct shard *shard, struct member_index from, uint64
         decide(shard, write, WRITE_SUCCEEDED, result);
     } else if (is_latest && is_failure_of_node(write, result)) {
         write->state = WRITE_REFUSED;
-    } else if (is_latest && view_equal(result->detail, VIEW(MEMORY_FULL_ADVICE)) && !shard->load.memory_is_short &&
+    } else if (is_latest && result->reason == REASON_MEMORY_FULL && !shard->load.memory_is_short &&
                own_place(shard, write) != NO_PLACE) {
         write->state = WRITE_REFUSED;
         write->prefers_self = true;

@@ -169,7 +169,7 @@ void redo_log_serve(struct shard *shard, const struct operation *operation, cons
     } else if (operation->offset != REDO_STORE || !redo_piece_decode(operation->value, &piece)) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, "ERR internal error: the redo record is malformed");
     } else if (label_refuses(shard, piece.header.label, false)) {
-        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, REDO_IS_STALE);
+        origin_answer_because(shard, origin, OUTCOME_REFUSED, REASON_STALE_REDO, REDO_IS_STALE);
     } else if (!takes_records(shard) || sender_has_ended(origin) || !fits_other_pieces(shard, &piece, partition)) {
         origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS, "");
     } else {

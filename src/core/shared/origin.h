@@ -47,5 +47,7 @@ struct origin {
 /* Delivers the result. The origin may start further operations before this returns. */
 void origin_answer(struct shard *shard, const struct origin *origin, const struct result *result);
 void origin_answer_outcome(struct shard *shard, const struct origin *origin, enum outcome outcome, const char *detail);
+void origin_answer_because(struct shard *shard, const struct origin *origin, enum outcome outcome, enum reason reason,
+                           const char *detail);
 
 #endif

@@ -26,6 +26,7 @@ struct atomic_batch {
     bool is_committing;
     bool is_in_doubt;
     enum outcome failure;
+    enum reason reason; /* of a refusal */
 };
 
 void atomic_batches_init(struct shard *shard) {
@@ -56,11 +57,12 @@ static struct reader parts_of(struct view message) {
 
 static void end(struct shard *shard, struct atomic_batch *batch, enum outcome outcome, const char *error) {
     struct origin origin = batch->origin;
+    const enum reason reason = batch->reason;
     map_remove(&shard->atomic_batches->map, &batch->node);
     blob_give(&shard->blobs, &batch->message);
     blob_give(&shard->blobs, &batch->fingerprints);
     pool_give(&shard->atomic_batches->pool, batch);
-    origin_answer_outcome(shard, &origin, outcome, error);
+    origin_answer_because(shard, &origin, outcome, reason, error);
 }
 
 /* A redo record has no delta for a key that is only read, or that gets a staged tree. */
@@ -333,6 +335,7 @@ static bool make_draft(struct shard *shard, struct atomic_batch *batch, struct w
                             ? commit_size_error(shard, request, &change->copy, &draft->object)
                             : LIMIT_ERROR_HISTORY;
     if (error != NULL) {
+        batch->reason = context_fits(&draft->object.context) ? REASON_NONE : REASON_LIMIT;
         fail(shard, batch, OUTCOME_REFUSED, error);
     }
     return error == NULL;

@@ -99,6 +99,7 @@ static enum recipe_end follow(struct following *following, const struct operatio
         return RECIPE_TOO_LARGE;
     }
     ret_result->reply = arena_copy(env->arena, buffer_view(&following->reply));
+    ret_result->reason = following->call.reason;
     if (operation->kind == OPERATION_READ || following->call.has_failed) {
         return RECIPE_REPLIES;
     }

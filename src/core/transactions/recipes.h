@@ -21,6 +21,7 @@ enum recipe_end {
 /* Both live in the environment's arena. */
 struct recipe_result {
     struct view reply;
+    enum reason reason;     /* if the reply is an error */
     struct operation write; /* WRITES: replaces the operation's key */
 };
 

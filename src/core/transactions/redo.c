@@ -303,7 +303,7 @@ static void take_keeper_answer(struct shard *shard, struct redo *redo, uint32_t 
         return;
     }
     keeper->state = result->outcome == OUTCOME_DONE ? KEEPER_STORED : KEEPER_FAILED;
-    redo->is_stale = redo->is_stale || view_equal(result->detail, VIEW(REDO_IS_STALE));
+    redo->is_stale = redo->is_stale || result->reason == REASON_STALE_REDO;
 }
 
 static void drop_everywhere(struct shard *shard, const struct redo *redo) {

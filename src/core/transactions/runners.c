@@ -155,6 +155,7 @@ struct runner *runner_take(struct shard *shard, void (*job)(void *argument)) {
     runner->job = job;
     runner->is_abandoned = false;
     runner->error = NULL;
+    runner->reason = REASON_NONE;
     runner->ran_ns = 0;
     list_push_back(&runners->busy, &runner->link);
     return runner;
@@ -171,10 +172,12 @@ static void check_limits(struct runner *runner) {
     if (limit_ms != 0 &&
         runner->ran_ns > limit_ms * NS_PER_MS + runner->scripting.run.key_count * US_PER_KEY * NS_PER_US) {
         runner->error = LIMIT_ERROR_TRANSACTION_TIME;
+        runner->reason = REASON_LIMIT;
     } else if (runner->bytes > SMALL_JOB_BYTES &&
                (shard->runners->busy_bytes > bytes_max ||
                 budget_is_exceeded(&shard->load.budget, MEMORY_FOR_SCRIPTS, bytes_max))) {
         runner->error = runner->bytes > bytes_max ? LIMIT_ERROR_TRANSACTION_MEMORY : CROWDED_ERROR;
+        runner->reason = runner->bytes > bytes_max ? REASON_LIMIT : REASON_NONE;
     }
 }
 

@@ -24,8 +24,9 @@ struct runner {
     enum runner_state state;
     void (*job)(void *argument); /* NULL tells the fiber to return */
     void *argument;
-    bool is_abandoned; /* the job must return without being suspended again */
-    const char *error; /* the job must end with it; NULL: it may go on */
+    bool is_abandoned;  /* the job must return without being suspended again */
+    const char *error;  /* the job must end with it; NULL: it may go on */
+    enum reason reason; /* of the error */
     uint64_t ran_ns;
     uint64_t slice_end_ns;
     size_t bytes; /* its share of `busy_bytes` or `idle_bytes` */

@@ -131,7 +131,7 @@ bool script_apply(struct shard *shard, struct request *request, const struct cop
     }
     if (end != SCRIPTING_DONE) {
         *draft = key->copy; /* the same object as before, but the workspace may have moved it */
-        ret_result->detail = buffer_view(&scripting->refusal);
+        *ret_result = scripting_refusal(scripting);
         return true;
     }
     if ((key->copy.is_changed && !draft->is_changed && !participants_suffice_to_write(shard, request)) ||

@@ -34,9 +34,10 @@ static bool goes_on(const struct scripting *scripting) {
 }
 
 /* These two end the run, unless it has ended already. They return false, which is what their callers return then. */
-static bool refuse(struct scripting *scripting, struct view error) {
+static bool refuse(struct scripting *scripting, enum reason reason, struct view error) {
     if (goes_on(scripting)) {
         scripting->run.end = SCRIPTING_REFUSED;
+        scripting->run.reason = reason;
         buffer_append_view(&scripting->refusal, error);
     }
     return false;
@@ -52,6 +53,10 @@ static struct result abandoned(void) {
     return (struct result){.outcome = OUTCOME_REFUSED, .detail = VIEW("ERR the script has been stopped")};
 }
 
+struct result scripting_refusal(const struct scripting *scripting) {
+    return result_refused(scripting->run.reason, buffer_view(&scripting->refusal));
+}
+
 size_t scripting_bytes(const struct scripting *scripting) {
     const struct scripting_run *run = &scripting->run;
     size_t lua_bytes = run->has_lua ? scripts_bytes(scripting->scripts) : 0;
@@ -65,7 +70,7 @@ static bool fits_memory(const struct scripting *scripting) {
 }
 
 static bool check_memory(struct scripting *scripting) {
-    return fits_memory(scripting) || refuse(scripting, VIEW(LIMIT_ERROR_TRANSACTION_MEMORY));
+    return fits_memory(scripting) || refuse(scripting, REASON_LIMIT, VIEW(LIMIT_ERROR_TRANSACTION_MEMORY));
 }
 
 /* Other clients may be served before this returns. */
@@ -75,7 +80,7 @@ static bool poll_host(struct scripting *scripting) {
     if (!goes_on(scripting) || job->host->poll(job->self, &error)) {
         return goes_on(scripting);
     }
-    return error != NULL ? refuse(scripting, view_of_string(error)) : interrupt(scripting);
+    return error != NULL ? refuse(scripting, REASON_NONE, view_of_string(error)) : interrupt(scripting);
 }
 
 static bool wait_for_host(struct scripting *scripting) {
@@ -232,9 +237,9 @@ static struct result leave_to_transfer(struct scripting *scripting, const struct
                                        const struct recipe *recipe) {
     struct operation *transfer = &scripting->run.transfer;
     if (scripting->run.steps == STEPS_ELSEWHERE) {
-        (void)refuse(scripting, VIEW(LIMIT_ERROR_NEEDS_STEPS));
+        (void)refuse(scripting, REASON_NEEDS_STEPS, VIEW(LIMIT_ERROR_NEEDS_STEPS));
     } else if (recipe->source_count > LIMIT_TRANSACTION_KEYS) {
-        (void)refuse(scripting, VIEW(LIMIT_ERROR_TRANSFER_KEYS));
+        (void)refuse(scripting, REASON_LIMIT, VIEW(LIMIT_ERROR_TRANSFER_KEYS));
     } else {
         *transfer = *operation;
         transfer->key = arena_copy(&scripting->memory, operation->key);
@@ -314,12 +319,15 @@ static struct result run_recipe(struct scripting *scripting, const struct operat
         end = recipes_follow(operation, &recipe, sources, &env, budget, &result);
     }
     if (end != RECIPE_TOO_LARGE) {
-        return end == RECIPE_WRITES ? write_result_of_recipe(scripting, &result) : replied(result.reply);
+        return end == RECIPE_WRITES
+                   ? write_result_of_recipe(scripting, &result)
+                   : (struct result){.outcome = OUTCOME_DONE, .reason = result.reason, .object = result.reply};
     }
     if (may_transfer) {
         return leave_to_transfer(scripting, operation, &recipe);
     }
-    (void)refuse(scripting, is_alone ? VIEW(TOO_FEW_TO_TRANSFER) : VIEW(LIMIT_ERROR_ONE_STEP));
+    (void)refuse(scripting, is_alone ? REASON_NONE : REASON_LIMIT,
+                 is_alone ? VIEW(TOO_FEW_TO_TRANSFER) : VIEW(LIMIT_ERROR_ONE_STEP));
     return abandoned();
 }
 
@@ -483,9 +491,9 @@ static void collect_garbage(struct scripting *scripting) {
     workspace_collect(&scripting->workspace);
 }
 
-/* `reply` begins with a RESP error, whose text becomes the refusal. */
+/* `reply` begins with the RESP error for a limit, whose text becomes the refusal. */
 static bool refuse_with_reply(struct scripting *scripting, struct view reply) {
-    return refuse(scripting, view_slice(reply, 1, view_find(reply, '\r') - 1));
+    return refuse(scripting, REASON_LIMIT, view_slice(reply, 1, view_find(reply, '\r') - 1));
 }
 
 /* Returns false if the run has ended. */
@@ -514,7 +522,8 @@ static bool run_command(struct running *running, const struct view *arguments, s
     scripting->run.unlocked_call = &called;
     scripting->run.call_began = called.now;
     run_events_begin_command(&scripting->events);
-    front_call(scripting->front, scripting->session, &called, workspace_arena(&scripting->workspace), reply);
+    scripting->run.command_reason =
+        front_call(scripting->front, scripting->session, &called, workspace_arena(&scripting->workspace), reply);
     if (running->message->kind == SCRIPT_COMMAND && view_equal(arguments[0], VIEW(PLACEHOLDER_MSET))) {
         run_events_drop_command(&scripting->events);
     }
@@ -524,6 +533,11 @@ static bool run_command(struct running *running, const struct view *arguments, s
 
 static bool call(void *self, const struct view *arguments, size_t count, int protocol, struct buffer *reply) {
     return run_command(self, arguments, count, protocol, true, reply);
+}
+
+static bool has_met_limit(void *self) {
+    const struct running *running = self;
+    return running->scripting->run.command_reason == REASON_LIMIT;
 }
 
 static enum script_permission check(void *self, const struct view *arguments, size_t count) {
@@ -575,8 +589,13 @@ static bool run_lua(struct running *running, const struct function_entry *functi
         .seed = rng_next(&scripting->run.rng),
         .memory_bytes_max = bytes < bytes_max ? bytes_max - bytes : 0,
     };
-    const struct script_world world = {
-        .self = running, .call = call, .log = write_log, .check = check, .poll = poll, .clock = read_clock};
+    const struct script_world world = {.self = running,
+                                       .call = call,
+                                       .has_met_limit = has_met_limit,
+                                       .log = write_log,
+                                       .check = check,
+                                       .poll = poll,
+                                       .clock = read_clock};
     if (function != NULL) {
         run.text = function->library->code;
         run.library = function->library->digest;
@@ -620,8 +639,9 @@ static bool run_function(struct running *running, struct buffer *reply) {
     struct view answer = buffer_size(&question) > 0 ? ask(scripting, buffer_view(&question)).object : VIEW("");
     const struct function_index *table = function_lookup_table(scripting->shard, running->message, answer, &fetched);
     if (table == NULL) {
-        (void)refuse(scripting, VIEW("BUSY the key's coordinator is still receiving the latest functions; nothing was "
-                                     "done. Retry shortly"));
+        (void)refuse(scripting, REASON_NONE,
+                     VIEW("BUSY the key's coordinator is still receiving the latest functions; nothing was "
+                          "done. Retry shortly"));
     }
     bool has_finished = goes_on(scripting) && call_function(running, table, reply);
     function_index_release(&fetched);
@@ -691,10 +711,10 @@ static void run_batch(struct running *running, struct buffer *reply) {
             return;
         }
         struct view last = view_slice(buffer_view(reply), before, buffer_size(reply) - before);
-        if (may_fall_back && view_starts_with(last, VIEW("-")) && limit_error_in(last)) {
+        if (may_fall_back && entry.kind == BATCH_COMMAND && has_met_limit(running)) {
             (void)refuse_with_reply(scripting, last);
         } else if (buffer_size(reply) > scripting->shard->load.budget.reply_bytes) {
-            (void)refuse(scripting, VIEW(LIMIT_ERROR_REPLY));
+            (void)refuse(scripting, REASON_LIMIT, VIEW(LIMIT_ERROR_REPLY));
         }
     }
 }
@@ -703,7 +723,7 @@ static void run_batch(struct running *running, struct buffer *reply) {
 static void run_lone_operation(struct scripting *scripting) {
     struct result result = serve(scripting, scripting->run.job.operation);
     buffer_append_view(&scripting->reply, result.object);
-    (void)(result.outcome == OUTCOME_DONE ? check_memory(scripting) : refuse(scripting, result.detail));
+    (void)(result.outcome == OUTCOME_DONE ? check_memory(scripting) : refuse(scripting, result.reason, result.detail));
 }
 
 /* ---- client-side caching ---- */
@@ -835,7 +855,7 @@ enum scripting_end scripting_run(struct scripting *scripting) {
         mark_declared_as_read(scripting);
     }
     if (buffer_size(reply) > shard->load.budget.reply_bytes) {
-        (void)refuse(scripting, VIEW(LIMIT_ERROR_REPLY));
+        (void)refuse(scripting, REASON_LIMIT, VIEW(LIMIT_ERROR_REPLY));
     }
     if (goes_on(scripting) && message->kind == SCRIPT_BATCH) {
         front_take_errors(shard->front, scripting->front);

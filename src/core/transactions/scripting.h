@@ -67,7 +67,9 @@ enum scripting_steps { STEPS_NEVER, STEPS_ELSEWHERE, STEPS_HERE };
 
 struct scripting_run {
     struct scripting_job job;
-    enum scripting_end end; /* DONE while it goes on */
+    enum scripting_end end;     /* DONE while it goes on */
+    enum reason reason;         /* of the refusal; the host sets it for an error of its own */
+    enum reason command_reason; /* of the last command's error */
     struct rng rng;
     struct scripting_key *first_key;
     struct scripting_key *last_key;
@@ -109,6 +111,7 @@ void scripting_begin(struct shard *shard, struct scripting *scripting, const str
 void scripting_add_key(struct scripting *scripting, struct scripting_key *key);
 /* An EXEC whose watched key has changed runs nothing, and replies with a null. */
 enum scripting_end scripting_run(struct scripting *scripting);
+struct result scripting_refusal(const struct scripting *scripting);
 /* The memory that counts against `script-memory-limit`. */
 size_t scripting_bytes(const struct scripting *scripting);
 /* Frees the copies. */

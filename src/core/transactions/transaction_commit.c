@@ -57,6 +57,11 @@ static void refuse(struct shard *shard, struct transaction *transaction, enum ou
     transaction_take_failure(shard, transaction, &(struct result){.outcome = outcome, .detail = view_of_string(error)});
 }
 
+static void refuse_large_slot(struct shard *shard, struct transaction *transaction) {
+    const struct result refusal = result_refused(REASON_LIMIT, VIEW(LIMIT_ERROR_SLOT_WRITES));
+    transaction_take_failure(shard, transaction, &refusal);
+}
+
 /* ---- batches ---- */
 
 struct batch_size {
@@ -352,7 +357,7 @@ static void check_before_deciding(struct shard *shard, struct transaction *trans
     const struct transaction_commit *commit = &transaction->commit;
     enum redo_obstacle obstacle = redo_obstacle(shard, commit->redo);
     if (commit->is_too_large) {
-        refuse(shard, transaction, OUTCOME_REFUSED, LIMIT_ERROR_SLOT_WRITES);
+        refuse_large_slot(shard, transaction);
     } else if (commit->obstacle == OBSTACLE_DISK || commit->obstacle == OBSTACLE_MEMORY) {
         refuse(shard, transaction, OUTCOME_REFUSED,
                commit->obstacle == OBSTACLE_DISK ? DISK_FULL_DETAIL : MEMORY_SHORT_DETAIL);
@@ -470,7 +475,7 @@ void transaction_commit_begin(struct shard *shard, struct transaction *transacti
         abandon_record(shard, commit);
     }
     if (!transaction_commit_has_record(transaction) && !partitions_fit_messages(transaction)) {
-        refuse(shard, transaction, OUTCOME_REFUSED, LIMIT_ERROR_SLOT_WRITES);
+        refuse_large_slot(shard, transaction);
     }
     if (shipping_is_on(shard)) {
         check_write_scope(shard, transaction);

@@ -127,6 +127,7 @@ uint32_t transaction_left_ms(const struct shard *shard, const struct transaction
 
 void transaction_take_failure(struct shard *shard, struct transaction *transaction, const struct result *result) {
     transaction->failure = result->outcome;
+    transaction->reason = result->reason;
     blob_give(&shard->blobs, &transaction->detail);
     transaction->detail = blob_copy(&shard->blobs, result->detail);
 }

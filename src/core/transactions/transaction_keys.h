@@ -130,6 +130,7 @@ struct transaction {
     uint64_t sole_holders;
     struct list_node *unconfirmed; /* the first key that may await other regions, or NULL */
     enum outcome failure;          /* DONE: none */
+    enum reason reason;
     struct blob detail;
     struct transaction_commit commit;
 

@@ -256,6 +256,9 @@ enum run_state transaction_run_resume(struct shard *shard, struct transaction *t
         buffer_append_view(&scripting->refusal, view_of_string(runner->error));
         run->state = RUN_REFUSED;
     }
+    if (runner->error != NULL) {
+        scripting->run.reason = runner->reason;
+    }
     return run->state;
 }
 

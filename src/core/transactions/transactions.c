@@ -170,10 +170,18 @@ static void begin_ending(struct shard *shard, struct transaction *transaction) {
     begin_unlocking(shard, transaction, PHASE_ENDING);
 }
 
-static void end_with(struct shard *shard, struct transaction *transaction, enum outcome outcome, struct view detail) {
-    transaction_take_failure(shard, transaction, &(struct result){.outcome = outcome, .detail = detail});
+static void end_with_result(struct shard *shard, struct transaction *transaction, struct result result) {
+    transaction_take_failure(shard, transaction, &result);
     transaction->paged = NULL;
     begin_ending(shard, transaction);
+}
+
+static void end_with(struct shard *shard, struct transaction *transaction, enum outcome outcome, struct view detail) {
+    end_with_result(shard, transaction, (struct result){.outcome = outcome, .detail = detail});
+}
+
+static void end_refused(struct shard *shard, struct transaction *transaction, enum reason reason, struct view error) {
+    end_with_result(shard, transaction, result_refused(reason, error));
 }
 
 static void end_done(struct shard *shard, struct transaction *transaction) {
@@ -201,6 +209,7 @@ static void free_and_answer(struct shard *shard, struct transaction *transaction
         .no_ops = transaction->no_ops,
         .sole_holders = key_filter_is_empty(transaction->no_ops) ? 0 : transaction->sole_holders,
         .object = transaction->failure == OUTCOME_DONE ? blob_view(&reply) : (struct view){0},
+        .reason = transaction->failure == OUTCOME_REFUSED ? transaction->reason : REASON_NONE,
         .detail = blob_view(&detail),
     };
     if (transaction->failure == OUTCOME_BUSY && transaction->postponed_bytes > 0) {
@@ -376,7 +385,7 @@ static void finish_run(struct shard *shard, struct transaction *transaction) {
         end_done(shard, transaction);
     } else if (must_stay_short(shard) && transaction->leases.is_long &&
                transaction_left_ms(shard, transaction) < transaction->operation.deadline_ms / 4) {
-        end_with(shard, transaction, OUTCOME_REFUSED, VIEW(LIMIT_ERROR_OLD_MEMBER));
+        end_refused(shard, transaction, REASON_LIMIT, VIEW(LIMIT_ERROR_OLD_MEMBER));
     } else if (must_stay_short(shard) && was_paused(shard, transaction)) {
         transaction->must_restart = true;
         rest_and_restart(shard, transaction);
@@ -406,7 +415,7 @@ static void run(struct shard *shard, struct transaction *transaction, uint64_t s
     /* A short run waits for a backup without its locks, so that it holds up no other command. */
     const bool awaits_backup = state == RUN_FINISHED && must_await_backup(shard, transaction);
     if (state == RUN_REFUSED) {
-        end_with(shard, transaction, OUTCOME_REFUSED, buffer_view(&transaction_run_scripting(transaction)->refusal));
+        end_with_result(shard, transaction, scripting_refusal(transaction_run_scripting(transaction)));
     } else if (state == RUN_MET_FLUSH || (awaits_backup && !transaction->leases.is_long)) {
         rest_and_restart(shard, transaction);
     } else if (state == RUN_FINISHED && (awaits_backup || lock_leases_are_being_renewed(transaction) ||
@@ -416,7 +425,7 @@ static void run(struct shard *shard, struct transaction *transaction, uint64_t s
         finish_run(shard, transaction);
     } else if (transaction->key_count > key_count && transaction->key_count > LIMIT_TRANSACTION_KEYS &&
                must_stay_short(shard)) {
-        end_with(shard, transaction, OUTCOME_REFUSED, VIEW(LIMIT_ERROR_OLD_MEMBER));
+        end_refused(shard, transaction, REASON_LIMIT, VIEW(LIMIT_ERROR_OLD_MEMBER));
     }
 }
 
@@ -424,9 +433,9 @@ static void run(struct shard *shard, struct transaction *transaction, uint64_t s
 static bool check_limits(struct shard *shard, struct transaction *transaction) {
     bool is_late = transaction_left_ms(shard, transaction) == 0;
     if (transaction->read_bytes + transaction->postponed_bytes > shard->load.budget.transaction_bytes) {
-        end_with(shard, transaction, OUTCOME_REFUSED, VIEW(LIMIT_ERROR_TRANSACTION_MEMORY));
+        end_refused(shard, transaction, REASON_LIMIT, VIEW(LIMIT_ERROR_TRANSACTION_MEMORY));
     } else if (is_late && transaction->leases.is_long && !transaction->had_conflict && must_stay_short(shard)) {
-        end_with(shard, transaction, OUTCOME_REFUSED, VIEW(LIMIT_ERROR_OLD_MEMBER));
+        end_refused(shard, transaction, REASON_LIMIT, VIEW(LIMIT_ERROR_OLD_MEMBER));
     } else if (transaction->failure != OUTCOME_DONE) {
         begin_ending(shard, transaction);
     } else if (is_late) {
@@ -574,8 +583,8 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
         transaction->postponed_bytes += large_reads_postponed_bytes(result);
         transaction_take_failure(shard, transaction, result);
     }
-    const struct result paged = {.outcome = OUTCOME_REFUSED, .detail = VIEW(OLD_FORMAT_AWAITS_UPGRADE)};
-    if (is_held ? held.object.size > 0 && object_awaits_pages(&object) : view_equal(result->detail, paged.detail)) {
+    const struct result paged = result_refused(REASON_AWAITS_UPGRADE, VIEW(OLD_FORMAT_AWAITS_UPGRADE));
+    if (is_held ? held.object.size > 0 && object_awaits_pages(&object) : result->reason == paged.reason) {
         transaction_take_failure(shard, transaction, &paged);
         transaction->paged = key;
     }
@@ -716,7 +725,7 @@ static void add_first_keys(struct shard *shard, struct transaction *transaction,
         (void)transaction_decode_message(&transaction->operation, &declared->arena, &declared->message);
     }
     if (message->kind != SCRIPT_BATCH && count > LIMIT_TRANSACTION_KEYS && must_stay_short(shard)) {
-        end_with(shard, transaction, OUTCOME_REFUSED, VIEW(LIMIT_ERROR_OLD_MEMBER));
+        end_refused(shard, transaction, REASON_LIMIT, VIEW(LIMIT_ERROR_OLD_MEMBER));
     }
 }
 

@@ -47,7 +47,7 @@ static bool read_sources(struct answer *answer, uint32_t count, struct object *r
         elements += ret_sources[i].value_count;
         if (!elements_fit(ELEMENTS_COMBINED, elements, answer->pending->gathered_bytes,
                           answer->front->options.command_bytes)) {
-            answer_count_failure(answer, OUTCOME_REFUSED, VIEW(LIMIT_ERROR_ELEMENTS));
+            answer_count_limit(answer, VIEW(LIMIT_ERROR_ELEMENTS));
             return false;
         }
     }
@@ -125,12 +125,13 @@ static bool run_on_sources(struct answer *answer, struct object *sources, struct
         (void)type_run(&call, command, &write);
     }
     pending_add_piece(answer->front, pending, buffer_view(call.reply));
+    answer->front->has_met_limit |= reason_is_limit(call.reason);
     across->state = ACROSS_STORING;
     if (command->use == TYPE_READS || call.has_failed) {
         return false;
     }
     if (has_elements && !type_fill_fits(call.collection, answer->front->options.command_bytes)) {
-        answer_count_failure(answer, OUTCOME_REFUSED, VIEW(LIMIT_ERROR_ELEMENTS));
+        answer_count_limit(answer, VIEW(LIMIT_ERROR_ELEMENTS));
         return false;
     }
     *ret_operation = store(answer, &write, !has_elements);

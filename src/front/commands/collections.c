@@ -55,7 +55,7 @@ void run_on_type(struct call *call) {
     buffer_clear(encoded);
     type_arguments_encode(encoded, arguments, call->count, call_protocol(call));
     if (!fits_memory(call, command, buffer_size(encoded))) {
-        call_error(call, VIEW(LIMIT_ERROR_ELEMENTS));
+        call_limit_error(call, VIEW(LIMIT_ERROR_ELEMENTS));
         return;
     }
     call_submit(call, &on_type_kind, 0,

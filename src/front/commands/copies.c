@@ -95,7 +95,7 @@ static void keep_collection(struct answer *answer, struct copy_chain *chain, con
     struct context past = object_past(object, answer->arena);
     struct collection *collection = collection_of(object, value_kind(shown), answer->wall, answer->arena);
     if (!type_fill_fits(collection, answer->front->options.command_bytes)) {
-        answer_count_failure(answer, OUTCOME_REFUSED, VIEW(LIMIT_ERROR_ELEMENTS));
+        answer_count_limit(answer, VIEW(LIMIT_ERROR_ELEMENTS));
         chain->end = COPY_FAILED;
         return;
     }
@@ -335,7 +335,7 @@ static void copy_to(struct call *call, uint32_t flags, struct view key, uint8_t 
     }
     struct view target = name_in(call, key, database);
     if (target.size > LIMIT_KEY_BYTES) {
-        call_error(call, VIEW("ERR the key is longer than 65528 bytes, the limit in databases 1 to 15"));
+        call_limit_error(call, VIEW("ERR the key is longer than 65528 bytes, the limit in databases 1 to 15"));
     } else if (database == 0 && database_of_key(target) != 0) {
         call_error(call, VIEW("ERR the key starts with an 8-byte prefix that is reserved for another database; use "
                               "another key name"));

@@ -319,7 +319,7 @@ void run_command_list(struct call *call) {
     }
     size_t count = list_names(NULL, filter, wanted);
     if (count == SIZE_MAX) {
-        call_error(call, VIEW(PATTERN_TOO_COMPLEX));
+        call_limit_error(call, VIEW(PATTERN_TOO_COMPLEX));
         return;
     }
     resp_write_set(call->reply, count, call_protocol(call));

@@ -80,6 +80,7 @@ static void finish_restore_nothing(struct answer *answer) {
         return;
     }
     if (value != NULL) {
+        answer->front->has_met_limit = false; /* the payload does not matter */
         answer_error(answer, view_of_string(occupied));
     } else if (problem.size > 0) {
         answer_error(answer, problem);
@@ -166,6 +167,7 @@ static const char *read_restored(const struct call *call, bool is_absolute, stru
     const char *problem = redis_payload_read(call->arguments[3], &context, &ret->value);
     bool is_too_large = problem == NULL && ret->value.collection != NULL && !uses_recipe(call, ret->value.collection) &&
                         !type_fill_fits(ret->value.collection, call->front->options.command_bytes);
+    call->front->has_met_limit |= is_too_large || ret->value.exceeds_limit;
     return is_too_large ? LIMIT_ERROR_ELEMENTS : problem;
 }
 

@@ -274,7 +274,7 @@ void run_function_list(struct call *call) {
         }
     }
     if (pattern_budget_is_spent(&budget)) {
-        call_error(call, VIEW(PATTERN_TOO_COMPLEX));
+        call_limit_error(call, VIEW(PATTERN_TOO_COMPLEX));
     } else {
         resp_write_array(call->reply, count);
         buffer_append_view(call->reply, buffer_view(&items));

@@ -69,7 +69,7 @@ void run_config_get(struct call *call) {
         emit_setting(&settings, password_setting, (struct view){0});
     }
     if (pattern_budget_is_spent(&settings.budget)) {
-        call_error(call, VIEW(PATTERN_TOO_COMPLEX));
+        call_limit_error(call, VIEW(PATTERN_TOO_COMPLEX));
         return;
     }
     resp_write_map(call->reply, settings.count, call_protocol(call));

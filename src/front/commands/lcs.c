@@ -74,7 +74,7 @@ static void finish_lcs(struct answer *answer) {
     struct view a = blob_view(&pending_part(answer->pending, 0)->bytes);
     struct view b = blob_view(&pending_part(answer->pending, 1)->bytes);
     if (!lcs_fits(a, b)) {
-        answer_error(
+        answer_limit_error(
             answer, VIEW("ERR the values are too long for LCS: the product of their lengths can be at most 134217728"));
         return;
     }

@@ -166,7 +166,7 @@ static bool is_good(struct answer *answer, const struct chain *chain) {
         return false;
     }
     if (pattern_budget_is_spent(&chain->budget)) {
-        answer_error(answer, VIEW(PATTERN_TOO_COMPLEX));
+        answer_limit_error(answer, VIEW(PATTERN_TOO_COMPLEX));
         return false;
     }
     if (chain->is_failed && answer_is_good(answer)) {

@@ -104,7 +104,7 @@ static void finish_channels(struct answer *answer) {
     struct told_channels told = read_told(answer);
     map_release(&told.by_name);
     if (!apply_complex_pattern(answer, &told)) {
-        answer_error(answer, VIEW(PATTERN_TOO_COMPLEX));
+        answer_limit_error(answer, VIEW(PATTERN_TOO_COMPLEX));
         return;
     }
     resp_write_array(answer->reply, told.count);

@@ -164,13 +164,13 @@ static void take_elements(struct answer *answer) {
     const size_t bytes = name_bytes(pending, selected, longest);
     if (bytes > limits->reply_bytes ||
         !elements_fit(ELEMENTS_LISTED, weights + results, bytes, limits->command_bytes)) {
-        refuse(answer, VIEW(LIMIT_ERROR_ELEMENTS));
+        answer_count_limit(answer, VIEW(LIMIT_ERROR_ELEMENTS));
         return;
     }
     /* With STORE, the transaction locks every key that it reads, and writes the result in one step. */
     const size_t reads = weights + selected * sort->options.get_pattern_count;
     if (sort->stores && (reads > RECIPE_ONE_STEP_ELEMENTS_MAX || results > RECIPE_ONE_STEP_ELEMENTS_MAX)) {
-        refuse(answer, VIEW(LIMIT_ERROR_SORT_PATTERNS));
+        answer_count_limit(answer, VIEW(LIMIT_ERROR_SORT_PATTERNS));
         return;
     }
     pending_gather_parts(answer->front, pending, (uint32_t)(1 + reads));
@@ -267,7 +267,7 @@ static bool store_results(struct answer *answer, struct operation *ret_operation
         *ret_operation = recipe_write(arena_copy(answer->arena, blob_view(&pending->key)), VALUE_ITEM,
                                       buffer_view(&items), 0, &answer->front->encoding, answer->arena);
     } else {
-        refuse(answer, VIEW(LIMIT_ERROR_ELEMENTS));
+        answer_count_limit(answer, VIEW(LIMIT_ERROR_ELEMENTS));
     }
     buffer_release(&items);
     sort_of(pending)->phase = SORT_STORING;
@@ -294,7 +294,7 @@ static void finish_sort(struct answer *answer) {
         }
     }
     if (!resp_limit_end(answer->reply, limit)) {
-        answer_error(answer, VIEW(LIMIT_ERROR_REPLY));
+        answer_limit_error(answer, VIEW(LIMIT_ERROR_REPLY));
     }
 }
 

@@ -195,7 +195,7 @@ static bool take_answer(struct source_batches *batches, struct answer *answer) {
     }
     if (!batches->only_counts && !elements_fit(ELEMENTS_COMBINED, batches->kept_count, answer->pending->pieces_bytes,
                                                answer->front->options.command_bytes)) {
-        answer_count_failure(answer, OUTCOME_REFUSED, VIEW(LIMIT_ERROR_ELEMENTS));
+        answer_count_limit(answer, VIEW(LIMIT_ERROR_ELEMENTS));
         return false;
     }
     return true;

@@ -98,7 +98,7 @@ static void keep_entries(struct answer *answer, struct reads *reads, struct view
     if (has_group(reads)) {
         reads->phase = bytes > answer->front->options.reply_bytes / 2 ? READS_CUT_SHORT : reads->phase;
     } else if (reads->found > 0 && bytes > answer->front->options.reply_bytes) {
-        answer_count_failure(answer, OUTCOME_REFUSED, VIEW(LIMIT_ERROR_REPLY));
+        answer_count_limit(answer, VIEW(LIMIT_ERROR_REPLY));
         return;
     }
     reads->found++;

@@ -4,6 +4,7 @@
 #include "front/commands/commands.h"
 #include "front/commands/comparisons.h"
 #include "wire/edit.h"
+#include "wire/limit_errors.h"
 
 /* ---- reading ---- */
 
@@ -270,9 +271,11 @@ enum refused { NO_FLOAT, TOO_LONG };
 static void finish_refused(struct answer *answer) {
     const struct value *value;
     if (answer_is_good(answer) && answer_string(answer, &value)) {
-        answer_error(answer, answer->pending->option == NO_FLOAT
-                                 ? VIEW("ERR value is not a valid float")
-                                 : VIEW("ERR string exceeds maximum allowed size (proto-max-bulk-len)"));
+        if (answer->pending->option == NO_FLOAT) {
+            answer_error(answer, VIEW("ERR value is not a valid float"));
+        } else {
+            answer_limit_error(answer, VIEW(LIMIT_ERROR_STRING));
+        }
     }
 }
 

@@ -39,7 +39,7 @@ static bool siblings_fit(struct answer *answer, const struct object *siblings) {
         bytes += siblings->values[i].bytes.size;
     }
     if (bytes > LIMIT_OUTPUT_BYTES) {
-        answer_error(answer, VIEW("ERR the values together are longer than 64 MiB, the limit for one reply"));
+        answer_limit_error(answer, VIEW("ERR the values together are longer than 64 MiB, the limit for one reply"));
         return false;
     }
     return true;

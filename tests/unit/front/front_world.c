@@ -257,7 +257,8 @@ static void operate(struct world *world, const struct operation *operation, uint
     bool fails = (world->failing == NULL || view_equal(operation->key, view_of_string(world->failing))) && !has_reply;
     result.object = arena_copy(&world->arena, buffer_view(&entry->object));
     if (world->outcome != OUTCOME_DONE && fails) {
-        result = (struct result){.outcome = world->outcome, .detail = view_of_string(world->detail)};
+        result = (struct result){
+            .outcome = world->outcome, .reason = world->reason, .detail = view_of_string(world->detail)};
     } else if (operation->kind == OPERATION_LIST) {
         do_list(world, operation, &result);
     } else if (operation->kind == OPERATION_TABLE) {

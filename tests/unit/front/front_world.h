@@ -42,7 +42,8 @@ struct world {
     size_t wait_count;
     enum outcome outcome; /* of every operation, when it is not DONE */
     const char *detail;   /* of the same */
-    const char *failing;  /* only of operations on this key; NULL: all */
+    enum reason reason;
+    const char *failing; /* only of operations on this key; NULL: all */
     uint64_t ticks;
     uint32_t submitted;
     uint32_t published; /* to other shards and nodes */

@@ -52,6 +52,12 @@ static void fail_first(struct world *world, enum outcome outcome, const char *de
     world->outcome = OUTCOME_DONE;
 }
 
+static void exceed_limit(struct world *world) {
+    world->reason = REASON_LIMIT;
+    fail_first(world, OUTCOME_REFUSED, LIMIT_ERROR_TRANSACTION_MEMORY);
+    world->reason = REASON_NONE;
+}
+
 static void assert_error(struct session *session, const char *code) {
     assert_true(view_starts_with(buffer_view(session_output(session)), view_of_string(code)));
 }
@@ -132,11 +138,11 @@ static void only_commands_on_the_same_keys_wait_behind_an_mset(void **state) {
 static void a_command_past_a_limit_is_written_in_pieces(void **state) {
     struct world *world = *state;
     world_send(world, "DEL a b c d e\r\n");
-    fail_first(world, OUTCOME_REFUSED, LIMIT_ERROR_TRANSACTION_MEMORY);
+    exceed_limit(world);
     assert_held(world, 0, "del a b;");
     succeed(world, ":2\r\n");
     assert_held(world, 0, "del c d e;");
-    fail_first(world, OUTCOME_REFUSED, LIMIT_ERROR_TRANSACTION_MEMORY);
+    exceed_limit(world);
     assert_true(world->last.flags & OPERATION_TOMBSTONE);
     world_release(world, 0);
     assert_held(world, 0, "del d e;");
@@ -144,7 +150,7 @@ static void a_command_past_a_limit_is_written_in_pieces(void **state) {
     expect(world, ":3\r\n");
 
     world_send(world, "MSET a 1 b 1 c 1 d 1\r\n");
-    fail_first(world, OUTCOME_REFUSED, LIMIT_ERROR_TRANSACTION_MEMORY);
+    exceed_limit(world);
     succeed(world, "+OK\r\n");
     fail_first(world, OUTCOME_NOREPLICAS, "");
     expect(world, "-INDOUBT some of the keys were written and others were not\r\n");

@@ -1,0 +1,28 @@
+/* Why an operation has ended as it has, where a caller acts on that. Decisions use the reason and never the wording of
+ * an error, which can quote a client's own text. The values are sent between nodes. */
+#ifndef GRAMME_WIRE_REASON_H
+#define GRAMME_WIRE_REASON_H
+
+#include <stdbool.h>
+
+enum { PROTOCOL_WITH_REASONS = 11 };
+
+enum reason {
+    REASON_NONE = 0,
+    REASON_LIMIT = 1,           /* one of Gramme's own limits (limit_errors.h) */
+    REASON_DECODE_LIMIT = 2,    /* the limit on the memory for the elements that one command reads */
+    REASON_NEEDS_STEPS = 3,     /* the command must run again with OPERATION_IN_STEPS */
+    REASON_AWAITS_UPGRADE = 4,  /* see old_format_errors.h */
+    REASON_BEING_CONVERTED = 5, /* see old_format_errors.h */
+    REASON_DISK_FULL = 6,       /* the node has not admitted the write, and another replica may */
+    REASON_MEMORY_FULL = 7,     /* likewise, because of its memory-limit */
+    REASON_STALE_REDO = 8,      /* the epoch of the redo record has passed */
+    REASON_NEW_ITEMS = 9,       /* see operation_arrival_ms() */
+    REASON_COUNT,
+};
+
+static inline bool reason_is_limit(enum reason reason) {
+    return reason == REASON_LIMIT || reason == REASON_DECODE_LIMIT;
+}
+
+#endif
