@@ -188,6 +188,10 @@ static void resume_reading(struct player *player, struct view *line) {
     node_session_stall(&client_named(player, play_take_word(line)).connection->session, false);
 }
 
+static void hang_up(struct player *player, struct view *line) {
+    client_named(player, play_take_word(line)).connection->session.hangs_up_at = player->world.now;
+}
+
 static void check(struct player *player, struct view *line) {
     const struct view text = play_take_until(line, " -> ");
     const struct view patterns = play_take_until(line, "\n");
@@ -200,6 +204,7 @@ const struct verb play_client_verbs[] = {
     {"close", .run = close_connection},
     {"stop-reading", .run = stop_reading},
     {"resume-reading", .run = resume_reading},
+    {"hang-up", .run = hang_up},
     {"check", .run = check},
     {0},
 };

@@ -36,6 +36,7 @@
 #include "members/users.h"
 #include "members/witness.h"
 #include "regions/shipping.h"
+#include "replica/absences.h"
 #include "replica/expiry_queue.h"
 #include "replica/redo_log.h"
 #include "replica/staging.h"
@@ -380,6 +381,7 @@ struct whole {
     struct redo_log redo_log;
     struct due due;
     struct horizons horizons;
+    struct absences absences;
     struct cache_index cache_index;
     struct eviction eviction;
     struct informed informed;
@@ -446,6 +448,7 @@ static struct shard *take_whole(struct arena *permanent) {
     shard->redo_log = &whole->redo_log;
     shard->due = &whole->due;
     shard->horizons = &whole->horizons;
+    shard->absences = &whole->absences;
     shard->cache_index = &whole->cache_index;
     shard->eviction = &whole->eviction;
     shard->informed = &whole->informed;
@@ -621,6 +624,7 @@ static void stored_data_init(struct shard *shard) {
     collection_work_init(shard);
     long_tasks_init(shard);
     unsynced_batches_init(shard);
+    absences_init(shard->absences);
     replica_init(shard);
     hint_count_init(shard);
     hints_init(shard);
@@ -726,6 +730,7 @@ void shard_free(struct shard *shard) {
     replica_release(shard);
     heads_release(shard);
     horizons_release(shard);
+    absences_release(shard->absences);
     cache_index_release(shard);
     expiry_announcer_release(shard);
     tree_nodes_release(shard);

@@ -128,6 +128,14 @@ uint32_t pending_usual_deadline_ms(const struct front *front, const struct opera
     return front->options.deadline_ms * (waits_for_many ? DEADLINES_OF_MANY : 1);
 }
 
+static void note_filled_key(const struct pending *pending, const struct operation *operation) {
+    const uint32_t on_any_key = OPERATION_SCRIPT | OPERATION_ON_KEYS;
+    if ((operation->flags & (OPERATION_ON_TYPE | on_any_key)) != 0 && operation->kind == OPERATION_PUT &&
+        pending->session != NULL && !pending->kind->only_removes) {
+        pending->session->filled_keys |= (operation->flags & on_any_key) != 0 ? UINT64_MAX : key_bit(operation->key);
+    }
+}
+
 static struct operation as_submitted(const struct front *front, const struct pending *pending,
                                      const struct operation *operation) {
     struct operation submitted = *operation;
@@ -139,6 +147,7 @@ static struct operation as_submitted(const struct front *front, const struct pen
 
 void pending_submit(struct front *front, struct pending *pending, uint32_t part, const struct operation *operation) {
     struct operation submitted = as_submitted(front, pending, operation);
+    note_filled_key(pending, operation);
     uint64_t session_id = pending->session_id;
     ENSURE(pending->submitted < pending->parts);
     pending->submitted++;
@@ -168,6 +177,7 @@ static void stand_in_line(struct front *front, struct pending *pending, uint32_t
                           const struct operation *operation) {
     struct busy_keys *keys = &front->busy_keys;
     const struct operation kept = as_submitted(front, pending, operation);
+    note_filled_key(pending, operation);
     ENSURE(pending->submitted < pending->parts);
     pending->submitted++;
     pending->writes |= operation_writes_key(operation);

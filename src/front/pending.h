@@ -30,8 +30,9 @@ struct pending_kind {
     enum operation_kind operation;
     uint32_t operation_flags;
     uint32_t operation_offset;
-    bool has_values; /* arguments are pairs of key and value; a read's value is empty, or a command on a collection */
-    bool is_alone;   /* begins when all before it of the session are over, and those behind wait for it */
+    bool has_values;   /* arguments are pairs of key and value; a read's value is empty, or a command on a collection */
+    bool is_alone;     /* begins when all before it of the session are over, and those behind wait for it */
+    bool only_removes; /* its writes add nothing to a collection */
     bool outlives_session; /* a chain that leaves nothing half done because its client went away */
 };
 

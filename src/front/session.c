@@ -17,6 +17,8 @@
 
 /* For whoever does not read, so many commands are begun before others have their turn. */
 enum { UNREAD_COMMANDS_A_STEP = 64 };
+/* Timestamps cannot order commands that are closer than this, so those count as one pipeline. */
+enum { PIPELINE_GAP_MS = 2 };
 
 static bool batch_is_running(const struct session *session) {
     return session->batch != NULL && session->batch->is_running;
@@ -348,6 +350,10 @@ void front_input(struct front *front, struct session *session, struct view bytes
     if (session->is_closing) {
         return;
     }
+    if (session_is_idle(session) && wall.ms > session->last_input_wall.ms + PIPELINE_GAP_MS) {
+        session->filled_keys = 0;
+    }
+    session->last_input_wall = wall;
     session->last_input = now;
     session->received_bytes += bytes.size;
     front->now = now;

@@ -186,6 +186,7 @@ struct epoch_sample {
 struct tombstone_hold {
     struct list_node link;
     struct epoch_sample since;
+    bool has_expired;
 };
 
 struct session {
@@ -205,6 +206,8 @@ struct session {
     size_t held_bytes;  /* of replies that wait for those before them */
     struct buffer told; /* messages that wait for the commands before them (subscriptions.h) */
     uint64_t received_bytes;
+    struct wall_time last_input_wall;
+    uint64_t filled_keys; /* the key_bit() of each collection that its current pipeline may have added to */
     struct backlog backlog;
     struct reservation reservation;
     uint32_t in_flight; /* pending commands */
@@ -358,6 +361,11 @@ static inline bool session_monitors(const struct session *session) {
 }
 /* Its command waits until a key holds something (BLPOP). */
 bool session_is_blocked(const struct session *session);
+
+static inline uint64_t key_bit(struct view key) {
+    return UINT64_C(1) << hash64(key, 0) % 64;
+}
+
 /* Replaces a text that a session keeps. */
 void session_keep(struct front *front, struct blob *text, struct view value);
 /* Closes it: at once, or, if it is the one that asks for it, behind its reply. */

@@ -14,6 +14,7 @@ static bool watched_read(struct reader *reader, struct watched_key *ret_key) {
     ret_key->print = read_u64(reader);
     ret_key->since_ms = read_varint(reader);
     ret_key->first_expiry_ms = read_varint(reader);
+    ret_key->absent_since = read_varint(reader);
     return true;
 }
 
@@ -31,6 +32,7 @@ void watched_add(struct session *session, const struct watched_key *keys, size_t
             write_u64(&session->watched, keys[i].print);
             write_varint(&session->watched, keys[i].since_ms);
             write_varint(&session->watched, keys[i].first_expiry_ms);
+            write_varint(&session->watched, keys[i].absent_since);
             session->watched_count++;
         }
     }
@@ -48,10 +50,11 @@ uint64_t front_oldest_watched_epoch(struct front *front, uint64_t epoch, struct 
     struct list_node *node;
     front->last_epoch = (struct epoch_sample){epoch, now};
     while ((node = list_first(&front->tombstone_holds)) != NULL) {
-        const struct epoch_sample *since = &CONTAINER_OF(node, struct tombstone_hold, link)->since;
-        if (now.ns < instant_after_ms(since->at, TOMBSTONE_HOLD_MS).ns) {
-            return since->epoch;
+        struct tombstone_hold *hold = CONTAINER_OF(node, struct tombstone_hold, link);
+        if (now.ns < instant_after_ms(hold->since.at, TOMBSTONE_HOLD_MS).ns) {
+            return hold->since.epoch;
         }
+        hold->has_expired = true;
         list_remove(node);
     }
     return UINT64_MAX;
@@ -61,6 +64,7 @@ void watched_clear(struct session *session) {
     if (list_node_linked(&session->tombstone_hold.link)) {
         list_remove(&session->tombstone_hold.link);
     }
+    session->tombstone_hold.has_expired = false;
     buffer_release(&session->watched);
     session->watched_count = 0;
 }
@@ -70,7 +74,7 @@ const struct watched_key *watched_keys(const struct session *session, struct are
     struct reader reader = reader_of(buffer_view(&session->watched));
     *ret_count = 0;
     while (watched_read(&reader, &keys[*ret_count])) {
-        ++*ret_count;
+        keys[(*ret_count)++].may_be_purged = session->tombstone_hold.has_expired;
     }
     return keys;
 }

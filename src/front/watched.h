@@ -7,7 +7,7 @@
 
 /* One that is watched already stays as it was. */
 void watched_add(struct session *session, const struct watched_key *keys, size_t count, struct arena *arena);
-/* Only its tombstone shows that an absent key has come and gone, so a watch on such a key delays purging. */
+/* Delays purging. After a change of coordinator, only a tombstone shows that an absent key has come and gone. */
 void watched_keep_tombstones(struct front *front, struct session *session);
 void watched_clear(struct session *session);
 /* Their names are borrowed from the session. */

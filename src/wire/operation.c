@@ -14,7 +14,7 @@ enum {
 };
 
 /* In the byte of a result's outcome. */
-enum { HAS_REASON = 1 << 5, HAS_WRITTEN = 1 << 6, HAS_REGIONS = 1 << 7 };
+enum { HAS_ABSENCE = 1 << 4, HAS_REASON = 1 << 5, HAS_WRITTEN = 1 << 6, HAS_REGIONS = 1 << 7 };
 /* In the byte of an operation's kind. */
 enum { HAS_CLIENT = 1 << 7 };
 
@@ -126,7 +126,8 @@ void result_encode(struct buffer *buffer, const struct result *result) {
     const bool has_regions = result->regions != 0 || !key_filter_is_empty(result->no_ops) || result->sole_holders != 0;
     write_u8(buffer,
              (uint8_t)((uint8_t)result->outcome | (has_regions ? HAS_REGIONS : 0) |
-                       (result->has_written ? HAS_WRITTEN : 0) | (result->reason != REASON_NONE ? HAS_REASON : 0)));
+                       (result->has_written ? HAS_WRITTEN : 0) | (result->reason != REASON_NONE ? HAS_REASON : 0) |
+                       (result->absent_since != 0 ? HAS_ABSENCE : 0)));
     if (has_regions) {
         write_u8(buffer, result->regions);
         key_filter_write(buffer, result->no_ops);
@@ -134,6 +135,9 @@ void result_encode(struct buffer *buffer, const struct result *result) {
     }
     if (result->reason != REASON_NONE) {
         write_u8(buffer, (uint8_t)result->reason);
+    }
+    if (result->absent_since != 0) {
+        write_u64(buffer, result->absent_since);
     }
     write_sized(buffer, result->object);
     write_sized(buffer, result->context);
@@ -156,6 +160,10 @@ bool result_decode(struct reader *reader, struct result *ret_result) {
             return false;
         }
         result.reason = (enum reason)reason;
+    }
+    if ((outcome & HAS_ABSENCE) != 0) {
+        outcome -= HAS_ABSENCE;
+        result.absent_since = read_u64(reader);
     }
     result.has_written = (outcome & HAS_WRITTEN) != 0;
     outcome &= (uint8_t)~HAS_WRITTEN;

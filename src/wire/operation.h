@@ -149,6 +149,7 @@ struct result {
     enum reason reason; /* of the error in `detail`, or of the reply of a command on a collection */
     uint8_t regions;  /* a bit for each region that has coordinated a part of it; 0: only that of the answering node */
     bool has_written; /* for an operation with a `client`: it has certainly changed its key */
+    uint64_t absent_since; /* of a WATCH or a HOLD: a timestamp from replica/absences.h, or 0 */
     /* Only in a cluster with regions (coordinator/no_ops.h): */
     struct key_filter no_ops;
     uint64_t sole_holders; /* the nodes that may have the only copy of what was read, by sole_holder_bit() */
@@ -176,6 +177,22 @@ static inline bool operation_evicts(const struct operation *operation) {
 static inline bool operation_writes_key(const struct operation *operation) {
     return operation->kind == OPERATION_PUT || operation->kind == OPERATION_EXPIRE ||
            operation->kind == OPERATION_RESTORE;
+}
+
+/* The `offset` of a READ with AT_FIRST that begins a WATCH. From PROTOCOL_WITH_ABSENT_WATCHES on. */
+enum { OPERATION_OFFSET_WATCH = 1 };
+
+static inline bool operation_is_watch(const struct operation *operation) {
+    return operation->kind == OPERATION_READ && operation->offset == OPERATION_OFFSET_WATCH &&
+           (operation->flags & (OPERATION_AT_FIRST | OPERATION_WHOLE | OPERATION_ON_TYPE)) == OPERATION_AT_FIRST;
+}
+
+/* When a blocking command reached its node, or 0. If the collection has had an addition since, the client may have left
+ * before that. The command then writes nothing, and its result has REASON_NEW_ITEMS. Its reply is 1, unless it only
+ * leases an item. From PROTOCOL_WITH_REASONS on. */
+static inline uint64_t operation_arrival_ms(const struct operation *operation) {
+    const uint32_t flags = operation->flags & ~(uint32_t)OPERATION_DELEGATED;
+    return operation->kind == OPERATION_PUT && flags == OPERATION_ON_TYPE ? (uint64_t)operation->addend : 0;
 }
 
 /* Whether it goes to the node that `target` names, and to no other. */

@@ -15,6 +15,15 @@ static void write_views(struct buffer *buffer, const struct view *views, size_t 
     }
 }
 
+static bool is_watched_as_absent(const struct watched_key *key) {
+    return key->print == 0 && key->changed_from != 0;
+}
+
+/* An absent key has no fields, so the place of their first expiry is free. */
+static uint64_t last_number_of(const struct watched_key *key) {
+    return is_watched_as_absent(key) ? key->absent_since << 1 | (key->may_be_purged ? 1 : 0) : key->first_expiry_ms;
+}
+
 static void write_more(struct buffer *buffer, const struct script_message *message) {
     bool watches_fields = false;
     for (size_t i = 0; i < message->watched_count; i++) {
@@ -27,7 +36,7 @@ static void write_more(struct buffer *buffer, const struct script_message *messa
         write_u64(buffer, message->watched[i].print);
         if (watches_fields) {
             write_varint(buffer, message->watched[i].since_ms);
-            write_varint(buffer, message->watched[i].first_expiry_ms);
+            write_varint(buffer, last_number_of(&message->watched[i]));
         }
     }
 }
@@ -81,7 +90,11 @@ static void read_more(struct reader *reader, struct arena *arena, struct script_
         watched[i].key = read_sized(reader);
         watched[i].print = read_u64(reader);
         watched[i].since_ms = watches_fields ? read_varint(reader) : 0;
-        watched[i].first_expiry_ms = watches_fields ? read_varint(reader) : 0;
+        const uint64_t last = watches_fields ? read_varint(reader) : 0;
+        const bool is_absent = is_watched_as_absent(&watched[i]);
+        watched[i].first_expiry_ms = is_absent ? 0 : last;
+        watched[i].absent_since = is_absent ? last >> 1 : 0;
+        watched[i].may_be_purged = is_absent && (last & 1) != 0;
     }
     message->watched = watched;
     message->watched_count = (size_t)count;

@@ -20,6 +20,9 @@ struct watched_key {
         uint64_t changed_from;
     };
     uint64_t first_expiry_ms; /* of the fields that the hash stored at `since_ms` */
+    /* Only with `changed_from`: */
+    uint64_t absent_since; /* from the result of the WATCH */
+    bool may_be_purged;    /* the watch no longer keeps tombstones */
 };
 
 enum script_kind {

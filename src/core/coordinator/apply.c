@@ -5,6 +5,7 @@
 #include "coordinator/field_read.h"
 #include "coordinator/operation_events.h"
 #include "orset/part_values.h"
+#include "orset/print.h"
 #include "types/type_call.h"
 #include "version/counter.h"
 #include "version/object_codec.h"
@@ -208,6 +209,21 @@ static struct result replied_because(enum reason reason, const struct apply_env 
     return result;
 }
 
+static bool has_new_items(const struct object *object, const struct operation *operation) {
+    const uint64_t arrival_ms = operation_arrival_ms(operation);
+    return arrival_ms != 0 && hybrid_time_wall(object_last_write(object)).ms >= arrival_ms;
+}
+
+static struct result report_new_items(const struct type_call *call, const struct apply_env *env,
+                                      struct effect *effect) {
+    effect->leases = call->reserves;
+    if (call->reserves.size == 0) {
+        buffer_clear(env->reply);
+        resp_write_integer(env->reply, 1);
+    }
+    return replied_because(REASON_NEW_ITEMS, env);
+}
+
 static struct result evaluate_put(const struct object *object, const struct operation *operation,
                                   const struct value *shown, const struct apply_env *env, struct effect *effect) {
     struct view bytes = operation->value;
@@ -322,6 +338,9 @@ static struct result evaluate_command(const struct object *object, const struct 
     bool writes = type_run(&call, command, &effect->elements);
     if (effect->view != NULL && !part_is_complete(effect->view, env->trees)) {
         return incomplete();
+    }
+    if ((writes || call.is_long || call.reserves.size > 0) && has_new_items(object, operation)) {
+        return report_new_items(&call, env, effect);
     }
     if (call.is_long || (may_be_long && writes && effect->elements.count > call.short_changes_max)) {
         return too_long(effect);

@@ -12,6 +12,7 @@
 #include "queues/held_replies.h"
 #include "queues/waits.h"
 #include "regions/shipping_types.h"
+#include "replica/absences.h"
 #include "replica/informed.h"
 #include "replica/label.h"
 #include "types/type_call.h"
@@ -220,6 +221,9 @@ static void answer_read(struct shard *shard, struct request *request, const stru
     if ((runs_command || expands || reads_field) && !batch_apply_read(shard, request, copy, &result)) {
         return;
     }
+    if (operation_is_watch(&request->operation)) {
+        result.absent_since = absences_watch(shard, request->partition, request->operation.key, &copy->object);
+    }
     if (request->operation.client != 0) {
         result.context = key_access_prepend(shard, request->operation.key, copy->record.object_bytes, result.context);
     }
@@ -301,7 +305,7 @@ static enum storage_status load_encoded(struct shard *shard, const struct reques
 static bool is_plain_get(const struct request *request) {
     const uint32_t decodes = OPERATION_ON_TYPE | OPERATION_SCRIPT | OPERATION_HOLD | OPERATION_WHOLE;
     return request->operation.kind == OPERATION_READ && !request_has(request, decodes) &&
-           request->operation.value.size == 0;
+           request->operation.value.size == 0 && !operation_is_watch(&request->operation);
 }
 
 static enum storage_status load_merged(struct shard *shard, const struct request *request, struct copy *ret_copy) {

@@ -28,6 +28,7 @@ void router_send_result(struct shard *shard, const struct origin *origin, const 
         struct message_result message = {.request = origin->token, .result = *result};
         if (origin->source.lane != NULL && origin->source.lane->peer->version < PROTOCOL_WITH_REASONS) {
             message.result.reason = REASON_NONE;
+            message.result.absent_since = 0;
         }
         message_encode_result(output, &message);
         if (origin->source.lane == NULL) {

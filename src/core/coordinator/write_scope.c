@@ -142,7 +142,8 @@ void write_scope_hold(struct shard *shard, const struct request *request, const 
         .is_pop = operation_is_pop(operation),
         .has_written = result->has_written,
         .receipts = request->write.receipts,
-        .reply = {result->outcome, blob_copy(&shard->blobs, result->object), blob_copy(&shard->blobs, result->context)},
+        .reply = {result->outcome, result->reason, blob_copy(&shard->blobs, result->object),
+                  blob_copy(&shard->blobs, result->context)},
     };
     const bool expects_receipts = key_filter_is_empty(result->no_ops) || ship_copy(shard, request, &held->receipts);
     const uint64_t limit_ms = expects_receipts ? hold_limit_ms(shard, request, held->is_pop) : 0;
@@ -175,6 +176,7 @@ void write_scope_on_alarm(struct shard *shard, struct alarm *alarm) {
     load_ended(shard, reply->object.size);
     if (held->is_pop || judge(shard, held) == QUORUM_SUCCEEDED) {
         const struct result result = {.outcome = reply->outcome,
+                                      .reason = reply->reason,
                                       .object = blob_view(&reply->object),
                                       .context = blob_view(&reply->context),
                                       .has_written = held->has_written};

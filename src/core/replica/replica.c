@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "links/progress.h"
+#include "replica/absences.h"
 #include "replica/cache_index.h"
 #include "replica/collection_parts.h"
 #include "replica/collection_work.h"
@@ -59,6 +60,7 @@ static void adopt_partition(struct shard *shard, struct partition partition, boo
         hint_count_role_changed(shard, partition);
     } else if (!is_holder && was_holder) {
         set_role(shard, partition, ROLE_FORMER);
+        absences_forget(shard, partition);
     }
     bool is_new = is_holder && (!was_holder || was_filling);
     replica->is_filling[partition.value] = is_new && is_to_come(shard, partition);
@@ -370,6 +372,7 @@ static enum storage_status write_record(struct shard *shard, struct partition pa
     if (shard->has_watchers && family == STORAGE_OBJECTS && !(MUTANT(MERGE_IS_SILENT) && waiting == NULL)) {
         shard->up.storing(shard, partition, key, copy, object);
     }
+    absences_on_store(shard, key, object);
     trees_expect(shard, partition, key);
     buffer_clear(&shard->record);
     if (family == STORAGE_HINTS) {

@@ -168,6 +168,7 @@ struct shard {
     struct redo_log *redo_log;
     struct due *due;
     struct horizons *horizons;
+    struct absences *absences;
     struct cache_index *cache_index;
     struct eviction *eviction;
     struct informed *informed;

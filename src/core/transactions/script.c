@@ -5,6 +5,7 @@
 #include "coordinator/lifecycle.h"
 #include "coordinator/participants.h"
 #include "queues/item_leases.h"
+#include "replica/absences.h"
 #include "transactions/runners.h"
 #include "transactions/transactions.h"
 
@@ -122,6 +123,7 @@ bool script_apply(struct shard *shard, struct request *request, const struct cop
     const struct scripting *scripting = &shard->runners->lone;
     struct lone_host host = {.shard = shard, .key = {.key = request->operation.key, .copy = *draft}};
     struct scripting_key *key = &host.key;
+    key->absent_since = absences_since(shard, key->key);
     key->reserved_count = item_leases_of(shard, key->key, &key->reserved);
     enum scripting_end end = run(shard, request, &message, &host);
     bool is_follower = request->state == REQUEST_QUEUED;

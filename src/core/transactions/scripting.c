@@ -789,12 +789,28 @@ static bool has_field_expired(struct scripting *scripting, struct scripting_key 
     }
 }
 
+/* For a key that was absent at its WATCH, and is absent now. */
+static bool may_have_come_and_gone(const struct shard *shard, const struct scripting_key *key,
+                                   const struct watched_key *watched) {
+    enum { MARGIN_MS = 2000 }; /* a write can get its timestamp before the WATCH, and be stored after it */
+    const struct object *object = &key->copy.object;
+    if (object_last_write(object).value >= watched->changed_from) {
+        return true;
+    }
+    if (key->absent_since != 0 && key->absent_since <= watched->absent_since) {
+        return false;
+    }
+    const struct wall_time since = hybrid_time_wall((struct hybrid_time){watched->absent_since});
+    const struct hybrid_time forgotten = hybrid_time_max(floor_of_key(&shard->floor, key->key), object->lifetime.after);
+    return watched->may_be_purged || (since.ms != 0 && hybrid_time_wall(forgotten).ms + MARGIN_MS >= since.ms);
+}
+
 static bool has_changed(struct scripting *scripting, struct scripting_key *key, const struct watched_key *watched) {
     if (object_print(&key->copy.object, scripting->run.job.wall) != watched->print) {
         return true;
     }
     if (watched->print == 0) {
-        return watched->changed_from != 0 && object_last_write(&key->copy.object).value >= watched->changed_from;
+        return watched->changed_from != 0 && may_have_come_and_gone(scripting->shard, key, watched);
     }
     return watched->since_ms != 0 && has_field_expired(scripting, key, watched);
 }

@@ -25,6 +25,7 @@ struct scripting_key {
     struct draft copy;
     const struct view *reserved; /* elements that are on their way elsewhere (item_leases.h) */
     size_t reserved_count;
+    uint64_t absent_since;  /* at the lock holder (replica/absences.h) */
     struct buffer *changes; /* gets the operations that change the copy (wire/group_message.h); may be NULL */
     bool has_no_op;         /* coordinator/no_ops.h */
     /* Set by scripting_add_key(): */

@@ -33,8 +33,9 @@ struct transaction_key {
     uint64_t id;
     struct blob name;
     enum key_state state;
-    struct blob held; /* the lock holder's answer */
-    uint64_t hold;    /* the lock's id at its holder */
+    struct blob held;      /* the lock holder's answer */
+    uint64_t hold;         /* the lock's id at its holder */
+    uint64_t absent_since; /* replica/absences.h */
     struct node_id holder;
     struct partition partition;
     struct buffer changes;

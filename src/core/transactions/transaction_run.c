@@ -80,6 +80,7 @@ static struct used_key *use_key(struct transaction_run *run, struct transaction_
                          .trees = &used->trees},
                 .reserved = held.reserved,
                 .reserved_count = held.reserved_count,
+                .absent_since = locked->absent_since,
                 .changes = &locked->changes},
         .run = run,
         .locked = locked,

@@ -571,6 +571,7 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
         key->hold = held.hold;
         key->holder = held.holder;
         transaction_commit_note_lock(key, &held, result);
+        key->absent_since = result->absent_since;
         key->state = KEY_HELD;
         transaction->waits_alone = false;
         note_holder(key);

@@ -12,6 +12,7 @@ struct blocking blocking_for(const struct call *call, uint64_t time_ns, enum val
         /* Nobody waits inside EXEC. */
         .may_wait = !call->session->is_on_copies && (batch == NULL || !batch->is_running),
         .kind = kind,
+        .own_keys = call->session->filled_keys,
         .until = {is_for_ever ? 0 : call->turn->now.ns + time_ns},
     };
 }
@@ -65,7 +66,8 @@ static bool has_lost_client(const struct front *front, struct pending *pending) 
         return false;
     }
     const enum client_presence presence = blocking_client_presence(front, pending);
-    return blocking->turn > 0 ? presence != CLIENT_CONNECTED : presence == CLIENT_GONE && !pending->session->has_more;
+    return blocking->turn > 0 || blocking->has_met_new_items ? presence != CLIENT_CONNECTED
+                                                             : presence == CLIENT_GONE && !pending->session->has_more;
 }
 
 bool blocking_check_abandoned(const struct front *front, struct pending *pending) {
@@ -73,6 +75,23 @@ bool blocking_check_abandoned(const struct front *front, struct pending *pending
     blocking->is_abandoned = blocking->is_abandoned || has_lost_client(front, pending);
     blocking->is_over = blocking->is_over || blocking->is_abandoned;
     return blocking->is_abandoned;
+}
+
+/* An addition in the same millisecond counts as new, unless that could drop the commands behind this one. */
+void blocking_set_arrival(const struct answer *answer, struct operation *operation) {
+    const struct blocking *blocking = blocking_of(answer->pending);
+    const struct session *session = answer->pending->session;
+    const struct front_port *port = &answer->front->port;
+    if (blocking->may_wait && blocking->turn == 0 && !blocking->has_met_new_items && session != NULL &&
+        (blocking->own_keys & key_bit(operation->key)) == 0 && port->all_speak(port->self, PROTOCOL_WITH_REASONS)) {
+        operation->addend = (int64_t)session->last_input_wall.ms + (session->has_more ? 1 : 0);
+    }
+}
+
+bool blocking_note_new_items(const struct answer *answer) {
+    const bool has_met = answer->result->reason == REASON_NEW_ITEMS;
+    blocking_of(answer->pending)->has_met_new_items |= has_met;
+    return has_met;
 }
 
 /* ---- being told ---- */

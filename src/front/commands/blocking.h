@@ -9,8 +9,9 @@
  * From its first sleep on the session is blocked, as CLIENT LIST and INFO tell it. It begins no other command. A
  * command whose node has no room for its questions ends with -BUSY.
  *
- * A command is *abandoned* if it has blocked and its client has hung up, or if it is the last command of a client that
- * is gone. It then takes nothing and has no reply, and the commands behind it never run. */
+ * A command is *abandoned* if its client has hung up and it has blocked, or might have blocked had it run on arrival.
+ * So is the last command of a client that is gone. It then takes nothing and has no reply, and the commands behind it
+ * never run. */
 #ifndef GRAMME_FRONT_COMMANDS_BLOCKING_H
 #define GRAMME_FRONT_COMMANDS_BLOCKING_H
 
@@ -21,18 +22,20 @@ enum { BLOCKING_TURN_MS = 2000 };
 /* Kept with the pending command. */
 struct blocking {
     bool may_wait;
-    bool must_report;    /* a key's coordinator may hold the reply to a push until this command is done */
-    bool is_move;        /* BLMOVE or BRPOPLPUSH */
-    bool is_over;        /* its time, or somebody ended it (CLIENT UNBLOCK), ... */
-    bool is_refused;     /* ... with an error */
-    bool is_abandoned;   /* ... or without a reply */
-    bool is_asking;      /* inside blocking_begin() */
-    bool was_woken;      /* meanwhile */
-    bool has_failed;     /* a question of this turn */
-    uint32_t turn;       /* answers of earlier ones count no more */
-    uint32_t left;       /* answers of this turn to come */
-    uint32_t vain_turns; /* in a row, that failed while no time passed */
+    bool must_report;       /* a key's coordinator may hold the reply to a push until this command is done */
+    bool is_move;           /* BLMOVE or BRPOPLPUSH */
+    bool is_over;           /* its time, or somebody ended it (CLIENT UNBLOCK), ... */
+    bool is_refused;        /* ... with an error */
+    bool is_abandoned;      /* ... or without a reply */
+    bool has_met_new_items; /* which were added after it arrived */
+    bool is_asking;         /* inside blocking_begin() */
+    bool was_woken;         /* meanwhile */
+    bool has_failed;        /* a question of this turn */
+    uint32_t turn;          /* answers of earlier ones count no more */
+    uint32_t left;          /* answers of this turn to come */
+    uint32_t vain_turns;    /* in a row, that failed while no time passed */
     enum value_type kind;
+    uint64_t own_keys; /* the session's `filled_keys` when it began */
     struct instant asked;
     struct instant until; /* ns 0: for ever */
 };
@@ -57,6 +60,11 @@ bool blocking_begin_with(struct answer *answer, const struct view *keys, const s
 enum client_presence blocking_client_presence(const struct front *front, const struct pending *pending);
 /* Call before each step that takes something. If the command is abandoned, `is_over` is set too. */
 bool blocking_check_abandoned(const struct front *front, struct pending *pending);
+
+/* Call for each operation that looks for something to take (see operation_arrival_ms()). */
+void blocking_set_arrival(const struct answer *answer, struct operation *operation);
+/* Call for the result of such an operation. Returns whether it has met new items. */
+bool blocking_note_new_items(const struct answer *answer);
 
 /* Whether the reply says that a key holds another type, and the command has already blocked. Such a key counts as
  * empty: as in Redis, the type matters only when the command arrives. */

@@ -94,6 +94,7 @@ static void take_offer(struct answer *answer, struct move *move) {
     struct view reply = answer->result->object;
     struct view position;
     struct view bytes;
+    (void)blocking_note_new_items(answer);
     if (move->is_of_set) {
         take_member(answer, move);
     } else if (offer_read(answer, &position, &bytes)) {
@@ -232,6 +233,9 @@ static bool next_move(struct answer *answer, struct operation *ret_operation) {
     }
     *ret_operation = move->is_of_set ? step_of_set(answer, move->state) : step_of_list(answer, move);
     ret_operation->flags |= blocking_step_flags(&move->blocking);
+    if (move->state == MOVE_OFFER) {
+        blocking_set_arrival(answer, ret_operation);
+    }
     if (!move->is_of_set && move->state == MOVE_TAKE) {
         ret_operation->event = move->from_right ? KEY_EVENT_RPOP : KEY_EVENT_LPOP;
     }

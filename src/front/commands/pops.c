@@ -121,6 +121,10 @@ static void gather_step(struct answer *answer, struct pops *pops) {
 static void gather_pop(struct answer *answer) {
     struct pops *pops = pops_of(answer->pending);
     struct view reply = answer->result->object;
+    if (blocking_note_new_items(answer) && !pops->offers) {
+        pops->next--;
+        return;
+    }
     if (pops->offers) {
         gather_step(answer, pops);
         return;
@@ -172,6 +176,7 @@ static bool next_pop(struct answer *answer, struct operation *ret_operation) {
         if (pops->next < pops->count) {
             struct pop_key key = key_at(answer, pops->next++);
             *ret_operation = operation_on(answer, key.key, key.command);
+            blocking_set_arrival(answer, ret_operation);
             ret_operation->flags |= blocking_step_flags(&pops->blocking);
             return true;
         }
@@ -207,6 +212,7 @@ static const struct pending_kind pop_kind = {
     .next = next_pop,
     .finish = finish_pop,
     .is_alone = true,
+    .only_removes = true,
     .outlives_session = true,
 };
 

@@ -125,6 +125,7 @@ static void gather_read(struct answer *answer) {
     } else if (reads->phase == READS_CHECKING) {
         key->has_nothing = view_equal(reply, VIEW(":0\r\n"));
     } else if (view_equal(reply, VIEW(":1\r\n"))) {
+        (void)blocking_note_new_items(answer);
         reads->next--;
     } else if (reply.size > 3 && reply.data[0] == '+') {
         set_after(key, view_slice(reply, 1, reply.size - 3));
@@ -154,6 +155,9 @@ static bool ask_next_key(struct answer *answer, struct reads *reads, struct oper
         .value = is_checking ? check_command(answer, key, reads->blocking.turn > 0)
                              : read_command(answer, key, reads->options.limit),
     };
+    if (ret_operation->kind == OPERATION_PUT && view_equal(view_of(key->after, key->after_size), VIEW(">"))) {
+        blocking_set_arrival(answer, ret_operation);
+    }
     return true;
 }
 

@@ -28,6 +28,7 @@ static void gather_watch(struct answer *answer) {
     }
     if (watched.print == 0 && answer->front->port.all_speak(answer->front->port.self, PROTOCOL_WITH_ABSENT_WATCHES)) {
         watched.changed_from = object_last_write(&object).value + 1;
+        watched.absent_since = answer->result->absent_since;
     }
     (void)answer_keep(answer, view_of(&watched, sizeof(watched)));
 }
@@ -51,6 +52,15 @@ static void finish_watch(struct answer *answer) {
 }
 
 static const struct pending_kind watch_kind = {
+    .gather = gather_watch,
+    .finish = finish_watch,
+    .operation = OPERATION_READ,
+    .operation_flags = OPERATION_AT_FIRST,
+    .operation_offset = OPERATION_OFFSET_WATCH,
+    .is_alone = true,
+};
+
+static const struct pending_kind watch_before_upgrade_kind = {
     .gather = gather_watch,
     .finish = finish_watch,
     .operation = OPERATION_READ,
@@ -78,7 +88,9 @@ void run_watch(struct call *call) {
         return;
     }
     uint32_t parts = (uint32_t)(call->count - 1);
-    struct pending *pending = pending_begin(front, call->session, &watch_kind, parts);
+    const bool is_upgraded = front->port.all_speak(front->port.self, PROTOCOL_WITH_ABSENT_WATCHES);
+    struct pending *pending =
+        pending_begin(front, call->session, is_upgraded ? &watch_kind : &watch_before_upgrade_kind, parts);
     pending->extra = blob_copy(&front->blobs, buffer_view(&front->encoding));
     pending_gather_parts(front, pending, parts);
     scatter_begin(front, pending, call->arguments + 1);

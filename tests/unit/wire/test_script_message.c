@@ -16,7 +16,7 @@ struct fixture {
     struct arena arena;
     struct buffer bytes;
     struct view words[WORDS];
-    struct watched_key watched[2];
+    struct watched_key watched[3];
     struct script_message messages[MESSAGES];
 };
 
@@ -25,13 +25,15 @@ static int setup(void **state) {
     const struct view *words = fixture.words;
     fixture = (struct fixture){
         .words = {VIEW("first"), VIEW(""), VIEW("third")},
-        .watched = {{VIEW("k"), UINT64_MAX, {0}, 0}, {VIEW("j"), 0, {2000}, 1000}},
+        .watched = {{.key = VIEW("k"), .print = UINT64_MAX},
+                    {.key = VIEW("j"), .print = 1, .since_ms = 2000, .first_expiry_ms = 1000},
+                    {.key = VIEW("i"), .changed_from = 1, .absent_since = 3000, .may_be_purged = true}},
         .messages =
             {
                 {.text = VIEW("return 1"), .protocol = 2},
                 {.text = VIEW("x"), .keys = words, .key_count = 3, .protocol = 3, .database = 15, .is_read_only = true},
                 {.text = VIEW(""), .arguments = words, .argument_count = 2, .protocol = 2, .kind = SCRIPT_BATCH},
-                {.text = VIEW("x"), .protocol = 3, .watched = fixture.watched, .watched_count = 2},
+                {.text = VIEW("x"), .protocol = 3, .watched = fixture.watched, .watched_count = 3},
                 {.text = VIEW("x"), .protocol = 3, .watched = fixture.watched, .watched_count = 1},
                 {.text = VIEW("x"), .protocol = 3, .rights = VIEW("on ~a resetchannels -@all +get")},
             },
@@ -87,6 +89,8 @@ static void messages_come_back(void **state) {
             assert_int_equal(read.watched[at].print, message->watched[at].print);
             assert_int_equal(read.watched[at].since_ms, message->watched[at].since_ms);
             assert_int_equal(read.watched[at].first_expiry_ms, message->watched[at].first_expiry_ms);
+            assert_int_equal(read.watched[at].absent_since, message->watched[at].absent_since);
+            assert_int_equal(read.watched[at].may_be_purged, message->watched[at].may_be_purged);
         }
     }
 }
