@@ -24,10 +24,21 @@ static void append_node_fact(struct player *player, struct view name, struct vie
     buffer_append_view(text, view_of_string(view_equal(fact, VIEW("id")) ? id : member));
 }
 
+static void append_record_count(struct player *player, struct view name, struct buffer *text) {
+    const struct node *node = play_take_node(player, &name);
+    char count[24];
+    if (!player->world.failed) {
+        (void)snprintf(count, sizeof(count), "%zu", memory_leaf_record_count(node->leaf, LEAF_OBJECTS));
+        buffer_append_view(text, view_of_string(count));
+    }
+}
+
 static void append_value(struct player *player, struct view expression, struct buffer *text) {
     const struct view name = play_take_word(&expression);
     if (view_equal(name, VIEW("id")) || view_equal(name, VIEW("member"))) {
         append_node_fact(player, expression, name, text);
+    } else if (view_equal(name, VIEW("records"))) {
+        append_record_count(player, expression, text);
     } else if (view_equal(name, VIEW("bytes"))) {
         for (uint64_t left = play_take_number(player, &expression); left > 0; left--) {
             buffer_append_byte(text, 'x');

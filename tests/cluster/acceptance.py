@@ -37,7 +37,6 @@ from killing import killing
 from links import LinkedCluster
 from long_regions import region_added_and_lost, regions_separated
 from moving_from_redis import live_import, redis_versions, there_and_back
-from test_always_on import have_one_entry_each
 from test_consumer_groups import work_off
 from test_edited_disk import PERIOD_S, key, load, met_all, one_key_changed_and_one_removed, value
 from test_partitions import check, errors_of, figures, settle
@@ -129,6 +128,10 @@ def availability_under_faults():
 
 
 # --- deletes ----------------------------------------------------------------------------------------------------------
+
+def have_one_entry_each(node, keys):
+    return all(replica["context-entries"] == 1 for replicas in node.explain(keys) for replica in replicas)
+
 
 def deletes():
     """All keys are deleted while an owner is down: none comes back with it, and all give their space back."""

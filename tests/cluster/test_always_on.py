@@ -265,28 +265,5 @@ def test_keyspaces_are_changed_on_every_node_and_outlive_it():
             assert keyspaces(nodes[0])[0] == 3
 
 
-def have_one_entry_each(node, keys):
-    """All replicas of the keys have vectors of one entry: that of the process that wrote the value."""
-    return all(replica["context-entries"] == 1 for replicas in node.explain(keys) for replica in replicas)
-
-
-def test_entries_of_ended_processes_leave_the_vectors_of_living_keys():
-    with Cluster(3) as cluster:
-        nodes = cluster.nodes
-        for node in nodes * 2:
-            with node.connect() as connection:
-                for number in range(200):
-                    connection.command("SET", f"k:{number}", "by %d" % node.index)
-            node.stop()
-            node.start()
-            cluster.wait_ready()
-        last = [f"k:{number}" for number in range(200)]
-        wait_until(lambda: have_one_entry_each(nodes[0], last), "one entry is left of each key's six")
-        wait_until(lambda: sum(figures_of(nodes, "gramme_tombstone_partitions")) == 0, "nothing is left to prune")
-        assert have_one_entry_each(nodes[0], last)
-        with nodes[1].connect() as connection:
-            assert all(connection.command("GET", key) == b"by 2" for key in last)
-
-
 if __name__ == "__main__":
     sys.exit(run_tests(globals()))

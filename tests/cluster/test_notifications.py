@@ -204,28 +204,6 @@ def test_spring_session(cluster, prefix):
 
 
 @with_prefix
-def test_expiry_outlives_a_node(cluster, prefix):
-    """The keys are older than the setting. They expire while a node is dead, and after it has returned."""
-    node, victim = cluster.nodes[:2]
-    keys = names(prefix, 400)
-    set_events(node, "")
-    start_ms = int(time.time() * 1000) + 2000
-    times = [start_ms if at < 200 else start_ms + 5000 + 10 * at for at in range(len(keys))]
-    run(node, *[["SET", key, "v", "PXAT", time_ms] for key, time_ms in zip(keys, times)])
-    set_events(node, "Ex")
-    with Subscriber(node.port) as subscriber:
-        victim.kill()
-        try:
-            subscriber.await_keys("expired", keys[:200])
-        finally:
-            victim.start()
-            cluster.wait_ready(60)
-        subscriber.await_keys("expired", keys)
-        keys += expire_more(node, prefix, subscriber)
-        assert subscriber.keys("expired") == sorted(keys)
-
-
-@with_prefix
 def test_each_evicted_key_is_announced_once(cluster, prefix):
     """The first keys are older than the policy, so a delete evicts them. Replicas drop the others by themselves."""
     node = cluster.nodes[0]

@@ -1,14 +1,13 @@
 #!/usr/bin/python3
-"""Commands that read or write a whole large collection, on real processes, with and without failures."""
+"""Commands that read or write a whole large collection. tests/scenarios/collections interrupts them."""
 
 import sys
-import threading
 
 import harness
-from harness import ReplyError, encode, wait_until
+from harness import encode
 
 COUNT = 20_000  # about ten steps of a transfer
-SLOW_COUNT = 150_000  # long enough for a test to interfere with its transfer
+LARGE_COUNT = 150_000  # more than a transaction may copy
 SETTINGS = {"storage": "memory"}
 
 
@@ -32,25 +31,6 @@ def reply_to(client, *words):
 
 def total(cluster, field):
     return sum(int(node.info()[field]) for node in cluster.nodes if node.is_running())
-
-
-def count_writes(node):
-    """How many tree nodes it has written, and how many other changes its store has had, such as deletions."""
-    info = node.info()
-    nodes = int(info["gramme_collection_nodes_written"])
-    return nodes, int(info["gramme_storage_batched_writes"]) - nodes
-
-
-def key_coordinated_by(cluster, node, name):
-    return next(key for key in (f"{name}{number}" for number in range(1000))
-                if cluster.replicas_and_others(key)[0][0] is node)
-
-
-def begin_transfer(node, client, *words):
-    """Sends the command, and returns when the node has staged some of its result."""
-    written = int(node.info()["gramme_collection_nodes_written"])
-    client.send(encode(*words))
-    wait_until(lambda: int(node.info()["gramme_collection_nodes_written"]) > written + 100, "the transfer runs")
 
 
 def test_every_type_is_renamed_copied_and_moved():
@@ -122,75 +102,21 @@ def test_store_commands_and_restore():
         assert 10 * COUNT < two.command("MEMORY", "USAGE", "thirds") < 100 * COUNT
 
 
-def test_readers_see_the_old_or_the_new_collection_and_writers_lose_nothing():
-    with harness.Cluster(3, settings=SETTINGS) as cluster, cluster.nodes[0].connect() as client:
-        fill_set(client, "new", range(SLOW_COUNT))
-        client.command("SADD", "live", "old")
-        sizes, added = set(), []
-        is_over = threading.Event()
-
-        def read(node):
-            with node.connect() as reader:
-                while not is_over.wait(0.002):
-                    sizes.add(reader.command("SCARD", "live"))
-
-        readers = [threading.Thread(target=read, args=(node,)) for node in cluster.nodes]
-        for reader in readers:
-            reader.start()
-        try:
-            begin_transfer(cluster.nodes[0], client, "RENAME", "new", "live")
-            with cluster.nodes[1].connect() as writer:
-                while not added:
-                    reply = reply_to(writer, "SADD", "new", "late")
-                    assert reply == 1 or str(reply).startswith("BUSY"), reply
-                    added += [reply] * (reply == 1)
-            assert client.read_reply() == "OK"
-            wait_until(lambda: max(sizes) > 1, "a reader sees the new collection")
-        finally:
-            is_over.set()
-            for reader in readers:
-                reader.join()
-        assert client.command("SISMEMBER", "new", "late") + client.command("SISMEMBER", "live", "late") == 1
-        assert sizes == {1, client.command("SCARD", "live")} and max(sizes) >= SLOW_COUNT
-
+def test_a_transaction_refuses_a_large_rename():
+    with harness.Cluster(1, settings={**SETTINGS, "replicas": 1}) as cluster, cluster.nodes[0].connect() as client:
+        fill_set(client, "live", range(LARGE_COUNT))
         for words in (("MULTI",), ("SET", "beside", 1), ("RENAME", "live", "other")):
             client.command(*words)
         assert "too large for this command" in str(reply_to(client, "EXEC"))
-        assert client.command("EXISTS", "other", "beside") == 0 and client.command("SCARD", "live") >= SLOW_COUNT
+        assert client.command("EXISTS", "other", "beside") == 0 and client.command("SCARD", "live") == LARGE_COUNT
 
 
-def test_a_rename_survives_the_death_of_either_coordinator():
-    with harness.Cluster(3, on_disk=True) as cluster:
-        runner, victim, other = cluster.nodes
-        source, target = key_coordinated_by(cluster, victim, "source"), key_coordinated_by(cluster, victim, "target")
-        with runner.connect() as client, other.connect() as reader:
-            fill_set(client, source, range(SLOW_COUNT))
-            client.command("SADD", target, "old")
-            begin_transfer(runner, client, "RENAME", source, target)
-            victim.kill()
-            assert client.read_reply() == "OK"
-            assert int(runner.info()["gramme_transactions_begun_anew"]) > 0, "the kill came too late"
-            assert reader.command("EXISTS", source) == 0
-            assert members(reader, target) == list(range(SLOW_COUNT))
-
-
-def test_a_rename_whose_node_dies_changes_nothing_and_leaves_no_garbage():
-    with harness.Cluster(3, settings=SETTINGS) as cluster:
-        runner, holder, other = cluster.nodes
-        source, target = key_coordinated_by(cluster, holder, "source"), key_coordinated_by(cluster, other, "target")
-        with runner.connect() as client, other.connect() as reader:
-            fill_set(client, source, range(SLOW_COUNT))
-            client.command("SADD", target, "old")
-            assert reader.command("SCARD", source) == SLOW_COUNT
-            nodes_before, others_before = count_writes(other)
-            begin_transfer(runner, client, "RENAME", source, target)
-            wait_until(lambda: count_writes(other)[0] > nodes_before + 200, "a replica has staged some nodes")
-            runner.kill()
-            assert reader.command("SMEMBERS", target) == [b"old"]
-            assert reader.command("SCARD", source) == SLOW_COUNT
-            wait_until(lambda: not isinstance(reply_to(reader, "SADD", source, 0), ReplyError), "it is unlocked")
-            staged = count_writes(other)[0] - nodes_before  # a few of them were written twice
-            wait_until(lambda: count_writes(other)[1] - others_before > 0.9 * staged, "the staged tree is deleted")
+def test_a_rename_on_disk_while_a_replica_is_down():
+    with harness.Cluster(3, on_disk=True) as cluster, cluster.nodes[0].connect() as client:
+        fill_set(client, "live", range(COUNT))
+        cluster.kill(cluster.nodes[1])
+        assert client.command("RENAME", "live", "other") == "OK"
+        assert members(client, "other") == list(range(COUNT)) and total(cluster, "gramme_collection_transfers") == 1
 
 
 if __name__ == "__main__":
