@@ -1,14 +1,13 @@
-/* Caches and sessions of npm as applications use them: fills one, or clears it by its pattern.
+/* Caches and sessions of npm as applications use them. Each line of input fills one, or clears it by its pattern, and
+ * is answered with "done":
  *
- *     applications.js keyv|connect-redis fill|clear PORT COUNT */
+ *     keyv|connect-redis fill|clear PORT COUNT */
 "use strict";
 
+const readline = require("node:readline");
 const { createClient } = require("redis");
 
-const [library, action, port, count] = process.argv.slice(2);
-const url = `redis://127.0.0.1:${port}`;
-
-async function keyv() {
+async function keyv(action, url, count) {
     const { default: Keyv } = await import("keyv");
     const { default: KeyvRedis } = await import("@keyv/redis");
     const cache = new Keyv({ store: new KeyvRedis(url), namespace: "keyv" });
@@ -21,7 +20,7 @@ async function keyv() {
     await cache.disconnect();
 }
 
-async function connectRedis() {
+async function connectRedis(action, url, count) {
     const { RedisStore } = require("connect-redis");
     const client = await createClient({ url }).connect();
     const store = new RedisStore({ client, prefix: "connect-redis:" });
@@ -34,7 +33,15 @@ async function connectRedis() {
     await client.close();
 }
 
-(library === "keyv" ? keyv() : connectRedis()).catch((error) => {
+async function main() {
+    for await (const line of readline.createInterface({ input: process.stdin })) {
+        const [library, action, port, count] = line.split(" ");
+        await (library === "keyv" ? keyv : connectRedis)(action, `redis://127.0.0.1:${port}`, Number(count));
+        console.log("done");
+    }
+}
+
+main().catch((error) => {
     console.error(error);
     process.exit(1);
 });

@@ -342,6 +342,13 @@ def ask(port, commands):
     return replies
 
 
+def ask_unless_refused(port, commands):
+    """Returns None if the node asks for a retry, as it does when it cannot list its keys yet."""
+    replies = ask(port, commands)
+    errors = [str(reply) for reply in replies if isinstance(reply, harness.ReplyError)]
+    return None if any(error.startswith(("BUSY this node", "LOADING some nodes")) for error in errors) else replies
+
+
 def keys_of(port, commands):
     """Those of each command; of some that have none an error."""
     with harness.Resp(port, PATIENCE_S) as connection:
@@ -387,10 +394,7 @@ def compare(seed, redis_port, gramme_port, by_scripts=False, reference=None):
     before = [["HELLO", str(2 + seed // 3 % 2)], ["FLUSHALL"]]
     ordered, sent = in_scripts(redis_port, commands) if by_scripts else ([[command] for command in commands], commands)
     theirs = ask(redis_port, before + sent)[len(before):]
-    ours = ask(gramme_port, before + sent)[len(before):]
-    for _ in range(5):
-        if any(str(reply).startswith(("BUSY this node", "LOADING some nodes")) for reply in ours):  # the machine is busy
-            ours = ask(gramme_port, before + sent)[len(before):]
+    ours = harness.wait_until(lambda: ask_unless_refused(gramme_port, before + sent), "it is served")[len(before):]
     if by_scripts:
         commands = [command for group in ordered for command in group]
         theirs, ours = told_by_scripts(ordered, theirs), told_by_scripts(ordered, ours)
@@ -411,10 +415,11 @@ def run(count, seed, nodes, by_scripts=False, is_tiny=False, most_told=20, polic
     reference = Reference(program) if program else None
     sent, told = 0, []
     settings = {"storage": "memory", "partitions": 16, "answers-for": "cluster", "moved-port-offset": MOVED_OFFSET}
-    with harness.Cluster(nodes, start=False, settings=settings, room=MOVED_OFFSET) as gramme:
+    with harness.Cluster(nodes, start=False, settings=settings, room=MOVED_OFFSET, timeouts=harness.PATIENT) as gramme:
         for node in gramme.nodes if is_tiny else ():
             node.environment["GRAMME_TINY_TREE_NODES"] = "1"
         gramme.start()
+        gramme.wait_in_sync()
         if policy:
             become_cache(gramme, policy)
         redis = RedisCluster(1, program or "redis-server")

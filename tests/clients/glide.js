@@ -10,7 +10,6 @@ const {GlideClient, GlideClusterClient, Logger, NodeDiscoveryMode} = require('@v
 
 const addresses = process.argv.slice(2).map((port) => ({host: '127.0.0.1', port: Number(port)}));
 const options = {addresses, requestTimeout: 2000, advancedConfiguration: {connectionTimeout: 5000}};
-const keys = Array.from({length: 100}, (_, index) => `key:${index}`);
 
 async function eventually(action) {
     for (const deadline = Date.now() + 90000; ; await sleep(50)) {
@@ -24,11 +23,11 @@ async function eventually(action) {
     }
 }
 
-function serve(client, value) {
-    return eventually(async () => {
-        await Promise.all(keys.map((key) => client.set(key, value)));
-        assert.deepStrictEqual(await client.mget(keys), keys.map(() => value));
-    });
+// Each call has its own keys, because a write that timed out may still be applied later.
+async function serve(client, value) {
+    const keys = Array.from({length: 100}, (_, index) => `${value}:${index}`);
+    await eventually(() => Promise.all(keys.map((key) => client.set(key, value))));
+    assert.deepStrictEqual(await eventually(() => client.mget(keys)), keys.map(() => value));
 }
 
 async function main() {

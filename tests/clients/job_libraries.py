@@ -4,7 +4,7 @@ A run fills a queue and starts the library's workers. It kills the queue's coord
 restarts that node after two thirds. When all jobs have run, it fills the queue again and empties it with the library's
 own call.
 
-Each application in jobs/ takes an action as its argument: `fill COUNT`, `size` or `empty`. REDIS_URL names the server.
+Each application in jobs/ takes one action per argument: `fill COUNT`, `size` or `empty`. REDIS_URL names the server.
 A job appends its number to the file DONE_FILE, so the record of what ran does not depend on the cluster.
 
 A job is lost if it was enqueued and never ran. There is one exception, which a run counts and prints. RQ pops a job and
@@ -66,17 +66,18 @@ class Application:
         self.environment = dict(os.environ, REDIS_URL=url, RQ_REDIS_URL=url, DONE_FILE=str(self.done_file),
                                 NODE_PATH=os.path.join(INSTALLED, "node_modules"), PYTHONDONTWRITEBYTECODE="1")
 
-    def run(self, *action):
-        done = subprocess.run([*self.library.application, *map(str, action)], cwd=APPLICATIONS, env=self.environment,
+    def run(self, *actions):
+        done = subprocess.run([*self.library.application, *actions], cwd=APPLICATIONS, env=self.environment,
                               stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=ACTION_S, check=False,
                               preexec_fn=harness.die_with_parent)
-        assert done.returncode == 0, f"{action} failed: {done.stderr[-3000:]}"
+        assert done.returncode == 0, f"{actions} failed: {done.stderr[-3000:]}"
         return done.stdout
 
-    def timed(self, *action):
+    def timed(self, *actions):
         began = time.monotonic()
-        self.run(*action)
-        print(f"     {action[0]}: {time.monotonic() - began:.1f} s", flush=True)
+        output = self.run(*actions)
+        print(f"     {', '.join(actions)}: {time.monotonic() - began:.1f} s", flush=True)
+        return output
 
     def size(self):
         return int(self.run("size"))
@@ -122,7 +123,7 @@ class Application:
         log = self.log_of(worker)
         received = list(re.finditer(r"rq_app\.record\((\d+)\)\S* \(([-0-9a-f]+)\)", log))
         if received and int(received[-1][1]) not in self.runs and "INDOUBT" in log[received[-1].end():]:
-            self.run("requeue", received[-1][2])
+            self.run(f"requeue {received[-1][2]}")
             self.dropped_by_rq += 1
 
     def count_done(self):
@@ -151,7 +152,7 @@ class Application:
 
 
 def work_off(application, victim, count):
-    application.timed("fill", count)
+    application.timed(f"fill {count}")
     began = time.monotonic()
     with application.working():
         application.await_done(count // 3)
@@ -172,17 +173,14 @@ def work_off(application, victim, count):
 
 def empty(application, count):
     before = application.keys(application.library.job_keys)
-    application.run("fill", count)
-    assert application.size() == count
-    application.timed("empty")
-    assert application.size() == 0
+    sizes = application.timed(f"fill {count}", "size", "empty", "size").split()
+    assert sizes == [str(count), "0"], sizes
     left = application.keys(application.library.job_keys) - before
     assert not left, f"{len(left)} keys are left, such as {sorted(left)[:5]}"
 
 
 def obliterate(application, count):
-    application.run("fill", count)
-    application.timed("obliterate")
+    application.timed(f"fill {count}", "obliterate")
     left = application.keys("*")
     assert not left, f"{len(left)} keys are left, such as {sorted(left)[:5]}"
 
@@ -198,7 +196,7 @@ def run_library(library, jobs, emptied_jobs, settings=None):
         work_off(application, victim, jobs)
         cluster.wait_ready(60)
         if library is BULLMQ:
-            application.run("results", jobs)
+            application.run(f"results {jobs}")
         empty(application, emptied_jobs)
         if library is BULLMQ:
             obliterate(application, emptied_jobs)

@@ -1,5 +1,6 @@
 """Collections of more than 1 MiB, in three nodes of Gramme and in a redis-server."""
 
+import functools
 import itertools
 
 import later_redis
@@ -8,12 +9,12 @@ from generated_collections import SCORES
 from same_replies import differences, harness, read_reply
 from servers import MOVED_OFFSET, RedisCluster
 
-COUNT = 12_000
+COUNT = 10_500
 TEXT = "x" * 90
 FIELDS = [f"field {number}" for number in range(COUNT)]
 MEMBERS = [f"member {number} {TEXT}" for number in range(COUNT)]
 ITEMS = [f"item {number} {TEXT}" for number in range(COUNT)]
-AT_ONCE = 500  # elements in one command
+AT_ONCE = 4000  # elements in one command
 
 # A busy machine may take longer over thousands of elements than a node waits for others as a rule.
 SETTINGS = {"storage": "memory", "answers-for": "cluster", "moved-port-offset": MOVED_OFFSET, "deadline-ms": 60000}
@@ -26,14 +27,14 @@ def pairs(first, second):
 def elements_of(kind):
     """How they are added, and the arguments, with as many words for each element."""
     return {
-        "hash": ("HSET", pairs(FIELDS, ITEMS), 2),
-        "set": ("SADD", MEMBERS, 1),
-        "zset": ("ZADD", pairs([str(number * 7919 % COUNT) for number in range(COUNT)], MEMBERS), 2),
-        "names": ("ZADD", pairs(["1"] * COUNT, MEMBERS), 2),
-        "geo": ("GEOADD", [word for number, name in enumerate(MEMBERS)
-                           for word in (f"{number * 7919 % 36000 / 100 - 180:.2f}", f"{number % 170 - 85}", name)], 3),
-        "list": ("RPUSH", ITEMS, 1),
-    }[kind]
+        "hash": lambda: ("HSET", pairs(FIELDS, ITEMS), 2),
+        "set": lambda: ("SADD", MEMBERS, 1),
+        "zset": lambda: ("ZADD", pairs([str(number * 7919 % COUNT) for number in range(COUNT)], MEMBERS), 2),
+        "names": lambda: ("ZADD", pairs(["1"] * COUNT, MEMBERS), 2),
+        "geo": lambda: ("GEOADD", [word for number, name in enumerate(MEMBERS) for word in
+                                   (f"{number * 7919 % 36000 / 100 - 180:.2f}", f"{number % 170 - 85}", name)], 3),
+        "list": lambda: ("RPUSH", ITEMS, 1),
+    }[kind]()
 
 
 def loading(kind, key=None):
@@ -41,6 +42,11 @@ def loading(kind, key=None):
     verb, words, size = elements_of(kind)
     step = size * AT_ONCE
     return [[verb, key or kind, *words[at:at + step]] for at in range(0, len(words), step)]
+
+
+@functools.cache
+def encoded_loading(kind):
+    return [harness.encode(*command) for command in loading(kind)]
 
 
 class Pair:
@@ -77,8 +83,11 @@ class Pair:
         return ours
 
     def load(self, *kinds):
-        for command in itertools.chain.from_iterable(map(loading, kinds)):
-            self.ask(*command)
+        for request in itertools.chain.from_iterable(map(encoded_loading, kinds)):
+            ours = next(self.turns)
+            ours.send(request)
+            self.their.send(request)
+            assert ours.read_reply() == self.their.read_reply(), request[:100]
 
     def select(self, database):
         for connection in [*self.nodes, self.their]:

@@ -6,7 +6,8 @@ const {plain} = require('./scenario.js');
 const LANES = 3;
 const KEYS_PER_LANE = 6;
 const PAUSE_MS = 150;
-const SLOW_MS = 15000;
+const IDLE_TURNS = 5;
+const SLOW_MS = 60000;
 
 function pause(milliseconds) {
     return new Promise((resolve) => setTimeout(resolve, milliseconds));
@@ -164,7 +165,8 @@ class Load {
         this.say('steady');
         await Promise.all(this.lanes.map(async (keys) => {
             for (let number = 0; !this.isStopped; number++) {
-                await this.turn(keys, number);
+                const isIdle = this.since === null && number % IDLE_TURNS !== 0;
+                await (isIdle ? pause(PAUSE_MS) : this.turn(keys, number));
             }
         }));
     }

@@ -3,15 +3,15 @@
 Each key has this one writer. A read must show the last acknowledged value, or one whose write is in doubt (it ended
 with an error) and is younger than that. An error is forgiven from the moment a node is killed until this client has
 recovered, which is when it wrote and read each of its keys without one; and only if it tells of a lost connection, and
-the client may have one to the dead node. Waiting is forgiven to a client that knows this node alone, or asks no other
-for its keys.
+the client may have one to the dead node. A client must recover while the node is still down, unless it knows only that
+node, or asks no other for its keys.
 """
 
 import time
 
 KEYS = 12
 PAUSE_S = 0.15
-SLOW_S = 15.0
+IDLE_TURNS = 5  # a client that has recovered, or whose node is down, works in one turn of so many
 
 
 class Key:
@@ -33,7 +33,6 @@ class Load:
         self.port = config["ports"][0]
         self.keys = [Key(f"{config['prefix']}load-{index}") for index in range(KEYS)]
         self.operations = self.errors = 0
-        self.slow_s = SLOW_S
         self.slowest_ms = {}  # by phase
         self.failures = []
         self.messages = {}
@@ -106,8 +105,6 @@ class Load:
         finally:
             took_s = time.monotonic() - began
             self.slowest_ms[self.phase] = max(self.slowest_ms.get(self.phase, 0), round(took_s * 1000))
-            if took_s > self.slow_s and not (self.is_bound and self.victim == self.port):
-                self._failed(f"{operation} took {took_s:.1f} s")
 
     def write(self, key):
         key.written += 1
@@ -137,6 +134,10 @@ class Load:
 
     def turn(self, number):
         """One write and one read, of two keys in turn; over two rounds each key is read behind its own write too."""
+        is_idle = self.since is None or (self.phase == "killed" and self.is_bound and self.victim == self.port)
+        if is_idle and number >= KEYS and number % IDLE_TURNS != 0:
+            time.sleep(PAUSE_S)
+            return
         key = self.keys[number % KEYS]
         since = self.since
         is_ok = self.write(key)

@@ -6,7 +6,7 @@ import subprocess
 import program
 from scenario import Skip
 
-TIMEOUT_S = 10
+TIMEOUT_S = 120
 CONNECTION_ERRORS = ("Could not connect", "Error: Connection reset", "Error: Server closed the connection",
                      "Error: Broken pipe", "Error: Protocol error", "Error: Success")
 

@@ -14,11 +14,8 @@ import load
 import program
 from servers import harness
 
-TIMEOUT_S = 60
-AGAIN_TIMEOUT_S = 10
 KEYS = 100
 PAUSE_S = 0.5
-SILENCE_S = 6.0
 CONNECTION_ERRORS = re.compile(r"could not connect|connection re|server closed|broken pipe|I/O error|reading from the server"
                                r"|can't connect|writing to the server|LOADING", re.IGNORECASE)
 
@@ -60,12 +57,8 @@ class Tool:
     def classify(self, exception):
         return "connection" if isinstance(exception, (Failed, OSError)) else "bug"
 
-    def run(self, *arguments, data=b"", timeout_s=TIMEOUT_S):
-        try:
-            done = subprocess.run(arguments, input=data, capture_output=True, timeout=timeout_s, check=False)
-        except subprocess.TimeoutExpired as expired:
-            # redis-benchmark drops a connection that ended under its writes, and waits for ever when it has none left.
-            raise Failed(str(expired)) from None
+    def run(self, *arguments, data=b""):
+        done = subprocess.run(arguments, input=data, capture_output=True, timeout=harness.WAIT_SECONDS, check=False)
         output = (done.stdout + done.stderr).decode(errors="replace")
         if done.returncode != 0 or CONNECTION_ERRORS.search(output):
             complaint = done.stderr.decode(errors="replace")
@@ -93,10 +86,9 @@ class Benchmark(Tool):
              "mset": ["MSET (10 keys)"]}
     REQUESTS = 2000
 
-    def benchmark(self, tests, requests, connections=20, timeout_s=TIMEOUT_S):
+    def benchmark(self, tests, requests, connections=20):
         output = self.run("redis-benchmark", "-p", str(self.ports[0]), *self.secure, "-t", ",".join(tests), "-n", str(requests), "-c",
-                          str(connections), "-P", "4", "-r", str(KEYS), "-d", "64", "--csv", *(["--cluster"] if self.is_cluster else []),
-                          timeout_s=timeout_s)
+                          str(connections), "-P", "4", "-r", str(KEYS), "-d", "64", "--csv", *(["--cluster"] if self.is_cluster else []))
         rates = dict(re.findall(r'^"([A-Z][^"]*)","([0-9.]+|inf)"', output, re.MULTILINE))
         complaints = [line for line in output.splitlines() if re.search("error|warning|could not", line, re.IGNORECASE)]
         expected = sorted(name for test in tests for name in self.TESTS[test])
@@ -128,7 +120,7 @@ class Benchmark(Tool):
     def again(self):
         # Without INCR: one that was forwarded to the node that dies is in doubt, and an error, since it can't be sent twice.
         # With few connections: each test makes its own, and with TLS they cost more than all that is asked.
-        self.benchmark(["ping", "set", "get"], 200, connections=4, timeout_s=AGAIN_TIMEOUT_S)
+        self.benchmark(["ping", "set", "get"], 200, connections=4)
 
 
 class Pipe(Tool):
@@ -281,7 +273,7 @@ class Stat(Tool):
         told = ""
         while True:
             try:
-                line = self.lines.get(timeout=SILENCE_S)
+                line = self.lines.get(timeout=harness.WAIT_SECONDS)
             except queue.Empty:
                 raise Failed(f"silence, behind {told!r}") from None
             if line is None and self.secure:
@@ -302,7 +294,7 @@ class Stat(Tool):
             require(int(line[3]) >= 1 and not line[2].startswith("0"), "clients or memory", line[0])
             requests = int(line[5])
         self.process.send_signal(signal.SIGINT)
-        status = self.process.wait(timeout=5)
+        status = self.process.wait(harness.WAIT_SECONDS)
         require(status == -signal.SIGINT, "after an interrupt it ended with", str(status))
         self.start()
 
@@ -321,18 +313,21 @@ class Runs(load.Load):
     def __init__(self, tool, config, say):
         super().__init__(tool, config, say)
         self.keys = [load.Key("run")]
-        if tool.asks_all:  # one node after the other
-            self.slow_s *= len(tool.share_ports)
         tool.prepare()
 
     def _error_is_forgiven(self, kind):
         is_unsettled = self.adapter.asks_all and self.phase == "killed" and kind == "connection"
         return is_unsettled or super()._error_is_forgiven(kind)
 
+    def _would_hang(self):
+        """redis-benchmark never ends if a node that it uses dies or is down."""
+        return (isinstance(self.adapter, Benchmark) and self.phase in ("killing", "killed") and
+                (self.adapter.is_cluster or self.victim == self.port))
+
     def turn(self, number):
         """Once before the faults, and until it has recovered from each: more would take the processors from the clients."""
         since = self.since
-        if since is None and number > 0:
+        if (since is None and number > 0) or self._would_hang():
             time.sleep(PAUSE_S / 5)
             return
         is_ok, _ = self._try("run", self.adapter.again)

@@ -80,7 +80,7 @@ class Neighbour(threading.Thread):
 
     def run(self):
         try:
-            while not self.over.wait(0.01):
+            while not self.over.wait(0.05):
                 began = time.monotonic()
                 assert self.connection.command("ECHO", "there") == b"there"
                 self.longest_s = max(self.longest_s, time.monotonic() - began)

@@ -21,18 +21,21 @@ NULL_ARRAY = ("null array",)  # of RESP2, where a null is None
 
 def read_reply(file):
     """What only RESP3 has is a tuple, its kind first: ("map", [[key, value]]), ("set", [member])."""
-    kind = file.peek(1)[:1]
+    return finish_reply(file, file.readline())
+
+
+def finish_reply(file, line):
+    kind, rest = line[:1], line[1:-2]
     if kind not in (b"*", b"%", b"~", b",", b"#", b"_", b"=", b"("):
-        return harness.read_reply(file, errors_raise=False)
-    rest = file.readline()[1:-2]
+        return harness.finish_reply(file, line, errors_raise=False)
     if kind == b"_":
         return None
     if kind == b"*":
-        return NULL_ARRAY if int(rest) < 0 else [read_reply(file) for _ in range(int(rest))]
+        return NULL_ARRAY if int(rest) < 0 else harness.read_items(file, int(rest), finish_reply)
     if kind == b"%":
         return "map", [[read_reply(file), read_reply(file)] for _ in range(int(rest))]
     if kind == b"~":
-        return "set", [read_reply(file) for _ in range(int(rest))]
+        return "set", harness.read_items(file, int(rest), finish_reply)
     if kind == b"=":
         return "verbatim", file.read(int(rest) + 2)[:-2]
     return {b",": "double", b"#": "boolean", b"(": "big number"}[kind], rest
@@ -42,8 +45,10 @@ def read_reply(file):
 
 def in_order(reply):
     if isinstance(reply, tuple) and isinstance(reply[-1], list):
-        return reply[0], sorted(reply[1], key=repr)
-    return sorted(reply, key=repr) if isinstance(reply, list) else reply
+        return reply[0], in_order(reply[1])
+    if not isinstance(reply, list):
+        return reply
+    return sorted(reply, key=None if set(map(type, reply)) == {bytes} else repr)
 
 
 def pairs_in_order(reply):

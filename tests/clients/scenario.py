@@ -197,6 +197,7 @@ def check_siblings(adapter, config):
     key = config["prefix"] + "siblings"
     equal(adapter.gramme_get(key), None, "GRAMME.GET of an absent key")
     adapter.gramme_put(key, b"one")
+    time.sleep(0.005)  # of two writes in one millisecond, either may count as the later one
     adapter.gramme_put(key, b"two")
     context, values = adapter.gramme_get(key)
     equal(sorted(values), [b"one", b"two"], "GRAMME.GET after two puts that didn't know of each other")

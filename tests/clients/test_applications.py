@@ -2,6 +2,7 @@
 """Caches and session stores of well-known frameworks clear what is theirs by its pattern, by way of the one address that
 they know, with a node down and when it has just come back: nothing is left, and nothing else is gone."""
 
+import functools
 import os
 import subprocess
 import sys
@@ -58,18 +59,21 @@ class Cachelib:
         assert cls.cache(port).clear()
 
 
+@functools.cache
+def npm_program():
+    """It runs beside the installed packages, because `import` ignores NODE_PATH."""
+    return subprocess.Popen(["node", os.path.join(INSTALLED, "applications.js")], stdin=subprocess.PIPE,
+                            stdout=subprocess.PIPE, text=True, preexec_fn=harness.die_with_parent)
+
+
 class Npm:
     def __init__(self, library, prefix):
         self.library = library
         self.prefix = prefix
 
     def run(self, action, port):
-        environment = dict(os.environ, NODE_PATH=os.path.join(INSTALLED, "node_modules"))
-        # Beside what is installed, since `import` knows no NODE_PATH.
-        program = os.path.join(INSTALLED, "applications.js")
-        done = subprocess.run(["node", program, self.library, action, str(port), str(COUNT)], env=environment,
-                              capture_output=True, text=True, timeout=60, check=False)
-        assert done.returncode == 0, done.stderr[-2000:]
+        print(self.library, action, port, COUNT, file=npm_program().stdin, flush=True)
+        assert npm_program().stdout.readline() == "done\n"
 
     def fill(self, port):
         self.run("fill", port)

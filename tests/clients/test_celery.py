@@ -11,8 +11,8 @@ import sys
 from servers import harness
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-WAIT_S = 60
-TASKS = 300
+WAIT_S = harness.WAIT_SECONDS
+TASKS = 120
 
 
 def first_owner(cluster, key):

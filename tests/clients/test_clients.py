@@ -36,10 +36,10 @@ INSTALLED = os.path.join(harness.ROOT, "build", "clients")
 # Of a busy machine.
 INSTALL_S = 300
 CHECKS_S = 120
-STEADY_S = 60
-RECOVERY_S = 60
+STEADY_S = 120
+RECOVERY_S = 120
 OUTAGE_S = 1.5
-FINISH_S = 60
+FINISH_S = 120
 CHECKED_AT_ONCE = 4
 ALL_S = 900
 
@@ -192,7 +192,7 @@ def install_npm_clients():
     """The major version of Node. Two runs at once don't install over each other."""
     if not shutil.which("node") or not shutil.which("npm"):
         raise RuntimeError("there is no node and npm here; Debian's packages are nodejs and npm")
-    version = subprocess.run(["node", "--version"], capture_output=True, timeout=10, check=True).stdout.decode()
+    version = subprocess.run(["node", "--version"], capture_output=True, timeout=90, check=True).stdout.decode()
     os.makedirs(INSTALLED, exist_ok=True)
     with open(os.path.join(INSTALLED, "lock"), "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)

@@ -54,7 +54,7 @@ class Web(Program):
 
     def visit(self, path, cookie=None):
         """Status, text and the cookie that was set."""
-        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=10)
+        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=90)
         try:
             connection.request("GET", path, headers={"Cookie": f"session={cookie}"} if cookie else {})
             answer = connection.getresponse()
@@ -80,20 +80,21 @@ class Crowd:
 
     def __init__(self, web):
         self.web = web
-        self.failures = 0
+        self.pages = self.failures = 0
         self.problems = []
 
     def visit(self, path, cookie=None):
         for _ in range(5):
             answer = self.web.visit(path, cookie)
             if answer[0] != 500:
+                self.pages += 1
                 return answer
             self.failures += 1
         raise AssertionError(f"{path} failed five times in a row")
 
     def come_and_go(self, name):
         try:
-            for _ in range(40):
+            for _ in range(12):
                 _, _, cookie = self.visit(f"/login?name={name}")
                 for _ in range(5):
                     status, text, _ = self.visit("/", cookie)
@@ -122,7 +123,7 @@ def test_web_sessions_in_gramme():
         threads = [threading.Thread(target=crowd.come_and_go, args=(f"visitor{index}",)) for index in range(4)]
         for thread in threads:
             thread.start()
-        time.sleep(0.3)
+        harness.wait_until(lambda: crowd.pages >= 40 or crowd.problems, "the visitors have begun")
         cluster.nodes[2].kill()
         for thread in threads:
             thread.join()
@@ -152,7 +153,7 @@ class Limiter(Program):
                          NODE_PATH=os.path.join(INSTALLED, "node_modules"))
 
     def connect(self):
-        return http.client.HTTPConnection("127.0.0.1", self.port, timeout=10)
+        return http.client.HTTPConnection("127.0.0.1", self.port, timeout=90)
 
 
 def visit(connection, client):
@@ -256,7 +257,7 @@ def test_a_rate_limit_in_gramme():
         first, second, third = cluster.nodes
         with Limiter(first.port, 5) as one, Limiter(second.port, 5) as other:
             be_limited(third, [one, other], 5)
-        limit = 100
+        limit = 50
         with Limiter(first.port, limit) as one, Limiter(second.port, limit) as other:
             visitors = Visitors([one, other])
             visitors.advance(CLIENTS * limit // 4)

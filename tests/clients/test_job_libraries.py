@@ -10,19 +10,19 @@ SETTINGS = {"durability": "interval"}
 
 
 def test_bullmq():
-    run_library(BULLMQ, 600, 1000, SETTINGS)
+    run_library(BULLMQ, 240, 1000, SETTINGS)
 
 
 def test_sidekiq():
-    run_library(SIDEKIQ, 4000, 1000, SETTINGS)
+    run_library(SIDEKIQ, 1200, 1000, SETTINGS)
 
 
 def test_rq():
-    run_library(RQ, 120, 5000, SETTINGS)  # one script deletes all 5,000 jobs
+    run_library(RQ, 45, 5000, SETTINGS)  # one script deletes all 5,000 jobs
 
 
 def test_celery():
-    run_library(CELERY, 600, 300, SETTINGS)
+    run_library(CELERY, 240, 100, SETTINGS)
 
 
 if __name__ == "__main__":

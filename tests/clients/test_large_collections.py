@@ -7,8 +7,7 @@ import sys
 import threading
 import time
 
-from large_collections import (AT_ONCE, COUNT, FIELDS, ITEMS, KINDS, MEMBERS, Pair, compare, harness, loading,
-                               pairs)
+from large_collections import COUNT, FIELDS, ITEMS, KINDS, MEMBERS, Pair, compare, harness, loading, pairs
 from same_replies import NULL_ARRAY
 
 COMMANDS = 250
@@ -74,7 +73,7 @@ def test_unions_intersections_and_differences():
 
 def test_the_sources_of_an_intersection_need_not_fit_in_memory():
     """One command may hold about 90,000 elements here. A lower limit leaves too little room to load the sets."""
-    count = 150_000
+    count = 110_000
     with harness.Cluster(1, settings={"replicas": 1, "memory-limit": "96mb"}) as cluster:
         client = cluster.nodes[0].connect(60)
         for first in range(0, count, 2000):
@@ -213,8 +212,8 @@ class Changes(threading.Thread):
     def run(self):
         removes = {"hash": "HDEL", "set": "SREM", "zset": "ZREM"}[self.kind]
         with self.node.connect(60) as connection:
-            while self.rounds == 0 or not self.is_over.is_set():
-                for number in range(0, 3 * AT_ONCE, 50):
+            while self.rounds == 0 or not self.is_over.wait(0.02):
+                for number in range(0, 500, 50):
                     names = [f"passing {number + at}" for at in range(50)]
                     connection.command(*self.adding(names))
                     connection.command(removes, self.kind, *(names[::2] if self.rounds % 2 else names))
@@ -251,7 +250,7 @@ def test_a_scan_tells_what_is_there_all_the_time():
                 assert all(name in stay or name.startswith(b"passing") for name in names)
                 assert steps > 1, (verb, options)
             changes.is_over.set()
-            changes.join(60)
+            changes.join()
             assert changes.rounds > 0 and not changes.is_alive()
 
 

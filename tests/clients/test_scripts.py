@@ -36,8 +36,8 @@ SCRIPTS = [
     ("local ok, why = pcall(redis.call, 'incr', KEYS[1]) return {tostring(ok), type(why)}", 1, ["k"]),
     ("redis.call('del', KEYS[1]) return redis.call('exists', KEYS[1])", 1, ["k"]),
     ("for i = 1, 10 do redis.call('incrby', KEYS[1], i) end return redis.call('get', KEYS[1])", 1, ["k"]),
-    ("return redis.call('pexpire', KEYS[1], 100000)", 1, ["k"]),
-    ("return redis.call('pttl', KEYS[1]) > 90000", 1, ["k"]),
+    ("return redis.call('pexpire', KEYS[1], 1000000)", 1, ["k"]),
+    ("return redis.call('pttl', KEYS[1]) > 800000", 1, ["k"]),
     ("return redis.call('type', KEYS[1])", 1, ["k"]),
     ("return redis.call('type', KEYS[1]).ok", 1, ["k"]),
     ("redis.call('del', KEYS[1]) redis.call('hset', KEYS[1], 'f', 1, 'g', 2) return redis.call('hlen', KEYS[1])", 1,
@@ -111,7 +111,7 @@ if later_redis.IS_INSTALLED:  # it allows blocking commands in scripts
 
 
 def answers(port, protocol):
-    with harness.Resp(port, 20) as connection:
+    with harness.Resp(port) as connection:
         connection.command("DEL", "k")
         connection.command("DEL", "h")
         connection.command("HSET", "h", "f", "1")
@@ -199,7 +199,7 @@ def test_what_is_being_moved_is_not_given_away():
     """Items go round between two lists while scripts take some: each is in one place."""
     cluster, _ = start_gramme()
     with cluster:
-        clients = [redis.Redis(port=node.port, socket_timeout=20) for node in cluster.nodes]
+        clients = [redis.Redis(port=node.port, socket_timeout=90) for node in cluster.nodes]
         clients[0].rpush("from", *range(200))
         taken = []
 
@@ -228,7 +228,7 @@ def test_a_lock_has_one_holder():
         def work(node):
             client = redis.Redis(port=node.port)
             for _ in range(15):
-                with client.lock("lock", timeout=30, sleep=0.005):
+                with client.lock("lock", timeout=600, sleep=0.005):
                     inside[0] += 1
                     most[0] = max(most[0], inside[0])
                     time.sleep(0.001)

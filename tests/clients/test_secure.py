@@ -84,7 +84,7 @@ def test_tools_of_redis():
         said = program("redis-cli", "-u", f"rediss://127.0.0.1:{node.port}", "--cacert", authority, "SET", "k", "v")
         assert said == "OK", said
         said = program("redis-benchmark", "-p", str(node.port), "--tls", "--cacert", authority, "-t", "set,get", "-n",
-                       "5000", "-P", "16", "--csv")
+                       "2000", "-c", "8", "-P", "16", "--csv")
         assert said.count('"SET"') == said.count('"GET"') == 1, said
 
 

@@ -11,7 +11,7 @@ import threading
 import time
 from typing import NamedTuple
 
-from harness import SHIPPED, Cluster, ReplyError, encode, eventually, replies, wait_until
+from harness import IS_TEST, SHIPPED, Cluster, ReplyError, encode, eventually, replies, wait_until
 from history import FAILED, IN_DOUBT, OK, outcome_of
 from test_large_collections import wait_met
 from test_partitions import figures
@@ -22,6 +22,7 @@ ACCOUNTS = [f"account:{number}" for number in range(100)]
 OPENING_BALANCE = 10**12
 TELLERS = 15
 TRANSFERS_BETWEEN_FAULTS = 30
+PAUSE_S = 0.03 if IS_TEST else 0  # between the transfers of one teller
 RECOVERY_S = 90
 SCRIPT = """
 redis.call('DECRBY', KEYS[1], ARGV[1])
@@ -76,7 +77,7 @@ class Teller(threading.Thread):
         try:
             with node.connect(timeout=10) as connection:
                 for _ in range(50):
-                    if not self.stopping.is_set():
+                    if not self.stopping.wait(PAUSE_S):
                         self.transfer(connection)
         except ReplyError as error:
             self.errors[str(error).split()[0]] += 1

@@ -35,6 +35,7 @@ PORT_OFFSETS = (0, HTTP_PORT_OFFSET, DEV_MOVED_PORT_OFFSET, PEER_PORT_OFFSET)  #
 PORT_THOUSANDS = (10000, 12000, 18000)
 PORTS_A_BLOCK = 20
 WINDOW = 400  # requests under way on a connection
+BATCH = 100  # requests in one write
 _clusters = []
 _claims = []
 
@@ -73,7 +74,26 @@ class ReplyError(Exception):
 
 def read_reply(file, errors_raise=True):
     """Error replies are raised, or returned like others."""
-    line = file.readline()
+    return finish_reply(file, file.readline(), errors_raise)
+
+
+def read_items(file, count, finish, *arguments):
+    """Reads the items of an array. Most are bulk strings, which get a fast path; finish(file, line, *arguments) reads
+    any other."""
+    items = []
+    for _ in range(count):
+        line = file.readline()
+        if b"$0" < line < b"$:":
+            items.append(file.read(int(line[1:])))
+            if file.read(2) != b"\r\n":
+                raise ConnectionError("the connection ended within a bulk string")
+        else:
+            items.append(finish(file, line, *arguments))
+    return items
+
+
+def finish_reply(file, line, errors_raise):
+    """Reads the reply that begins with the line."""
     if not line.endswith(b"\r\n"):
         raise ConnectionError("the connection ended within a reply")
     kind, rest = line[:1], line[1:-2]
@@ -90,13 +110,13 @@ def read_reply(file, errors_raise=True):
         size = int(rest)
         if size < 0:
             return None
-        data = file.read(size + 2)
-        if len(data) != size + 2:
+        data = file.read(size)
+        if file.read(2) != b"\r\n":
             raise ConnectionError("the connection ended within a bulk string")
-        return data[:-2]
+        return data
     if kind == b"*":
         count = int(rest)
-        return None if count < 0 else [read_reply(file, errors_raise) for _ in range(count)]
+        return None if count < 0 else read_items(file, count, finish_reply, errors_raise)
     raise ValueError(f"not a reply: {line!r}")
 
 
@@ -202,26 +222,16 @@ def pipelined(node, requests, on_reply, timeout=WAIT_SECONDS):
     answered = 0
     try:
         with node.connect(timeout) as connection:
-            room = threading.Semaphore(WINDOW)
+            room = threading.Semaphore(WINDOW // BATCH)
             over = threading.Event()
 
             def send():
-                batch = []
-                try:
-                    for request in requests:
-                        if not room.acquire(blocking=False):
-                            connection.send(b"".join(batch))
-                            batch = []
-                            room.acquire()
+                with contextlib.suppress(OSError):
+                    for first in range(0, len(requests), BATCH):
+                        room.acquire()
                         if over.is_set():
                             return
-                        batch.append(request)
-                        if len(batch) == 100:
-                            connection.send(b"".join(batch))
-                            batch = []
-                    connection.send(b"".join(batch))
-                except OSError:
-                    pass
+                        connection.send(b"".join(requests[first:first + BATCH]))
 
             sender = threading.Thread(target=send, daemon=True)
             sender.start()
@@ -229,10 +239,11 @@ def pipelined(node, requests, on_reply, timeout=WAIT_SECONDS):
                 while answered < len(requests):
                     on_reply(answered, connection.read_reply(errors_raise=False))
                     answered += 1
-                    room.release()
+                    if answered % BATCH == 0:
+                        room.release()
             finally:
                 over.set()
-                room.release(WINDOW)
+                room.release()
                 sender.join(10)
     except OSError:
         pass
@@ -495,7 +506,7 @@ class Cluster:
             if waiting and time.monotonic() > deadline:
                 raise RuntimeError(f"not ready in time: {[node.index for node in waiting]}: "
                                    f"{waiting[0].log_text()[-2000:]}")
-            time.sleep(0.02)
+            time.sleep(0.04 if waiting else 0)
 
     def replicas_and_others(self, key):
         """The key's replicas in their order of preference, and the other nodes."""
@@ -558,15 +569,18 @@ def wait_until(condition, what):
 
 
 def eventually(condition, seconds, what):
-    """Like wait_until(), with a time limit of its own. A long wait polls less often, because some conditions send
-    hundreds of requests."""
+    """Like wait_until(), with a time limit of its own. To save CPU time, it polls less often as the wait grows longer,
+    and when the condition starts programs."""
     began = time.monotonic()
-    while not (result := condition()):
+    while True:
+        children_s = sum(os.times()[2:4])
+        if result := condition():
+            return result
         waited = time.monotonic() - began
         if waited > seconds:
             raise AssertionError(f"not within {seconds} s: {what}")
-        time.sleep(max(0.02, min(0.5, (waited - 2) / 20, seconds - waited)))
-    return result
+        cost_s = sum(os.times()[2:4]) - children_s
+        time.sleep(min(0.5, max(0.02, (waited - 0.5) / 10, 10 * cost_s)))
 
 
 class Skipped(Exception):

@@ -135,6 +135,7 @@ def check(node):
         except Refused as error:
             if "slow" not in error.text or time.monotonic() > deadline:
                 raise
+            time.sleep(0.5)
     assert found["ok"], found
     return found
 

@@ -6,7 +6,7 @@ import random
 import select
 import subprocess
 
-from harness import BINARY, ReplyError
+from harness import BINARY, WAIT_SECONDS, ReplyError
 from history import IN_DOUBT, OK, Load, Operation, availability, lost_writes, phantoms
 
 
@@ -50,7 +50,7 @@ class RetryingLoad(Load):
         return reply
 
 
-def wait_healthy(node, seconds=60):
+def wait_healthy(node, seconds=WAIT_SECONDS):
     """By the command that an operator has; what it says."""
     done = subprocess.run([BINARY, "cluster", "wait-healthy", "--timeout", str(seconds), f"{node.host}:{node.port}"],
                           capture_output=True, text=True, timeout=seconds + 30, check=False)

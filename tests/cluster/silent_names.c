@@ -1,12 +1,12 @@
 /* A name server that is silent, for tests: preloaded into a node (LD_PRELOAD), it keeps whoever looks for a name that
- * ends in ".silent" waiting for half a minute, as resolvers do; other names are found as ever. */
+ * ends in ".silent" waiting for longer than any test waits; other names are found as ever. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <netdb.h>
 #include <string.h>
 #include <unistd.h>
 
-enum { PATIENCE_S = 30 };
+enum { PATIENCE_S = 3600 };
 
 int getaddrinfo(const char *restrict host, const char *restrict service, const struct addrinfo *restrict hints,
                 struct addrinfo **restrict found) {

@@ -27,7 +27,7 @@ def move(cluster, node, ports_on, configs):
 
 
 def check_all(cluster, old, new):
-    cluster.wait_ready(30)
+    cluster.wait_ready()
     wait_until(lambda: all_show(cluster, new), f"all show {new}")
     for node in cluster.nodes:
         assert old not in nodes_text(node)
@@ -63,7 +63,7 @@ def move_and_restart_the_rest(place):
             if other is not node:
                 assert other.stop() == 0
                 other.start()
-                cluster.wait_ready(30)
+                cluster.wait_ready()
         check_all(cluster, old, new)
         use_all(cluster, "restarted")
 

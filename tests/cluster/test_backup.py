@@ -151,8 +151,8 @@ def test_a_second_restore_of_a_large_hash_adds_what_the_first_lacked_and_no_incr
     alone = {"replicas": 1}
     with Folder() as folder, Cluster(1, settings=alone) as old, Cluster(1, settings=alone) as new:
         with old.nodes[0].connect(60) as source, new.nodes[0].connect(60) as target:
-            for first in range(0, 60000, 1000):
-                source.command("HSET", "hash", *[word for at in range(first, first + 1000) for word in (at, "value")])
+            for first in range(0, 20000, 4000):
+                source.command("HSET", "hash", *[word for at in range(first, first + 4000) for word in (at, "v" * 60)])
             source.command("HINCRBY", "hash", "sum", 40)
             earlier = back_up(old, folder, "earlier")
             source.command("HINCRBY", "hash", "sum", 2)
@@ -163,13 +163,13 @@ def test_a_second_restore_of_a_large_hash_adds_what_the_first_lacked_and_no_incr
             assert target.command("HMGET", "hash", "sum", "late", 7) == [b"42", b"value", b"changed"]
             assert target.command("HDEL", "hash", 8) == 1
             restore(new, later)
-            assert target.command("HLEN", "hash") == 60001 and target.command("HGET", "hash", "sum") == b"42"
+            assert target.command("HLEN", "hash") == 20001 and target.command("HGET", "hash", "sum") == b"42"
 
 
 class Data:
     """Keys of every kind, written through all nodes: what must be there, and what must not."""
 
-    def __init__(self, cluster, count=300):
+    def __init__(self, cluster, count=120):
         nodes = cluster.nodes
         self.plain = {f"plain:{i}": b"value %d" % i * (i % 50 + 1) for i in range(count)}
         self.living = {f"ttl:{i}": b"t%d" % i for i in range(count // 3)}
@@ -357,7 +357,7 @@ def test_a_restore_names_the_nodes_and_partitions_that_it_lacks():
             wait_healthy(old.nodes[0])
             Data.say(old.nodes[0], [encode("SET", f"key{i}", "v") for i in range(200)])
             paths = back_up(old, folder)
-            with old.nodes[0].connect(30) as connection:
+            with old.nodes[0].connect() as connection:
                 assert connection.command("GRAMME.KEYSPACE", "SET", "fast:", "write-quorum", 1) == "OK"
             with_one_writer = back_up(old, folder, "later")
         code, missing = findings(new, [paths[0], paths[0]])
@@ -426,7 +426,7 @@ def test_backups_of_older_releases_are_judged_by_their_members():
 def test_what_a_backup_refuses():
     with Folder() as folder, Cluster(1, settings={"replicas": 1}) as cluster:
         node = cluster.nodes[0]
-        with node.connect(30) as connection:
+        with node.connect() as connection:
             connection.command("SET", "a", "b")
             for path in ("relative", "/", "/a/../b", "/a\nb", folder + "/./x", "/" + "x" * 2000):
                 error = refused(connection, "GRAMME.BACKUP", path)
@@ -484,7 +484,7 @@ def test_a_stop_waits_for_a_backup_that_is_being_made():
         with Cluster(1, settings={"replicas": 1}, on_disk=True) as cluster:
             node = cluster.nodes[0]
             Data.say(node, [encode("SET", f"key{i}", os.urandom(100000)) for i in range(400)])
-            with node.connect(30) as connection:
+            with node.connect() as connection:
                 connection.send(encode("GRAMME.BACKUP", folder + "/b"))
                 wait_until(lambda: "event=backup-begun" in node.log_text(), "it began")
                 node.signal(signal.SIGTERM)

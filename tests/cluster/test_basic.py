@@ -15,7 +15,7 @@ from harness import BINARY, WAIT_SECONDS, Cluster, ReplyError, encode, run_tests
 
 
 def run(*words, **options):
-    return subprocess.run(words, capture_output=True, text=True, timeout=30, check=False, **options)
+    return subprocess.run(words, capture_output=True, text=True, timeout=90, check=False, **options)
 
 
 def test_set_and_get_across_nodes():

@@ -69,10 +69,10 @@ def test_later_backups_copy_only_the_changes_and_each_stays_restorable():
     rng = random.Random(1)
     with Folder() as parent, Cluster(1, settings={**ALONE, "shards": 2}) as cluster:
         folder, node = parent + "/my backups", cluster.nodes[0]
-        run(node, [["SET", f"key{i}", rng.randbytes(30)] for i in range(20000)])
+        run(node, [["SET", f"key{i}", rng.randbytes(30)] for i in range(10000)])
         first, first_contents = collect(cluster, folder), contents(node)
         first_bytes = stored_bytes(folder)
-        changed = rng.sample(range(20500), 200)
+        changed = rng.sample(range(10250), 100)
         run(node, [["SET", f"key{i}", "changed"] if i % 4 else ["DEL", f"key{i}"] for i in changed])
         second, second_contents = collect(cluster, folder), contents(node)
         assert second["copied_bytes"] < first["copied_bytes"] / 5, (first, second)

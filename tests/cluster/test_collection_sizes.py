@@ -3,7 +3,7 @@
 
 import sys
 
-from harness import Cluster, eventually, run_tests
+from harness import Cluster, run_tests, wait_until
 from links import LinkedCluster
 
 SIZES = {"small": 1, "large": 200}  # elements of 2,000 bytes
@@ -30,14 +30,14 @@ def test_the_side_with_one_replica_adds_to_what_the_other_side_has_replaced():
         for (size, fate), key in keys.items():
             words = [word for number in range(SIZES[size]) for word in (f"old {number}", VALUE)]
             left.command(*(["RPUSH", key, *words[1::2]] if fate == "list" else ["HSET", key, *words]))
-            eventually(lambda: all(replica.get("elements") == SIZES[size]
-                                   for replica in cluster.nodes[0].explain([key])[0]), 60, "each replica has it")
+            wait_until(lambda: all(replica.get("elements") == SIZES[size]
+                                   for replica in cluster.nodes[0].explain([key])[0]), "each replica has it")
         cluster.links.cut([0, 1], [2, 3])
         wait_until_each_reaches(cluster, 2)
         for size in SIZES:
             assert left.command("PEXPIRE", keys[size, "expired"], 100) == 1
             assert left.command("SET", keys[size, "replaced"], "text") == "OK"
-            eventually(lambda: left.command("EXISTS", keys[size, "expired"]) == 0, 20, "the key expires")
+            wait_until(lambda: left.command("EXISTS", keys[size, "expired"]) == 0, "the key expires")
             for fate in ("expired", "replaced"):
                 assert right.command("HSET", keys[size, fate], "new", 1) == 1
             for count, client in enumerate(clients[2:] * 2, 1):
@@ -46,8 +46,8 @@ def test_the_side_with_one_replica_adds_to_what_the_other_side_has_replaced():
         wait_until_each_reaches(cluster, 4)
         for (size, fate), key in keys.items():
             command, wanted = ("LLEN", SIZES[size] + 4) if fate == "list" else ("HKEYS", [b"new"])
-            eventually(lambda: len({replica.get("context") for replica in cluster.nodes[0].explain([key])[0]}) == 1,
-                       60, f"the replicas of {key} agree")
+            wait_until(lambda: len({replica.get("context") for replica in cluster.nodes[0].explain([key])[0]}) == 1,
+                       f"the replicas of {key} agree")
             assert [client.command(command, key) for client in clients] == [wanted] * 4, key
 
 

@@ -208,7 +208,7 @@ def test_a_backup_on_a_file_system_that_can_only_replace():
         node.environment = {"LD_PRELOAD": library}
         cluster.start()
         backup = os.path.join(cluster.folder, "backup")
-        with node.connect(30) as connection:
+        with node.connect() as connection:
             connection.command("SET", "a", "b")
             assert connection.command("GRAMME.BACKUP", backup).startswith(b"gramme-backup 1")
             assert os.path.exists(backup + "/gramme.backup") and os.path.exists(backup + "/db/CURRENT")

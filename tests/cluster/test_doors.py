@@ -63,7 +63,7 @@ def test_nodes_behind_addresses_of_others():
 
 def ask(path, *words):
     connection = socket.socket(socket.AF_UNIX)
-    connection.settimeout(5)
+    connection.settimeout(90)
     connection.connect(path)
     with connection, connection.makefile("rwb") as file:
         file.write(b" ".join(word.encode() for word in words) + b"\r\n")

@@ -98,10 +98,10 @@ def test_one_key_changed_and_one_removed_among_many():
 
 
 def test_a_damaged_or_missing_tree_node_is_refilled_alone():
-    fields = {b"field:%09d" % number: value(number) for number in range(max(20000, KEYS // 3))}
+    fields = {b"field:%09d" % number: value(number) for number in range(max(10000, KEYS // 3))}
     words = [word for field in fields.items() for word in field]
-    settings = {"exchange-period-ms": PERIOD_S * 1000, "deadline-ms": 20000, "scrub-period-s": 1, "partitions": 16}
-    with Cluster(3, settings=settings) as cluster:
+    settings = {"exchange-period-ms": PERIOD_S * 1000, "deadline-ms": 20000, "partitions": 16}
+    with Cluster(3, settings=settings, node_settings={2: {"scrub-period-s": 1}}) as cluster:
         first, second, edited = cluster.nodes
         assert replies(first, [encode("GRAMME.KEYSPACE", "SET", "", "read-quorum", 1, "write-quorum", 3)]) == ["OK"]
         additions = [encode("HSET", "hash", *words[at:at + 4000]) for at in range(0, len(words), 4000)]

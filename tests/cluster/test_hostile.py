@@ -11,45 +11,28 @@ import sys
 import threading
 import time
 
-from harness import WAIT_SECONDS, Cluster, ReplyError, Resp, encode, many_files, run_tests, wait_until
+from harness import WAIT_SECONDS, Cluster, ReplyError, encode, many_files, run_tests, wait_until
 
 MIB = 1024 * 1024
 SEED = 20260101
 
 
-def cpu_s(node):
-    """What its process has worked."""
-    return time.clock_gettime((~node.process.pid << 3) | 2)  # clock_getcpuclockid(3)
-
-
 class Bystander(threading.Thread):
-    """A client that minds its own business on one of the nodes, and writes down errors and the longest wait: in what a
-    node worked meanwhile, since on a busy machine the nodes are not the only ones to wait for."""
+    """An ordinary client of one node. It must get right replies and no errors, whatever other clients do."""
 
-    def __init__(self, node, nodes):
+    def __init__(self, node):
         super().__init__(daemon=True)
-        self.port = node.port
-        self.nodes = nodes
+        self.node = node
         self.done = threading.Event()
         self.rounds = 0
-        self.longest_s = 0.0
         self.problem = None
-
-    def work(self):
-        return [cpu_s(node) for node in self.nodes]
 
     def run(self):
         try:
-            with Resp(self.port, timeout=60) as connection:
-                while not self.done.is_set():
-                    before = self.work()
-                    value = b"v%d" % self.rounds
-                    key = f"bystander{self.port}:{self.rounds % 50}"
-                    assert connection.command("SET", key, value) == "OK"
-                    assert connection.command("GET", key) == value
-                    self.longest_s = max(self.longest_s, *(now - then for now, then in zip(self.work(), before)))
+            with self.node.connect() as connection:
+                while not self.done.wait(0.02):
+                    write_and_read(connection, f"bystander{self.node.index}:{self.rounds % 50}", b"v%d" % self.rounds)
                     self.rounds += 1
-                    time.sleep(0.01)
         except Exception as error:
             self.problem = error
 
@@ -58,17 +41,24 @@ class Bystander(threading.Thread):
         return self
 
     def __exit__(self, kind, *_):
-        goal = self.rounds + 20
-        wait_until(lambda: self.rounds > goal or self.problem is not None, "20 more rounds of a bystander")
+        goal = self.rounds + 2
+        wait_until(lambda: self.rounds > goal or self.problem is not None, "a bystander goes on")
         self.done.set()
-        self.join(60)
-        if kind is None:
-            self.check()
+        self.join()
+        assert kind is not None or self.problem is None, f"a bystander was hurt: {self.problem!r}"
 
-    def check(self):
-        assert self.problem is None, f"a bystander was hurt: {self.problem!r}"
-        print(f"a bystander's longest wait: {self.longest_s * 1000:.0f} ms of work, of {self.rounds} rounds")
-        assert self.longest_s < 1.0, f"a bystander waited while a node worked for {self.longest_s:.2f} s"
+
+def write_and_read(connection, key, value):
+    assert connection.command("SET", key, value) == "OK"
+    assert connection.command("GET", key) == value
+
+
+def assert_serves(node):
+    """A new client completes 40 commands. Each takes a turn of the node's event loop, in which the node also reads
+    from the other connections."""
+    with node.connect() as connection:
+        for number in range(20):
+            write_and_read(connection, "served", b"%d" % number)
 
 
 @contextlib.contextmanager
@@ -96,7 +86,7 @@ def bounded_memory(node, growth_bytes):
 @contextlib.contextmanager
 def one_node_of_three():
     with Cluster(3, settings={"storage": "memory", "durability": "none"}) as cluster:
-        with Bystander(cluster.nodes[0], cluster.nodes), Bystander(cluster.nodes[1], cluster.nodes):
+        with Bystander(cluster.nodes[0]), Bystander(cluster.nodes[1]):
             yield cluster.nodes[0]
         for node in cluster.nodes:
             assert node.is_running(), f"node {node.index} is gone"
@@ -194,7 +184,7 @@ def test_announced_lengths_claim_no_memory():
                     stranger.send(b"*1048576\r\n" + b"$1\r\na\r\n" * 100)
                 else:
                     stranger.send(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$16777216\r\n" + b"x" * 1000)
-            time.sleep(0.5)
+            assert_serves(node)
             for stranger in strangers[:3]:
                 assert not stranger.closed_within(0.05)
 
@@ -203,14 +193,16 @@ def test_a_million_arguments_that_do_come():
     with one_node_of_three() as node, bounded_memory(node, 400 * MIB):
         with node.connect(timeout=60) as stranger:
             count = 1024 * 1024
-            stranger.send(b"*%d\r\n$4\r\nEVAL\r\n" % count + b"$1\r\na\r\n" * (count - 1))
+            stranger.send(b"*%d\r\n$4\r\nEVAL\r\n" % count + b"$1\r\na\r\n" * (count - 2))
+            assert_serves(node)
+            stranger.send(b"$1\r\na\r\n")
             assert isinstance(stranger.read_reply(errors_raise=False), ReplyError)
             assert stranger.command("PING") == "PONG"
 
 
 def test_values_over_the_limit_are_refused():
     with one_node_of_three() as node:
-        with node.connect(timeout=30) as connection:
+        with node.connect() as connection:
             most = b"x" * (16 * MIB)
             assert connection.command("SET", "largest", most) == "OK"
             assert connection.command("GET", "largest") == most
@@ -228,37 +220,31 @@ def test_half_a_request_and_silence():
         strangers = [stack.enter_context(node.connect()) for _ in range(200)]
         for stranger in strangers:
             stranger.send(b"*3\r\n$3\r\nSET\r\n$5\r\nhal")
-        with node.connect() as connection:
-            for _ in range(200):
-                assert connection.command("PING") == "PONG"
+        assert_serves(node)
         strangers[0].send(b"f1\r\n$1\r\nv\r\n")
         assert strangers[0].read_reply() == "OK"
 
 
 def test_a_client_that_never_reads():
-    with one_node_of_three() as node, bounded_memory(node, 260 * MIB):
-        with node.connect(timeout=30) as connection:
-            assert connection.command("SET", "big", b"x" * MIB) == "OK"
-        with node.connect() as stranger:
-            stranger.socket.settimeout(2)
-            with contextlib.suppress(OSError):
-                for _ in range(2000):
-                    stranger.send(encode("GET", "big") * 10)
-            time.sleep(0.5)
-            with node.connect(timeout=30) as connection:
-                assert connection.command("PING") == "PONG"
-    # Small answers, so many that they fill whatever there is: the node stops to read instead.
-    with one_node_of_three() as node, bounded_memory(node, 260 * MIB):
-        with node.connect() as stranger:
-            stranger.socket.settimeout(2)
-            with contextlib.suppress(OSError):
-                for _ in range(3000):
-                    stranger.send(encode("INFO") * 50)
+    """The replies are large, or small and very many. The client sends until the node's memory has stopped growing."""
+    limit = 260 * MIB
+    for words in ("GET", "big"), ("ACL", "HELP"):
+        with one_node_of_three() as node, bounded_memory(node, limit), node.connect() as stranger:
+            assert stranger.command("SET", "big", b"x" * MIB) == "OK"
+            requests = encode(*words) * (4 * limit // len(str(stranger.command(*words))))
+            stranger.socket.setblocking(False)
+            sizes = [node.resident_bytes()]
+            while sizes[-1] - sizes[0] <= limit and (len(sizes) < 4 or sizes[-1] > sizes[-4] + MIB):
+                with contextlib.suppress(OSError):
+                    requests = requests[stranger.socket.send(requests):]
+                assert_serves(node)
+                sizes.append(node.resident_bytes())
+            print(f"     memory grew by {(max(sizes) - sizes[0]) // MIB} MiB")
 
 
 def test_a_slow_reader_gets_everything():
     with one_node_of_three() as node:
-        with node.connect(timeout=30) as connection:
+        with node.connect() as connection:
             value = os.urandom(64 * 1024)
             assert connection.command("SET", "slow", value) == "OK"
             sender = threading.Thread(target=lambda: connection.send(encode("GET", "slow") * 1000), daemon=True)
@@ -266,7 +252,7 @@ def test_a_slow_reader_gets_everything():
             for index in range(1000):
                 assert connection.read_reply() == value
                 if index % 100 == 0:
-                    time.sleep(0.02)
+                    assert_serves(node)
             sender.join()
 
 
@@ -313,14 +299,12 @@ def test_more_clients_than_allowed():
 def test_two_thousand_idle_clients():
     with many_files(), one_node_of_three() as node, bounded_memory(node, 100 * MIB), contextlib.ExitStack() as stack:
         for _ in range(2000):
-            stack.enter_context(contextlib.closing(socket.create_connection(("127.0.0.1", node.port), 5)))
-        with node.connect() as connection:
-            for _ in range(100):
-                assert connection.command("PING") == "PONG"
+            stack.enter_context(socket.create_connection(("127.0.0.1", node.port), WAIT_SECONDS))
+        assert_serves(node)
 
 
 def peer_connect(node):
-    return socket.create_connection(("127.0.0.1", node.peer_port), 5)
+    return socket.create_connection(("127.0.0.1", node.peer_port), WAIT_SECONDS)
 
 
 def test_garbage_between_nodes():

@@ -105,13 +105,13 @@ def test_a_cluster_that_other_machines_may_reach():
         for words in desk.type(printed, "gramme cluster wait-healthy"):
             assert "healthy: 3 members" in desk.run(*words)
         use = next(line for line in printed.splitlines() if "redis-cli" in line)
-        typed = subprocess.run(["sh", "-c", use + " SET a b"], capture_output=True, text=True, timeout=30, check=False)
+        typed = subprocess.run(["sh", "-c", use + " SET a b"], capture_output=True, text=True, timeout=90, check=False)
         assert typed.stdout == "OK\n", typed
         assert "NOAUTH" in desk.run("key", "explain", "a", where[0], "--ca", "gramme/ca/ca.crt", code=1)
         assert "this port speaks TLS" in desk.run("key", "explain", "a", where[0], code=1)
         # A certificate is as good as a password, for whom it names.
         subprocess.run(["redis-cli", "-s", desk.path("gramme", "node1", "clients.sock"), "ACL", "SETUSER", "bob", "on", "~*", "+@all"],
-                       check=True, stdout=subprocess.DEVNULL, timeout=30)
+                       check=True, stdout=subprocess.DEVNULL, timeout=90)
         for user, code in (("bob", 0), ("eve", 1)):
             desk.run("cert", "client", user, "--authority", "gramme/ca")
             desk.run("key", "explain", "a", where[0], "--ca", "ca.crt", "--cert", f"{user}.crt", "--key", f"{user}.key", code=code)

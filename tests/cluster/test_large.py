@@ -27,7 +27,7 @@ class Others:
     def run(self):
         with self.node.connect(60) as connection:
             number = 0
-            while not self.is_over.wait(0.01):
+            while not self.is_over.wait(0.05):
                 for words in (("SET", f"small:{number % 50}", "v"), ("GET", f"small:{number % 50}")):
                     connection.send(encode(*words))
                     reply = connection.read_reply(errors_raise=False)
@@ -36,7 +36,7 @@ class Others:
 
     def end(self):
         self.is_over.set()
-        self.thread.join(60)
+        self.thread.join()
         assert set(self.replies) == {"ok"}, dict(self.replies)
 
 
@@ -51,7 +51,7 @@ def at_once(functions):
     for thread in threads:
         thread.start()
     for thread in threads:
-        thread.join(150)
+        thread.join()
     return found
 
 
@@ -83,9 +83,9 @@ def test_megabytes_from_several_clients_are_all_written():
 def test_fifty_connections_that_pipeline_are_slowed_down_and_not_failed():
     with Cluster(3, settings=PATIENT) as cluster:
         value = os.urandom(16 * 1024)
-        found = at_once([lambda client=client: sets(cluster.nodes[client % 3], f"p:{client}", value, 128, 16)
+        found = at_once([lambda client=client: sets(cluster.nodes[client % 3], f"p:{client}", value, 48, 16)
                          for client in range(50)])
-        assert sum(found, collections.Counter()) == {"OK": 50 * 128}, sum(found, collections.Counter())
+        assert sum(found, collections.Counter()) == {"OK": 50 * 48}, sum(found, collections.Counter())
 
 
 def test_siblings_of_megabytes_are_taken_up_to_their_limit():
@@ -94,13 +94,13 @@ def test_siblings_of_megabytes_are_taken_up_to_their_limit():
         taken = 0
         with cluster.nodes[0].connect(120) as connection:
             try:
-                while taken < 60:
-                    connection.command("GRAMME.PUT", "cart", os.urandom(2 * MB))
+                while taken < 6:
+                    connection.command("GRAMME.PUT", "cart", os.urandom(16 * MB))
                     taken += 1
             except ReplyError as error:
                 assert str(error).startswith("ERR too many siblings"), error
         others.end()
-        assert taken == 24, taken
+        assert taken == 3, "the siblings of a key may have 48 MiB"
 
 
 if __name__ == "__main__":

@@ -55,7 +55,7 @@ def addition(kind, key, numbers, size):
     return encode(kind.add, key, *[word for number in numbers for word in kind.words(number, value(number, size))])
 
 
-def add(node, kind, key, numbers, size, batch=500):
+def add(node, kind, key, numbers, size, batch=2000):
     """Entries are added in transactions, because single commands of one client would each wait for an fsync. WATCH
     keeps a long transaction from running as a pipeline."""
     for first in range(0, len(numbers), batch):
@@ -366,7 +366,7 @@ def test_commands_stay_in_order_while_their_coordinator_catches_up():
         wait_until(lambda: progress_from(counts), "the clients go on after the catch-up")
         is_over.set()
         for client in clients:
-            client.join(30)
+            client.join(90)
         assert not errors, errors
         total = sum(map(len, taken))
         print(f"     {sum(counts)} items were taken during the catch-up")

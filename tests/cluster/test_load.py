@@ -21,7 +21,7 @@ class Steady(threading.Thread):
         self.is_over = threading.Event()
 
     def run(self):
-        connection = self.node.connect(30)
+        connection = self.node.connect()
         while not self.is_over.wait(0.01):
             began = time.monotonic()
             try:
@@ -93,7 +93,7 @@ def test_without_memory_values_are_refused_and_deletions_are_not():
     with Cluster(1, settings={"storage": "memory", "replicas": 1, "memory-limit": limit}) as cluster:
         node = cluster.nodes[0]
         written = 0
-        with node.connect(30) as connection:
+        with node.connect() as connection:
             try:
                 while written < 1000:
                     connection.command("SET", f"k:{written}", "v" * (256 * 1024))

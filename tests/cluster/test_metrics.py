@@ -79,7 +79,7 @@ def redis_exporter(node):
                                 stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=die_with_parent)
 
     def read_samples():
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=20) as response:
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=90) as response:
             return samples(response.read().decode())
 
     def is_there():

@@ -21,7 +21,7 @@ VISITORS = 64  # at once, as the node has it
 def ask(node, path, headers=None, method="GET", host=None, context=None):
     """The response, read; its body is .body."""
     kind = http.client.HTTPConnection if context is None else http.client.HTTPSConnection
-    connection = kind(host or node.host, node.http_port, timeout=10, **({"context": context} if context else {}))
+    connection = kind(host or node.host, node.http_port, timeout=90, **({"context": context} if context else {}))
     with contextlib.closing(connection):
         connection.request(method, path, headers=headers or {})
         response = connection.getresponse()

@@ -69,7 +69,7 @@ def test_cluster_tells_of_the_port_that_was_asked():
             assert {entry[2][1] for entry in slots} == ports
             assert {int(line.split()[1].partition("@")[0].rpartition(":")[2]) for line in nodes.splitlines()} == ports
         shown = subprocess.run(["redis-cli", "--cluster", "check", f"127.0.0.1:{moved_port(node)}"], capture_output=True,
-                               text=True, timeout=20, check=False)
+                               text=True, timeout=90, check=False)
         assert shown.returncode == 0 and "All 16384 slots covered" in shown.stdout, shown.stdout + shown.stderr
 
 

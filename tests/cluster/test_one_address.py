@@ -159,7 +159,7 @@ def test_cluster_clients_count_nothing_twice():
                 text = str(connection.command("CLUSTER", word))
             assert str(node.port + OFFSET) in text and str(node.port) not in text, text
         shown = subprocess.run(["redis-cli", "--cluster", "check", f"127.0.0.1:{node.port}"], capture_output=True,
-                               text=True, timeout=20, check=False)
+                               text=True, timeout=90, check=False)
         assert shown.returncode == 0 and "All 16384 slots covered" in shown.stdout, shown.stdout + shown.stderr
 
 

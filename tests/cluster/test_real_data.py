@@ -1,14 +1,18 @@
 #!/usr/bin/python3
-"""Real data: every package that this machine's package lists know, by name and version. Loaded and read back through
+"""Real data: a sample of the packages in this machine's lists, by name and version. Loaded and read back through
 every node, byte for byte; then again while all nodes are killed in the middle of it: what was acknowledged is there.
+PACKAGES=1000000 takes all of them.
 """
 
+import os
+import re
 import subprocess
 import sys
 import threading
 
 from harness import Cluster, ReplyError, encode, pipelined, run_tests
 
+PACKAGES_MAX = int(os.environ.get("PACKAGES", 16000))
 _stanzas = {}
 
 
@@ -19,8 +23,9 @@ def stanzas():
         if text.count(b"\nPackage: ") < 1000:
             with open("/var/lib/dpkg/status", "rb") as file:
                 text = file.read()
-        for stanza in text.split(b"\n\n"):
-            fields = dict(line.split(b": ", 1) for line in stanza.split(b"\n") if b": " in line and line[:1] != b" ")
+        found = text.split(b"\n\n")
+        for stanza in found[::len(found) // PACKAGES_MAX + 1]:
+            fields = dict(re.findall(rb"(?m)^(Package|Version): (.*)", stanza))
             if b"Package" in fields and b"Version" in fields:
                 _stanzas[fields[b"Package"] + b":" + fields[b"Version"]] = stanza
         assert len(_stanzas) >= 100, "no package lists on this machine"
@@ -87,7 +92,7 @@ def test_redis_cli_loads_all_packages_and_the_nodes_give_them_back():
     print(f"{len(data)} packages, {sum(map(len, data.values()))} bytes")
     with Cluster(3) as cluster:
         requests = b"".join(encode("SET", key, value) for key, value in data.items())
-        loader = subprocess.run(["redis-cli", "-p", str(cluster.nodes[0].port), "--pipe", "--pipe-timeout", "30"],
+        loader = subprocess.run(["redis-cli", "-p", str(cluster.nodes[0].port), "--pipe", "--pipe-timeout", "120"],
                                 input=requests, capture_output=True, timeout=120, check=False)
         assert b"errors: 0, replies: %d" % len(data) in loader.stdout, loader.stdout + loader.stderr
         for node in cluster.nodes:
@@ -133,11 +138,11 @@ def load_with_all_killed(nodes, share, kills):
 
 
 def test_what_three_nodes_acknowledged_outlives_the_death_of_all():
-    load_with_all_killed(nodes=3, share=8, kills=2)
+    load_with_all_killed(nodes=3, share=4, kills=2)
 
 
 def test_what_five_nodes_acknowledged_outlives_the_death_of_all():
-    load_with_all_killed(nodes=5, share=12, kills=1)
+    load_with_all_killed(nodes=5, share=6, kills=1)
 
 
 if __name__ == "__main__":

@@ -15,7 +15,7 @@ ADVICE = "gramme cluster acknowledge-loss"
 
 
 def get(node, path):
-    connection = http.client.HTTPConnection(node.host, node.http_port, timeout=10)
+    connection = http.client.HTTPConnection(node.host, node.http_port, timeout=90)
     try:
         connection.request("GET", path)
         response = connection.getresponse()

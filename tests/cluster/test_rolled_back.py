@@ -3,12 +3,10 @@
 
 import shutil
 import sys
-import time
 
 from harness import WAIT_SECONDS, Cluster, run_tests, wait_until
 
 KEYS = 60
-REMEMBERED_S = 13  # by then the others have heard of a later bound and written it down
 
 
 def write(node, name):
@@ -39,7 +37,9 @@ def put_back(cluster):
     with first.connect() as connection:
         for number in range(KEYS):
             assert connection.command("DEL", f"deleted:{number}") == 1
-    time.sleep(REMEMBERED_S)
+    cluster.wait_connected()
+    for node in cluster.nodes[:2]:  # the third node announces its new incarnation before it acknowledges a write
+        node.ask("GRAMME.PUT", "everywhere", "v", "W", 3)
     third.kill()
     shutil.rmtree(third.folder)
     shutil.move(third.folder + "-copy", third.folder)

@@ -16,15 +16,18 @@ from history import lost_writes
 from rolling import RetryingLoad, check_history, read_all, wait_healthy
 
 SETTINGS = {"exchange-period-ms": 1000}
+DRAIN_READ_S = 0.25  # how long a stopping node reads from a client that is not between two commands
 
 
-def restart_each(cluster):
+def restart_each(cluster, drain):
+    """drain() waits for the operations under way, so that none of them meets two restarts."""
     for node in cluster.nodes:
+        drain()
         began = time.monotonic()
         assert node.stop() == 0, node.log_text()[-1000:]
         stopped_s = time.monotonic() - began
         node.start()
-        cluster.wait_ready(30, [node])
+        cluster.wait_ready(nodes=[node])
         ready_s = time.monotonic() - began
         print(f"node {node.index}: stopped in {stopped_s:.2f} s, ready after {ready_s:.2f} s, "
               f"{wait_healthy(node)}", flush=True)
@@ -35,8 +38,8 @@ def test_a_rolling_restart_of_five():
     with Cluster(5, settings=SETTINGS) as cluster:
         wait_healthy(cluster.nodes[0])
         load = RetryingLoad(cluster, 100)
-        load.advance(100)
-        restart_each(cluster)
+        load.advance(50)
+        restart_each(cluster, load.drain)
         check_history(cluster, load.stop())
         for node in cluster.nodes:
             assert "requests-cut" not in node.log_text(), node.log_text()[-1000:]
@@ -48,8 +51,8 @@ def test_a_rolling_restart_of_three_with_shards():
     with Cluster(3, settings={**SETTINGS, "shards": 2}) as cluster:
         wait_healthy(cluster.nodes[0])
         load = RetryingLoad(cluster, 100, workers=64)
-        load.advance(100)
-        restart_each(cluster)
+        load.advance(50)
+        restart_each(cluster, load.drain)
         check_history(cluster, load.stop())
 
 
@@ -60,9 +63,9 @@ def test_peers_do_not_wait_for_the_silence_of_one_that_leaves():
         leaving = cluster.nodes[4]
         load = RetryingLoad(cluster, 100)
         load.nodes = [0, 1, 2, 3]
-        load.advance(100)
+        load.advance(50)
         assert leaving.stop() == 0
-        load.advance(100)
+        load.advance(50)
         history = load.stop()
         check_history(cluster_of(cluster, 4), history)
         for node in cluster.nodes[:4]:
@@ -125,8 +128,8 @@ def test_a_client_that_never_pauses_is_answered_for_all_that_was_read():
         except (ConnectionError, OSError) as error:
             assert isinstance(error, ConnectionError) and not isinstance(error, ConnectionResetError), error
         over.set()
-        sender.join(5)
         assert node.process.wait(WAIT_SECONDS) == 0
+        sender.join(WAIT_SECONDS)
         connection.close()
         assert answered >= 500
         found = replies(cluster.nodes[1], [encode("GET", f"key{number}") for number in range(len(sent))])
@@ -137,14 +140,22 @@ def test_a_client_that_never_pauses_is_answered_for_all_that_was_read():
 def test_a_transaction_that_was_begun_is_let_finish():
     with Cluster(3, settings=SETTINGS) as cluster:
         node = cluster.nodes[0]
-        with node.connect() as connection:
+        with node.connect() as connection, node.connect() as idle:
+            assert idle.command("PING") == "PONG"
             assert connection.command("MULTI") == "OK"
             assert connection.command("SET", "a", "1") == "QUEUED"
+            signalled = time.monotonic()
             node.signal(signal.SIGTERM)
-            wait_until(lambda: "event=draining" in node.log_text(), "the node stops")
-            assert connection.command("EXEC") == ["OK"]
+            assert idle.closed_within(WAIT_SECONDS)
+            try:
+                assert connection.command("EXEC") == ["OK"]
+                value = b"1"
+            except ConnectionError:
+                assert time.monotonic() - signalled > DRAIN_READ_S - 0.01, "the node stopped reading too early"
+                value = None
             assert connection.closed_within(WAIT_SECONDS)
         assert node.process.wait(WAIT_SECONDS) == 0
+        assert cluster.nodes[1].ask("GET", "a") == value
 
 
 def test_clients_of_libraries_see_a_rolling_restart_only_as_a_retry():
@@ -166,10 +177,14 @@ def test_clients_of_libraries_see_a_rolling_restart_only_as_a_retry():
                     problems.append(repr(error))
         thread = threading.Thread(target=work, daemon=True)
         thread.start()
-        wait_until(lambda: counts[0] > 20, "it runs")
-        restart_each(cluster)
+
+        def advance():
+            goal = counts[0] + 20
+            wait_until(lambda: problems or counts[0] > goal, "the client goes on")
+        restart_each(cluster, advance)
+        advance()
         stopping.set()
-        thread.join(10)
+        thread.join()
         clustered.close()
         assert not problems, problems[:3]
         print(f"{counts[0]} pairs of SET and GET")
@@ -191,7 +206,7 @@ def test_all_stop_at_once_under_a_load():
     with Cluster(3, settings=SETTINGS) as cluster:
         wait_healthy(cluster.nodes[0])
         load = RetryingLoad(cluster, 100)
-        load.advance(100)
+        load.advance(50)
         for node in cluster.nodes:
             node.signal(signal.SIGTERM)
         for node in cluster.nodes:
@@ -216,7 +231,7 @@ def test_wait_healthy_says_what_it_waits_for():
         told = json.loads(done.stdout)
         assert done.returncode == 0 and told["healthy"] and told["members"] == 3, done
         assert "healthy: 3 members" in gramme("cluster", "wait-healthy", address).stdout
-        cluster.nodes[2].kill()
+        cluster.kill(cluster.nodes[2])
         done = gramme("cluster", "wait-healthy", "--timeout", "1", address)
         assert done.returncode == 1 and "not healthy after 1 s" in done.stderr, done
         assert "cannot reach 1 of the members" in done.stderr or "cannot be queried" in done.stderr, done

@@ -17,7 +17,7 @@ def name_of(text):
 
 def ask(node, *words):
     """On a connection of its own: any of the node's threads may get it."""
-    with node.connect(30) as connection:
+    with node.connect() as connection:
         return connection.command(*words)
 
 
@@ -61,7 +61,7 @@ def test_with_a_node_down():
             assert ask(third, "EVALSHA", loaded, 0) == 7
             assert ask(third, "EVALSHA", name_of("return 8"), 0) == 8
         first.start()
-        cluster.wait_ready(30, [first])
+        cluster.wait_ready(nodes=[first])
         assert ask(first, "EVALSHA", loaded, 0) == 7  # it has forgotten, and asks
 
 
@@ -90,7 +90,7 @@ def test_in_its_place_among_others():
         commands = [("SET", "k", 0), ("EVALSHA", names[0], 1, "k"), ("GET", "k"), ("EVALSHA", NOBODY, 1, "k"),
                     ("EVALSHA", names[1], 1, "k"), ("INCR", "k"), ("MULTI",), ("EVALSHA", names[2], 1, "k"),
                     ("EVALSHA", NOBODY, 1, "k"), ("EVALSHA", names[3], 1, "k"), ("EXEC",), ("GET", "k")]
-        with second.connect(30) as connection:
+        with second.connect() as connection:
             connection.send(b"".join(encode(*command) for command in commands))
             told = [read_reply(connection.file, errors_raise=False) for _ in commands]
         assert told[:3] == ["OK", [0, 1], b"1"], told

@@ -23,7 +23,7 @@ def one_of_three():
 
 def test_all_is_written_before_any_reply_is_read():
     value = b"x" * 4000
-    with one_of_three() as node, node.connect(timeout=30) as client:
+    with one_of_three() as node, node.connect() as client:
         assert client.command("SET", "page", value) == "OK"
         client.send(encode("GET", "page") * 3000 + encode("SET", "copy", value) * 3000 + encode("MULTI")
                     + encode("GET", "copy") * 3000 + encode("EXEC"))
@@ -48,7 +48,7 @@ def test_large_values_in_one_pipeline():
 
 def test_a_client_that_sends_no_more_is_answered():
     """Its stream ends right behind the last command, as that of `nc -N` does, and it reads slowly."""
-    with one_of_three() as node, node.connect(timeout=30) as client:
+    with one_of_three() as node, node.connect() as client:
         value = b"x" * 100000
         assert client.command("SET", "page", value) == "OK"
         client.send(encode("GET", "page") * 200 + encode("PING"))
@@ -123,8 +123,8 @@ def test_a_pause_begins_behind_its_batch():
         client.send(encode("MULTI") + encode("CLIENT", "PAUSE", "60000", "WRITE") + encode("SET", "a", "1") + encode("EXEC"))
         assert [client.read_reply() for _ in range(4)] == ["OK", "QUEUED", "QUEUED", ["OK", "OK"]]
         other.send(encode("MULTI") + encode("SET", "b", "1"))
-        other.socket.settimeout(0.5)
         assert other.read_reply() == "OK"
+        other.socket.settimeout(0.5)
         with contextlib.suppress(TimeoutError):
             assert other.socket.recv(100) == b"", "a write was taken while writes pause"
         assert client.command("CLIENT", "UNPAUSE") == "OK"

@@ -100,9 +100,9 @@ def test_nothing_waits_for_a_silent_name_server():
         cluster.write_config(node, {})
         node.start()
         wait_until(lambda: "event=started" in node.log_text(), "its store is open")
-        with node.connect(10) as connection:  # clients are let in a second later: by then it has looked for all
+        with node.connect() as connection:  # clients are let in a second later: by then it has looked for all
             assert connection.command("GRAMME.BACKUP", os.path.join(cluster.folder, "backup"))
-        assert node.stop(10) == 0
+        assert node.stop() == 0
         assert "event=stopped clean=yes" in node.log_text()
 
 
@@ -115,13 +115,13 @@ def test_a_node_that_waits_for_names_can_be_stopped():
         node.rewrite_config((text, f"own-name.silent:{node.port}"))
         node.start()
         wait_until(lambda: takes_signals(node), "it runs")
-        assert node.stop(10) == 0
+        assert node.stop() == 0
         node.rewrite_config((f"own-name.silent:{node.port}", text))
         with open(node.config, "a", encoding="utf-8") as config:
             config.write("seed seed.silent:7001\n")
         node.start()
         wait_until(lambda: "event=started" in node.log_text(), "it looks for its seed")
-        assert node.stop(10) == 0
+        assert node.stop() == 0
 
 
 if __name__ == "__main__":

@@ -31,15 +31,15 @@ class Writer(threading.Thread):
         while not self.stopping.wait(0.02):
             try:
                 with self.pods.pods[random.choice(list(self.pods.ready))].connect(self.authority) as connection:
-                    for number in itertools.islice(numbers, 40):
+                    for number in itertools.islice(numbers, 20):
                         connection.command("SET", f"key:{number}", number)
                         self.acknowledged.append(number)
-                        self.stopping.wait(0.01)
+                        self.stopping.wait(0.04)
             except (OSError, ReplyError, LookupError):
                 pass
 
     def wait_for_more(self):
-        wanted = len(self.acknowledged) + 50
+        wanted = len(self.acknowledged) + 20
         eventually(lambda: len(self.acknowledged) >= wanted, SECONDS, "writes are acknowledged")
 
 

@@ -70,16 +70,16 @@ def test_streams_of_any_size_are_restored():
                 add(first, key, range(1, 601), 100)
             wait_healthy(first)
             stale = back_up(old, folder, "stale")[0]
-            add(first, "long", range(1, 50001), 400)
-            add(second, "trimmed", range(601, 4001), 400, 3000)
+            add(first, "long", range(1, 10001), 1800)  # more than one argument may hold
+            add(second, "trimmed", range(601, 2001), 1200, 1000)
             add(third, "small", range(1, 4))
-            say(third, [encode("XDEL", "long", "50000-1", "25000-1"), encode("DEL", "deleted", "again"),
+            say(third, [encode("XDEL", "long", "10000-1", "5000-1"), encode("DEL", "deleted", "again"),
                         encode("PEXPIRE", "expiring", DAY_MS), encode("PEXPIRE", "expired", 1),
                         encode("XTRIM", "emptied", "MAXLEN", 0), encode("SET", "replaced", "a string")])
             add(second, "again", [7])
             paths = back_up(old, folder)
             expected = contents(first, keys)
-            assert [len(expected[key][2]) for key in keys] == [49998, 3000, 0, 600, 0, 0, 3, 1]
+            assert [len(expected[key][2]) for key in keys] == [9998, 1000, 0, 600, 0, 0, 3, 1]
         assert {manifest_format(path) for path in paths} == {"gramme-backup 3"}
         with Cluster(3, settings=SETTINGS) as new:
             wait_healthy(new.nodes[0])
@@ -87,9 +87,9 @@ def test_streams_of_any_size_are_restored():
             assert told["restored"] == 7 and told["damaged"] == 0 and told["verified"] == 5, told
             assert contents(new.nodes[1], keys) == expected
             assert ask(new.nodes[2], "GET", "replaced") == b"a string"
-            assert refuses_id(new.nodes[2], "long", 50000) and refuses_id(new.nodes[2], "emptied", 600)
-            assert ask(new.nodes[0], "XDEL", "long", "30000-1") == 1
-            add(new.nodes[1], "long", [50001])
+            assert refuses_id(new.nodes[2], "long", 10000) and refuses_id(new.nodes[2], "emptied", 600)
+            assert ask(new.nodes[0], "XDEL", "long", "6000-1") == 1
+            add(new.nodes[1], "long", [10001])
             expected = contents(new.nodes[0], keys)
             restore(new, paths)
             assert contents(new.nodes[2], keys) == expected, "a second restore changes nothing"

@@ -40,7 +40,7 @@ def one_node(signs="server", **settings):
 
 
 def redis_cli(node, *arguments):
-    result = subprocess.run(["redis-cli", "-p", str(node.port), *arguments], capture_output=True, text=True, timeout=20,
+    result = subprocess.run(["redis-cli", "-p", str(node.port), *arguments], capture_output=True, text=True, timeout=90,
                             check=False)
     return (result.stdout + result.stderr).strip()
 
@@ -291,14 +291,14 @@ def test_a_node_that_loads_says_so_inside():
         authority = Authority(cluster.folder)
         cluster.write_config(node, authority.settings(authority.sign("server")))
         store = start_held(cluster, node)
-        with TlsResp(node, authority.context(), 30) as connection:
+        with TlsResp(node, authority.context()) as connection:
             try:
                 raise AssertionError(connection.command("GET", "k"))
             except ReplyError as error:
                 assert str(error) == LOADING
             store.open()
             assert connection.file.read() == b""
-        with TlsResp(node, authority.context(), 30) as connection:
+        with TlsResp(node, authority.context()) as connection:
             assert connection.command("GET", "k") is None
 
 

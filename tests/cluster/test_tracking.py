@@ -225,7 +225,7 @@ def test_kill_by_age(cluster):
         old_id = old.command("CLIENT", "ID")
         assert ask(node, "CLIENT", "KILL", "MAXAGE", 1000) == 0
         wait_until(lambda: ask(node, "CLIENT", "KILL", "ID", old_id, "MAXAGE", 1) == 1, "it is old enough")
-        assert old.closed_within(30)
+        assert old.closed_within(90)
 
 
 def test_a_write_in_another_region(_):
@@ -251,7 +251,7 @@ def test_the_loss_of_a_node_flushes_or_closes(cluster):
     for client in flushed:
         client.expect_flush()
     for client in closed:
-        assert client.closed_within(30)
+        assert client.closed_within(90)
 
 
 if __name__ == "__main__":

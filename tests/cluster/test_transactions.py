@@ -108,7 +108,7 @@ def open_accounts(cluster, pattern):
 
 
 def total(node, names):
-    with node.connect(30) as client:
+    with node.connect() as client:
         client.command("MULTI")
         for name in names:
             client.command("GETRANGE", name, 0, -1)
@@ -156,7 +156,7 @@ def test_a_flush_comes_before_a_transaction_or_behind_it():
         raisers = [Raiser(cluster, number) for number in range(4)]
         for raiser in raisers:
             raiser.start()
-        with cluster.nodes[0].connect(30) as client:
+        with cluster.nodes[0].connect() as client:
             while any(raiser.is_alive() for raiser in raisers):
                 client.send(encode("FLUSHALL"))
                 reply = client.read_reply(errors_raise=False)
@@ -204,7 +204,7 @@ def test_who_stood_still_does_no_harm():
 def test_only_writes_need_a_write_quorum():
     with Cluster(3, settings={"read-quorum": 1, "write-quorum": 3}) as cluster:
         first, second, third = cluster.nodes
-        with first.connect(30) as connection, second.connect(30) as listener:
+        with first.connect() as connection, second.connect() as listener:
             connection.command("MSET", "a", "1", "b", "2")
             listener.command("SUBSCRIBE", "news")
             third.kill()

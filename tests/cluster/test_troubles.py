@@ -88,7 +88,7 @@ def test_a_clock_a_secret_and_a_memory():
         sentences = {off: "has a clock that is over a minute off", short: "has no memory left",
                      odd: "has a different cluster-secret from the other nodes"}
 
-        with asked.connect(30) as connection:
+        with asked.connect() as connection:
             for number in range(400):
                 with contextlib.suppress(ReplyError):  # "BUSY", once there is none
                     connection.command("SET", f"large:{number}", "v" * 256 * 1024)

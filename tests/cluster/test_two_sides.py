@@ -17,7 +17,7 @@ SHOWN = [("HGETALL", "cart"), ("ZRANGE", "board", 0, -1, "WITHSCORES"), ("SMEMBE
 class TwoSides:
     def __init__(self, cluster):
         self.cluster = cluster
-        self.clients = [node.connect(30) for node in cluster.nodes]
+        self.clients = [node.connect() for node in cluster.nodes]
 
     def found(self):
         """What each node shows: an owner what it holds itself."""

@@ -36,7 +36,7 @@ def change_each(cluster, nodes, binary):
         assert node.stop() == 0, node.log_text()[-1000:]
         node.binary = binary
         node.start()
-        cluster.wait_ready(30, [node])
+        cluster.wait_ready(nodes=[node])
         told = wait_healthy(node)
         assert f"protocol={protocol_of(binary)}" in node.log_text()
         check_links(cluster)
@@ -69,7 +69,7 @@ def test_a_mixed_cluster_loses_a_node_and_mends():
             victim.kill()
             load.advance(60)
             victim.start()
-            cluster.wait_ready(30, [victim])
+            cluster.wait_ready(nodes=[victim])
             wait_healthy(victim)
         check_history(cluster, load.stop())
 

@@ -4,7 +4,7 @@
 import sys
 
 from browser import PHONE, browser
-from harness import Cluster, eventually, run_tests
+from harness import Cluster, run_tests, wait_until
 from regions import RegionCluster, ask
 
 SETTINGS = {"storage": "memory", "partitions": 64}
@@ -13,7 +13,7 @@ SETTINGS = {"storage": "memory", "partitions": 64}
 def test_members_and_one_that_dies():
     with Cluster(3, settings=SETTINGS) as cluster, browser() as page:
         page.open(cluster.nodes[0])
-        eventually(lambda: page.text("h1") == "Clients are served.", 20, "it says that clients are served")
+        wait_until(lambda: page.text("h1") == "Clients are served.", "it says that clients are served")
         names = {f"{node.host}:{node.port}" for node in cluster.nodes}
         assert set(page.texts("#members .name")) == names
         assert page.texts("#members .state").count("reachable") == 2
@@ -24,7 +24,7 @@ def test_members_and_one_that_dies():
         page.run("window.polls = 0; const ask = window.fetch;"
                  "window.fetch = (...words) => { window.polls++; return ask(...words); }")
         victim.kill()
-        eventually(lambda: "one of 3 members is unreachable" in page.text("h1"), 20, "it says who is missing")
+        wait_until(lambda: "one of 3 members is unreachable" in page.text("h1"), "it says who is missing")
         assert page.run("return window.polls") <= 2, "within 3 s of its own polls, one each 2 s"
         assert f"{victim.host}:{victim.port}" in page.text("#advice")
         assert page.run("return document.body.dataset.tone") == "degraded"
@@ -33,9 +33,9 @@ def test_members_and_one_that_dies():
         page.run("document.querySelector('#members button').click()")
         assert page.run("return document.querySelector('#members button').getAttribute('aria-pressed')") == "true"
         cluster.nodes[1].kill()
-        eventually(lambda: page.text("h1") == "Clients are not served.", 20, "it says that clients are not served")
+        wait_until(lambda: page.text("h1") == "Clients are not served.", "it says that clients are not served")
         cluster.nodes[0].kill()
-        eventually(lambda: "has not answered for" in page.text("h1"), 20, "it says that the node does not answer")
+        wait_until(lambda: "has not answered for" in page.text("h1"), "it says that the node does not answer")
 
 
 def test_regions_and_their_separation():
@@ -43,14 +43,14 @@ def test_regions_and_their_separation():
         def lags():
             return page.texts("#region-links [data-label=Lag]")
         page.open(cluster.nodes[0])
-        eventually(lambda: lags() == ["none", "none"], 60, "neither region is behind")
+        wait_until(lambda: lags() == ["none", "none"], "neither region is behind")
         assert page.texts("#region-links th") == ["east → west", "west → east"]
         ask(cluster.nodes[0], "GRAMME.KEYSPACE", "SET", "lock:", "home-region", "east")
-        eventually(lambda: "1 in east" in page.text("#keyspaces"), 60, "the home region is shown")
+        wait_until(lambda: "1 in east" in page.text("#keyspaces"), "the home region is shown")
         cluster.separate()
         ask(cluster.nodes[0], "SET", "key", "value")
-        eventually(lambda: page.text("h1") == "Clients are served; region west is unreachable.", 60, "west is missed")
-        eventually(lambda: lags()[0].endswith(" s") and lags()[1] == "unknown", 60, "the lag grows")
+        wait_until(lambda: page.text("h1") == "Clients are served; region west is unreachable.", "west is missed")
+        wait_until(lambda: lags()[0].endswith(" s") and lags()[1] == "unknown", "the lag grows")
 
 
 def test_what_clients_write_stays_text():
@@ -64,7 +64,7 @@ def test_what_clients_write_stays_text():
             connection.command("ACL", "SETUSER", "<script>alert(2)</script>", "on")
             connection.command("SET", hostile, "v")
         page.open(node)
-        eventually(lambda: page.texts("#slow code"), 20, "slow commands are shown")
+        wait_until(lambda: page.texts("#slow code"), "slow commands are shown")
         assert any(text.startswith(f"SET {hostile[:60]}") for text in page.texts("#slow code")), page.texts("#slow code")
         assert '<b>"bold"</b>:' in page.texts("#keyspaces th"), page.texts("#keyspaces th")
         assert page.run("return document.querySelectorAll('main script, main img, main b').length") == 0
@@ -80,12 +80,12 @@ def test_a_phone_shows_the_disk_and_an_outage():
 
         def shapes(name):
             return page.run(f"return document.querySelector('#rate-chart .{name}').getAttribute('d') ?? ''").count("M")
-        eventually(lambda: shapes("line") > 0, 30, "the chart has begun")
+        wait_until(lambda: shapes("line") > 0, "the chart has begun")
         assert "Free disk space" in page.text("#facts") and "% full" in page.text("#members .disk")
         node.kill()
-        eventually(lambda: shapes("outage") > 0, 30, "the outage is shown while it lasts")
+        wait_until(lambda: shapes("outage") > 0, "the outage is shown while it lasts")
         node.start()
-        eventually(lambda: shapes("line") > 1, 60, "the line resumes after a gap")
+        wait_until(lambda: shapes("line") > 1, "the line resumes after a gap")
         assert "not serving for" in page.text("#rate-outage")
 
         page.run("for (const part of document.querySelectorAll('#place, #members .place, #keyspaces th'))"

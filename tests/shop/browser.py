@@ -13,7 +13,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from harness import die_with_parent, eventually, free_ports  # noqa: E402
 
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
-ANSWER_S = 60
+ANSWER_S = 120
 # Chromium's sandbox needs what containers and root don't have; it only sees pages of this machine here.
 ARGUMENTS = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--hide-scrollbars"]
 # Chromium's own start page loads slowly, and chromedriver can take the end of that for the end of the first navigation.
@@ -27,7 +27,7 @@ class Browser:
         self.base = f"http://127.0.0.1:{port}"
         self.driver = subprocess.Popen(["chromedriver", f"--port={port}", "--allowed-ips=127.0.0.1"], stdout=subprocess.DEVNULL,
                                        stderr=subprocess.DEVNULL, preexec_fn=die_with_parent)
-        eventually(self._is_ready, 30, "chromedriver answers")
+        eventually(self._is_ready, ANSWER_S, "chromedriver answers")
         options = {"args": [*ARGUMENTS, f"--window-size={width},{height}", f"--user-data-dir={self.profile.name}"],
                    "prefs": BLANK_START}
         asked = {"capabilities": {"alwaysMatch": {"browserName": "chrome", "goog:chromeOptions": options,

@@ -12,11 +12,10 @@ import socket
 import subprocess
 import sys
 
-from browser import Browser, die_with_parent, eventually, free_ports
-from harness import BINARY, ROOT, run_tests
+from browser import Browser, die_with_parent, free_ports
+from harness import BINARY, ROOT, run_tests, wait_until
 
 SHOP = os.path.join(ROOT, "examples", "shop")
-START_S = 60
 PORTS = 16  # four for the pages, and two for each node
 PHONE = {"width": 375, "height": 812, "deviceScaleFactor": 2, "mobile": True}
 TAB, ENTER = "\ue004", "\ue007"
@@ -47,15 +46,15 @@ class Stage:
     def __exit__(self, *_: object) -> None:
         self.browser.__exit__()
         self.process.send_signal(signal.SIGTERM)
-        assert self.process.wait(30) == 0
+        assert self.process.wait(120) == 0
 
     def until(self, expression: str, what: str) -> None:
-        eventually(lambda: self.browser.run(expression), 30, what)
+        wait_until(lambda: self.browser.run(expression), what)
 
     def put(self, side: str, item: str) -> None:
         before = self.count(side, item)
         self.browser.click(f".side.{side} [data-put={item}]")
-        eventually(lambda: self.count(side, item) == before + 1, 30, f"{side} shows one {item} more")
+        wait_until(lambda: self.count(side, item) == before + 1, f"{side} shows one {item} more")
 
     def count(self, side: str, item: str) -> int:
         return int(self.browser.text(f".side.{side} [data-count={item}]"))
@@ -80,7 +79,7 @@ def test_two_carts_become_one() -> None:
         stage.until("parseInt(document.querySelector('#distance').textContent) >= 80", "the cities are far apart")
         stage.picture("begin")
         stage.put("left", "tea")
-        eventually(lambda: stage.counts("tea") == (1, 1), 30, "the other side shows it too")
+        wait_until(lambda: stage.counts("tea") == (1, 1), "the other side shows it too")
         stage.switch("cut")
         stage.put("left", "tea")
         stage.put("left", "tea")
@@ -90,7 +89,7 @@ def test_two_carts_become_one() -> None:
         stage.put("right", "book")
         stage.browser.type(".side.right input[type=text]", GREETING + TAB)
         assert stage.counts("tea") == (3, 2) and stage.counts("book") == (0, 1), "neither side knows of the other"
-        eventually(lambda: stage.browser.text(".side.left .knows") == "3 changes behind", 30,
+        wait_until(lambda: stage.browser.text(".side.left .knows") == "3 changes behind",
                    "a teapot, a book and a card")
         stage.picture("cut")
         stage.switch("together")
@@ -112,7 +111,7 @@ def test_by_keyboard_on_a_phone() -> None:
         stage.browser.press(ENTER)
         stage.until("document.body.dataset.phase === 'cut'", "the network is cut")
         stage.browser.press(TAB + ENTER)
-        eventually(lambda: stage.counts("tea") == (1, 0), 30, "it is in the left cart alone")
+        wait_until(lambda: stage.counts("tea") == (1, 0), "it is in the left cart alone")
         stage.picture("phone")
         for side in ("left", "right"):
             stage.put(side, "lamp")
@@ -129,9 +128,9 @@ def test_two_browsers_and_one_cart() -> None:
         stage.browser.open(stage.addresses[1])
         other.open(stage.addresses[2])
         stage.browser.click("[data-put=mug]")
-        eventually(lambda: other.text("[data-count=mug]") == "1", 30, "the other browser shows it")
+        wait_until(lambda: other.text("[data-count=mug]") == "1", "the other browser shows it")
         other.click(".wishes input[type=checkbox]")
-        eventually(lambda: stage.browser.run("document.querySelector('.wishes input').checked"), 30, "a gift, here too")
+        wait_until(lambda: stage.browser.run("document.querySelector('.wishes input').checked"), "a gift, here too")
         if _pictures:
             other.screenshot(os.path.join(_pictures, "alone.png"))
 

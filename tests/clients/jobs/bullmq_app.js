@@ -62,13 +62,15 @@ const actions = {
     obliterate: (queue) => queue.obliterate(),
 };
 
-async function main(action, count) {
-    if (action === "work") {
+async function main(...steps) {
+    if (steps[0] === "work") {
         work();
         return;
     }
     const queue = new Queue("jobs", { connection });
-    await actions[action](queue, Number(count));
+    for (const [action, count] of steps.map((step) => step.split(" "))) {
+        await actions[action](queue, Number(count));
+    }
     await queue.close();
 }
 

@@ -25,4 +25,5 @@ def size():
 
 
 if __name__ == "__main__":
-    {"fill": fill, "size": size, "empty": app.control.purge}[sys.argv[1]](*map(int, sys.argv[2:]))
+    for action, *arguments in map(str.split, sys.argv[1:]):
+        {"fill": fill, "size": size, "empty": app.control.purge}[action](*map(int, arguments))

@@ -27,4 +27,5 @@ def requeue(queue, job_id):
 
 if __name__ == "__main__":
     actions = {"fill": fill, "size": lambda queue: print(queue.count), "empty": rq.Queue.empty, "requeue": requeue}
-    actions[sys.argv[1]](rq.Queue(connection=redis.from_url(os.environ["REDIS_URL"])), *sys.argv[2:])
+    for action, *arguments in map(str.split, sys.argv[1:]):
+        actions[action](rq.Queue(connection=redis.from_url(os.environ["REDIS_URL"])), *arguments)

@@ -13,14 +13,16 @@ end
 
 if $PROGRAM_NAME == __FILE__
   Sidekiq.logger.level = Logger::WARN # Sidekiq 7 logs its connection to standard output
-  case ARGV[0]
-  when "fill"
-    RecordJob.perform_bulk(Array.new(Integer(ARGV[1])) { |number| [number] })
-  when "size"
-    puts Sidekiq::Queue.new.size
-  when "empty"
-    Sidekiq::Queue.new.clear
-  else
-    abort "unknown action: #{ARGV[0]}"
+  ARGV.map(&:split).each do |action, count|
+    case action
+    when "fill"
+      RecordJob.perform_bulk(Array.new(Integer(count)) { |number| [number] })
+    when "size"
+      puts Sidekiq::Queue.new.size
+    when "empty"
+      Sidekiq::Queue.new.clear
+    else
+      abort "unknown action: #{action}"
+    end
   end
 end
