@@ -9,6 +9,7 @@
 #include "shared/shard_state.h"
 #include "wire/member_record.h"
 #include "sim/summary_check.h"
+#include "transactions/invariants.h"
 
 /* What the driver keeps of a link of a shard. */
 struct link_handle {
@@ -149,6 +150,7 @@ static void turn_end(struct sim_shard *shard) {
     store_end_turn(shard->store); /* flushing may have resumed a session */
     disk_schedule(shard);
     shard_flush_links(shard);
+    invariants_ensure(shard->shard);
     struct instant due = shard_next_deadline(shard->shard);
     uint64_t now_ns = node_now(node).ns;
     world_schedule(node->cluster->world, &shard->tick, due.ns > now_ns ? due.ns - now_ns : 0);
