@@ -60,9 +60,9 @@ def functions(text):
         mark = match.group(0)
         if mark == "{":
             if depth == 0:
-                head = code[start:match.start()]
-                signature = re.match(r"\s*(?!.*=)[\w\s*]*?\b(\w+)\s*\(.*\)\s*$", head, re.DOTALL)
-                body = (start + len(head) - len(head.lstrip()), signature.group(1)) if signature else None
+                head = code[start:match.start()].lstrip()
+                signature = re.match(r"(?!.*=)[\w\s*]*?\b(\w+)\s*\(.*\)\s*$", head, re.DOTALL)
+                body = (match.start() - len(head), signature.group(1)) if signature else None
             depth += 1
         elif mark == "}":
             depth -= 1

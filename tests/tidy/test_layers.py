@@ -192,6 +192,7 @@ def include_problems(root, layer):
                 yield f"{where}:{line}: the simulator may not use <{name}>"
 
 
+@functools.cache
 def package_flags(layer):
     """Where the headers of a layer's packages are, if the compiler does not look there by itself."""
     if layer != "script":
@@ -199,13 +200,23 @@ def package_flags(layer):
     return subprocess.run(["pkg-config", "--cflags", "lua5.1"], capture_output=True, text=True, check=True).stdout.split()
 
 
+def first_includes(root, layer):
+    """The headers that a C file includes before anything else. The build proves that they stand alone."""
+    starts = (re.match(r'(?:/\*(?:[^*]|\*(?!/))*\*/|\s)*#include "(.+?)"', read_text(path))
+              for path in layer_files(root, layer, (".c",)))
+    return {start[1] for start in starts if start}
+
+
 def header_problems(root, layer):
+    proven = first_includes(root, layer)
     with tempfile.TemporaryDirectory() as farm:
         for name in layers_below(layer):
             os.symlink(os.path.abspath(layer_folder(root, name)), os.path.join(farm, name))
         for path in layer_files(root, layer, (".h",)):
             where = os.path.relpath(path, root)
             inside = os.path.relpath(path, layer_folder(root, layer))
+            if f"{layer}/{inside}" in proven:
+                continue
             result = subprocess.run(
                 ["cc", "-std=c17", "-D_GNU_SOURCE", "-fsyntax-only", "-Wall", "-Werror", "-I", farm,
                  *package_flags(layer), "-xc", "-"],
@@ -215,10 +226,10 @@ def header_problems(root, layer):
                 yield f"{where}:1: does not compile by itself: {errors[0] if errors else result.stderr}"
 
 
-def check_headers(root, report):
+def check_headers(root, report, layers):
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        found = pool.map(lambda layer: list(header_problems(root, layer)), DEPENDS)
-        for layer, problems in zip(DEPENDS, found):
+        found = pool.map(lambda layer: list(header_problems(root, layer)), layers)
+        for layer, problems in zip(layers, found):
             report.check(f"headers of {layer} stand alone", problems)
 
 
@@ -343,14 +354,14 @@ def circle_problems(root, room):
             yield f"src/core/{room}: {len(circle)} modules know each other: {', '.join(circle)}"
 
 
-def run(root, build, report):
-    for layer in DEPENDS:
+def run(root, build, report, layers=tuple(DEPENDS)):
+    for layer in layers:
         report.check(f"includes of {layer}", include_problems(root, layer))
-    check_headers(root, report)
-    for layer in PURE:
-        report.check(f"symbols of {layer}", symbol_problems(build, layer))
-    for layer in PURE:
-        report.check(f"no writable data in {layer}", state_problems(build, layer))
+    check_headers(root, report, layers)
+    for layer in layers:
+        if layer in PURE:
+            report.check(f"symbols of {layer}", symbol_problems(build, layer))
+            report.check(f"no writable data in {layer}", state_problems(build, layer))
 
 
 def run_programs(root, build, report):

@@ -31,13 +31,13 @@ def plant_tree(root):
         write(root, f"{folder}/{layer}.c", SOURCE.format(layer))
 
 
-def build_archives(root):
+def build_archives(root, layers):
     os.makedirs(f"{root}/farm", exist_ok=True)
     os.makedirs(f"{root}/build/lib", exist_ok=True)
     for layer in test_layers.DEPENDS:
         if not os.path.islink(f"{root}/farm/{layer}"):
             os.symlink(test_layers.layer_folder(root, layer), f"{root}/farm/{layer}")
-    for layer in test_layers.PURE:
+    for layer in set(layers) & set(test_layers.PURE):
         subprocess.run(["cc", "-O1", "-D_GNU_SOURCE", "-w", "-I", f"{root}/farm", "-c", f"{test_layers.layer_folder(root, layer)}/{layer}.c",
                         "-o", f"{root}/build/{layer}.c.o"], check=True)
         archive = test_layers.archive_path(f"{root}/build", layer)
@@ -46,18 +46,18 @@ def build_archives(root):
         subprocess.run(["ar", "rc", archive, f"{root}/build/{layer}.c.o"], check=True)
 
 
-def failures(root, with_archives):
+def failures(root, layers, with_archives):
     """The names of the checks that failed, and all that was said."""
     out = io.StringIO()
     report = Report(out)
     test_style.run(root, report)
     if with_archives:
-        build_archives(root)
-        test_layers.run(root, f"{root}/build", report)
+        build_archives(root, layers)
+        test_layers.run(root, f"{root}/build", report, layers)
     else:
         for layer in test_layers.DEPENDS:
             report.check(f"includes of {layer}", test_layers.include_problems(root, layer))
-        test_layers.check_headers(root, report)
+        test_layers.check_headers(root, report, layers)
     said = out.getvalue()
     return [line[5:] for line in said.splitlines() if line.startswith("FAIL ")], said
 
@@ -76,7 +76,8 @@ PLANTED = [
     ("sim/sim.c", '^#include "rocksdb/rocksdb.h"\n', "includes of sim", "sim/sim.c:1:"),
     ("src/wire/wire.c", '^#include "wire/../base/base.h"\n', "includes of wire", 'include by ".."'),
     ("src/core/core.c", "^#include <time.h>\n", "includes of core", "may not use <time.h>"),
-    ("src/store/store.h", "struct lone { size_t bytes; };\n", "headers of store stand alone", "src/store/store.h:1:"),
+    ("src/store/lone.h", HEADER.format("GRAMME_STORE_LONE_H", "lone") + "struct lone { size_t bytes; };\n",
+     "headers of store stand alone", "src/store/lone.h:1:"),
     ("src/core/core.c", "#define _(x) x\nvoid *malloc(unsigned long);\nvoid *core_take(void);\n"
      "void *core_take(void) {\n    return malloc(8);\n}\n", "symbols of core", "core/core.c.o: uses malloc"),
     ("src/base/base.c", "long time(long *);\nlong base_now(void) {\n    return time(0);\n}\n", "symbols of base", "uses time"),
@@ -118,7 +119,9 @@ def planted_problems(path, text, expected, message):
         plant_tree(root)
         plant(root, path, text)
         needs_archives = expected is None or expected.startswith(("symbols", "no writable"))
-        failed, said = failures(root, needs_archives)
+        # Only the changed layer is compiled. The cases that expect no failure show that the other layers pass.
+        layers = [os.path.basename(os.path.dirname(path))] if expected else list(test_layers.DEPENDS)
+        failed, said = failures(root, layers, needs_archives)
     if failed != ([expected] if expected else []):
         yield f"{path}: expected {expected} to fail, saw {failed}"
     if message not in said:
