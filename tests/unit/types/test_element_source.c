@@ -496,7 +496,7 @@ static void test_every_command_has_an_example(void **state) {
         const char *name = type_command_at(i)->info.name;
         bool has_example = false;
         for (size_t e = 0; e < EXAMPLE_COUNT; e++) {
-            struct view arguments[ARGUMENTS_MAX];
+            struct view arguments[ARGUMENTS_MAX] = {0};
             (void)split(*state, examples[e].line, arguments);
             has_example = has_example || view_equal(arguments[0], view_of_string(name));
         }
