@@ -32,6 +32,7 @@ target_link_options(lua INTERFACE LINKER:--wrap=luaS_newlstr)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
     set_source_files_properties(src/base/hash_wide.c PROPERTIES COMPILE_OPTIONS -mavx2)
 endif()
+include(cmake/hot_files.cmake)
 
 # The pure layers: no clock, socket, file or thread. Each may use those it names, and those they name.
 gramme_layer(base PACKAGES PkgConfig::zstd m)

@@ -33,6 +33,10 @@ endif()
 if(GRAMME_SANITIZE)
     add_compile_options(-fsanitize=${GRAMME_SANITIZE} -fno-sanitize-recover=all)
     add_link_options(-fsanitize=${GRAMME_SANITIZE})
+    # These builds link dozens of large programs, which lld does several times faster.
+    include(CheckLinkerFlag)
+    check_linker_flag(C -fuse-ld=lld GRAMME_HAS_LLD)
+    add_link_options($<$<BOOL:${GRAMME_HAS_LLD}>:-fuse-ld=lld>)
 endif()
 
 if(GRAMME_SANITIZE MATCHES memory)

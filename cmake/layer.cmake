@@ -6,14 +6,6 @@
 
 set(GRAMME_LAYER_INCLUDES ${CMAKE_BINARY_DIR}/layers)
 
-# Sanitizer builds optimise only these layers. To optimise the others would take longer than their tests run.
-if(GRAMME_SANITIZE STREQUAL thread)
-    set(GRAMME_HOT_LAYERS base store rocksdb)
-else()
-    set(GRAMME_HOT_LAYERS base tree ring version orset wire types script shared links replica members repair store
-        rocksdb sim)
-endif()
-
 # gramme_layer(<name> [FLAT] [SOURCE <folder>] [DEPENDS <layer>...] [PACKAGES <target>...])
 # Makes gramme_<name> of all C files under <folder> (src/<name> unless told), but for its main.c. FLAT: of those right in
 # it, since the folders in it are layers of their own.
@@ -39,9 +31,6 @@ function(gramme_layer name)
     list(TRANSFORM LAYER_DEPENDS PREPEND gramme_)
     if(sources)
         add_library(gramme_${name} STATIC ${sources})
-        if(GRAMME_SANITIZE AND NOT GRAMME_FUZZ AND NOT name IN_LIST GRAMME_HOT_LAYERS)
-            target_compile_options(gramme_${name} PRIVATE -O0)
-        endif()
         set(scope PUBLIC)
     else()
         add_library(gramme_${name} INTERFACE)

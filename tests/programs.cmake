@@ -1,12 +1,19 @@
 # Linking costs more than compiling a test, so the tests of a folder are one program. Each is still a process of its own:
 # the program runs the one test that it is told.
 
-# These have a BUDGET (budget.h), and the label `long`. All others take longer to be optimised than to run.
+# These have a BUDGET (budget.h), and the label `long`.
 set(GRAMME_LONG_TESTS
-    core/test_gossip_rounds sim/test_forced_removal tree/test_model
-    ring/test_ring_changes ring/test_ring_history sim/test_seeds
-    transcript/test_large transcript/test_soak types/test_collection
-    rocksdb/test_journal_power types/test_stream_groups)
+    core/test_consensus core/test_gossip_rounds
+    orset/test_costs orset/test_expiries
+    ring/test_moves ring/test_replicas ring/test_ring ring/test_ring_changes ring/test_ring_history
+    rocksdb/test_journal_power rocksdb/test_kill rocksdb/test_table_damage
+    server/test_config
+    sim/test_forced_removal sim/test_seeds
+    transcript/test_large transcript/test_soak
+    tree/test_model
+    types/test_backends types/test_collection types/test_stream_groups
+    version/test_context version/test_object
+    wire/test_frame)
 
 # test_labels(<result> <folder>/<test_x> <label>...)
 function(test_labels result test)
@@ -27,11 +34,8 @@ function(test_program program)
         get_filename_component(name ${source} NAME_WE)
         string(APPEND declarations "int ${name}_main(void);\n")
         string(APPEND rows "    {\"${name}\", ${name}_main},\n")
-        string(REGEX REPLACE "_tests$" "" folder ${program})
-        set(options -include ${CMAKE_SOURCE_DIR}/tests/main_of_many.h)
-        if(NOT ${folder}/${name} IN_LIST GRAMME_LONG_TESTS)
-            list(APPEND options -O0)
-        endif()
+        # A test file takes longer to optimise than to run.
+        set(options -include ${CMAKE_SOURCE_DIR}/tests/main_of_many.h -O0)
         set_source_files_properties(${source} PROPERTIES
             COMPILE_DEFINITIONS TEST_MAIN=${name}_main
             COMPILE_OPTIONS "${options}")

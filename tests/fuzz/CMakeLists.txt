@@ -1,15 +1,25 @@
 # tests/fuzz/fuzz_<name>.c defines LLVMFuzzerTestOneInput. With GRAMME_FUZZ it becomes a libFuzzer program; in every
 # other build it gets a main that replays files, and a ctest (label "fuzz") feeds it the folder corpus/<name>.
 
+add_custom_target(fuzz_targets)
+add_library(replay_main OBJECT EXCLUDE_FROM_ALL replay_main.c)
+# Replaying proves little without a sanitizer, so other builds compile these programs only on request.
+if(NOT GRAMME_SANITIZE AND NOT GRAMME_COVERAGE)
+    set(on_request EXCLUDE_FROM_ALL)
+endif()
+
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_*.c)
 foreach(source ${sources})
     get_filename_component(target ${source} NAME_WE)
     string(REGEX REPLACE "^fuzz_" "" name ${target})
 
-    add_executable(${target} ${source})
+    add_executable(${target} ${on_request} ${source})
+    add_dependencies(fuzz_targets ${target})
     target_compile_options(${target} PRIVATE -Wno-missing-prototypes)
     target_link_libraries(${target} PRIVATE gramme_store gramme_script gramme_http gramme_tree)
-    if(name STREQUAL config)
+    if(name STREQUAL config AND TARGET gramme_server)
+        target_link_libraries(${target} PRIVATE gramme_server)
+    elseif(name STREQUAL config)
         # The server's layer is not built for fuzzing. The reader of configurations needs no more of it than this.
         set(reader ${CMAKE_SOURCE_DIR}/src/server)
         file(GLOB reader_sources CONFIGURE_DEPENDS ${reader}/config/*.c ${reader}/config.c ${reader}/config_text.c
@@ -35,7 +45,10 @@ foreach(source ${sources})
         target_link_options(${target} PRIVATE -fsanitize=fuzzer)
         continue()
     endif()
-    target_sources(${target} PRIVATE replay_main.c)
+    target_link_libraries(${target} PRIVATE replay_main)
+    if(on_request)
+        continue()
+    endif()
     add_test(NAME fuzz/${name} COMMAND ${target} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
     set_tests_properties(fuzz/${name} PROPERTIES LABELS "fuzz" TIMEOUT 900 ENVIRONMENT "${GRAMME_SANITIZER_OPTIONS}")
 endforeach()

@@ -1,4 +1,5 @@
 /* Consensus by example, and then thousands of random worlds in which no two entries may follow one version. */
+#include "budget.h"
 #include "consensus_world.h"
 
 #include <setjmp.h>
@@ -433,7 +434,7 @@ static void one_entry_follows_each_version(void **state) {
     (void)state;
     uint64_t worst_ms = 0;
     uint64_t versions = 0;
-    for (uint64_t seed = 1; seed <= 4000; seed++) {
+    for (uint64_t seed = 1; seed <= BUDGET(4000); seed++) {
         play(seed, 300);
         uint64_t healed_ms = heal();
         worst_ms = healed_ms > worst_ms ? healed_ms : worst_ms;
@@ -461,7 +462,7 @@ static bool all_have_stored_one_chain(void) {
 static void entries_are_chosen_after_half_of_the_voters_were_wiped(void **state) {
     (void)state;
     uint32_t wipes = 0;
-    for (uint64_t seed = 1; seed <= 1000; seed++) {
+    for (uint64_t seed = 1; seed <= BUDGET(1000); seed++) {
         const uint32_t wipes_before = wipes;
         world_begin(&world, seed, 4 + 2 * (uint32_t)(seed % 2));
         world.loss = (uint32_t)rng_below(&world.chance, 200000);
@@ -480,7 +481,7 @@ static void entries_are_chosen_after_half_of_the_voters_were_wiped(void **state)
         assert_int_equal(world.conflicts + world.leaks, 0);
         world_end(&world);
     }
-    assert_true(wipes > 500);
+    assert_true(wipes > BUDGET(500));
 }
 
 /* The checks can fire: with a disk that says durable and is not, two entries follow one version. */

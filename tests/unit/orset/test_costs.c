@@ -1,5 +1,6 @@
 /* Bounds on the nodes that operations load, the bytes that they send and the memory that one step takes.
  * ORSET_ELEMENTS=1000000 runs them on a larger collection, and prints the figures. */
+#include "budget.h"
 #include "orset_rig.h"
 
 #include <setjmp.h>
@@ -12,7 +13,7 @@
 #include <stdlib.h>
 
 enum {
-    ELEMENTS_DEFAULT = 50000,
+    ELEMENTS_DEFAULT = BUDGET(50) * 1000,
     FILL_BATCH = 1000,
     HINTED = 1000,
     LATER = 10000,

@@ -1,4 +1,5 @@
 /* The TTLs of fields: how they merge, and what reading around expired fields costs. */
+#include "budget.h"
 #include "orset/expiries.h"
 
 #include <setjmp.h>
@@ -56,7 +57,7 @@ static void assert_index_is_exact(struct replica *replica) {
 
 /* ---- random histories, against a model that keeps every write and its causal past ---- */
 
-enum { REPLICAS = 3, NAMES = 3, WRITES = 60, SEEDS = 300 };
+enum { REPLICAS = 3, NAMES = 3, WRITES = 60, SEEDS = BUDGET(300) };
 enum verb { SET, INCREMENT, EXPIRE, REMOVE, CLEAR, VERBS };
 
 struct model_write {

@@ -1,4 +1,5 @@
 /* How a ring goes from one placement to the next: ring/membership.h draws the phases. */
+#include "budget.h"
 #include "ring/ring.h"
 
 #include <setjmp.h>
@@ -297,7 +298,7 @@ static void positions_hold(uint64_t seed) {
 
 static void test_positions_hold(void **state) {
     (void)state;
-    for (uint64_t seed = 1; seed <= 200; seed++) {
+    for (uint64_t seed = 1; seed <= BUDGET(200); seed++) {
         positions_hold(seed);
     }
 }

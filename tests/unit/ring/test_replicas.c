@@ -1,4 +1,5 @@
 /* N that changes: what a list gains and loses, and that nothing else follows from it. */
+#include "budget.h"
 #include "ring/placement.h"
 #include "ring/plan.h"
 #include "ring/ring.h"
@@ -159,7 +160,7 @@ static void histories_hold(uint64_t seed) {
 
 static void test_histories_hold(void **state) {
     (void)state;
-    for (uint64_t seed = 1; seed <= 60; seed++) {
+    for (uint64_t seed = 1; seed <= BUDGET(60); seed++) {
         histories_hold(seed);
     }
 }

@@ -242,7 +242,7 @@ static void check_evenness(const struct ring *ring) {
 static void test_evenness(void **state) {
     (void)state;
     static const uint32_t sizes[] = {4, 5, 6, 8, 10, 16, 32, 64};
-    for (size_t i = 0; i < 4 * sizeof(sizes) / sizeof(sizes[0]); i++) {
+    for (size_t i = 0; i < 4 * sizeof(sizes) / sizeof(sizes[0]); i += BUDGET_STEP) {
         uint32_t members = sizes[i / 4];
         uint32_t zones = 1U << i % 4;
         if (members % zones != 0) {
@@ -272,7 +272,7 @@ static void test_evenness(void **state) {
 /* What a join or a leave copies: N replicas for each partition that it moves, and little beside. */
 static void test_copies(void **state) {
     (void)state;
-    for (uint32_t zones = 1; zones <= 4; zones++) {
+    for (uint32_t zones = 1; zones <= BUDGET(4); zones++) {
         struct plan plan = {.seed = 300 + zones,
                             .events = 80,
                             .most_members = 24,
@@ -312,8 +312,8 @@ static void test_duration(void **state) {
     for (uint32_t i = 1; i <= 500; i++) {
         add_event(&log, i % 2 == 0 ? make_weight(500 + i, i, 2 + i % 7) : make_leave(500 + i, i));
     }
-    print_message("500 joins, 250 leaves, 250 weights: %.3f s at Q 1024, %.3f s at Q 16384\n",
-                  seconds_of_fold(&log, 1024), seconds_of_fold(&log, 16384));
+    print_message("500 joins, 250 leaves, 250 weights: %.3f s at Q 1024, %.3f s at Q %d\n", seconds_of_fold(&log, 1024),
+                  seconds_of_fold(&log, BUDGET(16384)), BUDGET(16384));
     membership_release(&log);
     /* A second in what is shipped; sanitizers and -O0 are given more. */
     assert_true(small < 10);

@@ -10,10 +10,21 @@
 
 #include <cmocka.h>
 
-void folder_make(struct folder *folder) {
-    snprintf(folder->path, sizeof(folder->path), "/tmp/gramme-test-XXXXXX");
-    assert_non_null(mkdtemp(folder->path));
+static bool make_under(struct folder *folder, const char *parent) {
+    snprintf(folder->path, sizeof(folder->path), "%s/gramme-test-XXXXXX", parent);
+    bool is_made = mkdtemp(folder->path) != NULL;
     snprintf(folder->database, sizeof(folder->database), "%s/database", folder->path);
+    return is_made;
+}
+
+void folder_make(struct folder *folder) {
+    assert_true(make_under(folder, "/tmp"));
+}
+
+void folder_make_in_memory(struct folder *folder) {
+    if (!make_under(folder, "/dev/shm")) {
+        folder_make(folder);
+    }
 }
 
 static int remove_one(const char *path, const struct stat *status, int flag, struct FTW *walk) {

@@ -10,6 +10,8 @@ struct folder {
 };
 
 void folder_make(struct folder *folder);
+/* For a test that syncs often, writes little and needs no real disk. Falls back to the disk. */
+void folder_make_in_memory(struct folder *folder);
 void folder_remove(const struct folder *folder); /* with all that is in it */
 
 /* The path of the log with the greatest number that has any bytes. */

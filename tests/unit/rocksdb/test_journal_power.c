@@ -169,7 +169,7 @@ static void live(struct machine *machine, uint64_t seed) {
     machine->written = 0;
     machine->synced = 0;
     machine->flushed = 0;
-    folder_make(&machine->folder);
+    folder_make_in_memory(&machine->folder);
     assert_int_equal(mkdir(machine->folder.database, 0700), 0);
     start(machine);
     for (int round = 0; round < ROUNDS; round++) {

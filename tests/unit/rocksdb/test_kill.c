@@ -1,5 +1,6 @@
 /* A process writes and says what was acknowledged; it is killed at a random moment; all of it must be there afterwards.
  * The page cache outlives a process, so this holds for durability `interval` as for `sync`. */
+#include "budget.h"
 #include "folder.h"
 
 #include "base/rng.h"
@@ -16,7 +17,7 @@
 
 #include <cmocka.h>
 
-enum { ROUNDS = 12, KEYS = 400, TURN_WRITES_MOST = 30, ACKNOWLEDGED_LEAST = 300 };
+enum { ROUNDS = BUDGET(12), KEYS = 400, TURN_WRITES_MOST = 30, ACKNOWLEDGED_LEAST = 300 };
 
 /* Write `number` goes to a key of its own choice and holds the number; numbers grow over all rounds, so a key's record
  * says which of its writes is the latest. */

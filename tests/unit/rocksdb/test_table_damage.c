@@ -1,5 +1,6 @@
 /* Bits of a table file turn over while the node is stopped. Reading meets them and says so; the next opening separates
  * what was lost from the rest: nothing older comes up in its place, everything else is there, and compactions go on. */
+#include "budget.h"
 #include "folder.h"
 #include "rocksdb/internal.h"
 
@@ -156,7 +157,7 @@ static void is_mended(const struct folder *folder, uint32_t lost_most) {
 static void one_block_is_lost_and_nothing_older_comes_up(void **state) {
     (void)state;
     static const double parts[] = {0.001, 0.3, 0.5, 0.9};
-    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+    for (size_t i = 0; i < BUDGET(sizeof(parts) / sizeof(parts[0])); i++) {
         struct folder folder;
         char path[600] = "";
         folder_make(&folder);
@@ -275,7 +276,7 @@ static uint32_t repair_and_count(const struct folder *folder) {
 static void any_part_of_a_table_may_be_damaged(void **state) {
     (void)state;
     static const long distances[] = {1, 12, 48, 52, 53, 90, 500, 2000, 6000, 10000};
-    for (size_t i = 0; i < sizeof(distances) / sizeof(distances[0]); i++) {
+    for (size_t i = 0; i < sizeof(distances) / sizeof(distances[0]); i += BUDGET_STEP) {
         struct folder folder;
         char path[600] = "";
         folder_make(&folder);

@@ -1,3 +1,4 @@
+#include "budget.h"
 #include "server/config.h"
 
 #include <setjmp.h>
@@ -525,7 +526,7 @@ static void test_mutations(void **state) {
     static const char text[] = HEAD "keyspace cart: write-quorum 2 conflict lww\nobject-buffer 64mb\nshards 3\n" TAIL;
     struct rng rng;
     rng_init(&rng, 42);
-    for (int i = 0; i < 20000; i++) {
+    for (int i = 0; i < BUDGET(20000); i++) {
         char copy[sizeof(text)];
         memcpy(copy, text, sizeof(text));
         size_t size = sizeof(text) - 1;

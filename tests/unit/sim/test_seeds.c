@@ -11,6 +11,8 @@
 
 #include <cmocka.h>
 
+#define RUN_NS BUDGET(TEN_SECONDS_NS)
+
 static struct run_result run(uint64_t seed, uint64_t time_ns, bool is_quiet) {
     return live(&(struct run_options){
         .seed = seed, .client_count = 8, .operations_per_s = 100, .time_ns = time_ns, .is_quiet_network = is_quiet});
@@ -18,9 +20,9 @@ static struct run_result run(uint64_t seed, uint64_t time_ns, bool is_quiet) {
 
 static void a_seed_replays_to_the_identical_trace(void **state) {
     (void)state;
-    for (uint64_t seed = 1; seed <= BUDGET(5); seed++) {
-        struct run_result first = run(seed, TEN_SECONDS_NS, false);
-        struct run_result second = run(seed, TEN_SECONDS_NS, false);
+    for (uint64_t seed = 1; seed <= 5; seed += BUDGET_STEP) {
+        struct run_result first = run(seed, RUN_NS, false);
+        struct run_result second = run(seed, RUN_NS, false);
         assert_true(first.passed);
         assert_true(first.trace_hash == second.trace_hash);
         assert_true(first.events == second.events);
@@ -29,38 +31,38 @@ static void a_seed_replays_to_the_identical_trace(void **state) {
 
 static void seeds_differ(void **state) {
     (void)state;
-    assert_true(run(11, TEN_SECONDS_NS, false).trace_hash != run(12, TEN_SECONDS_NS, false).trace_hash);
+    assert_true(run(11, RUN_NS / 10, true).trace_hash != run(12, RUN_NS / 10, true).trace_hash);
 }
 
 static void without_faults_everything_succeeds(void **state) {
     (void)state;
-    struct run_result result = run(21, 3 * TEN_SECONDS_NS, true);
+    struct run_result result = run(21, 3 * RUN_NS, true);
     assert_true(result.passed);
-    assert_true(result.ok > 1000);
+    assert_true(result.ok > BUDGET(1000));
     assert_int_equal(result.in_doubt, 0);
 }
 
 static void transactions_without_faults_succeed(void **state) {
     (void)state;
-    struct run_result result = run_with(2, TEN_SECONDS_NS, true, HASHES_NONE, TRANSACTIONS_SOME, QUEUES_NONE);
+    struct run_result result = run_with(2, RUN_NS, true, HASHES_NONE, TRANSACTIONS_SOME, QUEUES_NONE);
     assert_true(result.passed);
-    assert_true(result.ok > 1000);
+    assert_true(result.ok > BUDGET(1000));
     assert_int_equal(result.in_doubt, 0);
 }
 
 static void queues_without_faults_succeed(void **state) {
     (void)state;
-    struct run_result result = run_with(3, TEN_SECONDS_NS, true, HASHES_NONE, TRANSACTIONS_SOME, QUEUES_ALONE);
+    struct run_result result = run_with(3, RUN_NS, true, HASHES_NONE, TRANSACTIONS_SOME, QUEUES_ALONE);
     assert_true(result.passed);
-    assert_true(result.ok > 1000);
+    assert_true(result.ok > BUDGET(1000));
     assert_int_equal(result.in_doubt, 0);
 }
 
 static void collections_without_faults_succeed(void **state) {
     (void)state;
-    struct run_result result = run_with(22, TEN_SECONDS_NS, true, HASHES_ALONE, TRANSACTIONS_NONE, QUEUES_NONE);
+    struct run_result result = run_with(22, RUN_NS, true, HASHES_ALONE, TRANSACTIONS_NONE, QUEUES_NONE);
     assert_true(result.passed);
-    assert_true(result.ok > 500);
+    assert_true(result.ok > BUDGET(500));
     assert_int_equal(result.in_doubt, 0);
 }
 
@@ -68,7 +70,7 @@ static void scenarios_without_faults_need_no_excuse(void **state) {
     const struct run_options options = {.seed = 4,
                                         .client_count = 2,
                                         .operations_per_s = 50,
-                                        .time_ns = TEN_SECONDS_NS / 2,
+                                        .time_ns = RUN_NS / 2,
                                         .is_quiet_network = true,
                                         .is_basic = true,
                                         .scenarios = SCENARIOS_ALL,
@@ -76,18 +78,18 @@ static void scenarios_without_faults_need_no_excuse(void **state) {
     (void)state;
     struct run_result result = live(&options);
     assert_true(result.passed);
-    assert_true(result.ok > 1000);
+    assert_true(result.ok > BUDGET(1000));
     assert_int_equal(result.excuses.excused_operations, 0);
 }
 
 static void lives_of_each_kind_pass_under_faults(void **state) {
     (void)state;
-    for (uint64_t seed = 0; seed < 8; seed++) {
+    for (uint64_t seed = 0; seed < 8; seed += BUDGET_STEP) {
         const struct run_options options = {.seed = 100 + seed,
                                             .client_count = 8,
                                             .operations_per_s = 100,
                                             .time_ns = TEN_SECONDS_NS,
-                                            .has_upgrade = seed / 2 % 2 == 0,
+                                            .has_upgrade = seed % 4 == 0 || seed % 4 == 3,
                                             .hashes = HASHES_SOME,
                                             .transactions = TRANSACTIONS_SOME,
                                             .queues = seed % 2 == 0 ? QUEUES_ALONE : QUEUES_NONE,
@@ -119,7 +121,7 @@ static void regions_pass_while_they_change(void **state) {
 
 static void keyspace_events_match_their_causes(void **state) {
     (void)state;
-    assert_true(live(&(struct run_options){.seed = 7, .time_ns = TEN_SECONDS_NS, .checks_events = true}).passed);
+    assert_true(live(&(struct run_options){.seed = 7, .time_ns = RUN_NS, .checks_events = true}).passed);
 }
 
 int main(void) {

@@ -1,5 +1,6 @@
 /* Sends one random mix of commands to a collection that is an object, and to four copies on trees, and requires equal
  * replies. Two of the copies run the writes. The other two only merge their deltas. */
+#include "budget.h"
 #include "stored_set.h"
 
 #include "types/orset_source.h"
@@ -21,7 +22,7 @@
 #define SEEDS 3
 #endif
 
-enum { COMMANDS = 1500, ARGUMENTS_MAX = 2000, ACTOR = 77, COORDINATORS = 2, COPIES = 2 * COORDINATORS };
+enum { COMMANDS = BUDGET(1500), ARGUMENTS_MAX = 2000, ACTOR = 77, COORDINATORS = 2, COPIES = 2 * COORDINATORS };
 
 /* ---- the commands ---- */
 

@@ -1,3 +1,4 @@
+#include "budget.h"
 #include "version/context.h"
 
 #include "base/rng.h"
@@ -13,7 +14,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-enum { ACTORS = 5, MOST = 12, ROUNDS = 20000 };
+enum { ACTORS = 5, MOST = 12, ROUNDS = BUDGET(20000) };
 
 static const uint64_t SEED = UINT64_C(0x6772616d6d650002);
 

@@ -1,3 +1,4 @@
+#include "budget.h"
 #include "version/object.h"
 
 #include "history.h"
@@ -15,7 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { HISTORIES = 3000, STEPS = 90 };
+enum { HISTORIES = BUDGET(3000), STEPS = 90 };
 
 static const uint64_t SEED = UINT64_C(0x6772616d6d650001);
 

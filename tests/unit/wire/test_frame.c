@@ -1,3 +1,4 @@
+#include "budget.h"
 #include "wire/frame.h"
 
 #include <setjmp.h>
@@ -121,7 +122,7 @@ static void test_any_pieces(void **state) {
         fill(&bodies[i], &rng, sizes[i]);
         append_message(&stream, (uint8_t)(i + 1), buffer_view(&bodies[i]));
     }
-    static const size_t pieces[] = {1, 17, 5000, 65536, 10000000};
+    static const size_t pieces[] = {BUDGET_STEP, 17, 5000, 65536, 10000000};
     for (size_t p = 0; p < sizeof(pieces) / sizeof(pieces[0]); p++) {
         struct frame_reader reader;
         frame_reader_init(&reader);

@@ -1,0 +1,42 @@
+# With a sanitizer, optimising a file triples its compile time, and most files run for less time than that in all tests
+# together. So the sanitizer builds optimise only the files below. Add a file if `perf` shows that the tests spend more
+# than about a second in it.
+
+if(NOT GRAMME_SANITIZE OR GRAMME_FUZZ)
+    return()
+endif()
+
+# optimise(<folder> <name or pattern, without .c>...)
+function(optimise folder)
+    list(TRANSFORM ARGN REPLACE ".+" "${CMAKE_SOURCE_DIR}/${folder}/\\0.c" OUTPUT_VARIABLE patterns)
+    file(GLOB sources ${patterns})
+    set_property(SOURCE ${sources} APPEND PROPERTY COMPILE_OPTIONS -O1)
+endfunction()
+
+optimise(src/base arena blobs buffer codec hash hash_wide heap map pool rng timers view)
+optimise(src/rocksdb generation journal_frame)
+optimise(src/store memory_table)
+
+# The simulator.
+if(GRAMME_SANITIZE MATCHES "address|memory")
+    optimise(sim network node world)
+    optimise(src/core greeting steps coordinator/router links/detector links/lane members/table_changes replica/due)
+    optimise(src/front call command latency pending session)
+    optimise(src/ring ring)
+    optimise(src/store group_commit memory_leaf object_buffer record_cache store)
+    optimise(src/version object_codec)
+    optimise(src/wire frame message)
+endif()
+
+# The property tests.
+if(GRAMME_SANITIZE MATCHES address)
+    optimise(src/base decimal name_index)
+    optimise(src/core repair/hints repair/reaper replica/replica shared/cleanup)
+    optimise(src/front monitors)
+    optimise(src/orset cell cell_codec dot_set header keys orset write)
+    optimise(src/ring *)
+    optimise(src/script json_writer machine reply string_interning string_library)
+    optimise(src/tree *)
+    optimise(src/types collection object_source)
+    optimise(src/version context element object)
+endif()
