@@ -90,7 +90,7 @@ def test_keys_that_expire_during_a_restore_do_not_fail_it():
         assert restore(new, folder)["complete"]
 
 
-def test_an_unreachable_region_fails_restores_and_backups():
+def test_an_unreachable_region_fails_a_restore_and_a_backup_of_all_regions():
     with Folder() as folder, RegionCluster({"east": 1, "west": 1}, 1, 0, {"partitions": 16, "shards": 1}) as cluster:
         east, west = cluster.nodes
         wait_healthy(east)
@@ -99,9 +99,8 @@ def test_an_unreachable_region_fails_restores_and_backups():
         result_of("backup", address(cluster), "--cluster", "--regions", folder + "/all")
         assert formats(folder + "/all") == {"3"} and missing(f"{folder}/all/{east.id}") == {"other-region"}
         west.kill()
-        assert not result_of("backup", address(cluster), "--cluster", folder + "/east", code=1)["complete"]
-        for path in collect(cluster, folder, code=1)["path"], folder + "/east":
-            assert formats(path) == {"3"} and missing(path) == {"transactions"}
+        assert result_of("backup", address(cluster), "--cluster", folder + "/east")["complete"]
+        assert kinds(collect(cluster, folder)["notes"]) == {"other-region", "transactions"}
         lacking = collect(cluster, folder, "--regions", code=1)
         assert missing(lacking["path"]) == {"other-region"}
         run(east, [["DEL", "key"]])

@@ -99,8 +99,11 @@ unsigned cut_marks(enum cut_verdict verdict, bool copies_all_regions) {
     if (verdict == CUT_UNCHECKED) {
         return 0; /* the backup must serve for a rollback */
     }
+    /* While another region is down, no backup can be better than this one, and a restore must not prefer an older one.
+     */
+    const bool is_complete = verdict == CUT_CONSISTENT || (verdict == CUT_REGION_UNREACHABLE && !copies_all_regions);
     return (copies_all_regions ? (unsigned)BACKUP_MARK_ALL_REGIONS : 0U) |
-           (verdict != CUT_CONSISTENT ? (unsigned)BACKUP_MARK_INCONSISTENT : 0U);
+           (!is_complete ? (unsigned)BACKUP_MARK_INCONSISTENT : 0U);
 }
 
 void cut_explain(struct restore_report *report, enum cut_verdict verdict) {
