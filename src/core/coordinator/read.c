@@ -221,7 +221,7 @@ static void answer_read(struct shard *shard, struct request *request, const stru
     if ((runs_command || expands || reads_field) && !batch_apply_read(shard, request, copy, &result)) {
         return;
     }
-    if (operation_is_watch(&request->operation)) {
+    if (operation_is_watch(&request->operation) && replica_role(shard, request->partition) == ROLE_HOLDER) {
         result.absent_since = absences_watch(shard, request->partition, request->operation.key, &copy->object);
     }
     if (request->operation.client != 0) {

@@ -1,7 +1,6 @@
 #include "replica/absences.h"
 
 #include "orset/print.h"
-#include "replica/replica.h"
 #include "shared/shard_state.h"
 
 enum { ABSENCES_MAX = 16384 /* about 1 MiB */, ABSENCES_PER_SLAB = 64 };
@@ -49,7 +48,7 @@ void absences_release(struct absences *absences) {
 
 uint64_t absences_watch(struct shard *shard, struct partition partition, struct view key, const struct object *object) {
     struct absences *absences = shard->absences;
-    if (replica_role(shard, partition) != ROLE_HOLDER || object_print(object, shard_wall(shard)) != 0) {
+    if (object_print(object, shard_wall(shard)) != 0) {
         return 0;
     }
     absences->latest = hybrid_time_max(shard_time(shard), (struct hybrid_time){absences->latest + 1}).value;

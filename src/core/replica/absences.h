@@ -23,8 +23,8 @@ struct absences {
 void absences_init(struct absences *absences);
 void absences_release(struct absences *absences);
 
-/* Returns the timestamp of this WATCH, which is later than that of any earlier one here. Returns 0 if the key exists or
- * this node is not its replica. */
+/* Returns the timestamp of this WATCH, which is later than that of any earlier one here. Returns 0 if the key exists.
+ * This node must be a replica of the key. */
 uint64_t absences_watch(struct shard *shard, struct partition partition, struct view key, const struct object *object);
 /* Returns the timestamp of the first WATCH since the key's last write, or 0 without an entry. */
 uint64_t absences_since(const struct shard *shard, struct view key);
