@@ -56,21 +56,34 @@ struct keyspace *feature_run_add_cache(struct feature_run *run, struct view pref
     return keyspace;
 }
 
-static bool has_backlog(const struct cluster *cluster) {
+static bool shard_has_backlog(const struct shard *shard, struct instant before) {
+    for (struct region region = {0}; region.value < (uint8_t)ring_region_count(shard->ring); region.value++) {
+        const uint64_t since_ns = shipping_progress_to(shard, region).unshipped_since.ns;
+        if (since_ns != 0 && since_ns < before.ns) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_backlog(const struct cluster *cluster, struct instant before) {
     bool has_backlog = false;
     for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
         for (uint32_t i = 0; node->is_up && i < node->shard_count; i++) {
-            has_backlog = has_backlog || shipping_has_backlog(node->shards[i].shard);
+            has_backlog = has_backlog || shard_has_backlog(node->shards[i].shard, before);
         }
     }
     return has_backlog;
 }
 
+/* The clients of another feature may be writing, so some write can always be in flight. */
 void feature_run_await_shipping(struct feature_run *run) {
-    for (uint32_t waited = 0; waited < FEATURE_RUN_SETTLE_S_MAX && has_backlog(&run->cluster); waited++) {
+    enum { MARGIN_MS = 10000 };
+    const struct instant before = instant_after_ms(run->world.now, MARGIN_MS);
+    for (uint32_t waited = 0; waited < FEATURE_RUN_SETTLE_S_MAX && has_backlog(&run->cluster, before); waited++) {
         feature_run_pass_s(run, 1);
     }
-    feature_run_fail(run, has_backlog(&run->cluster) ? "liveness: a node does not deliver its backlog" : NULL);
+    feature_run_fail(run, has_backlog(&run->cluster, before) ? "liveness: a node does not deliver its backlog" : NULL);
 }
 
 static const struct hash_tree *tree_at(struct cluster *cluster, struct partition partition,

@@ -385,12 +385,22 @@ static void put_in_doubt(struct region_run *run, struct op_record *operation) {
     (void)excuse_grant(history, EXCUSE_REGION_LOST, operation);
 }
 
+/* A write that removes elements can arrive in part: its value is stored, and its removals wait for a catch-up. */
+static bool has_survived_whole(struct region_run *run, const struct acknowledged_write *write) {
+    const struct view name = view_of_string(key_of(run, write)->name);
+    uint32_t partial = 0;
+    for (const struct node *node = run->cluster->nodes; node < run->cluster->nodes + run->cluster->node_count; node++) {
+        const struct object object = final_durable_object(run->cluster, node, name);
+        partial += contents_of_header(&object, &run->world->scratch).partial.count > 0 ? 1 : 0;
+    }
+    return copies_in(run, write, ALL_REGIONS).all > partial;
+}
+
 void shipping_check_region_lost(struct region_run *run, uint32_t region) {
     struct history *history = run->history;
     for (size_t i = 0; i < write_count(run); i++) {
         struct op_record *operation = operation_of(run, write_at(run, i));
-        operation->has_left_region |=
-            operation->key_count == 1 && copies_in(run, write_at(run, i), ALL_REGIONS).all > 0;
+        operation->has_left_region |= operation->key_count == 1 && has_survived_whole(run, write_at(run, i));
     }
     for (struct op_record *operation = history->operations; operation < history->operations + history->count;
          operation++) {
