@@ -36,7 +36,7 @@ struct message_summary {
  * list of partitions. */
 struct exchange_root {
     struct partition partition;
-    bool wants_answer; /* tell me if it is the same */
+    bool wants_answer; /* the sender needs to hear that the roots are equal, or to get the tree */
     struct digest root;
 };
 

@@ -192,15 +192,17 @@ static size_t begin_roots(struct shard *shard, struct member_index peer, struct 
                                                                .your_losses = their_losses});
 }
 
-/* A missed eviction leaves a difference in a partition that may never be quiet, and a move would wait for it. */
-static bool move_awaits_evictions(const struct shard *shard, struct partition partition) {
-    return shard->horizons->shared.value != 0 && moves_must_meet(shard, partition);
+/* Whether this replica must be found equal to the others even if the partition is never quiet. */
+static bool needs_comparison(const struct shard *shard, struct partition partition) {
+    const struct instant last_equal = shard->informed->met[partition.value];
+    return last_equal.ns == 0 || moves_must_meet(shard, partition) ||
+           shard_now(shard).ns >= instant_after_ms(last_equal, EXCHANGE_BUSY_MS).ns;
 }
 
 static void add_root(struct shard *shard, struct member_index peer, struct buffer *output, struct partition partition) {
     struct exchange_root root = {
         .partition = partition,
-        .wants_answer = shard->informed->met[partition.value].ns == 0 || move_awaits_evictions(shard, partition),
+        .wants_answer = needs_comparison(shard, partition),
         .root = root_for(shard, peer, partition),
     };
     message_add_root(output, &root);
@@ -312,17 +314,13 @@ static uint32_t leave_empty(struct shard *shard, struct member_index peer, uint3
     return left;
 }
 
-/* Under a load of writes replicas differ by what is under way, and looking for it would cost more than it finds; unless
- * one of the two has nothing yet, or this one has not met the others. */
+/* The replicas of a busy partition differ by the writes in flight, so a search would cost more than it finds. It runs
+ * anyway if either replica needs it, because that replica may be the one that begins every round. */
 static bool is_worth_comparing(const struct shard *shard, const struct exchange_root *root, struct digest nothing) {
     struct partition partition = root->partition;
     uint64_t now = shard_now(shard).ns;
-    uint64_t met = shard->informed->met[partition.value].ns;
     bool is_quiet = now >= shard->trees->changed[partition.value].ns + EXCHANGE_QUIET_MS * NS_PER_MS;
-    bool is_awaited =
-        move_awaits_evictions(shard, partition) || (shard->horizons->shared.value != 0 && root->wants_answer);
-    return is_awaited || is_quiet || met == 0 || digest_equal(root->root, nothing) ||
-           now >= met + EXCHANGE_BUSY_MS * NS_PER_MS;
+    return is_quiet || root->wants_answer || needs_comparison(shard, partition) || digest_equal(root->root, nothing);
 }
 
 /* Of more differences than are taken up at once, others each time: those that come first must not starve the rest. */
