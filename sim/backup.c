@@ -77,7 +77,10 @@ static void open_next_snapshot(struct sim_backup *backup) {
         backup_contents_clear(&backup->contents);
         backup->missing_nodes = 0;
     }
-    if (is_wanted && node->is_up && (backup->polled_nodes >> node->index & 1) != 0) {
+    /* `gramme backup` needs the nodes of a region that serves, and a region that is being removed does not. */
+    const bool can_be_complete = backup->plan.copies_all_regions || !cluster_has_regions(cluster) ||
+                                 (cluster_serving_regions(cluster) >> node->region & 1) != 0;
+    if (is_wanted && can_be_complete && node->is_up && (backup->polled_nodes >> node->index & 1) != 0) {
         world_trace(cluster->world, "a backup opens a snapshot of node %u", node->index);
         backup_contents_add_node(&backup->contents, node, backup->plan.prefix);
     } else if (is_wanted) {
