@@ -7,6 +7,16 @@
 
 enum { PERIOD_MS_MAX = 3000, COMBINED_PERIOD_MS_MAX = 800, GAP_MS_MAX = 30, CHECKS_IN_RECOVERY = 2 };
 
+/* A destroyed region can leave half a transfer in the cluster itself, and a backup must copy that as it is. */
+static bool excuse_lost_region(struct history *history, struct view prefix) {
+    for (const struct op_record *write = history->operations; write < history->operations + history->count; write++) {
+        if (write->is_in_lost_region && view_starts_with(view_of_string(history->keys[write->key].name), prefix)) {
+            return excuse_grant(history, EXCUSE_REGION_LOST, NULL);
+        }
+    }
+    return false;
+}
+
 static void judge(struct run *run) {
     const struct sim_backup *backup = &run->backups.backup;
     if (backup->cut.verdict != CUT_CONSISTENT || backup->missing_nodes > 0 || backup->contents.is_damaged) {
@@ -18,7 +28,7 @@ static void judge(struct run *run) {
         char prefix[32];
         (void)snprintf(prefix, sizeof(prefix), "account:%u:", branch);
         const int64_t total = backup_contents_sum(&backup->contents, view_of_string(prefix), &run->world.scratch);
-        if (total != 0) {
+        if (total != 0 && !excuse_lost_region(&run->history, view_of_string(prefix))) {
             run_report(run, "G21: the accounts of branch %u add up to %lld in a backup", branch, (long long)total);
         }
     }
