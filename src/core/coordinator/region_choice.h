@@ -12,6 +12,7 @@
 /* The shard's ring as each region sees it, built on first use. */
 struct region_rings {
     struct ring *of[LIMIT_REGIONS];
+    struct instant asked_at[LIMIT_REGIONS]; /* when this shard last sent an operation there; 0: never */
 };
 
 void region_rings_clear(struct shard *shard);

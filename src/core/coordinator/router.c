@@ -250,6 +250,7 @@ static void route(struct shard *shard, const struct operation *operation, const 
     }
     struct ring *ring = hopped ? shard->ring : region_choose(shard, operation);
     if (ring != shard->ring) {
+        shard->region_rings->asked_at[region_serving(ring).value] = shard_now(shard);
         route_to_region(shard, operation, origin, partition, ring);
     } else if (runs_here || (operation->flags & OPERATION_MAY_FALL_BACK) != 0) {
         coordinator_begin(shard, operation, origin, partition);

@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "coordinator/region_choice.h"
+#include "links/progress.h"
 #include "links/lane.h"
 #include "tracking/changes.h"
 #include "tracking/transport.h"
@@ -157,10 +158,22 @@ void tracking_streams_unwatch(struct shard *shard, uint64_t id, uint64_t key_has
 
 /* ---- prefixes ---- */
 
+/* A failover can begin and end between two ticks, and its reads can be answered after it has ended. */
+static uint32_t regions_asked_recently(const struct shard *shard) {
+    const uint64_t answer_ms = DEADLINES_MOST * (uint64_t)shard->options.deadline_ms;
+    uint32_t regions = 0;
+    for (uint32_t region = 0; region < LIMIT_REGIONS; region++) {
+        const struct instant asked_at = shard->region_rings->asked_at[region];
+        regions |=
+            asked_at.ns != 0 && shard_now(shard).ns < instant_after_ms(asked_at, answer_ms).ns ? 1U << region : 0;
+    }
+    return regions;
+}
+
 /* A bit for each region that may serve this node's reads. */
 static uint32_t regions_read(const struct shard *shard) {
     const struct keyspace_table *table = shard->options.keyspaces;
-    uint32_t regions = 1U << region_serving(shard->ring).value;
+    uint32_t regions = 1U << region_serving(shard->ring).value | regions_asked_recently(shard);
     regions |= 1U << region_serving(region_choose_for_scan(shard)).value;
     for (size_t i = 0; i < table->count; i++) {
         const struct view name = view_of_string(table->keyspaces[i].regions.home);
@@ -321,5 +334,10 @@ void tracking_streams_tick(struct shard *shard) {
             close_stream(shard, stream, false);
         }
     }
+    /* Clients may have read from a region whose subscription was never confirmed. */
+    if (regions != 0 && (shard->tracking->streams.subscribed_regions & ~regions) != 0) {
+        front_flush_caches(shard->front, FLUSH_SUBSCRIBERS);
+    }
+    shard->tracking->streams.subscribed_regions = regions;
     subscribe_where_missing(shard, regions, SUBSCRIBING_LATE);
 }

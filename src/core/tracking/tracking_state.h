@@ -14,6 +14,7 @@ struct tracking_streams {
     struct pool pool;
     uint64_t last_serial;
     uint64_t failures;
+    uint32_t subscribed_regions; /* at the last tick */
 };
 
 /* watchers.h */
