@@ -2,6 +2,7 @@
 
 #include "orset/merge.h"
 #include "orset/part.h"
+#include "orset/part_values.h"
 #include "orset/upkeep.h"
 #include "shared/shard_state.h"
 #include "sim/final.h"
@@ -66,18 +67,32 @@ static int64_t number_in(enum value_type kind, struct view bytes) {
     return view_to_int64(bytes, &number) ? number : 0;
 }
 
-static int64_t sum_elements(struct orset *set, struct arena *arena) {
+static int64_t sum_collection(const struct collection *collection) {
     int64_t sum = 0;
-    (void)orset_prepare(set, before_any_expiry);
-    if (orset_header_count(&set->header) == 0) {
-        return 0;
-    }
-    const struct collection *collection = collection_open(orset_source_of(set), before_any_expiry, arena);
     const struct item_list list = collection_list(collection);
     for (uint32_t i = 0; i < list.count; i++) {
         sum += number_in(collection->kind, list.items[i]->bytes);
     }
     return sum;
+}
+
+static int64_t sum_elements(struct orset *set, struct arena *arena) {
+    (void)orset_prepare(set, before_any_expiry);
+    if (orset_header_count(&set->header) == 0) {
+        return 0;
+    }
+    return sum_collection(collection_open(orset_source_of(set), before_any_expiry, arena));
+}
+
+/* A node that has not heard from every member yet stores the counters of elements as values of the object. */
+static int64_t sum_values(const struct object *object, struct arena *arena) {
+    const struct object values = object_without_tree_values(object, arena);
+    if (object_has_elements(&values)) {
+        return sum_collection(collection_of(&values, VALUE_FIELD, before_any_expiry, arena)) +
+               sum_collection(collection_of(&values, VALUE_SCORE, before_any_expiry, arena));
+    }
+    const struct value *shown = object_shown(&values, before_any_expiry, arena);
+    return shown != NULL ? number_in(VALUE_STRING, shown->bytes) : 0;
 }
 
 /* Returns 0 unless the key's first copy ends at `first_end`, so that each key counts once. */
@@ -105,8 +120,7 @@ static int64_t sum_key(const struct backup_contents *contents, struct view key, 
         values = object_merge(&values, &copy, CONFLICT_SIBLINGS, arena);
     }
     values = object_above(&values, env.floor, arena);
-    const struct value *shown = object_shown(&values, before_any_expiry, arena);
-    return (shown != NULL ? number_in(VALUE_STRING, shown->bytes) : 0) + sum_elements(elements, arena);
+    return sum_values(&values, arena) + sum_elements(elements, arena);
 }
 
 int64_t backup_contents_sum(const struct backup_contents *contents, struct view prefix, struct arena *arena) {
