@@ -136,9 +136,19 @@ static void note_filled_key(const struct pending *pending, const struct operatio
     }
 }
 
+/* WATCH may have seen a write that only the key's coordinator has so far. If the client then read the older value from
+ * other replicas, EXEC would notice no change, and would overwrite that write. */
+static bool is_read_under_watch(const struct pending *pending, const struct operation *operation) {
+    const uint32_t locks_keys = OPERATION_SCRIPT | OPERATION_ON_KEYS | OPERATION_BY_RECIPE;
+    const bool reads_siblings_of_field = operation->flags == 0 && operation->value.size > 0; /* allows no flag */
+    return operation->kind == OPERATION_READ && pending->session != NULL && pending->session->watched_count > 0 &&
+           (operation->flags & locks_keys) == 0 && !reads_siblings_of_field;
+}
+
 static struct operation as_submitted(const struct front *front, const struct pending *pending,
                                      const struct operation *operation) {
     struct operation submitted = *operation;
+    submitted.flags |= is_read_under_watch(pending, operation) ? OPERATION_AT_FIRST : 0U;
     submitted.event = front->notify_flags != 0 ? (uint8_t)front_label_operation(front, pending->command, operation) : 0;
     bool is_brief = operation->deadline_ms > 0 && operation->deadline_ms < front->options.deadline_ms;
     submitted.deadline_ms = is_brief ? operation->deadline_ms : pending_usual_deadline_ms(front, operation);
