@@ -26,11 +26,9 @@ SMALL_ENCODINGS = ["--hash-max-ziplist-entries", 8, "--zset-max-ziplist-entries"
 class Redis:
     """A redis-server of any version. Calling it runs a command."""
 
-    spare_ports = []  # the harness has only 150 blocks of ports for all running tests, and takes none back
-
     def __init__(self, *options, binary="redis-server", file=None):
         self.folder = tempfile.TemporaryDirectory(prefix="gramme-redis-")
-        self.port = self.spare_ports.pop() if self.spare_ports else harness.free_ports(2)
+        self.port = harness.free_ports(2)
         self.url = f"redis://127.0.0.1:{self.port}"
         self.file = os.path.join(self.folder.name, "dump.rdb")
         self.major = int(subprocess.check_output([binary, "--version"], text=True).split("v=")[1].split(".")[0])
@@ -78,7 +76,6 @@ class Redis:
         self.connection.close()
         self.process.kill()
         self.process.wait()
-        self.spare_ports.append(self.port)
         self.folder.cleanup()
 
 
