@@ -48,12 +48,18 @@ bool clock_stamp(struct hybrid_clock *clock, struct wall_time now, struct hybrid
     return false;
 }
 
+static uint64_t lease_at_lead_ms(uint64_t full_ms, uint64_t lead_ms) {
+    const uint64_t short_ms = full_ms / 10;
+    const uint64_t lease_ms = lead_ms + short_ms < full_ms ? full_ms - lead_ms : short_ms;
+    const uint64_t room_ms =
+        lead_ms + LEASE_MS_MIN < CLOCK_SKEW_LIMIT_MS ? CLOCK_SKEW_LIMIT_MS - lead_ms : LEASE_MS_MIN;
+    return lease_ms < room_ms ? lease_ms : room_ms;
+}
+
 bool clock_wants_bound(const struct hybrid_clock *clock, struct wall_time now, uint64_t lease_ms,
                        struct hybrid_time *ret_bound) {
     struct hybrid_time present = later(clock->last, hybrid_time_of_wall(now));
-    uint64_t lead_ms = hybrid_time_wall(present).ms - now.ms;
-    uint64_t room_ms = lead_ms + LEASE_MS_MIN < CLOCK_SKEW_LIMIT_MS ? CLOCK_SKEW_LIMIT_MS - lead_ms : LEASE_MS_MIN;
-    uint64_t lease = (lease_ms < room_ms ? lease_ms : room_ms) << 16;
+    uint64_t lease = lease_at_lead_ms(lease_ms, hybrid_time_wall(present).ms - now.ms) << 16;
     if (clock->bound.value >= present.value && clock->bound.value - present.value >= lease / 2) {
         return false;
     }

@@ -40,9 +40,9 @@ void clock_observe(struct hybrid_clock *clock, struct wall_time now, struct hybr
  * replaced value from a far future): then the result is above + 1, allowed, since no restart can issue it twice on that
  * key without having read `above` again. */
 bool clock_stamp(struct hybrid_clock *clock, struct wall_time now, struct hybrid_time above, struct hybrid_time *ret);
-/* True, with the bound to persist, when less than half of `lease_ms` is left before the bound. clock_extend() once it
- * is durable. A restart begins at the bound, so the lease shrinks as the clock nears CLOCK_SKEW_LIMIT_MS: otherwise
- * repeated restarts would move it so far ahead that other nodes ignore it. */
+/* True, with the bound to persist, when less than half of the lease is left before the bound. clock_extend() once it is
+ * durable. A restart begins at the bound, so the lease counts from the wall clock: otherwise the jumps of successive
+ * restarts would add up. A clock that is further ahead gets a tenth of `lease_ms`, or less near CLOCK_SKEW_LIMIT_MS. */
 bool clock_wants_bound(const struct hybrid_clock *clock, struct wall_time now, uint64_t lease_ms,
                        struct hybrid_time *ret_bound);
 void clock_extend(struct hybrid_clock *clock, struct hybrid_time bound);

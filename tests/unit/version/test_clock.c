@@ -127,7 +127,7 @@ static void test_a_peer_ahead_of_the_bound(void **state) {
     clock_observe(&clock, wall(1000), time_of(30000));
     assert_false(clock_stamp(&clock, wall(1000), NEVER, &time));
     assert_true(clock_wants_bound(&clock, wall(1000), LEASE_MS, &bound));
-    assert_int_equal(bound.value, time_of(30000 + LEASE_MS).value);
+    assert_int_equal(bound.value, time_of(30000 + LEASE_MS / 10).value);
     clock_extend(&clock, bound);
     assert_true(clock_stamp(&clock, wall(1000), NEVER, &time));
     assert_int_equal(time.value, time_of(30000).value + 1);
