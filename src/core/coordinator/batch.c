@@ -22,6 +22,7 @@
 #include "types/stream_layout.h"
 #include "replica/cache_index.h"
 #include "replica/collections.h"
+#include "replica/informed.h"
 
 enum {
     FOLLOWERS_MAX = 256,
@@ -66,14 +67,25 @@ static bool is_too_late(const struct shard *shard, const struct request *request
     return !has_no_limit && shard_now(shard).ns >= request->version_until.ns;
 }
 
-/* Returns false if the request has ended, because it is too late or too few nodes are reachable. A script may turn out
- * to write nothing, so its nodes are counted after it has run (transactions/script.h). */
+/* With a strict quorum, a SET must replace every earlier write. The replicas cannot report those that they have lost.
+ */
+static bool needs_lost_writes(const struct shard *shard, const struct request *request) {
+    return informed_is_withheld(shard, request->partition) && request_has(request, OPERATION_PLAIN) &&
+           quorum_is_strict_for_writes(&request->quorum);
+}
+
+/* Returns false if the request has ended, because it is too late or cannot get its quorum. A script may turn out to
+ * write nothing, so its nodes are counted after it has run (transactions/script.h). */
 static bool admit(struct shard *shard, struct request *request) {
     bool is_first_round = request->write.round == 0;
     bool needs_nodes = is_first_round && !request_has(request, OPERATION_SCRIPT);
     request->state = is_first_round ? REQUEST_APPLYING : REQUEST_COMMITTING;
     if (is_too_late(shard, request) || (needs_nodes && !participants_suffice_to_write(shard, request))) {
         request_fail(shard, request);
+        return false;
+    }
+    if (needs_lost_writes(shard, request)) {
+        request_fail_withheld(shard, request);
         return false;
     }
     return true;

@@ -346,6 +346,15 @@ void request_fail(struct shard *shard, struct request *request) {
     }
 }
 
+void request_fail_withheld(struct shard *shard, struct request *request) {
+    if (request->write.round > 0) {
+        request_fail(shard, request);
+    } else {
+        request_finish_with(shard, request, OUTCOME_NOQUORUM,
+                            "NOQUORUM this region may have lost the key, and is catching up from the other regions");
+    }
+}
+
 void request_refuse(struct shard *shard, struct request *request, struct view error) {
     request_refuse_because(shard, request, REASON_NONE, error);
 }

@@ -231,8 +231,7 @@ enum quorum_verdict quorum_judge_write(const struct quorum *quorum, enum sibling
             return QUORUM_PENDING;
         }
         /* A strict quorum promises that the write replaced all earlier ones, and too few replicas can confirm that. */
-        const struct placement_quorum *read = &quorum->placements[PLACEMENT_READ];
-        if (read->primary_write_quorum >= read->write_quorum) {
+        if (quorum_is_strict_for_writes(quorum)) {
             return QUORUM_IN_DOUBT;
         }
     }

@@ -125,6 +125,12 @@ enum quorum_verdict {
     QUORUM_RETRY, /* a write needs a second round; a proposal was rejected by every replica */
 };
 
+/* Whether a SET promises to replace every earlier write of its key. */
+static inline bool quorum_is_strict_for_writes(const struct quorum *quorum) {
+    const struct placement_quorum *read = &quorum->placements[PLACEMENT_READ];
+    return read->primary_write_quorum >= read->write_quorum;
+}
+
 /* Counts a participant's report of its siblings, which may be that it has none. */
 void quorum_count_report(struct quorum *quorum, const struct participant *participant, bool is_in_sync);
 enum quorum_verdict quorum_judge_write(const struct quorum *quorum, enum sibling_check check);

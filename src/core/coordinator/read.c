@@ -373,25 +373,17 @@ static bool is_over(const struct request *request, bool wants_all) {
     return quorum_read_is_over(&request->quorum, wants_all, !request->read.is_overdue);
 }
 
-/* Even an addition or a DEL is refused: its reply would be wrong, and it would not replace what another region has. */
-static void refuse_withheld(struct shard *shard, struct request *request) {
-    timers_cancel(&shard->timers, &request->hedge.timer);
-    if (request->write.round > 0) {
-        request_fail(shard, request);
-    } else {
-        request_finish_with(shard, request, OUTCOME_NOQUORUM,
-                            "NOQUORUM this region may have lost the key, and is catching up from the other regions");
-    }
-}
-
 /* Asks as many more nodes as are needed, or ends the phase. */
 static void advance(struct shard *shard, struct request *request) {
     struct quorum *quorum = &request->quorum;
     if (request->wait != WAIT_NONE) {
         return; /* read_continue() will look again */
     }
-    if (informed_is_withheld(shard, request->partition) && !request_has(request, OPERATION_MAY_SKIP_READ)) {
-        refuse_withheld(shard, request);
+    /* Even an addition or a DEL is refused: its reply would be wrong, and it would not replace what another region has.
+     */
+    if (informed_is_withheld(shard, request->partition) &&
+        (!request_has(request, OPERATION_MAY_SKIP_READ) || quorum_is_strict_for_writes(quorum))) {
+        request_fail_withheld(shard, request);
         return;
     }
     bool wants_all = asks_all(shard, request);
