@@ -17,8 +17,13 @@ MIB = 1024 * 1024
 SEED = 20260101
 
 
+def cpu_s(node):
+    return time.clock_gettime((~node.process.pid << 3) | 2)  # clock_getcpuclockid(3)
+
+
 class Bystander(threading.Thread):
-    """An ordinary client of one node. It must get right replies and no errors, whatever other clients do."""
+    """An ordinary client of one node. It must get right replies and no errors, whatever other clients do. Its wait is
+    measured in the CPU time that a node uses meanwhile, which does not depend on the machine's load."""
 
     def __init__(self, node):
         super().__init__(daemon=True)
@@ -31,7 +36,10 @@ class Bystander(threading.Thread):
         try:
             with self.node.connect() as connection:
                 while not self.done.wait(0.02):
+                    before = {node: cpu_s(node) for node in self.node.cluster.nodes}
                     write_and_read(connection, f"bystander{self.node.index}:{self.rounds % 50}", b"v%d" % self.rounds)
+                    waited_s = max(cpu_s(node) - then for node, then in before.items())
+                    assert waited_s < 1.0, f"it waited while a node worked for {waited_s:.2f} s"
                     self.rounds += 1
         except Exception as error:
             self.problem = error
