@@ -41,11 +41,14 @@ class Redis:
         self.words = [str(word) for word in words]
         self.start()
 
-    def restart(self):
-        """Loses all that was not saved."""
+    def restart(self, moves=False):
+        """Loses all that was not saved. A server can move once, to the next port."""
         self.connection.close()
         self.process.kill()
         self.process.wait()
+        if moves:
+            self.port += 1
+            self.words[self.words.index("--port") + 1] = str(self.port)
         self.start()
 
     def start(self):
@@ -77,6 +80,20 @@ class Redis:
         self.process.kill()
         self.process.wait()
         self.folder.cleanup()
+
+
+@contextlib.contextmanager
+def redis_cluster():
+    """Yields the two primaries of a Redis Cluster. The first has the key "b", and the second "a"."""
+    options = ("--cluster-enabled", "yes", "--cluster-node-timeout", 60000)
+    with Redis(*options) as first, Redis(*options) as second:
+        for epoch, redis, slots in ((1, first, (0, 8191)), (2, second, (8192, 16383))):
+            redis("CLUSTER", "SET-CONFIG-EPOCH", epoch)
+            redis("CLUSTER", "ADDSLOTSRANGE", *slots)
+        first("CLUSTER", "MEET", "127.0.0.1", second.port)
+        harness.eventually(lambda: all(b"state:ok" in redis("CLUSTER", "INFO") for redis in (first, second)),
+                           PATIENCE_S, "the Redis Cluster is up")
+        yield first, second
 
 
 def read_file(path):

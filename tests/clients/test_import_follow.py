@@ -9,7 +9,7 @@ import sys
 import termios
 
 from moving import (FAR_FUTURE_MS, PATIENCE_S, SHORT_DEADLINE, Importer, Interceptor, Load, Redis, address, ask,
-                    assert_same, contents, fill_large, fill_samples, gramme, start_gramme)
+                    assert_same, contents, fill_large, fill_samples, gramme, redis_cluster, start_gramme)
 from servers import PASSWORD, USER, Secure, harness
 
 FOLLOWING = "now following"
@@ -132,15 +132,8 @@ def test_a_ttl_that_is_extended_too_late_for_gramme():
 
 
 def test_a_redis_cluster_whose_slot_moves():
-    options = ("--cluster-enabled", "yes", "--cluster-node-timeout", 60000)
-    with Redis(*options) as first, Redis(*options) as second, start_gramme() as cluster:
+    with redis_cluster() as (first, second), start_gramme() as cluster:
         node, slot = cluster.nodes[0], first("CLUSTER", "KEYSLOT", "b")
-        for epoch, redis, slots in ((1, first, (0, 8191)), (2, second, (8192, 16383))):
-            redis("CLUSTER", "SET-CONFIG-EPOCH", epoch)
-            redis("CLUSTER", "ADDSLOTSRANGE", *slots)
-        first("CLUSTER", "MEET", "127.0.0.1", second.port)
-        harness.eventually(lambda: all(b"state:ok" in redis("CLUSTER", "INFO") for redis in (first, second)),
-                           PATIENCE_S, "the Redis Cluster is up")
         first("RPUSH", "b", *["x" * 100] * 200)
         second("SET", "a", 1)
         harness.replies(node, [harness.encode("SELECT", 3), harness.encode("SET", "old", 1)])

@@ -12,7 +12,8 @@ import tempfile
 import threading
 from pathlib import Path
 
-from moving import FAR_FUTURE_MS, Importer, Redis, address, ask, assert_same, contents, gramme, start_gramme
+from moving import (FAR_FUTURE_MS, Importer, Redis, address, ask, assert_same, contents, gramme, redis_cluster,
+                    start_gramme)
 from servers import Secure, harness
 
 FOLLOWING = "now following"
@@ -150,6 +151,20 @@ def test_the_primary_of_the_source_restarts_empty():
             primary.restart()
             assert exit_code(importer) == 1 and LOST in importer.output()
         assert ask(node, "GET", "key") == b"1"
+
+
+def test_a_cluster_node_restarts_at_another_address_with_an_old_snapshot():
+    with redis_cluster() as (first, second), start_gramme() as cluster:
+        node = cluster.nodes[0]
+        second("SET", "a", 1)
+        with Importer(first.url, address(node), "--follow") as importer:
+            importer.wait_for(FOLLOWING)
+            second.save()
+            second("INCR", "a")
+            importer.wait_until(lambda: ask(node, "GET", "a") == b"2", "the increment arrives")
+            second.restart(moves=True)
+            assert exit_code(importer) == 1 and LOST in importer.output()
+        assert ask(node, "GET", "a") == b"2"
 
 
 def test_a_source_at_its_maxmemory():

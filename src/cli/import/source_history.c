@@ -42,20 +42,30 @@ static const struct resp_reply *ask_when_linked(struct remote *source, struct re
     return info;
 }
 
+/* Since Redis 7, a primary also takes its previous replication id from a snapshot, however outdated that is. */
+static bool was_never_a_replica(struct remote *source, struct remote_node *node) {
+    const struct resp_reply *info = remote_ask(source, node, 0, WORDS(VIEW("INFO"), VIEW("stats")));
+    return view_equal(reply_info(info, "total_net_repl_input_bytes"), VIEW("0"));
+}
+
 static void append_identity(struct remote *source, struct remote_node *node, struct source_state *state) {
     const struct resp_reply *info = ask_when_linked(source, node);
-    char line[128];
     remote_expect(source, info, "INFO");
-    snprintf(line, sizeof(line), "%d %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 "\n",
-             reply_info(info, "master_host").size > 0 ? ROLE_REPLICA : ROLE_PRIMARY,
-             hash64(view_of_string(node->address.text), 0), node->run_id, hash64(reply_info(info, "master_replid"), 0),
-             hash64(reply_info(info, "master_replid2"), 0));
-    buffer_append_view(&state->history, view_of_string(line));
+    const int role = reply_info(info, "master_host").size > 0 ? ROLE_REPLICA : ROLE_PRIMARY;
+    const uint64_t id = hash64(reply_info(info, "master_replid"), 0);
+    uint64_t previous_id = hash64(reply_info(info, "master_replid2"), 0);
     if (source->kind == REMOTE_REDIS) {
         state->position = fetch_position_of(info);
-        state->origin = (struct stream_position){hash64(reply_info(info, "master_replid2"), 0),
-                                                 text_number(reply_info(info, "second_repl_offset"))};
+        state->origin = (struct stream_position){previous_id, text_number(reply_info(info, "second_repl_offset"))};
     }
+    const bool has_predecessor = !view_equal(reply_info(info, "second_repl_offset"), VIEW("-1"));
+    if (role == ROLE_PRIMARY && has_predecessor && was_never_a_replica(source, node)) {
+        previous_id = 0;
+    }
+    char line[128];
+    snprintf(line, sizeof(line), "%d %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 "\n", role,
+             hash64(view_of_string(node->address.text), 0), node->run_id, id, previous_id);
+    buffer_append_view(&state->history, view_of_string(line));
 }
 
 static bool read_state(struct remote *source, struct source_state *ret_state) {
