@@ -62,26 +62,45 @@ bool ring_is_local(const struct ring *ring, struct member_index member) {
     return ring_region_of(ring, member).value == ring->home;
 }
 
-static void add_replicas(const struct ring *ring, const struct preferences *preferences, struct partition partition,
-                         struct region_replicas *replicas) {
+/* Returns a bit for each member of the placement. */
+static uint32_t add_replicas(const struct ring *ring, const struct preferences *preferences, struct partition partition,
+                             struct region_replicas *replicas) {
+    uint32_t added = 0;
     for (uint32_t place = 0; place < preferences->owners; place++) {
         struct member_index member = preferences->lists[partition.value * preferences->length + place];
-        bool is_new = ring_is_awaited(ring, member);
-        for (uint32_t i = 0; i < replicas->current; i++) {
-            is_new = is_new && !member_index_equal(replicas->members[i], member);
+        uint32_t index = 0;
+        while (index < replicas->count && !member_index_equal(replicas->members[index], member)) {
+            index++;
         }
-        if (is_new) {
-            replicas->members[replicas->count++] = member;
+        if (ring_is_awaited(ring, member)) {
+            replicas->members[index] = member;
+            replicas->count += index == replicas->count ? 1 : 0;
+            added |= 1U << index;
         }
     }
     replicas->current = replicas->current > 0 ? replicas->current : replicas->count;
+    return added;
+}
+
+uint32_t region_replicas_count_copies(const struct region_replicas *replicas, uint32_t set) {
+    const int copies = __builtin_popcount(set & ((1U << replicas->current) - 1));
+    const int other_copies = __builtin_popcount(set & replicas->in_other);
+    const int other_missing = __builtin_popcount(replicas->in_other & ~set);
+    if (other_missing == 0) {
+        return (uint32_t)copies;
+    }
+    /* The placements can differ in size, so both the copies and the gaps of the other one set a limit. */
+    int limit = (int)replicas->current - other_missing;
+    limit = other_copies < limit ? other_copies : limit;
+    limit = copies < limit ? copies : limit;
+    return limit > 0 ? (uint32_t)limit : 0;
 }
 
 struct region_replicas ring_region_replicas(const struct ring *ring, struct region region, struct partition partition) {
     struct region_replicas replicas = {0};
     ENSURE(region.value < LIMIT_REGIONS && partition.value < ring_partition_count(ring));
-    add_replicas(ring, &ring->regions[region.value].read, partition, &replicas);
-    add_replicas(ring, &ring->regions[region.value].other, partition, &replicas);
+    (void)add_replicas(ring, &ring->regions[region.value].read, partition, &replicas);
+    replicas.in_other = add_replicas(ring, &ring->regions[region.value].other, partition, &replicas);
     return replicas;
 }
 

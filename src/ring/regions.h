@@ -48,8 +48,13 @@ bool ring_is_local(const struct ring *ring, struct member_index member);
 struct region_replicas {
     struct member_index members[HOLDERS_MOST];
     uint32_t count;
-    uint32_t current; /* the first ones; the rest are only in the other placement of a move */
+    uint32_t current;  /* the first ones; the rest are only in the other placement of a move */
+    uint32_t in_other; /* a bit for each member of that other placement */
 };
+
+/* What a set of the replicas, given as bits, is worth as copies. Reads can switch to the other placement of a move at
+ * any time, so the set counts as little as it does there. */
+uint32_t region_replicas_count_copies(const struct region_replicas *replicas, uint32_t set);
 
 struct region_replicas ring_region_replicas(const struct ring *ring, struct region region, struct partition partition);
 

@@ -10,9 +10,9 @@ enum { ANSWER_MS = 1500, SLOWEST_BYTES_PER_MS = 4096 };
 
 /* One PUT of a shipment. The masks have a bit for each of `replicas`. */
 struct put_progress {
-    struct member_index replicas[LIMIT_REPLICAS];
-    uint8_t awaited;
-    uint8_t stored;
+    struct region_replicas replicas;
+    uint16_t awaited;
+    uint16_t stored;
     bool is_fetching;
     bool ends_group;
     struct blob key; /* only if a client is blocked on the key */
@@ -53,14 +53,15 @@ void inbox_release(struct inbox *inbox) {
 static void send_receipt(struct shard *shard, const struct delivery *delivery) {
     uint8_t *copies = arena_take(&shard->scratch, delivery->put_count);
     size_t groups = 0;
-    unsigned stored = UINT8_MAX;
+    unsigned stored = UINT16_MAX;
     bool is_fetching = false;
     for (const struct put_progress *put = puts_of(delivery); put < puts_of(delivery) + delivery->put_count; put++) {
         stored &= MUTANT(RECEIPT_BEFORE_DURABLE) ? put->stored | put->awaited : put->stored;
         is_fetching = is_fetching || put->is_fetching;
         if (put->ends_group) {
-            copies[groups++] = (uint8_t)(is_fetching ? RECEIPT_RETRY : __builtin_popcount(stored));
-            stored = UINT8_MAX;
+            copies[groups++] =
+                (uint8_t)(is_fetching ? RECEIPT_RETRY : region_replicas_count_copies(&put->replicas, stored));
+            stored = UINT16_MAX;
             is_fetching = false;
         }
     }
@@ -87,9 +88,9 @@ static void finish(struct shard *shard, struct delivery *delivery) {
 
 static void note_answer(struct delivery *delivery, struct put_progress *put, struct member_index from,
                         enum answer_status status) {
-    for (unsigned place = 0; place < LIMIT_REPLICAS; place++) {
-        uint8_t bit = (uint8_t)(1U << place);
-        if ((put->awaited & bit) != 0 && member_index_equal(put->replicas[place], from)) {
+    for (unsigned place = 0; place < put->replicas.count; place++) {
+        uint16_t bit = (uint16_t)(1U << place);
+        if ((put->awaited & bit) != 0 && member_index_equal(put->replicas.members[place], from)) {
             put->awaited ^= bit;
             put->stored |= status == ANSWER_STORED ? bit : 0;
             put->is_fetching = put->is_fetching || status == ANSWER_OTHER;
@@ -154,10 +155,11 @@ static struct partition renumber(struct shard *shard, struct delivery *delivery,
     return put.partition;
 }
 
-static void await_replica(struct delivery *delivery, uint32_t first_put, struct member_index replica, uint32_t place) {
+static void await_replica(struct delivery *delivery, uint32_t first_put, const struct region_replicas *replicas,
+                          uint32_t place) {
     for (uint32_t i = first_put; i < delivery->put_count; i++) {
-        puts_of(delivery)[i].replicas[place] = replica;
-        puts_of(delivery)[i].awaited |= (uint8_t)(1U << place);
+        puts_of(delivery)[i].replicas = *replicas;
+        puts_of(delivery)[i].awaited |= (uint16_t)(1U << place);
         delivery->awaited++;
     }
 }
@@ -174,7 +176,6 @@ static bool may_predate_purge(const struct shard *shard, struct view group) {
     return false;
 }
 
-/* A replica that is only in the other placement of a move gets the write too, but does not count. */
 static void deliver_group(struct shard *shard, struct delivery *delivery, struct view group) {
     uint32_t first_put = delivery->put_count;
     struct partition partition = renumber(shard, delivery, group);
@@ -191,8 +192,8 @@ static void deliver_group(struct shard *shard, struct delivery *delivery, struct
         struct buffer *output = !is_self && peer_is_reachable(shard, replica, partition)
                                     ? lane_output(shard, replica, partition, body.size)
                                     : NULL;
-        if ((is_self || output != NULL) && place < replicas.current) {
-            await_replica(delivery, first_put, replica, place);
+        if (is_self || output != NULL) {
+            await_replica(delivery, first_put, &replicas, place);
         }
         if (output != NULL) {
             frame_end_with(output, frame_begin(output, is_single ? MESSAGE_PUT : MESSAGE_GROUP), body);

@@ -26,7 +26,7 @@ struct sync {
     struct sync_plan plan;
     enum sync_state state;
     uint32_t next_target;
-    uint32_t targets_done;
+    uint32_t targets_done;  /* a bit for each */
     uint32_t fewest_copies; /* of any object that was shipped */
 
     struct member_index target;
@@ -214,12 +214,20 @@ static uint32_t targets_wanted(const struct shard *shard, const struct sync *syn
     return wants_all ? sync->plan.targets.current : for_reads > majority ? for_reads : majority;
 }
 
+static uint32_t copies_at_targets(const struct sync *sync) {
+    return region_replicas_count_copies(&sync->plan.targets, sync->targets_done);
+}
+
+static void note_target_done(struct sync *sync) {
+    sync->targets_done |= 1U << (sync->next_target - 1);
+}
+
 /* A sync that needs all targets ends at the first one that it misses. If it went on, two senders could hold leases at
  * different targets, and both would ship the partition. */
 static void visit_next_target(struct shard *shard, struct sync *sync) {
     const bool needs_all = needs_all_targets(shard, sync);
-    while (sync->targets_done < targets_wanted(shard, sync) && sync->next_target < sync->plan.targets.current &&
-           (!needs_all || sync->targets_done == sync->next_target)) {
+    while (copies_at_targets(sync) < targets_wanted(shard, sync) && sync->next_target < sync->plan.targets.count &&
+           (!needs_all || sync->targets_done == (1U << sync->next_target) - 1)) {
         sync->target = sync->plan.targets.members[sync->next_target++];
         sync->state = COMPARING;
         if (peer_is_reachable(shard, sync->target, sync->plan.partition) && ask(shard, sync, SYNC_COMPARE)) {
@@ -227,13 +235,14 @@ static void visit_next_target(struct shard *shard, struct sync *sync) {
         }
     }
     uint32_t needed = needs_all ? sync->plan.targets.current : 1;
-    uint32_t copies = sync->targets_done < sync->fewest_copies ? sync->targets_done : sync->fewest_copies;
+    const uint32_t visited = copies_at_targets(sync);
+    uint32_t copies = visited < sync->fewest_copies ? visited : sync->fewest_copies;
     if (copies >= needed && sync->plan.purpose == SYNC_FOR_MARK &&
         !unshipped_accept_copies(shard, sync->to, sync->plan.partition, copies,
                                  unshipped_since(&sync->to->unshipped, sync->plan.partition))) {
         needed = copies + 1;
     }
-    sync->to->schedule.partitions[sync->plan.partition.value].was_declined = sync->targets_done < needed;
+    sync->to->schedule.partitions[sync->plan.partition.value].was_declined = visited < needed;
     end(shard, sync, copies < needed ? 0 : copies);
 }
 
@@ -242,7 +251,7 @@ static void finish_target_if_shipped(struct shard *shard, struct sync *sync) {
         end(shard, sync, sync->fewest_copies);
     } else if (sync->state == SHIPPING && sync->in_flight == 0) {
         (void)ask(shard, sync, SYNC_END_LEASE);
-        sync->targets_done++;
+        note_target_done(sync);
         visit_next_target(shard, sync);
     }
 }
@@ -321,9 +330,11 @@ void syncs_on_answer(struct shard *shard, struct member_index from, struct view 
     bool is_comparing = sync->state == COMPARING && sync_tree(shard, sync->plan.partition, sync->plan.purpose) != NULL;
     shard->shipping->syncs.answered_at = shard_now(shard);
     if (is_comparing && (answer.verdict == SYNC_SAME || answer.verdict == SYNC_DECLINED)) {
-        sync->targets_done += answer.verdict == SYNC_SAME ? 1 : 0;
+        if (answer.verdict == SYNC_SAME) {
+            note_target_done(sync);
+        }
         visit_next_target(shard, sync);
-    } else if (is_comparing && answer.verdict == SYNC_BUSY && sync->targets_done > 0) {
+    } else if (is_comparing && answer.verdict == SYNC_BUSY && sync->targets_done != 0) {
         sync->state = AWAITING_LEASE; /* two senders that started again could keep meeting at the same target */
     } else if (is_comparing && answer.verdict == SYNC_SEGMENTS) {
         take_segments(shard, sync, answer.hashes);

@@ -64,7 +64,7 @@ static uint32_t reachable_replicas(const struct shard *shard, const struct desti
                                    struct partition partition) {
     const struct region_replicas replicas = ring_region_replicas(shard->ring, to->region, partition);
     uint32_t reachable = 0;
-    for (uint32_t i = 0; i < replicas.current; i++) {
+    for (uint32_t i = 0; i < replicas.count; i++) {
         reachable |= peer_is_reachable(shard, replicas.members[i], partition) ? 1U << i : 0;
     }
     return reachable;
@@ -73,11 +73,12 @@ static uint32_t reachable_replicas(const struct shard *shard, const struct desti
 bool unshipped_accept_copies(struct shard *shard, struct destination *to, struct partition partition, uint32_t copies,
                              struct instant since) {
     struct unshipped_partition *marks = &to->unshipped.partitions[partition.value];
-    if (copies >= unshipped_copies_for_reads(shard, ring_region_replicas(shard->ring, to->region, partition).current)) {
+    const struct region_replicas replicas = ring_region_replicas(shard->ring, to->region, partition);
+    if (copies >= unshipped_copies_for_reads(shard, replicas.current)) {
         return true;
     }
     const uint32_t reachable = reachable_replicas(shard, to, partition);
-    if (copies < (uint32_t)__builtin_popcount(reachable)) {
+    if (copies < region_replicas_count_copies(&replicas, reachable)) {
         return false;
     }
     marks->reachable_replicas =
