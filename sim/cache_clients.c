@@ -226,8 +226,11 @@ static struct cache_key *choose_own_key(struct cache_client *client) {
     const uint32_t replicas = cluster_has_regions(all->cluster)
                                   ? (uint32_t)__builtin_popcount(cluster_replicas(all->cluster, name))
                                   : all->cluster->options.replica_count;
-    if (key->doubt != EXCUSE_NONE ||
-        (key->eviction.n != 0 && final_durable_copies_of_dot(all->cluster, 0, name, key->eviction).owners < replicas)) {
+    /* A delete is still in progress until the replicas of both placements of a move have it. */
+    const bool is_being_evicted =
+        key->eviction.n != 0 && (ring_phase(all->cluster->ring) != RING_REST ||
+                                 final_durable_copies_of_dot(all->cluster, 0, name, key->eviction).owners < replicas);
+    if (key->doubt != EXCUSE_NONE || is_being_evicted) {
         replace_key(client, key);
     }
     key->eviction.n = 0;
