@@ -114,8 +114,8 @@ installing: dependencies build
 	@/usr/bin/python3 tests/package/installing.py
 
 upgrading: dependencies build build/0.2.0/build/release/gramme build/0.3.0/build/release/gramme
-	@GRAMME_0_2_0=$(CURDIR)/build/0.2.0/build/release/gramme /usr/bin/python3 tests/cluster/upgrade_from_0_2_0.py
-	@GRAMME_0_3_0=$(CURDIR)/build/0.3.0/build/release/gramme /usr/bin/python3 tests/cluster/upgrade_from_0_3_0.py
+	@export GRAMME_0_2_0=$(CURDIR)/build/0.2.0/build/release/gramme GRAMME_0_3_0=$(CURDIR)/build/0.3.0/build/release/gramme; \
+		/usr/bin/python3 tests/cluster/upgrade_from_0_2_0.py && /usr/bin/python3 tests/cluster/upgrade_from_0_3_0.py
 
 COMMIT_OF_0.2.0 = 5abfb0f
 COMMIT_OF_0.3.0 = 5ecd9c4a

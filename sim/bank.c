@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 /* Scores are doubles, so all sums must stay below 2^53. */
-enum { AMOUNT_UNITS_MAX = 1 << 16, DELETED_REST_MS_MAX = 30000, FIELDS_PER_COMMAND = 5, OLD_DOUBTS_MAX = 10 };
+enum { AMOUNT_UNITS_MAX = 1 << 16, DELETED_REST_MS_MAX = 30000, FIELDS_PER_COMMAND = 5 };
 
 static const enum value_type account_types[BRANCH_ACCOUNTS] = {VALUE_FIELD, VALUE_SCORE,  VALUE_FIELD,
                                                                VALUE_SCORE, VALUE_STRING, VALUE_STRING};
@@ -290,15 +290,13 @@ static void send_marker_read(struct client *client, uint32_t first) {
     scenario_request_send(&request);
 }
 
-/* Until an upgrade has ended, MSET is a pipeline: an error does not mean that nothing was written. */
 static void use_markers(struct client *client) {
     const struct workload *workload = client->workload;
     const struct instant now = workload->world->now;
     const uint32_t index = draw_below(client, MARKER_GROUPS);
     struct write_chain *group = &workload->bank->groups[index];
     const uint32_t first = bank_marker_key(workload->bank, index, 0);
-    if (!workload->is_quiet && now.ns >= workload->history->upgraded.ns && draw_below(client, 4) != 0 &&
-        may_write(group, workload->history, now)) {
+    if (!workload->is_quiet && draw_below(client, 4) != 0 && may_write(group, workload->history, now)) {
         send_marker_write(client, group, first);
     } else {
         send_marker_read(client, first);
@@ -347,23 +345,13 @@ static void use_vault(struct client *client) {
     writes->pending = (uint32_t)client->operation;
 }
 
-/* Until an upgrade has ended, any transfer in doubt may stay half done, and the checker must try every set of them. */
-static bool may_transfer(const struct workload *workload) {
-    const struct bank *bank = workload->bank;
-    uint32_t in_doubt = 0;
-    for (size_t at = 0; workload->world->now.ns < workload->history->upgraded.ns && at < bank->transfer_count; at++) {
-        in_doubt += workload->history->operations[bank->transfers[at].operation].outcome == OP_IN_DOUBT ? 1 : 0;
-    }
-    return in_doubt < OLD_DOUBTS_MAX;
-}
-
 void bank_begin(struct client *client) {
     const uint32_t choice = draw_below(client, 100);
     if (choice < 25) {
         use_markers(client);
     } else if (choice < 35) {
         use_vault(client);
-    } else if (choice < 45 || (client->workload->is_quiet && choice < 90) || !may_transfer(client->workload)) {
+    } else if (choice < 45 || (client->workload->is_quiet && choice < 90)) {
         send_reads(client, client->workload->bank->first_key + draw_below(client, BANK_BRANCHES) * BRANCH_ACCOUNTS,
                    BRANCH_ACCOUNTS, "an audit");
     } else {

@@ -143,7 +143,7 @@ struct cluster {
     struct rng protocol_rng; /* of its own: it came later than others, whose draws it must not move */
     uint16_t old_protocol;   /* of the nodes that have not been upgraded yet */
     bool mixes_protocols;    /* nodes are upgraded and downgraded as they start */
-    bool has_users;          /* none of them to a protocol without any */
+    bool delays_trees;       /* see struct shard_options */
     bool reconfigures;       /* nodes start with any number of shards, and members change their zones */
     struct disk_faults disk;
     struct pool handle_pool;

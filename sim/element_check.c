@@ -171,7 +171,7 @@ static void gather_evidence(struct check *check, const struct key_facts *facts, 
 }
 
 static enum excuse excuse_for_torn(const struct history *history, const struct op_record *read,
-                                   struct op_record *writer, uint8_t evidence) {
+                                   struct op_record *writer) {
     enum excuse excuse = isolation_excuse(history, read, read->start);
     if (excuse == EXCUSE_NONE) {
         excuse = excuse_during(history, writer, EXCUSES_OF_BLIND_WRITES);
@@ -179,10 +179,7 @@ static enum excuse excuse_for_torn(const struct history *history, const struct o
     if (excuse != EXCUSE_NONE) {
         return excuse;
     }
-    /* A move that commits slot by slot writes its destination first, so it never leaves an element in neither key. */
-    bool is_in_neither = (evidence & (REMOVAL_SEEN | PUT_MISSED)) == (REMOVAL_SEEN | PUT_MISSED);
     excuse = excuse_for_half_done(history, writer);
-    excuse = excuse == EXCUSE_OLD_PROTOCOL && is_in_neither ? EXCUSE_NONE : excuse;
     writer->is_half_done = excuse != EXCUSE_NONE;
     return excuse;
 }
@@ -205,7 +202,7 @@ static bool check_snapshot(struct check *check, uint32_t index) {
         bool is_torn = (evidence & (PUT_SEEN | REMOVAL_SEEN)) != 0 && (evidence & (PUT_MISSED | REMOVAL_MISSED)) != 0;
         struct op_record *writer = &history->operations[at];
         if (is_torn && writer->key_count > 1 && !writer->is_half_done) {
-            enum excuse excuse = excuse_for_torn(history, read, writer, evidence);
+            enum excuse excuse = excuse_for_torn(history, read, writer);
             holds = accept(
                 check, &history->keys[read->key], read,
                 (struct element_finding){"G21", "it shows only a part of a transaction", 0, writer->value_id, excuse});

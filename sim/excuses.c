@@ -21,7 +21,6 @@ const char *excuse_name(enum excuse excuse) {
         [EXCUSE_KEY_BY_KEY] = "key-by-key",
         [EXCUSE_PURGE_WAITS] = "purge-waits",
         [EXCUSE_STALE_USERS] = "stale-users",
-        [EXCUSE_OLD_PROTOCOL] = "old-protocol",
         [EXCUSE_OTHER_REGION] = "other-region",
         [EXCUSE_LAG_UNKNOWN] = "lag-unknown",
         [EXCUSE_REGION_LOST] = "region-lost",
@@ -138,7 +137,7 @@ enum excuse excuse_for_half_done(const struct history *history, const struct op_
     if (operation->is_in_lost_region) {
         return EXCUSE_REGION_LOST;
     }
-    return is_one_batch ? loss : operation->start.ns < history->upgraded.ns ? EXCUSE_OLD_PROTOCOL : EXCUSE_NONE;
+    return is_one_batch ? loss : EXCUSE_NONE;
 }
 
 /* ---- counts ---- */

@@ -29,11 +29,10 @@ enum excuse {
     EXCUSE_COORDINATOR_CHANGE, /* nodes disagree about the key's coordinator; sim/isolation.c closes this window */
 
     /* Single events. */
-    EXCUSE_PAUSED_NODE,  /* no reply came from a paused node */
-    EXCUSE_KEY_BY_KEY,   /* a replica has part of an atomic batch, because repair or low memory goes key by key */
-    EXCUSE_PURGE_WAITS,  /* a tombstone is still there because clocks disagree, or a scrub has just found a loss */
-    EXCUSE_STALE_USERS,  /* a node has not heard of a change of users yet */
-    EXCUSE_OLD_PROTOCOL, /* a transaction in doubt committed slot by slot, because a member ran release 0.2.0 */
+    EXCUSE_PAUSED_NODE, /* no reply came from a paused node */
+    EXCUSE_KEY_BY_KEY,  /* a replica has part of an atomic batch, because repair or low memory goes key by key */
+    EXCUSE_PURGE_WAITS, /* a tombstone is still there because clocks disagree, or a scrub has just found a loss */
+    EXCUSE_STALE_USERS, /* a node has not heard of a change of users yet */
 
     EXCUSE_LAG_UNKNOWN, /* the lag leaves out a write, because W nodes have failed or a failure is unnoticed */
     EXCUSE_REGION_LOST, /* a region was destroyed, and the write was younger than its reported lag */

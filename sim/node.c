@@ -509,6 +509,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .outline_bytes = cluster->options.outline_bytes,
         .heads_bytes = 16 * 1024, /* too little for all keys of a life */
         .has_trees = node->has_trees,
+        .delays_trees = node->cluster->delays_trees,
         .has_ttl_claims = node->has_ttl_claims,
         .tree_limits = cluster->options.tree_limits,
         .tree_step_bytes = cluster->options.tree_step_bytes,
@@ -546,8 +547,8 @@ static uint16_t draw_protocol(const struct node *node) {
     if (cluster->mixes_protocols && rng_chance(&cluster->protocol_rng, 500000)) {
         return PROTOCOL_VERSION_NEXT;
     }
-    bool is_old = cluster->mixes_protocols && rng_chance(&cluster->protocol_rng, 500000) && !cluster->has_users;
-    return is_old ? PROTOCOL_WITH_USERS : PROTOCOL_VERSION;
+    bool is_old = cluster->mixes_protocols && rng_chance(&cluster->protocol_rng, 500000);
+    return is_old ? PROTOCOL_VERSION_LEAST : PROTOCOL_VERSION;
 }
 
 void node_start(struct node *node) {

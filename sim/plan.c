@@ -1,7 +1,6 @@
 #include "sim/plan.h"
 
 #include "sim/scenarios.h"
-#include "sim/upgrades.h"
 
 #include <stdio.h>
 
@@ -122,9 +121,9 @@ struct run_plan plan_draw(const struct run_options *options) {
         draw_beyond_basic(options, &plan);
     }
     /* Release 0.2.0 has no regions. */
-    const bool starts_as_0_3 = options->has_regions || (options->is_combined && one_in(options, DRAW_OLD_RELEASE, 2));
-    plan.old_protocol = starts_as_0_3 ? PROTOCOL_OF_RELEASE_0_3 : PROTOCOL_OF_RELEASE_0_2;
-    /* A node forwards commands on pages to release 0.2.0, and a simulated node only has that release's protocol. */
+    const bool has_only_trees = options->has_regions || (options->is_combined && one_in(options, DRAW_OLD_RELEASE, 2));
+    plan.has_old_collections = plan.has_upgrade && !has_only_trees;
+    /* Pages are planted as in a cluster that has trees already. */
     plan.scenarios &= plan.has_upgrade ? ~SCENARIO_BIT(PAGED) : ~0U;
     /* An atomic batch is written when all its keys are at hand in one step. A real disk caches what was just read, but
      * the simulated one does not, so with slow reads hardly a batch is written. A quarter of the seeds try that. */
@@ -296,16 +295,14 @@ static void add_queues(struct history *history) {
     }
 }
 
-void plan_add_usual_keys(const struct run_plan *plan, struct history *history, bool uses_databases) {
+void plan_add_usual_keys(const struct run_plan *plan, struct history *history) {
     if (plan->hashes != HASHES_ALONE) {
         add_usual_keys(history, plan->client_count);
     }
     if (plan->hashes != HASHES_NONE) {
         add_collections(history, plan);
     }
-    if (uses_databases) {
-        move_keys(history);
-    }
+    move_keys(history);
 }
 
 void plan_add_transacted_keys(const struct run_plan *plan, struct history *history) {

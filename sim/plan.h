@@ -26,7 +26,7 @@ struct run_plan {
     bool has_outage;
     bool has_long_tasks;
     bool has_upgrade;
-    uint16_t old_protocol; /* from which it upgrades */
+    bool has_old_collections; /* until the upgrade has ended, they are stored as release 0.2.0 stored them */
     bool has_bank;
     bool has_groups;
 };
@@ -40,7 +40,7 @@ void plan_describe(const struct run_plan *plan, char *text, size_t text_bytes);
 void plan_trees(const struct run_plan *plan, struct cluster_options *options);
 /* Draws from `rng` how strict the quorums are. */
 void plan_keyspaces(const struct run_plan *plan, struct rng *rng, struct keyspace_table *ret_keyspaces);
-void plan_add_usual_keys(const struct run_plan *plan, struct history *history, bool uses_databases);
+void plan_add_usual_keys(const struct run_plan *plan, struct history *history);
 void plan_add_transacted_keys(const struct run_plan *plan, struct history *history);
 
 #endif

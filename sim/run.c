@@ -45,11 +45,11 @@ static void init_cluster(struct run *run, const struct run_options *options) {
         region_plan_cluster(&run->region_plan, options, &cluster, &keyspaces);
     }
     cluster_init(&run->cluster, &run->world, cluster, &keyspaces, rng_split(&run->rng));
-    /* A node that has stored a collection part refuses older peers, so only runs without collections downgrade. */
+    /* A node that has stored TTL claims refuses older peers, so only runs without collections downgrade. */
     run->cluster.mixes_protocols = run->cluster.mixes_protocols && plan->hashes == HASHES_NONE &&
                                    !plan->has_transactions && plan->scenarios == 0 && !plan->has_upgrade &&
                                    !plan->has_bank && !plan->has_groups && !options->has_regions;
-    run->cluster.has_users = plan->has_guests;
+    run->cluster.delays_trees = plan->has_old_collections;
     run->cluster.reconfigures = options->reconfigures;
     run_watch_cluster(run);
 }
@@ -73,7 +73,7 @@ static void init_workload(struct run *run, const struct run_options *options) {
     const struct run_plan *plan = &run->plan;
     struct workload *workload = &run->workload;
     /* Databases other than the first are not used while a member may speak a protocol without them. */
-    plan_add_usual_keys(plan, &run->history, !run->cluster.mixes_protocols);
+    plan_add_usual_keys(plan, &run->history);
     uint32_t usual_key_count = run->history.key_count;
     plan_add_transacted_keys(plan, &run->history);
     uint32_t first_scenario_key = run->history.key_count;
@@ -441,11 +441,9 @@ static void run_workloads(const struct run_options *options, struct run_result *
         pass(run, NS_PER_MS); /* a sole owner is in sync from its first tick, and the core reads instant 0 as never */
     }
     if (run->plan.has_upgrade) {
-        upgrades_prepare(&run->cluster, run->plan.old_protocol);
+        upgrades_prepare(&run->cluster, PROTOCOL_VERSION_LEAST);
     }
-    /* The excuse for an old protocol applies to release 0.2.0 only. */
-    const bool is_excused = run->plan.has_upgrade && run->plan.old_protocol == PROTOCOL_OF_RELEASE_0_2;
-    if (is_excused) {
+    if (run->plan.has_old_collections) {
         run->history.upgraded = WINDOW_STILL_OPEN;
     }
     for (uint32_t index = 0; index < run->cluster.node_count; index++) {
@@ -461,8 +459,8 @@ static void run_workloads(const struct run_options *options, struct run_result *
     }
     pass(run, 3 * NS_PER_S);
     if (run->plan.has_upgrade) {
-        upgrades_start(&run->upgrades, &run->nemesis, is_excused ? &run->history : NULL, options->time_ns,
-                       options->seed);
+        upgrades_start(&run->upgrades, &run->nemesis, run->plan.has_old_collections ? &run->history : NULL,
+                       options->time_ns, options->seed);
     }
     if (run->region_plan.has_local_faults) {
         nemesis_start(&run->nemesis);

@@ -1,7 +1,6 @@
-/* A rolling upgrade. Every first member begins with the protocol of an older release; with that of 0.2.0, collections
- * are stored as values with counters. Each node has a time from which it starts with the current protocol, and is
- * restarted soon after that unless a fault has restarted it. No node goes back, and nodes that join are upgraded
- * already. */
+/* A rolling upgrade. Every first member begins with the protocol of release 0.3.0. Each node has a time from which it
+ * starts with the current protocol, and is restarted soon after that unless a fault has restarted it. No node goes
+ * back, and nodes that join are upgraded already. */
 #ifndef GRAMME_SIM_UPGRADES_H
 #define GRAMME_SIM_UPGRADES_H
 
@@ -13,8 +12,6 @@ struct upgrades {
     struct history *history;
     struct world_event look;
 };
-
-enum { PROTOCOL_OF_RELEASE_0_2 = 9, PROTOCOL_OF_RELEASE_0_3 = 10 };
 
 /* Call it before the nodes start. */
 void upgrades_prepare(struct cluster *cluster, uint16_t old_protocol);

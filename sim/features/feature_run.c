@@ -271,7 +271,7 @@ static void run_without_faults(struct feature_run *run) {
     const struct disk_faults disk = cluster->disk;
     feature_run_pass_s(run, 1); /* the core reads instant 0 as never */
     if (run->options->has_upgrade) {
-        upgrades_prepare(cluster, PROTOCOL_OF_RELEASE_0_3);
+        upgrades_prepare(cluster, PROTOCOL_VERSION_LEAST);
     }
     nemesis_heal(&run->nemesis); /* starts the nodes */
     feature_run_pass_s(run, 3);

@@ -65,7 +65,6 @@
     X(HOLD_OUTLIVES_ITSELF, "hold-outlives-itself", "keys are written though another may have held them since")        \
     X(RIDERS_TOLD_EARLY, "riders-told-early", "who is written with another is answered before that is durable")        \
     X(ABSENT_WORKER_TAKES, "absent-worker-takes", "a blocked client that has hung up still takes an item")             \
-    X(MOVE_TAKES_FIRST, "move-takes-first", "an item is taken from its old list before it is in the new one")          \
     X(SET_ANYWHERE, "set-anywhere", "any replica coordinates a plain SET, even if the key is locked")                  \
     X(LIST_ANYWHERE, "list-anywhere", "commands on lists go to any owner, not to the first in reach")                  \
     X(TREE_IGNORES_WRITES, "tree-ignores-writes", "a tree that is being built misses the writes behind its cursor")    \

@@ -4,7 +4,5 @@
 
 #define REDIS_VERSION        "7.4.0"
 #define REDIS_VERSION_NUMBER 0x070400
-/* While a member runs an older release, the commands of later versions are refused. */
-#define REDIS_VERSION_DURING_UPGRADE "7.0.15"
 
 #endif

@@ -14,7 +14,6 @@
 #include "members/keyspaces.h"
 #include "members/member_records.h"
 #include "members/roster.h"
-#include "members/shared_tables.h"
 #include "members/users.h"
 #include "members/witness.h"
 #include "repair/fence.h"
@@ -89,6 +88,10 @@ static const char *stranger_refusal(const struct shard *shard, const struct mess
     if (memcmp(&hello->cluster, &shard->options.secrets.cluster, sizeof(hello->cluster)) != 0) {
         return "the peer belongs to another cluster (cluster-id differs)";
     }
+    if (hello->version < PROTOCOL_VERSION_LEAST) {
+        return "the peer runs a release before 0.3.0: upgrade all nodes to 0.3.0 first, or stop them all and then "
+               "upgrade";
+    }
     if (common_version(shard, hello) == 0) {
         return "no protocol version in common";
     }
@@ -118,17 +121,8 @@ static const char *hello_refusal(const struct shard *shard, const struct message
         return "keyspace tables differ: every node needs the same keyspaces in its configuration; use GRAMME.KEYSPACE "
                "to change them on all nodes";
     }
-    if (shard->users->table->version > 0 && common_version(shard, hello) < PROTOCOL_WITH_USERS) {
-        return "the peer runs a version without users and would let any client bypass this cluster's ACLs: upgrade it";
-    }
-    if (shard->has_trees && common_version(shard, hello) < PROTOCOL_WITH_TREES) {
-        return "the peer runs a release before 0.3.0, which cannot read this cluster's collections: upgrade it";
-    }
     if (collections_have_ttl_claims(shard) && common_version(shard, hello) < PROTOCOL_WITH_TTL_CLAIMS) {
         return "the peer runs release 0.3.0, which cannot read this cluster's collections: upgrade it";
-    }
-    if (shared_tables_are_used(shard) && common_version(shard, hello) < PROTOCOL_WITH_TABLES) {
-        return "the peer runs a release before 0.3.0, which lacks this cluster's functions and settings: upgrade it";
     }
     if (is_connected_as_another(shard, *ret_member, hello->run)) {
         return "another process with that node-id is connected: two nodes share a node-id, or the node has just "

@@ -72,7 +72,6 @@
 #include "wire/fence_message.h"
 #include "wire/handover_message.h"
 #include "wire/lease_message.h"
-#include "wire/missed_message.h"
 #include "wire/publish_message.h"
 #include "wire/removal_message.h"
 #include "wire/stage_message.h"
@@ -441,8 +440,6 @@ static void receive_of_keys(struct shard *shard, const struct source *source, ui
         break;
     case MESSAGE_USED:
         cache_usage_on_message(shard, body);
-        break;
-    case MESSAGE_MISSED: /* only the sorted indexes of release 0.2.0 need it */
         break;
     default:
         receive_of_members(shard, source, kind, body);

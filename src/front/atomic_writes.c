@@ -207,8 +207,7 @@ bool atomic_write_run(struct call *call, enum atomic_write_kind kind) {
     struct front *front = call->front;
     struct session *session = call->session;
     const size_t stride = stride_of(kind);
-    if (session->is_on_copies || call->count == 1 + stride ||
-        !front->port.all_speak(front->port.self, PROTOCOL_WITH_REDO)) {
+    if (session->is_on_copies || call->count == 1 + stride) {
         return false;
     }
     /* If all keys are the same, only the last value counts. */

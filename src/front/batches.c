@@ -11,18 +11,16 @@
 #include "ring/page.h"
 #include "ring/slot.h"
 #include "types/type_call.h"
-#include "wire/message.h"
 
 /* A batch with more keys is taken for a pipeline that a client library has wrapped in MULTI. */
 enum { SHORT_KEYS_MAX = 128 };
-/* Beyond these, a pipeline is not worth forwarding, or is no transaction while a member runs release 0.2.0. */
-enum { READING_KEYS_MAX = 65536, ONE_SLOT_ARGUMENTS_MAX = 65536, SLOTS_ARGUMENTS_MAX = 16384 };
+/* Beyond these, a pipeline is not worth forwarding. */
+enum { ONE_SLOT_ARGUMENTS_MAX = 65536, SLOTS_ARGUMENTS_MAX = 16384 };
 /* With more keys, BUSY probably means that the locks do not fit into the coordinators' memory. */
 enum { MANY_LOCKS = 1024 };
 
 /* What is known about the segment's commands so far. */
 struct survey {
-    bool is_upgraded; /* all members can commit across slots atomically */
     bool only_sets_and_reads;
     bool may_skip_read;
     bool is_in_one_slot;
@@ -32,7 +30,7 @@ struct survey {
     bool has_script;
     bool has_select;
     bool counts_listeners;
-    bool has_session_command; /* one that release 0.2.0 cannot run in a transaction */
+    bool has_session_command; /* one that is neither a script nor runs on copies */
     uint8_t first_database;
     size_t command_count; /* in the transaction */
     size_t argument_count;
@@ -181,7 +179,7 @@ static bool survey_command(struct call *call, struct survey *survey, struct segm
     uint8_t database = call->session->database;
     bool runs_anywhere = command_runs_script(command) || command_runs_on_copies(command);
     bool joins = runs_anywhere || command_blocks_on_keys(command) || selects_database(call, &database);
-    if (!joins && survey->is_upgraded && is_barrier(command)) {
+    if (!joins && is_barrier(command)) {
         return false;
     }
     survey->has_session_command = survey->has_session_command || !runs_anywhere;
@@ -245,16 +243,6 @@ static bool fits_message(const struct batch_plan *plan) {
     return buffer_size(&plan->encoded) <= LIMIT_VALUE_BYTES;
 }
 
-static enum batch_route route_before_upgrade(const struct call *exec, const struct survey *survey, bool is_pipeline) {
-    if (survey->has_session_command || !exec->front->port.all_speak(exec->front->port.self, PROTOCOL_WITH_GROUPS)) {
-        return BATCH_ONE_BY_ONE;
-    }
-    if (is_pipeline && survey->reads_several_keys) {
-        return survey->key_count <= READING_KEYS_MAX && !survey->has_invalid_key ? BATCH_HERE : BATCH_ONE_BY_ONE;
-    }
-    return !is_pipeline || is_long_on_few_keys(exec, survey) ? BATCH_FORWARDED : BATCH_ONE_BY_ONE;
-}
-
 static bool watches_other_slot(const struct call *exec, const struct survey *survey) {
     size_t count;
     const struct watched_key *watched = watched_keys(exec->session, exec->turn->arena, &count);
@@ -305,7 +293,7 @@ static void encode(struct call *exec, const struct survey *survey, struct batch_
     for (size_t i = 0; i < message.watched_count; i++) {
         has_several_keys = has_several_keys || !view_equal(message.watched[i].key, first);
     }
-    bool skips_read = survey->is_upgraded && survey->may_skip_read && message.watched_count == 0;
+    bool skips_read = survey->may_skip_read && message.watched_count == 0;
     plan->operation = (struct operation){
         .kind = OPERATION_PUT,
         .flags =
@@ -320,14 +308,11 @@ static void plan_segment(struct call *exec, const struct survey *survey, struct 
     struct segment *segment = &batch->segment;
     bool watches = exec->session->watched_count > 0;
     bool is_pipeline = !watches && !(looks_like_transaction(survey) && survey->key_count <= SHORT_KEYS_MAX);
-    plan->route =
-        survey->is_upgraded ? route_of(exec, survey, is_pipeline) : route_before_upgrade(exec, survey, is_pipeline);
+    plan->route = route_of(exec, survey, is_pipeline);
     if (plan->route != BATCH_ONE_BY_ONE) {
         encode(exec, survey, plan);
     }
-    if (!fits_message(plan) && !survey->is_upgraded) {
-        plan->route = BATCH_ONE_BY_ONE;
-    } else if (!fits_message(plan)) {
+    if (!fits_message(plan)) {
         plan->route = plan->route == BATCH_FORWARDED ? BATCH_HERE : plan->route;
         is_pipeline = !watches;
     }
@@ -336,9 +321,7 @@ static void plan_segment(struct call *exec, const struct survey *survey, struct 
     }
     /* A lock normally needs a write quorum. A batch that only reads must stay available with just a read quorum. */
     plan->operation.write_quorum = is_pipeline && !batch->has_writes ? 1 : 0;
-    segment->fallback = !is_pipeline                                ? FALLBACK_NEVER
-                        : survey->is_upgraded || !batch->has_writes ? FALLBACK_PAST_LIMITS
-                                                                    : FALLBACK_WITHOUT_QUORUM;
+    segment->may_fall_back = is_pipeline;
     segment->key_count = survey->key_count;
     segment->reads_several_keys = survey->reads_several_keys;
     segment->is_whole_batch = !batch->is_running && survey->command_count == batch->count;
@@ -353,11 +336,9 @@ static void plan_check(struct call *exec, struct batch_plan *plan) {
 }
 
 bool batch_plan(struct call *exec, struct batch_plan *ret_plan) {
-    struct front *front = exec->front;
     struct session *session = exec->session;
     struct segment *segment = &session->batch->segment;
     struct survey survey = {
-        .is_upgraded = front->port.all_speak(front->port.self, PROTOCOL_WITH_REDO),
         .only_sets_and_reads = true,
         .may_skip_read = true,
         .is_in_one_slot = true,

@@ -7,10 +7,7 @@
  *
  *     MULTI   FLUSHDB   SET a 1   INFO   INCR b   DBSIZE   EXEC
  *            |-------| |-----------------------| |------|
- *                       one transaction, then INFO
- *
- * While a member cannot commit across slots atomically, a batch is one segment. It is then a transaction only if
- * release 0.2.0 would have made it one. */
+ *                       one transaction, then INFO */
 #ifndef GRAMME_FRONT_BATCHES_H
 #define GRAMME_FRONT_BATCHES_H
 

@@ -13,8 +13,6 @@
 #include "ring/database.h"
 #include "ring/page.h"
 #include "wire/limit_errors.h"
-#include "wire/message.h"
-#include "base/redis_version.h"
 
 /* ---- replies at once ---- */
 
@@ -62,20 +60,6 @@ void call_expire_error(struct call *call) {
     char name[COMMAND_NAME_BYTES];
     size_t size = command_full_name(call->command, name);
     CALL_ERROR_OF(call, VIEW("ERR invalid expire time in '"), view_of(name, size), VIEW("' command"));
-}
-
-struct view front_redis_version(const struct front *front) {
-    bool is_upgraded = front->port.all_speak(front->port.self, PROTOCOL_WITH_REDIS_7_4);
-    return is_upgraded ? VIEW(REDIS_VERSION) : VIEW(REDIS_VERSION_DURING_UPGRADE);
-}
-
-bool call_awaits_upgrade(struct call *call) {
-    if (call->front->port.all_speak(call->front->port.self, PROTOCOL_WITH_REDIS_7_4)) {
-        return false;
-    }
-    call_error(call, VIEW("ERR a member of the cluster runs a version that does not support this command or option: "
-                          "upgrade all nodes first"));
-    return true;
 }
 
 /* Redis shows at most so much of what a client said, and nothing behind a zero byte. */

@@ -49,11 +49,6 @@ void call_subcommand_syntax_error(struct call *call);
 /* "ERR invalid expire time in 'set' command" */
 void call_expire_error(struct call *call);
 
-/* Returns true, with an error written, while a member lacks the commands that release 0.3.0 adds. */
-bool call_awaits_upgrade(struct call *call);
-/* The newest version of Redis whose commands the cluster accepts at the moment. */
-struct view front_redis_version(const struct front *front);
-
 static inline int call_protocol(const struct call *call) {
     return call->session->protocol;
 }

@@ -2,7 +2,6 @@
 
 #include "ring/database.h"
 #include "ring/slot.h"
-#include "wire/message.h"
 #include "wire/script_message.h"
 
 static void finish_joint(struct answer *answer) {
@@ -52,10 +51,10 @@ static bool find_keys(const struct call *call, struct view *keys, size_t *ret_co
     return count > 1 || goes_elsewhere(call);
 }
 
-bool joint_runs_here(const struct front *front, const struct view *keys, size_t count) {
+bool joint_runs_here(const struct view *keys, size_t count) {
     for (size_t i = 1; i < count; i++) {
         if (slot_of_key(keys[i]).value != slot_of_key(keys[0]).value) {
-            return front->port.all_speak(front->port.self, PROTOCOL_WITH_REDO);
+            return true;
         }
     }
     return false;
@@ -91,16 +90,9 @@ void joint_run_on_key(struct call *call) {
                     .kind = OPERATION_PUT, .flags = OPERATION_SCRIPT, .key = call->arguments[1], .value = encoded});
 }
 
-/* A node of release 0.2.0 lacks most forms of the STORE option, so the client's node runs them step by step. */
-static uint16_t protocol_for(const struct command *command) {
-    return command->later_keys.counted_by == KEY_AFTER_STORE ? PROTOCOL_WITH_REDIS_7_4 : PROTOCOL_WITH_GROUPS;
-}
-
 bool joint_run(struct call *call) {
-    struct front_port *port = &call->front->port;
     struct session *session = call->session;
-    if ((call->command->flags & COMMAND_JOINT) == 0 || session->is_on_copies ||
-        !port->all_speak(port->self, protocol_for(call->command))) {
+    if ((call->command->flags & COMMAND_JOINT) == 0 || session->is_on_copies) {
         return false;
     }
     struct view *keys = ARENA_ARRAY(call->turn->arena, struct view, call->count);
@@ -112,7 +104,7 @@ bool joint_run(struct call *call) {
         return true;
     }
     const uint32_t on_keys = message.key_count > 1 || goes_elsewhere(call) ? OPERATION_ON_KEYS : 0;
-    const uint32_t in_steps = joint_runs_here(call->front, keys, message.key_count) ? OPERATION_IN_STEPS : 0;
+    const uint32_t in_steps = joint_runs_here(keys, message.key_count) ? OPERATION_IN_STEPS : 0;
     const struct view encoded = encode_command(call, call->arguments, message);
     call_submit_with(call, &joint_kind, call->command->group != GROUP_STRING ? encoded : (struct view){0},
                      &(struct operation){

@@ -98,8 +98,7 @@ enum key_event front_label_operation(const struct front *front, const struct com
     } else if (operation->kind == OPERATION_READ && (front->notify_flags & NOTIFY_KEY_MISS) != 0) {
         event = reports_misses(command) ? KEY_EVENT_KEYMISS : KEY_EVENT_NONE;
     }
-    return event != KEY_EVENT_NONE && front->port.all_speak(front->port.self, PROTOCOL_WITH_EVENTS) ? event
-                                                                                                    : KEY_EVENT_NONE;
+    return event;
 }
 
 /* ---- messages ---- */

@@ -55,9 +55,6 @@ void front_report_finish(struct front *front, struct buffer *reply, size_t start
 /* ---- at the client's node ---- */
 
 enum script_reporting report_wanted(const struct front *front) {
-    if (!front->port.all_speak(front->port.self, PROTOCOL_WITH_SCRIPT_REPORTS)) {
-        return SCRIPT_REPORTS_NOTHING;
-    }
     return front->monitoring != 0 ? SCRIPT_REPORTS_COMMANDS : SCRIPT_REPORTS_EVENTS;
 }
 

@@ -105,7 +105,6 @@ struct flight {
     uint32_t generation; /* in the token, so that a token answers once */
     uint32_t next_free;
     enum flight_access access;
-    bool has_client; /* in its operation */
     struct blob tracked_key;
     bool reserves_for_write;
     size_t reserved_bytes;       /* for its result (postponed.h) */
@@ -129,17 +128,10 @@ void flight_end(struct flights *flights, struct flight *flight);
 /* Where a queued command runs (batches.h). */
 enum command_place { PLACE_SESSION, PLACE_TRANSACTION };
 
-/* When the commands of a transaction that has written nothing run one by one instead. */
-enum segment_fallback {
-    FALLBACK_NEVER,
-    FALLBACK_PAST_LIMITS,
-    FALLBACK_WITHOUT_QUORUM, /* also then, because the locks of release 0.2.0 always need a read quorum */
-};
-
 struct segment {
     struct buffer places;  /* a byte for each command that has not been answered; empty: not planned yet */
     struct buffer replies; /* of those commands that ran in the transaction */
-    enum segment_fallback fallback;
+    bool may_fall_back;    /* past the limits of a transaction, its commands run one by one */
     size_t key_count;
     uint8_t database;    /* after the transaction */
     bool is_whole_batch; /* the transaction's reply is that of EXEC */

@@ -28,7 +28,7 @@ enum thread_question {
     THREAD_TEXTS_KNOWN, /* names: a byte for each, 1 if the text is there */
     THREAD_DENIALS,     /* what users were refused (denials.h) */
     THREAD_DENIALS_RESET,
-    THREAD_KILL_SCRIPTS, /* u8 1 if there were any; from PROTOCOL_WITH_LONG_SCRIPTS on */
+    THREAD_KILL_SCRIPTS, /* u8 1 if there were any */
     THREAD_SHIPPING,     /* a shipping_poll; the shard answers, not its front (regions/shipping_report.h) */
     THREAD_KILL_FUNCTIONS,
     THREAD_LONG_FUNCTION,  /* commands/functions.h */

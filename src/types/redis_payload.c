@@ -71,10 +71,6 @@ _Static_assert(RDB_FIELD_EXPIRY_MS_MAX <= FIELD_EXPIRY_MS_MAX, "every expiry tim
 
 static bool add_field(struct builder *builder, struct view name, struct view bytes, struct wall_time expires_at) {
     struct collection *hash = collection_for(builder, RDB_HASH);
-    if (expires_at.ms != 0 && builder->context->writes_old_format) {
-        builder->error = FIELD_TTLS_NEED_UPGRADE;
-        return false;
-    }
     return reserve(builder, name.size + bytes.size) &&
            rdb_expect(&builder->reader, collection_set_expiring(hash, name, bytes, expires_at));
 }
@@ -107,10 +103,7 @@ static bool add_element(void *self, const struct rdb_element *element) {
 
 static bool reserve_records(struct builder *builder, size_t count, struct view group, struct view consumer) {
     enum { RECORD_BYTES = 64 };
-    if (builder->context->writes_old_format) {
-        builder->error =
-            "ERR consumer groups are not available while a member runs an older release; upgrade all nodes first";
-    } else if (group.size > GROUP_NAME_BYTES_MAX || consumer.size > GROUP_NAME_BYTES_MAX) {
+    if (group.size > GROUP_NAME_BYTES_MAX || consumer.size > GROUP_NAME_BYTES_MAX) {
         builder->error = "ERR the name of a consumer group or a consumer is longer than 512 bytes";
     }
     return builder->error == NULL && reserve(builder, count * (RECORD_BYTES + group.size + consumer.size));
@@ -155,7 +148,7 @@ static bool add_stream(void *self, const struct rdb_stream *stream) {
         stream_mark_last(elements, from_rdb_id(stream->last_id));
     }
     bool has_statistics = statistics.removed > 0 || stream_id_compare(statistics.max_deleted, STREAM_ID_MIN) > 0;
-    if (has_statistics && !builder->context->writes_old_format) {
+    if (has_statistics) {
         stream_set_statistics(elements, statistics);
     }
     builder->value.has_groups = stream->group_count > 0;

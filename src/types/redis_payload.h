@@ -18,8 +18,7 @@ struct payload_context {
     struct wall_time now; /* with `rng`, for the positions of a list's items */
     struct rng *rng;
     struct arena *arena;
-    size_t command_bytes;   /* the memory that one command may use; a collection of 16 MiB is accepted in any case */
-    bool writes_old_format; /* a member's release has no consumer groups and no field TTLs */
+    size_t command_bytes; /* the memory that one command may use; a collection of 16 MiB is accepted in any case */
 };
 
 /* Returns NULL, or the error for the client. */

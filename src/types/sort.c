@@ -53,10 +53,10 @@ bool sorting_read(struct type_call *call, size_t first, bool may_store, struct s
     return true;
 }
 
-/* Only a node of release 0.2.0 sends patterns to the coordinator. */
+/* The client's node resolves patterns, because they name other keys. */
 static bool read_sorting(struct type_call *call, bool stores, struct sorting *ret) {
     if (sorting_read(call, stores ? 3 : 2, stores, ret) && (ret->by.size > 0 || ret->get_pattern_count > 0)) {
-        type_error(call, VIEW("ERR BY and GET patterns need release 0.3.0: upgrade all nodes first"));
+        type_error(call, VIEW("ERR internal error: BY and GET patterns cannot run at the coordinator"));
     }
     return !call->has_failed;
 }

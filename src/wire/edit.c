@@ -219,11 +219,6 @@ static const char *apply_to_log(enum edit_kind kind, struct reader reader, const
 
 /* ---- all kinds ---- */
 
-uint16_t edit_protocol(struct view edit) {
-    bool is_later = edit.size > 0 && edit.data[0] >= EDIT_ELEMENTS;
-    return is_later ? PROTOCOL_WITH_ELEMENTS : PROTOCOL_WITH_EDITS;
-}
-
 bool edit_is_of_bits(struct view edit) {
     return edit.size > 0 && edit.data[0] == EDIT_FIELDS;
 }

@@ -15,8 +15,6 @@
 #include "base/hyperloglog.h"
 #include "wire/key_event.h"
 
-enum { PROTOCOL_WITH_EDITS = 3 /* versions of the protocol between nodes (wire/message.h) */ };
-
 enum field_verb { FIELD_GET, FIELD_SET, FIELD_ADD, FIELD_VERB_COUNT };
 
 struct field_step {
@@ -34,8 +32,6 @@ void edit_write_float(struct buffer *edit, struct view text);
 void edit_write_elements(struct buffer *edit, const struct view *elements, size_t count);
 void edit_write_log(struct buffer *edit, const struct hyperloglog *log);
 
-/* What all members must speak before it is sent: who speaks less does not know its kind. */
-uint16_t edit_protocol(struct view edit);
 /* Whether the edit is a SETBIT or a BITFIELD. */
 bool edit_is_of_bits(struct view edit);
 /* Whether it is a PFMERGE. */

@@ -1,4 +1,4 @@
-/* The messages of keyspace notifications, from PROTOCOL_WITH_EVENTS on. Neither is answered. */
+/* The messages of keyspace notifications. Neither is answered. */
 #ifndef GRAMME_WIRE_EVENT_MESSAGE_H
 #define GRAMME_WIRE_EVENT_MESSAGE_H
 

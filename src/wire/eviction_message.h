@@ -1,4 +1,4 @@
-/* What the replicas of a cache tell each other, from PROTOCOL_WITH_EVICTION on. Neither message is answered, and no
+/* What the replicas of a cache tell each other. Neither message is answered, and no
  * guarantee depends on its arrival. */
 #ifndef GRAMME_WIRE_EVICTION_MESSAGE_H
 #define GRAMME_WIRE_EVICTION_MESSAGE_H

@@ -21,8 +21,8 @@ enum proof_aim {
     PROOF_REAPS,   /* the whole object: it is exactly this one, and deleted or expired */
     PROOF_PRUNES,  /* an entry of its vector: all of it is covered, none of it borne, and its actor is not the prover's
                     */
-    PROOF_STABLE,  /* a collection part is unchanged, so it may forget (orset/upkeep.h); from PROTOCOL_WITH_TREES on */
-    PROOF_EQUAL,   /* all regions have the same hash, so its expired fields may go; from PROTOCOL_WITH_TREES on */
+    PROOF_STABLE,  /* a collection part is unchanged, so it may forget (orset/upkeep.h) */
+    PROOF_EQUAL,   /* all regions have the same hash, so its expired fields may go */
     PROOF_EXPIRED, /* a collection hides the elements born before a time; from PROTOCOL_WITH_TTL_CLAIMS on */
     PROOF_AIMS,
 };

@@ -8,8 +8,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { PROTOCOL_WITH_EVENTS = 10 };
-
 /* In the order in which CONFIG GET lists their letters. */
 enum notify_flag {
     NOTIFY_GENERIC = 1 << 0,

@@ -25,9 +25,6 @@
     "work per call, or raise that setting"
 #define LIMIT_ERROR_LUA_VALUE                                                                                          \
     "ERR a Lua string or table would be larger than 64 MiB; nothing was written. Keep the data in smaller parts"
-#define LIMIT_ERROR_OLD_MEMBER                                                                                         \
-    "ERR the transaction takes too long, or uses more than 4096 keys, while a member of the cluster runs release "     \
-    "0.2.0; nothing was written. Do less work per call, or upgrade all nodes"
 #define LIMIT_ERROR_SLOT_WRITES                                                                                        \
     "ERR the transaction's writes to one slot together are larger than 95 MiB; nothing was written. Split the "        \
     "transaction"

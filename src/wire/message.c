@@ -51,10 +51,8 @@ void message_encode_hello(struct buffer *buffer, const struct message_hello *mes
     write_bytes(buffer, view_of(message->to.bytes, sizeof(message->to.bytes)));
     floors_encode_rest(buffer, &message->flushed);
     write_u64(buffer, message->tables[TABLE_USERS]);
-    if (message->version >= PROTOCOL_WITH_RELEASE) {
-        release_encode(buffer, &message->release);
-        write_table_versions(buffer, message->tables);
-    }
+    release_encode(buffer, &message->release);
+    write_table_versions(buffer, message->tables);
     frame_end(buffer, frame);
 }
 
@@ -88,9 +86,9 @@ bool message_decode_hello(struct view body, struct message_hello *ret_message) {
     }
     message.flushed = floors_decode_rest(&reader, flushed);
     message.tables[TABLE_USERS] = reader_left(&reader) >= sizeof(uint64_t) ? read_u64(&reader) : 0;
-    bool has_release = message.version >= PROTOCOL_WITH_RELEASE && reader_left(&reader) >= RELEASE_BYTES;
-    message.release = has_release ? release_decode(&reader) : release_of_protocol(message.version);
-    if (has_release) {
+    /* The shorter handshake of an older release is decoded too, so that its refusal can name the cause. */
+    if (reader_left(&reader) >= RELEASE_BYTES) {
+        message.release = release_decode(&reader);
         read_table_versions(&reader, message.tables);
     }
     /* A later protocol may append: only what this version knows is required. */

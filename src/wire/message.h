@@ -20,55 +20,16 @@
  * messages a version knows exactly its own fields, so what a later one appended must not be sent to it: encoders are
  * told the link's version, and decoders refuse what is not of it. A message of an unknown kind is passed over.
  *
- *      1   all else
- *      2   counters and resets in objects and contexts, additions among operations. None is made while a member is
- *          known to speak less; once there are any, who speaks less cannot read their keys.
- *      3   databases beside the first (ring/database.h): none can be chosen while a member is known to speak less.
- *      4   elements in objects (version/element.h), and the commands on them. None is made while a member is known to
- *          speak less; once there are any, who speaks less cannot read their keys.
- *      5   transactions: keys that are held for who asks (wire/group_message.h), and GROUP. None is asked for while a
- *          member is known to speak less.
- *      6   the table of users (members/users.h). It can't be changed while a member is known to speak less; once it
- *          was, who speaks less is refused, since anybody could come in by it.
- *      7   pages of large collections (ring/page.h). No collection is split while a member is known to speak less;
- *          once there is one, who speaks less cannot read it.
- *      8   runs of items, which share a page (ring/page.h). None is made until each member was heard to speak it; once
- *          there is one, who speaks less looks for its items in other pages. And the root of a hash tree is the sum of
- *          its segments, not their hash (shared/hash_tree.h).
- *      9   the floor of a large collection (version/object.h). None is set until each member was heard to speak it;
- *          once there is one, who speaks less cannot read that key.
- *      10  everything that release 0.3.0 adds. Each addition has its own PROTOCOL_WITH_ name below.
- *      11  everything that is new since release 0.3.0, likewise.
+ *      10  release 0.3.0. Releases before it are refused.
+ *      11  everything that is new since release 0.3.0. Each addition has its own PROTOCOL_WITH_ name.
  *      12  PING and PONG tell the requests that their sender has under way. Spoken by gramme-next, which exists to show
  *          that an upgrade works, and by some nodes of the simulator; the next change of the protocol takes its place.
  */
 enum {
-    PROTOCOL_VERSION_LEAST = 1,
+    PROTOCOL_VERSION_LEAST = 10,
     PROTOCOL_VERSION = 11,
     PROTOCOL_VERSION_NEXT = 12,
-    PROTOCOL_WITH_COUNTERS = 2,
-    PROTOCOL_WITH_DATABASES = 3,
-    PROTOCOL_WITH_ELEMENTS = 4,
-    PROTOCOL_WITH_GROUPS = 5,
-    PROTOCOL_WITH_USERS = 6,
-    PROTOCOL_WITH_PAGES = 7,
-    PROTOCOL_WITH_RUNS = 8,
-    PROTOCOL_WITH_SUMS = 8,
-    PROTOCOL_WITH_FLOORS = 9,
-    PROTOCOL_WITH_RELEASE = 10,        /* HELLO names the release of its sender */
-    PROTOCOL_WITH_REPLICA_STATES = 10, /* wire/recovery_message.h */
-    PROTOCOL_WITH_SCRIPT_REPORTS = 10, /* a script's reply can carry its log lines, commands and ACL denials */
-    PROTOCOL_WITH_REDO = 10,           /* OPERATION_REDO, OPERATION_MERGE, and a SETTLE that is decided */
-    PROTOCOL_WITH_LONG_SCRIPTS = 10,   /* locks can be renewed (wire/transfer_message.h); SCRIPT KILL */
-    PROTOCOL_WITH_REDIS_7_4 = 10,      /* coordinators run the commands and options that came after Redis 7.0 */
-    PROTOCOL_WITH_TTL_CLAIMS = 11,     /* orset/ttl_claims.h, and PROOF_EXPIRED */
-    PROTOCOL_WITH_TREES = 10,          /* objects with a collection part, and wire/catch_up_message.h */
-    PROTOCOL_WITH_READ_BATCHES = 10,   /* wire/compare_message.h */
-    PROTOCOL_WITH_EVICTION = 10,       /* budgets of keyspaces, lifetimes of objects, wire/eviction_message.h */
-    PROTOCOL_WITH_ABSTENTIONS = 10,    /* MESSAGE_CONSENSUS_ABSTAINS */
-    PROTOCOL_WITH_TABLES = 10,         /* MESSAGE_OF_TABLE, and calls of functions */
-    PROTOCOL_WITH_REGIONS = 10,
-    PROTOCOL_WITH_MOVE_WAITS = 10, /* OPERATION_FOR_MOVE; a blocked client waits on past a key of another type */
+    PROTOCOL_WITH_TTL_CLAIMS = 11, /* orset/ttl_claims.h, and PROOF_EXPIRED */
 };
 
 /* What both ends speak; 0: there is none. */
@@ -124,7 +85,7 @@ struct message_hello {
     struct witnessed remembered;  /* of the receiver's store (members/witness.h); store 0: nothing */
     struct node_id to;            /* the node that is meant; zero: any node */
     uint64_t tables[TABLE_COUNT]; /* the sender's versions; a later table of users follows */
-    struct release release;       /* that the sender runs; inferred from `version` if the sender does not send it */
+    struct release release;       /* that the sender runs */
 };
 
 /* Beyond any that counting reaches: a number from a damaged or hostile word must not exhaust those that follow. */
@@ -145,7 +106,7 @@ enum put_flag {
     PUT_HINT = 1 << 2,      /* to a fallback: keep it for the owner `hint_for`, who is out of reach */
     PUT_HANDOFF = 1 << 3,   /* a hint on its way home: the answer lets a copy be deleted, so it means fsynced */
     PUT_CHANGE = 1 << 4,    /* what a command changed of a collection: only for who holds what it was, `before` */
-    PUT_PATIENT = 1 << 5,   /* the answer may leave with others; from PROTOCOL_WITH_PAGES on */
+    PUT_PATIENT = 1 << 5,   /* the answer may leave with others */
 };
 
 struct message_put {

@@ -1,4 +1,4 @@
-/* How a transaction asks the holder of a lock for tree nodes (coordinator/node_reads.h). From PROTOCOL_WITH_TREES on.
+/* How a transaction asks the holder of a lock for tree nodes (coordinator/node_reads.h).
  *
  *      request = u64 generation, u64 hash of the header, varint id*
  *      answer  = (varint id, sized node)*          an empty node is missing */

@@ -4,7 +4,7 @@
 
 #define OLD_FORMAT_AWAITS_UPGRADE                                                                                      \
     "BUSY this large collection is in the format of release 0.2.0, and is converted when all nodes have been "         \
-    "upgraded; nothing was done"
+    "upgraded and have connected; nothing was done"
 #define OLD_FORMAT_BEING_CONVERTED                                                                                     \
     "BUSY this large collection is being converted from the format of release 0.2.0; nothing was done. Retry shortly"
 

@@ -23,7 +23,7 @@ enum operation_kind {
     OPERATION_SETTLE = 11, /* `value` says what became of keys that `target` holds (wire/group_message.h); `key` is one
                               of them */
     OPERATION_TABLE = 12,  /* `value` changes the cluster table that `offset` names (wire/table_id.h); has no key */
-    /* From PROTOCOL_WITH_REDO on (transactions/redo.h). REDO: `target` stores or drops a redo record, as `offset` says
+    /* See transactions/redo.h. REDO: `target` stores or drops a redo record, as `offset` says
      * (wire/redo_message.h). MERGE: `value` is the delta of an entry, `addend` the timestamp of its lock, and `context`
      * the record's epoch. */
     OPERATION_REDO = 13,
@@ -34,7 +34,7 @@ enum operation_kind {
 enum operation_flag {
     OPERATION_PLAIN = 1 << 0,       /* PUT: replaces all that its coordinator has; else it follows `context` alone */
     OPERATION_TOMBSTONE = 1 << 1,   /* PUT: deletes */
-    OPERATION_IF_ABSENT = 1 << 2,   /* PUT: SET NX. RESTORE, from PROTOCOL_WITH_TREES on: GRAMME.RESTORE NX */
+    OPERATION_IF_ABSENT = 1 << 2,   /* PUT: SET NX. RESTORE: GRAMME.RESTORE NX */
     OPERATION_IF_PRESENT = 1 << 3,  /* PUT: SET XX; DEL */
     OPERATION_RETURN_OLD = 1 << 4,  /* PUT: SET GET; the object before */
     OPERATION_KEEP_EXPIRY = 1 << 5, /* PUT: SET KEEPTTL */
@@ -43,7 +43,7 @@ enum operation_flag {
     OPERATION_EDIT =
         1 << 12, /* PUT without PLAIN: SETBIT, INCRBYFLOAT; as SPLICE, and `value` says how (wire/edit.h) */
     OPERATION_GIVES_WAY = 1 << 13, /* PUT that deletes what `context` names: whatever else was written is shown rather
-                                      than this; from PROTOCOL_WITH_EDITS on */
+                                      than this */
     OPERATION_ON_TYPE = 1 << 14, /* READ, or PUT without PLAIN: `value` is a command on a collection, with its arguments
                                     (types/type_call.h); the answer's object is its reply */
     OPERATION_WAITS = 1 << 15,  /* READ with ON_TYPE that tells 0: it is answered when the key gets an element, or after
@@ -60,33 +60,32 @@ enum operation_flag {
     OPERATION_AT_FIRST = 1 << 20, /* READ: of a large collection what only the first owner in reach is sure of */
     OPERATION_ON_CLOCK =
         1 << 21, /* INSPECT: the clock of the key's shard there is to pass the time in `addend`; the answer's object is
-                    its own time. UNCHANGED: it has, but would not after a restart yet. From PROTOCOL_WITH_FLOORS on */
+                    its own time. UNCHANGED: it has, but would not after a restart yet. */
     OPERATION_SETS_FLOOR = 1 << 22, /* PLAIN PUT of a large collection's root: all elements of before it are deleted */
     /* With WAITS: the client will move the item to another list. PUT: a step of a woken client, which the reply to a
-     * push is waiting for. See queues/held_replies.h. From PROTOCOL_WITH_MOVE_WAITS on. */
+     * push is waiting for. See queues/held_replies.h. */
     OPERATION_FOR_MOVE = 1 << 23,
     /* With SCRIPT or HOLD: the transaction only adds or replaces values. Like a plain SET, it goes on if fewer than R
-     * copies can be read. Only an INSPECT has ON_CLOCK, so the two share a bit. From PROTOCOL_WITH_REDO on. */
+     * copies can be read. Only an INSPECT has ON_CLOCK, so the two share a bit. */
     OPERATION_MAY_SKIP_READ = OPERATION_ON_CLOCK,
     /* With ON_KEYS: an EXEC that its session can also run command by command (front/batches.h). It runs in the
      * session's own shard, so it is never sent anywhere, and no lost message leaves a read in doubt. */
     OPERATION_MAY_FALL_BACK = 1 << 24,
-    /* INSPECT: `value` asks for tree nodes (coordinator/node_reads.h). From PROTOCOL_WITH_TREES on. */
+    /* INSPECT: `value` asks for tree nodes (coordinator/node_reads.h). */
     OPERATION_OF_NODES = 1 << 25,
     /* With SCRIPT or HOLD: the script has the flag allow-oom, so `maxmemory` does not stop its writes. Only an INSPECT
-     * has OF_NODES, so the two share a bit. From PROTOCOL_WITH_EVICTION on. */
+     * has OF_NODES, so the two share a bit. */
     OPERATION_ALLOWS_OOM = OPERATION_OF_NODES,
     /* PUT: moves the counters of the key's elements into its collection part (upgrade/conversion.h). With ON_KEYS it
-     * is a transaction of its own. It is sent only as a change in a SETTLE, from PROTOCOL_WITH_TREES on. */
+     * is a transaction of its own. It is sent only as a change in a SETTLE. */
     OPERATION_CONVERTS = 1 << 26,
     /* PUT: one step of the writes that this replica's collection part owes (orset/write.h). Never sent. */
     OPERATION_UPKEEP = 1 << 27,
-    /* The key's coordinator has forwarded it, so it is not forwarded again (coordinator/delegation.h). From
-     * PROTOCOL_WITH_TREES on. */
+    /* The key's coordinator has forwarded it, so it is not forwarded again (coordinator/delegation.h). */
     OPERATION_DELEGATED = 1 << 28,
     /* With ON_KEYS: the transaction may take many steps (transactions/transfer.h). It runs in the session's own shard,
      * so that no other node gives up waiting for it. INSPECT: `value` is one of those steps. A change in a SETTLE:
-     * `value` installs their result (wire/transfer_message.h). From PROTOCOL_WITH_TREES on. */
+     * `value` installs their result (wire/transfer_message.h). */
     OPERATION_IN_STEPS = 1 << 29,
     /* PUT, or READ in a script: `value` is a recipe (types/recipe.h). Never sent. */
     OPERATION_BY_RECIPE = 1 << 30,
@@ -167,7 +166,7 @@ static inline struct result result_refused(enum reason reason, struct view error
 uint64_t sole_holder_bit(struct node_id node);
 
 /* Evicts a pinned key (coordinator/eviction.h). With EXPIRY_SOME, the key must have a TTL. No client's command has all
- * of these flags. From PROTOCOL_WITH_EVICTION on. */
+ * of these flags. */
 enum { OPERATION_EVICTS = OPERATION_TOMBSTONE | OPERATION_IF_PRESENT | OPERATION_GIVES_WAY };
 
 static inline bool operation_evicts(const struct operation *operation) {

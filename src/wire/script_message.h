@@ -13,7 +13,7 @@ struct watched_key {
     struct view key; /* its stored name (ring/database.h) */
     uint64_t print;
     union {
-        /* When it was watched, for a hash with fields that have yet to expire (from PROTOCOL_WITH_TREES on), or 0. */
+        /* When it was watched, for a hash with fields that have yet to expire, or 0. */
         uint64_t since_ms;
         /* If `print` is 0: a write with this timestamp or a later one is a change. 0 before
          * PROTOCOL_WITH_ABSENT_WATCHES. */
@@ -29,7 +29,7 @@ enum script_kind {
     SCRIPT_IN_LUA,
     SCRIPT_BATCH,    /* EXEC: the reply is an array of theirs */
     SCRIPT_COMMAND,  /* one that changes a key by what others hold */
-    SCRIPT_FUNCTION, /* FCALL: the text is the name of the function; from PROTOCOL_WITH_TABLES on */
+    SCRIPT_FUNCTION, /* FCALL: the text is the name of the function */
 };
 
 /* What the client's node wants in the script's report (wire/script_report.h). */
@@ -48,14 +48,12 @@ struct script_message {
     uint8_t protocol; /* the client's, of RESP */
     uint8_t database; /* likewise */
     bool is_read_only;
-    /* From PROTOCOL_WITH_GROUPS on: */
     enum script_kind kind;
     const struct watched_key *watched;
     size_t watched_count;
-    /* From PROTOCOL_WITH_USERS on, and whoever speaks less refuses it: the rules of the user whose script it is
-     * (users/user.h), without passwords; empty: he may do all. */
+    /* The rules of the script's user (users/user.h), without passwords. Empty: the user may do everything. */
     struct view rights;
-    /* From PROTOCOL_WITH_SCRIPT_REPORTS on. That of a batch applies to the scripts in it. */
+    /* That of a batch applies to the scripts in it. */
     enum script_reporting reporting;
     uint64_t functions_version; /* SCRIPT_FUNCTION: of the table at the client's node */
 };

@@ -1,6 +1,6 @@
 /* What one node asks another of the partitions that both know, so that a client that knows one address is told of the
  * whole cluster (queries/census.h): the value of an OPERATION_LIST that goes over a link, and the object of its
- * result. New with PROTOCOL_WITH_SHARES: it is not sent on a link that speaks less.
+ * result.
  *
  * The answer to a share_ask is a row of sized shares, one of each shard that was asked. */
 #ifndef GRAMME_WIRE_SHARE_MESSAGE_H
@@ -8,8 +8,6 @@
 
 #include "base/codec.h"
 #include "version/object.h"
-
-enum { PROTOCOL_WITH_SHARES = 3 };
 
 /* The first byte; those of struct listing_ask are others. */
 enum share_question {

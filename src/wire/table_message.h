@@ -9,7 +9,7 @@
 enum table_message_kind {
     MESSAGE_TABLE = 106,          /* a version that the receiver lacks */
     MESSAGE_TABLE_PROGRESS = 107, /* which version the sender has */
-    MESSAGE_OF_TABLE = 195,       /* u8 table, u8 kind, then the body of that kind; from PROTOCOL_WITH_TABLES on */
+    MESSAGE_OF_TABLE = 195,       /* u8 table, u8 kind, then the body of that kind */
     MESSAGE_TABLE_CHECK = 196,    /* whether a version is the latest; only inside a MESSAGE_OF_TABLE */
 };
 

@@ -1,11 +1,11 @@
-/* The formats of client-side caching (docs/internals/tracking.md). All need PROTOCOL_WITH_TRACKING. */
+/* The formats of client-side caching (docs/internals/tracking.md). */
 #ifndef GRAMME_WIRE_TRACKING_MESSAGE_H
 #define GRAMME_WIRE_TRACKING_MESSAGE_H
 
 #include "base/codec.h"
 #include "base/limits.h"
 
-enum { PROTOCOL_WITH_TRACKING = 10, MESSAGE_TRACKING = 180 };
+enum { MESSAGE_TRACKING = 180 };
 
 /* ---- addresses ---- */
 

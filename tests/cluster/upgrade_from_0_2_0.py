@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""Upgrades from the real release 0.2.0, whose program GRAMME_0_2_0 names. `make upgrading` builds it and runs this."""
+"""Upgrades from the real release 0.2.0, with all nodes stopped or through 0.3.0. GRAMME_0_2_0 and GRAMME_0_3_0 name the
+two programs. `make upgrading` builds them and runs this."""
 
 import contextlib
 import itertools
@@ -12,14 +13,14 @@ import time
 
 from harness import BINARY, Cluster, ReplyError, encode, eventually, replies, run_tests
 from members import grow
-from old_collections import (LIVE_KEYS, Histories, contents, element, fill, is_busy, patiently, reference_node,
-                             unordered)
+from old_collections import LIVE_KEYS, Histories, contents, element, fill, is_busy, patiently
 from rolling import wait_healthy
 from test_backup import DAY_MS, Folder, address, back_up
 from test_old_data import await_purge, has_counted_hints, say, total
 from test_stored_streams import ALONE, add, ask, is_marked, numbers_of, replicas_agree
 
 OLD = os.environ["GRAMME_0_2_0"]
+BETWEEN = os.environ.get("GRAMME_0_3_0")
 SETTINGS = {"exchange-period-ms": 1000, "partitions": 16, "deadline-ms": 5000}
 KINDS = ("hash", "set", "zset", "list")
 
@@ -105,124 +106,19 @@ def test_a_flush_and_a_new_member_during_the_conversion():
         await_purge(cluster, LIVE_KEYS + 1)
 
 
-# ---- a mixed cluster ----
-
-def commands_on(kind, key, n):
-    """Each item is sent on one connection. `n` differs for each use, and is below 100."""
-    new, small = f"new {n}", f"small {n}"
-    script = ("EVAL", "return redis.call(unpack(ARGV))", 1, key)
-    two_keys = ("EVAL", "redis.call('INCR', KEYS[1]) return redis.call(unpack(ARGV))", 2, small, key)
-    length, write, others = {
-        "hash": (("HLEN", key), ("HSETNX", key, "in script " + new, 1), [
-            ("HSET", key, new, 1, n, "changed"), ("HINCRBY", key, "sum", 2), ("HINCRBYFLOAT", key, "float", 0.5),
-            ("HDEL", key, 100 + n), ("HGET", key, n), ("HMGET", key, n, new, "none"), ("HSTRLEN", key, 230),
-            ("HEXISTS", key, 100 + n), ("HRANDFIELD", key, 0), ("HGETALL", key), ("HKEYS", key)]),
-        "set": (("SCARD", key), ("SADD", key, "in script " + new), [
-            ("SADD", key, new, element(249)), ("SREM", key, element(n)), ("SISMEMBER", key, new), ("SMEMBERS", key),
-            ("SADD", "few " + new, new, "other"), ("SINTER", key, "few " + new), ("SUNION", key, "few " + new),
-            ("SMOVE", key, "few " + new, element(100 + n)), ("SINTERSTORE", "common " + new, key, "few " + new)]),
-        "zset": (("ZCARD", key), ("ZADD", key, 2000 + n, "in script " + new), [
-            ("ZADD", key, 1000 + n, new), ("ZINCRBY", key, 0.5, new), ("ZRANK", key, new), ("ZSCORE", key, new),
-            ("ZRANGE", key, 0, 3, "WITHSCORES"), ("ZCOUNT", key, 100, 5000), ("ZPOPMIN", key), ("BZPOPMIN", key, 5),
-            ("ZREMRANGEBYRANK", key, 5, 6), ("ZRANGEBYSCORE", key, 1000, "+inf"), ("ZREM", key, element(200 + n))]),
-        "list": (("LLEN", key), ("RPUSH", key, "in script " + new), [
-            ("RPUSH", key, new), ("LPUSH", key, new), ("LINDEX", key, 0), ("LPOP", key), ("BLPOP", key, 5),
-            ("LRANGE", key, -3, -1), ("LSET", key, 2, new), ("LTRIM", key, 1, -1), ("LMOVE", key, key, "LEFT", "RIGHT"),
-            ("BLMOVE", key, "moved " + new, "LEFT", "LEFT", 5), ("LRANGE", "moved " + new, 0, -1), ("GET", key)]),
-    }[kind]
-    yield from ([words] for words in [*others, length, (*script, *write), (*two_keys, *length), length, ("TYPE", key),
-                                      ("PEXPIREAT", key, 4102444800000 + n), ("PEXPIRETIME", key), ("PERSIST", key)])
-    yield [("COPY", key, "copy " + new), (length[0], "copy " + new)]
-    yield [("RENAME", "copy " + new, "renamed " + new), (length[0], "renamed " + new), ("DEL", "renamed " + new)]
-    yield from ([words] for words in [("DUMP", key), ("MEMORY", "USAGE", key), ("OBJECT", "ENCODING", key)])
-    yield [("MULTI",), write, ("INCR", small), length, ("EXEC",)]
-    yield [("MULTI",), length, ("GET", small), ("EXEC",)]
-
-
-def outcome(node, commands):
-    found = replies(node, [encode(*words) for words in commands])
-    reply = next((reply for reply in found if isinstance(reply, ReplyError)), found[-1])
-    if isinstance(reply, ReplyError):
-        return str(reply)
-    return type(reply) if commands[-1][0] in ("DUMP", "MEMORY") else unordered(commands[-1][0], reply)
-
-
-def key_with_releases(cluster, prefix, pattern):
-    """A key whose replicas run these programs, in their order of preference."""
-    return next(key for key in (f"{prefix} {number}" for number in range(1000))
-                if [node.binary for node in cluster.replicas_and_others(key)[0]][:len(pattern)] == pattern)
-
-
-def test_a_mixed_cluster_serves_paged_collections_through_every_node():
-    with old_cluster(4, {**SETTINGS, "partitions": 64}) as cluster, reference_node() as reference:
-        nodes, oracle = cluster.nodes, reference.nodes[0]
-        for node in nodes[:2]:
-            node.binary = BINARY
-        keys = [(kind, key_with_releases(cluster, f"{kind} {index}", pattern))
-                for kind in KINDS for index, pattern in enumerate(([OLD], [BINARY, OLD], [BINARY, BINARY]))]
-        for (kind, key), node in itertools.product(keys, (nodes[0], oracle)):
-            run(node, fill(kind, key, range(300)))
-        for node in nodes[:2]:
-            restart(node, BINARY)
+def test_a_node_that_skips_0_3_0_is_refused_and_can_go_back():
+    with old_cluster(3, SETTINGS) as cluster:
+        nodes = cluster.nodes
+        run(nodes[0], fill("zset", "paged", range(300)))
+        wanted = contents(nodes[0], "paged")
+        for node in nodes:
             wait_healthy(node)
-        wrong, refused = [], 0
-        for n, ((kind, key), node) in enumerate(itertools.product(keys, nodes)):
-            for commands in commands_on(kind, key, n):
-                found = outcome(node, commands)
-                if str(found).startswith(("BUSY", "NOREPLICAS")) and shares_partition(cluster, key, commands):
-                    refused += 1
-                    continue
-                if found != (wanted := outcome(oracle, commands)):
-                    wrong.append(f"{commands}"[:90] + f" at node {node.index}: {found!r:.100}, not {wanted!r:.40}")
-        assert not wrong, "\n".join([f"{len(wrong)} wrong replies", *wrong[:40]])
-        print(f"{refused} transactions were refused because their keys share a partition")
-        assert is_busy(replies(nodes[0], [encode("WATCH", keys[0][1])])[0])
-        for node, (_, key) in zip(nodes, keys[-4:]):
-            for target in (node, oracle):
-                run(target, [("SET", key, "string")] if node.index % 2 else [("DEL", key), ("RPUSH", key, "again")])
-        check_wakes_blocked_client(nodes, keys[-2][1])
-        run(oracle, [("DEL", keys[-2][1])])
-        assert not any(map(is_marked, nodes))
-        for program, changed in ((OLD, nodes[:2]), (BINARY, nodes)):
-            for node in changed:
-                restart(node, program)
-                wait_healthy(node)
-            for _, key in keys:
-                assert contents(nodes[1], key) == contents(oracle, key), (program, key)
-
-
-def test_a_transaction_that_an_old_node_cannot_lock_is_refused_and_not_in_doubt():
-    with old_cluster(3, {**SETTINGS, "deadline-ms": 300}) as cluster:
-        first = cluster.replicas_and_others("{tag}paged")[0][0]
-        run(first, fill("zset", "{tag}paged", range(300)))
-        restart(first, BINARY)
-        wait_healthy(first)
-        script = "redis.call('INCR', KEYS[1]) return redis.call('ZCARD', KEYS[2])"
-        small = next(name for name in (f"small {number}" for number in range(1000))
-                     if shares_partition(cluster, "{tag}paged", [[name]]))
-        for _ in range(5):
-            reply, = replies(first, [encode("EVAL", script, 2, small, "{tag}paged")])
-            assert str(reply).startswith(("BUSY", "NOREPLICAS")), reply
-        assert replies(first, [encode("GET", small)]) == [None]
-
-
-def shares_partition(cluster, key, commands):
-    """A transaction fails if its paged key is locked at an old node, and another of that partition at a new one."""
-    prefixes = ("small ", "few ", "common ", "copy ")
-    others = {word for words in commands for word in words if str(word).startswith(prefixes)}
-    explained = replies(cluster.nodes[0], [encode("GRAMME.EXPLAIN", name) for name in (key, *others)])
-    partition, *rest = [reply[reply.index(b"partition") + 1] for reply in explained]
-    return partition in rest
-
-
-def check_wakes_blocked_client(nodes, key):
-    run(nodes[0], [("DEL", key)])
-    for waiter, pusher in zip(nodes, nodes[::-1]):
-        with waiter.connect() as connection:
-            connection.send(encode("BLPOP", key, 20))
-            eventually(lambda waiter=waiter: waiter.info()["blocked_clients"] == "1", 20, "the client is blocked")
-            run(pusher, [("RPUSH", key, "item")])
-            assert connection.read_reply() == [key.encode(), b"item"]
+            assert node.stop() == 0
+            node.binary = BINARY
+            node.start()
+            eventually(lambda log=node.log_text: "upgrade all nodes to 0.3.0 first" in log(), 30, "the cause is logged")
+            restart(node, OLD)
+            assert contents(node, "paged") == wanted
 
 
 # ---- a rolling upgrade ----
@@ -351,7 +247,7 @@ def prepare_writers(cluster):
     return writers
 
 
-def test_a_rolling_upgrade_under_load_loses_nothing():
+def test_a_rolling_upgrade_through_0_3_0_under_load_loses_nothing():
     with old_cluster(4, SETTINGS) as cluster:
         nodes = cluster.nodes
         write_histories(nodes[0])
@@ -359,8 +255,8 @@ def test_a_rolling_upgrade_under_load_loses_nothing():
         writers = prepare_writers(cluster)
         converter = cluster.replicas_and_others("long")[0][0]
         with writing(writers):
-            for node, program in ((nodes[0], BINARY), (nodes[1], BINARY), (nodes[1], OLD), (nodes[1], BINARY),
-                                  (nodes[2], BINARY)):
+            for node, program in ((nodes[0], BETWEEN), (nodes[1], BETWEEN), (nodes[1], OLD), (nodes[1], BETWEEN),
+                                  (nodes[2], BETWEEN)):
                 restart(node, program)
                 advance(writers)
                 await_repair(node, writers)

@@ -322,6 +322,7 @@ static void make_shard(struct rig *rig) {
         .secrets = rig->secrets,
         .seed = rig->options.seed != 0 ? rig->options.seed : 42,
         .protocol = rig->options.protocol,
+        .delays_trees = rig->options.delays_trees,
         .run = run,
         .clock_floor = rig->options.clock_floor,
         .lineage = {.store = 5, .count = 2, .runs = {{.run = 5, .bound = {1000}}, {.run = run}}},

@@ -87,6 +87,7 @@ struct rig_options {
     struct view configured_addresses; /* the same, as its configuration has them */
     bool holds_scans;                 /* from the start: see rig.holds_scans */
     uint16_t protocol;                /* PROTOCOL_VERSION */
+    bool delays_trees;                /* shard_options */
     bool answers_for_cluster;         /* shard_options */
     uint32_t long_write_elements;     /* 0: as in a server */
     bool has_tiny_nodes;              /* a few elements make a deep tree, and work on it takes many steps */
@@ -178,7 +179,6 @@ struct rig {
     bool hello_agreeing;                     /* the same: an entry of the log is being chosen */
     struct witnessed hello_remembered;       /* the same: of this node's store */
     uint32_t moving[RIG_MEMBERS];            /* MOVING, to each */
-    uint32_t missed[RIG_MEMBERS];            /* MISSED, likewise */
     size_t replica_states_told[RIG_MEMBERS]; /* the entries of the last REPLICA STATES to each */
     uint32_t bounds_told[RIG_MEMBERS];       /* BOUND, to each */
     struct message_summary last_summary;     /* SUMMARY or SUMMARY ANSWER that the shard sent */

@@ -14,7 +14,6 @@
 #include "wire/edit.h"
 #include "wire/group_message.h"
 #include "wire/eviction_message.h"
-#include "wire/missed_message.h"
 #include "wire/region_message.h"
 #include "wire/region_report.h"
 #include "wire/moving_message.h"
@@ -176,9 +175,6 @@ static void take_frame(struct rig *rig, struct fake_link *fake, const struct fra
     case MESSAGE_SYNC_ANSWER:
     case MESSAGE_UNSHIPPED:
         keep_message(rig, fake, frame);
-        break;
-    case MESSAGE_MISSED:
-        rig->missed[index_of(fake->peer)]++;
         break;
     case MESSAGE_REPLICA_STATES:
         rig->replica_states_told[index_of(fake->peer)] = frame->body.size / 3;

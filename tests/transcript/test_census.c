@@ -168,17 +168,6 @@ static void nothing_is_told_beyond_the_least_place_reached(void **state) {
     rig_free(rig);
 }
 
-static void older_nodes_are_not_asked(void **state) {
-    (void)state;
-    struct rig *rig = with(NULL, (struct rig_options){.protocol = PROTOCOL_WITH_SHARES - 1});
-    client(rig, "KEYS *");
-    pass_ms(rig, 200);
-    says(rig, "client: -ERR a member of the cluster runs a version...");
-    client(rig, "PUBSUB NUMPAT");
-    says(rig, "client: -ERR a member of the cluster runs a version...");
-    rig_free(rig);
-}
-
 /* ---- texts of scripts ---- */
 
 #define RETURN_1 "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"
@@ -252,19 +241,6 @@ static void for_a_silent_node_a_text_waits_briefly(void **state) {
     rig_free(rig);
 }
 
-/* They would not know what it is about. */
-static void older_nodes_are_not_asked_for_texts(void **state) {
-    (void)state;
-    struct rig *rig = with(NULL, (struct rig_options){.protocol = PROTOCOL_WITH_GROUPS - 1});
-    client(rig, "EVALSHA " RETURN_1 " 0");
-    says(rig, no_script);
-    client(rig, "SCRIPT LOAD return");
-    says(rig, "client: 63143b6f8007b98c53ca2149822777b3566f9241");
-    client(rig, "SCRIPT FLUSH");
-    says(rig, "client: OK");
-    rig_free(rig);
-}
-
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(of_three_counts_the_middle_one_is_told),
@@ -272,11 +248,9 @@ int main(void) {
         cmocka_unit_test(for_one_that_dies_another_is_asked),
         cmocka_unit_test(without_a_quorum_nothing_is_told),
         cmocka_unit_test(nothing_is_told_beyond_the_least_place_reached),
-        cmocka_unit_test(older_nodes_are_not_asked),
         cmocka_unit_test(a_text_is_taken_from_whoever_has_it),
         cmocka_unit_test(a_text_that_nobody_has),
         cmocka_unit_test(for_a_silent_node_a_text_waits_briefly),
-        cmocka_unit_test(older_nodes_are_not_asked_for_texts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

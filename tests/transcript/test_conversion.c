@@ -1,4 +1,4 @@
-/* Collections of release 0.2.0: forwarding in a mixed cluster (coordinator/old_formats.h), conversion
+/* Collections of release 0.2.0: refusals (coordinator/old_formats.h), conversion
  * (upgrade/conversion.h), and purging (replica/old_pages.h). */
 #include "core_group.h"
 #include "links/lane.h"
@@ -21,89 +21,32 @@ static const char *page_of(struct rig *rig, const char *field, int digits) {
     return alias;
 }
 
-static void downgrade(struct rig *rig, char peer) {
-    peer_dies(rig, peer);
-    rig->protocols[peer - 'A'] = PROTOCOL_WITH_TREES - 1;
-    peer_returns(rig, peer);
-    pass_ms(rig, 1000);
-    rig_forget(rig);
-}
+/* ---- before the conversion ---- */
 
-/* ---- a mixed cluster ---- */
-
-static struct rig *rig_with_old_c(void) {
+static struct rig *rig_that_has_not_met_c(void) {
     struct rig *rig = rig_new((struct rig_options){.read_quorum = 1});
-    downgrade(rig, 'C');
+    rig->shard->peers[2].version = 0;
     disk_holds(rig, "k", "split c1=f:v");
     return rig;
 }
 
-static void commands_go_to_the_first_old_replica(void **state) {
+static void a_paged_key_is_busy_until_every_member_has_connected(void **state) {
     (void)state;
-    struct rig *rig = rig_with_old_c();
+    struct rig *rig = rig_that_has_not_met_c();
     client(rig, "HSET k g w");
-    says(rig, "C: operation put k...");
-    answer(rig, 'C', "done, replies :1\r\n");
-    says(rig, "client: :1");
-    client(rig, "HLEN k");
-    says(rig, "C: operation get k...");
-    assert_true((rig->asked[rig->asked_count - 1].flags & OPERATION_AT_FIRST) != 0);
-    answer(rig, 'C', "done, replies :2\r\n");
-    says(rig, "client: :2");
+    says(rig, "client: -" OLD_FORMAT_AWAITS_UPGRADE);
     client(rig, "TYPE k");
     says(rig, "client: hash");
-    peer_dies(rig, 'C');
     client(rig, "SET k v");
     says(rig, "client: -" OLD_FORMAT_AWAITS_UPGRADE);
-    rig_free(rig);
-}
-
-static void an_old_node_is_sent_on_for_its_lock_and_a_new_one_is_refused(void **state) {
-    (void)state;
-    struct rig *rig = rig_with_old_c();
-    peer_holds(rig, 'C', "k", 1);
-    says(rig, "C: result noreplicas");
     peer_holds(rig, 'B', "k", 1);
     says(rig, "B: result refused: " OLD_FORMAT_AWAITS_UPGRADE);
     rig_free(rig);
 }
 
-static void a_transaction_that_has_locked_a_root_at_an_old_node_is_handed_over(void **state) {
-    (void)state;
-    struct rig *rig = rig_with_old_c();
-    rig_key(rig, "p", "CAB");
-    client(rig, "MULTI");
-    client(rig, "SET k v");
-    client(rig, "HSET p f w");
-    disk_holds(rig, "k", "absent");
-    client(rig, "EXEC");
-    rig_forget(rig);
-    answer(rig, 'C', "held split c1=f:v, next c2");
-    assert_false(was_said(rig, "disk: write"));
-    assert_true((rig->asked[rig->asked_count - 1].flags & OPERATION_ON_KEYS) != 0);
-    give_answer(rig, &rig->asked[rig->asked_count - 1], "done");
-    assert_string_equal(last_reply(rig, 0), "done");
-    rig_free(rig);
-}
-
-static void an_old_coordinator_reads_and_changes_a_page_with_its_ancestors(void **state) {
-    (void)state;
-    struct rig *rig = rig_with_old_c();
-    disk_slow(rig, "k");
-    peer_reads(rig, 'C', page_of(rig, "f", 1), "absent");
-    says(rig, "disk: read k");
-    disk_found(rig, "k");
-    says(rig, "C: object c1=f:v");
-    peer_reads(rig, 'B', page_of(rig, "f", 1), "b1=other");
-    says(rig, "B: absent");
-    peer_changes(rig, 'C', page_of(rig, "f", 1), "c1=f:v", "d1=g:w");
-    disk_has(rig, page_of(rig, "f", 1), "c1=f:v & d1=g:w");
-    rig_free(rig);
-}
-
 static void an_expire_that_meets_the_pages_between_its_rounds_is_in_doubt(void **state) {
     (void)state;
-    struct rig *rig = rig_with_old_c();
+    struct rig *rig = rig_that_has_not_met_c();
     disk_holds(rig, "k", "c1=f:v");
     client(rig, "EXPIRE k 100");
     disk_done(rig);
@@ -161,7 +104,7 @@ static void set_protocol_of_a_peer(struct group *group, uint16_t protocol) {
 static struct group *group_with_counters(void) {
     struct group *group = group_new((struct rig_options){0});
     struct rig *a = group_rig(group, 'A');
-    set_protocol_of_a_peer(group, PROTOCOL_WITH_TREES - 1);
+    set_protocol_of_a_peer(group, 0);
     for (int field = 0; field < COUNTERS; field++) {
         assert_string_equal(group_ask(group, 'A', "HINCRBY k %d 7", field), ":7");
     }
@@ -280,10 +223,7 @@ static void a_page_without_ancestors_is_adopted(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(commands_go_to_the_first_old_replica),
-        cmocka_unit_test(an_old_node_is_sent_on_for_its_lock_and_a_new_one_is_refused),
-        cmocka_unit_test(a_transaction_that_has_locked_a_root_at_an_old_node_is_handed_over),
-        cmocka_unit_test(an_old_coordinator_reads_and_changes_a_page_with_its_ancestors),
+        cmocka_unit_test(a_paged_key_is_busy_until_every_member_has_connected),
         cmocka_unit_test(an_expire_that_meets_the_pages_between_its_rounds_is_in_doubt),
         cmocka_unit_test(a_conversion_waits_for_two_epochs_and_reads_every_replica),
         cmocka_unit_test(counters_survive_the_loss_of_the_only_converted_copy),

@@ -296,32 +296,6 @@ static void an_unreadable_tree_node_is_an_error_and_not_an_absence(void **state)
     group_free(group);
 }
 
-/* ---- older releases ---- */
-
-static bool accepts_protocol_9(struct rig *rig) {
-    rig->shows_links = true;
-    peer_dies(rig, 'C');
-    rig->protocols['C' - 'A'] = PROTOCOL_WITH_TREES - 1;
-    peer_returns(rig, 'C');
-    pass_ms(rig, 2000);
-    bool is_refused = was_said(rig, "refused: the peer runs a release before 0.3.0");
-    assert_int_not_equal(is_refused, was_said(rig, "up C"));
-    rig_free(rig);
-    return !is_refused;
-}
-
-static void a_peer_without_trees_is_refused_once_a_part_is_stored(void **state) {
-    (void)state;
-    const char *const commands[] = {"SETNX k v", "HSET k f v"};
-    for (size_t i = 0; i < 2; i++) {
-        struct rig *rig = rig_new((struct rig_options){0});
-        client(rig, "%s", commands[i]);
-        answer(rig, 'B', "absent");
-        assert_int_equal(accepts_protocol_9(rig), i == 0);
-    }
-    assert_false(accepts_protocol_9(rig_new((struct rig_options){.has_trees = true})));
-}
-
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_delta_has_only_what_the_write_touched),
@@ -340,7 +314,6 @@ int main(void) {
         cmocka_unit_test(a_damaged_tree_node_is_refilled_from_another_replica),
         cmocka_unit_test(a_write_outlives_its_deadline_while_tree_nodes_arrive),
         cmocka_unit_test(an_unreadable_tree_node_is_an_error_and_not_an_absence),
-        cmocka_unit_test(a_peer_without_trees_is_refused_once_a_part_is_stored),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

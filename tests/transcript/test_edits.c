@@ -71,14 +71,9 @@ static void what_was_counted_outlives_a_deletion_that_had_not_seen_it(void **sta
     rig_free(rig);
 }
 
-/* While the cluster is being upgraded (front/joint.h). */
-static struct rig *step_by_step(void) {
-    return rig_new((struct rig_options){.protocol = PROTOCOL_WITH_GROUPS - 1});
-}
-
 static void logs_are_merged_into_the_first(void **state) {
     (void)state;
-    struct rig *rig = step_by_step();
+    struct rig *rig = rig_new((struct rig_options){0});
     rig_key(rig, "one", "ABC");
     rig_key(rig, "two", "ACB");
     disk_holds(rig, "one", "b1={a}");
@@ -87,81 +82,11 @@ static void logs_are_merged_into_the_first(void **state) {
     says(rig, "B: read one", "B: read two");
     answer(rig, 'B', "same");
     answer(rig, 'B', "same");
-    says(rig, "B: read one");
-    answer(rig, 'B', "same");
     says(rig, "disk: write one a1={abcd} over b1", "B: put one a1={abcd} over b1", "C: put one a1={abcd} over b1");
     disk_done(rig);
     answer(rig, 'B', "stored");
     says(rig, "client: OK");
     rig_free(rig);
-}
-
-static void what_came_under_the_old_name_meanwhile_stays_there(void **state) {
-    (void)state;
-    struct rig *rig = step_by_step();
-    rig_key(rig, "old", "ABC");
-    rig_key(rig, "new", "ACB");
-    disk_holds(rig, "old", "b1=x@-2");
-    client(rig, "RENAME old new");
-    says(rig, "B: read old");
-    answer(rig, 'B', "same");
-    says(rig, "disk: write new a1=x", "B: put new a1=x, name what you keep", "C: put new a1=x, name what you keep");
-    disk_done(rig);
-    disk_holds(rig, "old", "c1=y & b1=x@-2");
-    answer(rig, 'B', "stored");
-    says(rig, "disk: write old aa1=(deleted) & c1=y over b1", "B: put old aa1=(deleted) & c1=y over b1",
-         "C: put old aa1=(deleted) & c1=y over b1");
-    disk_done(rig);
-    answer(rig, 'B', "stored");
-    says(rig, "client: OK");
-    client(rig, "GET old");
-    rig_forget(rig);
-    answer(rig, 'B', "same");
-    says(rig, "client: y");
-    rig_free(rig);
-}
-
-static void msetnx_takes_back_what_it_wrote(void **state) {
-    (void)state;
-    struct rig *rig = step_by_step();
-    rig_key(rig, "a", "ABC");
-    rig_key(rig, "b", "ACB");
-    client(rig, "MSETNX b 2 a 1");
-    says(rig, "B: read a");
-    answer(rig, 'B', "absent");
-    says(rig, "B: read b");
-    answer(rig, 'B', "absent");
-    says(rig, "B: read a");
-    answer(rig, 'B', "absent");
-    says(rig, "disk: write a a1=1", "B: put a a1=1", "C: put a a1=1");
-    disk_done(rig);
-    answer(rig, 'B', "stored");
-    says(rig, "B: read b");
-    answer(rig, 'B', "object c1=other");
-    says(rig, "disk: write b c1=other", "disk: write a a2=(deleted)", "B: put a a2=(deleted)", "C: put a a2=(deleted)");
-    disk_done(rig);
-    answer(rig, 'B', "stored");
-    says(rig, "client: :0");
-    rig_free(rig);
-}
-
-/* What it could not read would be beyond it for ever. */
-static void refused_beside(uint16_t version, const char *command) {
-    struct rig *rig = rig_new((struct rig_options){.stays_alone = true});
-    struct fake_link *link = link_connects(rig, 'B');
-    struct message_hello hello = rig_hello(rig, 'B', 0, false);
-    hello.version = version;
-    link_sends_hello(rig, link, &hello);
-    rig_forget(rig);
-    client(rig, "%s", command);
-    says(rig, "client: -ERR a member of the cluster runs a version without this command: upgrade all nodes first");
-    rig_free(rig);
-}
-
-static void nothing_is_edited_while_a_member_speaks_less(void **state) {
-    (void)state;
-    refused_beside(PROTOCOL_WITH_EDITS - 1, "SETBIT k 1 1");
-    refused_beside(PROTOCOL_WITH_ELEMENTS - 1, "PFADD k a");
 }
 
 int main(void) {
@@ -171,9 +96,6 @@ int main(void) {
         cmocka_unit_test(an_element_is_added_to_logs_that_stand_side_by_side),
         cmocka_unit_test(what_was_counted_outlives_a_deletion_that_had_not_seen_it),
         cmocka_unit_test(logs_are_merged_into_the_first),
-        cmocka_unit_test(what_came_under_the_old_name_meanwhile_stays_there),
-        cmocka_unit_test(msetnx_takes_back_what_it_wrote),
-        cmocka_unit_test(nothing_is_edited_while_a_member_speaks_less),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -26,9 +26,9 @@ static void who_holds_anything_else_wants_the_whole(void **state) {
     rig_free(rig);
 }
 
-/* k holds the field f. Elements are values of the object, as they are while a member runs release 0.2.0. */
+/* k holds the field f. Elements are values of the object, as they are until every member has connected. */
 static struct rig *rig_with_a_hash(void) {
-    struct rig *rig = rig_new((struct rig_options){.protocol = PROTOCOL_WITH_TREES - 1});
+    struct rig *rig = rig_new((struct rig_options){.protocol = PROTOCOL_VERSION_LEAST, .delays_trees = true});
     client(rig, "HSET k f v");
     says(rig, "B: read k");
     answer(rig, 'B', "absent");

@@ -201,21 +201,6 @@ static void a_full_keyspace_refuses_growth_until_a_key_may_go(void **state) {
     group_free(group);
 }
 
-static void a_budget_needs_every_member_to_support_it(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
-    peer_dies(rig, 'C');
-    rig->protocols['C' - 'A'] = PROTOCOL_WITH_EVICTION - 1;
-    peer_returns(rig, 'C');
-    pass_ms(rig, 2500);
-    rig_forget(rig);
-    client(rig, "CONFIG SET maxmemory-policy allkeys-lru");
-    assert_true(was_said(rig, "upgrade all nodes first"));
-    assert_int_equal(rig->shard->options.keyspaces->version, 0);
-    rig_forget(rig);
-    rig_free(rig);
-}
-
 /* ---- changing the policy ---- */
 
 static void a_former_cache_keeps_a_key_that_one_replica_lacks(void **state) {
@@ -284,7 +269,6 @@ int main(void) {
         cmocka_unit_test(each_replica_chooses_the_victim_of_the_policy),
         cmocka_unit_test(a_write_waits_for_an_eviction),
         cmocka_unit_test(a_full_keyspace_refuses_growth_until_a_key_may_go),
-        cmocka_unit_test(a_budget_needs_every_member_to_support_it),
         cmocka_unit_test(a_former_cache_keeps_a_key_that_one_replica_lacks),
         cmocka_unit_test(horizons_follow_their_keys_to_other_keyspaces),
         cmocka_unit_test(stored_horizons_cover_the_keys_of_another_table),

@@ -129,8 +129,7 @@ static void roots_of_one_who_has_not_heard_of_a_loss_are_no_meeting(void **state
         struct buffer frames;
         buffer_init(&frames);
         size_t begun = message_begin_roots(&frames, &head);
-        message_add_root(&frames,
-                         &(struct exchange_root){.partition = {0}, .root = trees_empty_root(PROTOCOL_VERSION)});
+        message_add_root(&frames, &(struct exchange_root){.partition = {0}, .root = (struct digest){0}});
         message_end(&frames, begun);
         peer_sends(rig, 'B', 0, false, &frames);
         buffer_release(&frames);
@@ -162,27 +161,23 @@ static void who_has_nothing_of_a_partition_is_told_the_root_and_fills_itself(voi
     peer_puts(rig, 'B', "k", "b1=v", PUT_REPAIR);
     disk_done(rig);
     rig_forget(rig);
-    root_from(rig, 'B', partition, trees_empty_root(PROTOCOL_VERSION));
+    root_from(rig, 'B', partition, (struct digest){0});
     says(rig, "B: roots of 1, knowing of 7 losses"); /* and no tree */
     assert_false(filling_is_wanted(rig->shard, partition));
     rig_free(rig);
 }
 
-static void each_version_is_met_by_the_root_that_it_has(void **state) {
+static void the_root_is_the_sum_of_the_segments(void **state) {
     (void)state;
-    for (uint16_t protocol = PROTOCOL_WITH_SUMS - 1; protocol <= PROTOCOL_WITH_SUMS; protocol++) {
-        struct rig *rig = rig_new((struct rig_options){.exchange_period_ms = 20000, .protocol = protocol});
-        struct partition partition = rig_partition(rig, "k");
-        pass_ms(rig, 4000);
-        peer_puts(rig, 'B', "k", "b1=v", PUT_REPAIR);
-        disk_done(rig);
-        const struct hash_tree *tree = trees_known(rig->shard, partition);
-        bool has_sums = protocol == PROTOCOL_WITH_SUMS;
-        assert_int_equal(met_with(rig, partition.value), 0);
-        root_from(rig, 'B', partition, has_sums ? tree->sum : hash_tree_hashed(tree));
-        assert_int_not_equal(met_with(rig, partition.value), 0);
-        rig_free(rig);
-    }
+    struct rig *rig = rig_new((struct rig_options){.exchange_period_ms = 20000});
+    struct partition partition = rig_partition(rig, "k");
+    pass_ms(rig, 4000);
+    peer_puts(rig, 'B', "k", "b1=v", PUT_REPAIR);
+    disk_done(rig);
+    assert_int_equal(met_with(rig, partition.value), 0);
+    root_from(rig, 'B', partition, trees_known(rig->shard, partition)->sum);
+    assert_int_not_equal(met_with(rig, partition.value), 0);
+    rig_free(rig);
 }
 
 enum { NEXT_BEAT_MS = HEARTBEAT_MS + 10, LONG_MS = 3600000 };
@@ -245,7 +240,7 @@ int main(void) {
         cmocka_unit_test(nodes_that_differ_go_into_it),
         cmocka_unit_test(roots_of_one_who_has_not_heard_of_a_loss_are_no_meeting),
         cmocka_unit_test(who_has_nothing_of_a_partition_is_told_the_root_and_fills_itself),
-        cmocka_unit_test(each_version_is_met_by_the_root_that_it_has),
+        cmocka_unit_test(the_root_is_the_sum_of_the_segments),
         cmocka_unit_test(who_starts_meets_all_as_soon_as_its_data_is_read),
         cmocka_unit_test(who_comes_into_reach_later_is_met_at_once),
     };

@@ -277,18 +277,6 @@ static void one_database_is_emptied_and_the_others_stay(void **state) {
     rig_free(rig);
 }
 
-/* They would empty all. */
-static void members_that_know_one_database_are_not_asked_for_another(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){.protocol = 2});
-    client(rig, "FLUSHDB");
-    both_say(rig, QUESTION_FLUSH_ASK, 400);
-    both_say(rig, QUESTION_FLUSH_HOLD, 400);
-    says(rig, "B: flush ask", "C: flush ask", "B: flush hold +400", "C: flush hold +400", "B: flush do +400",
-         "C: flush do +400");
-    rig_free(rig);
-}
-
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_flush_is_held_by_all_before_it_is_done),
@@ -306,7 +294,6 @@ int main(void) {
         cmocka_unit_test(what_is_stamped_is_above_a_floor_that_was_only_heard_of),
         cmocka_unit_test(two_flushes_at_once_are_both_answered),
         cmocka_unit_test(one_database_is_emptied_and_the_others_stay),
-        cmocka_unit_test(members_that_know_one_database_are_not_asked_for_another),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -102,7 +102,7 @@ static void a_greeting_that_does_not_fit_ends_the_link(void **state) {
         {no_member, "refused: the peer is not a member of this cluster..."},
         {our_own_id, "refused: the peer has this node's own id..."},
         {a_later_protocol, "refused: no protocol version in common..."},
-        {an_earlier_protocol, "refused: no protocol version in common..."},
+        {an_earlier_protocol, "refused: the peer runs a release before 0.3.0: upgrade all nodes to 0.3.0 first..."},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct rig *rig = alone();
@@ -223,13 +223,11 @@ static void check_release(uint16_t protocol, struct release release, const char 
     rig_free(rig);
 }
 
-static void a_peer_names_its_release_or_is_recognized_by_its_protocol(void **state) {
+static void a_peer_names_its_release(void **state) {
     (void)state;
     check_release(PROTOCOL_VERSION, (struct release){"0.3.7"}, "0.3.7");
     check_release(PROTOCOL_VERSION_NEXT, (struct release){"10.20.30-beta.40"}, "10.20.30-beta.40");
-    check_release(9, (struct release){""}, "0.2.0");
-    check_release(2, (struct release){""}, "0.1.0");
-    check_release(7, (struct release){""}, "unknown");
+    check_release(PROTOCOL_VERSION_LEAST, (struct release){""}, "unknown");
     check_release(PROTOCOL_VERSION, (struct release){"1\",\r\n\x1b[0m"}, "unknown");
 }
 
@@ -241,20 +239,6 @@ static void a_link_speaks_the_latest_that_both_ends_know(void **state) {
     assert_int_equal(ping_bytes(PROTOCOL_VERSION, PROTOCOL_VERSION_NEXT), first);
     assert_int_equal(ping_bytes(PROTOCOL_VERSION_NEXT, PROTOCOL_VERSION), first); /* what came later must not be sent */
     assert_int_equal(ping_bytes(PROTOCOL_VERSION_NEXT, PROTOCOL_VERSION_NEXT + 7), second);
-}
-
-/* What it could not read would be beyond it for ever. */
-static void nothing_is_counted_while_a_member_speaks_less(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){.stays_alone = true});
-    struct fake_link *link = link_connects(rig, 'B');
-    struct message_hello hello = rig_hello(rig, 'B', 0, false);
-    hello.version = PROTOCOL_WITH_COUNTERS - 1;
-    link_sends_hello(rig, link, &hello);
-    rig_forget(rig);
-    client(rig, "INCR k");
-    says(rig, "client: -ERR a member of the cluster runs a version without counters: upgrade all nodes first");
-    rig_free(rig);
 }
 
 static void a_message_that_is_not_of_the_links_protocol_ends_it(void **state) {
@@ -418,10 +402,8 @@ static void a_silent_peer_is_out_of_reach_until_it_is_heard(void **state) {
     pass_ms(rig, 1000);
     assert_in_range(rig->pings[1] - pings, 16, 22); /* both links: pings, and nothing else */
     says_nothing(rig);
-    assert_int_equal(rig->missed[1], 0);
     peer_pings(rig, 'B');
     says(rig, "heard B", "heard B");
-    assert_int_equal(rig->missed[1], 1);
     client(rig, "SET k v");
     says(rig, "disk: write k a1=v", "B: put k a1=v, name what you keep");
     rig_free(rig);
@@ -647,9 +629,8 @@ int main(void) {
         cmocka_unit_test(a_node_is_the_one_that_its_certificate_names),
         cmocka_unit_test(a_second_process_of_a_node_id_is_refused_while_the_first_is_heard),
         cmocka_unit_test(a_protocol_range_that_overlaps_is_welcome),
-        cmocka_unit_test(a_peer_names_its_release_or_is_recognized_by_its_protocol),
+        cmocka_unit_test(a_peer_names_its_release),
         cmocka_unit_test(a_link_speaks_the_latest_that_both_ends_know),
-        cmocka_unit_test(nothing_is_counted_while_a_member_speaks_less),
         cmocka_unit_test(a_message_that_is_not_of_the_links_protocol_ends_it),
         cmocka_unit_test(versions_that_do_not_meet_have_none_in_common),
         cmocka_unit_test(a_link_begins_with_a_greeting),

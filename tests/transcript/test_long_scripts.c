@@ -14,8 +14,8 @@
 #define FOREVER  "repeat\tuntil(false)"
 #define SPIN(n)  "for\ti=1," #n "\tdo\tend\t"
 
-static struct group *three_nodes(uint16_t protocol) {
-    struct group *group = group_new((struct rig_options){.has_virtual_work = true, .protocol = protocol});
+static struct group *three_nodes(void) {
+    struct group *group = group_new((struct rig_options){.has_virtual_work = true});
     for (char member = 'A'; member <= 'C'; member++) {
         rig_key(group_rig(group, member), "i", "BAC");
         rig_key(group_rig(group, member), "j", "CAB");
@@ -50,7 +50,7 @@ static uint64_t restarts(const struct group *group) {
 /* It runs for less than its limit, but for much longer than its deadline, and than the first lease of its locks. */
 static void a_forwarded_script_outlasts_its_deadline(void **state) {
     (void)state;
-    struct group *group = three_nodes(0);
+    struct group *group = three_nodes();
     const struct instant began = group_rig(group, 'A')->moment.now;
     client(group_rig(group, 'A'),
            "EVAL redis.call('set',KEYS[1],'v')redis.call('set','other','w')" SPIN(3e7) "return'both' 1 i");
@@ -67,7 +67,7 @@ static void a_forwarded_script_outlasts_its_deadline(void **state) {
 /* A forwards the script to B, and C holds the lock of j. C takes over a deadline to answer, as in a long replay. */
 static void the_commit_of_a_long_script_gets_more_time(void **state) {
     (void)state;
-    struct group *group = three_nodes(0);
+    struct group *group = three_nodes();
     struct rig *holder = group_rig(group, 'C');
     group->holds[MESSAGE_PUT] = true;
     group->holds[MESSAGE_GROUP] = true;
@@ -86,7 +86,7 @@ static void the_commit_of_a_long_script_gets_more_time(void **state) {
 
 static void a_script_past_the_time_limit_writes_nothing(void **state) {
     (void)state;
-    struct group *group = three_nodes(0);
+    struct group *group = three_nodes();
     expect(group, 'A', "CONFIG SET lua-time-limit 20", "OK"); /* a script across slots runs at its client's node */
     expect(group, 'B', "CONFIG SET lua-time-limit 20", "OK");
     assert_contains(group_ask(group, 'A', "EVAL " SET_BOTH FOREVER " 2 i j"), LIMIT_ERROR_TRANSACTION_TIME);
@@ -100,7 +100,7 @@ static void a_script_past_the_time_limit_writes_nothing(void **state) {
 /* Reads pass the script's locks. A write waits for them, but not beyond its own deadline. */
 static void others_are_answered_until_the_script_is_killed(void **state) {
     (void)state;
-    struct group *group = three_nodes(0);
+    struct group *group = three_nodes();
     expect(group, 'B', "SCRIPT KILL", "-NOTBUSY No scripts in execution right now.");
     client(group_rig(group, 'A'), "EVAL " SET_BOTH FOREVER " 2 i j");
     group_run(group, 1500);
@@ -115,7 +115,7 @@ static void others_are_answered_until_the_script_is_killed(void **state) {
 
 static void a_lost_lock_restarts_a_suspended_script(void **state) {
     (void)state;
-    struct group *group = three_nodes(0);
+    struct group *group = three_nodes();
     client(group_rig(group, 'B'), "EVAL local\tn=redis.call('incr',KEYS[2])" SPIN(6e6) "return\tn 2 i j");
     group_run(group, 300);
     group_disconnect(group, 'C', "B");
@@ -127,21 +127,9 @@ static void a_lost_lock_restarts_a_suspended_script(void **state) {
     group_free(group);
 }
 
-/* Its locks cannot be renewed, and its commit could end half done. */
-static void with_an_old_member_a_script_gets_no_more_time(void **state) {
-    (void)state;
-    struct group *group = three_nodes(PROTOCOL_WITH_FLOORS);
-    client(group_rig(group, 'B'), "EVAL " SET_BOTH SPIN(1.3e7) " 2 i j");
-    group_run(group, 2000);
-    assert_string_equal(group_reply(group, 'B', 0), "-" LIMIT_ERROR_OLD_MEMBER);
-    expect(group, 'C', "EXISTS i j", ":0");
-    expect(group, 'B', "EVAL " SET_BOTH SPIN(1e5) "return(1) 2 i j", ":1");
-    group_free(group);
-}
-
 static void undeclared_keys_do_not_start_a_script_again(void **state) {
     (void)state;
-    struct group *group = three_nodes(0);
+    struct group *group = three_nodes();
     expect(group, 'A', "EVAL local\tk='x'for\ti=1,100\tdo\tk='k'..redis.call('incrby',k,i)end\treturn(k) 0", "k100");
     expect(group, 'B', "GET k99", "100");
     assert_int_equal(restarts(group), 0);
@@ -151,7 +139,7 @@ static void undeclared_keys_do_not_start_a_script_again(void **state) {
 
 static void a_shard_can_end_with_a_suspended_script(void **state) {
     (void)state;
-    struct group *group = three_nodes(0);
+    struct group *group = three_nodes();
     client(group_rig(group, 'B'), "EVAL " SET_BOTH "pcall(function()" FOREVER "end) 2 i j");
     group_run(group, 50);
     assert_false(list_empty(&group_rig(group, 'B')->shard->runners->busy));
@@ -165,7 +153,6 @@ int main(void) {
         cmocka_unit_test(a_script_past_the_time_limit_writes_nothing),
         cmocka_unit_test(others_are_answered_until_the_script_is_killed),
         cmocka_unit_test(a_lost_lock_restarts_a_suspended_script),
-        cmocka_unit_test(with_an_old_member_a_script_gets_no_more_time),
         cmocka_unit_test(undeclared_keys_do_not_start_a_script_again),
         cmocka_unit_test(a_shard_can_end_with_a_suspended_script),
     };

@@ -193,15 +193,6 @@ static void batched_reads_count_towards_max_requests(void **state) {
     rig_free(rig);
 }
 
-static void an_older_member_gets_ordinary_reads(void **state) {
-    (void)state;
-    struct rig *rig = rig_with_keys((struct rig_options){0});
-    rig->shard->peers[1].version = PROTOCOL_WITH_READ_BATCHES - 1;
-    client(rig, "MGET k l m none");
-    says(rig, "B: read k", "B: read l", "B: read m", "B: read none");
-    rig_free(rig);
-}
-
 static void forwarded_reads_are_batched(void **state) {
     (void)state;
     struct rig *rig = rig_with_keys((struct rig_options){.members = 4});
@@ -290,7 +281,6 @@ int main(void) {
         cmocka_unit_test(keys_on_disk_and_locked_keys_are_left_out),
         cmocka_unit_test(a_later_write_in_the_pipeline_waits_for_the_batch),
         cmocka_unit_test(batched_reads_count_towards_max_requests),
-        cmocka_unit_test(an_older_member_gets_ordinary_reads),
         cmocka_unit_test(forwarded_reads_are_batched),
         cmocka_unit_test(a_replica_confirms_only_what_it_can_read_and_is_equal),
         cmocka_unit_test(a_replica_answers_later_for_a_key_on_disk),

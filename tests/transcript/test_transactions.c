@@ -70,25 +70,6 @@ static void rename_is_a_transaction(void **state) {
     rig_free(rig);
 }
 
-/* A member that runs 0.2.0 can keep no redo record. The destination loses two values and gains one. */
-static void rename_over_a_larger_key_deletes_its_source_last(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){.protocol = PROTOCOL_WITH_REDO - 1});
-    rig_key(rig, "j", "BCA");
-    disk_holds(rig, "k", "b1=v");
-    client(rig, "RENAME k j");
-    says(rig, "B: read k", "B: operation hold j, hopped");
-    answer(rig, 'B', "same");
-    answer(rig, 'B', "held b1=x & c1=y, next b2");
-    says(rig, "B: operation settle j...");
-    answer(rig, 'B', "done");
-    says(rig, "disk: write k a1=(deleted) over b1", "B: put k a1=(deleted)...", "C: put k a1=(deleted)...");
-    disk_done(rig);
-    answer(rig, 'B', "stored");
-    says(rig, "client: OK");
-    rig_free(rig);
-}
-
 static void a_key_that_another_serves_is_held_there(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
@@ -286,21 +267,6 @@ static void what_a_flush_came_between_begins_anew(void **state) {
     record_is_stored(rig);
     says(rig, "disk: write k a1=y", "B: put k a1=y", "B: operation settle j append w, decided, hopped",
          "C: put k a1=y");
-    rig_free(rig);
-}
-
-static void what_was_written_in_part_is_in_doubt(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){.protocol = PROTOCOL_WITH_REDO - 1});
-    rig_key(rig, "j", "BCA");
-    client_executes(rig, "APPEND k y", "APPEND j w");
-    answer(rig, 'B', "absent");
-    answer(rig, 'B', "held b1=v, next b2");
-    disk_done(rig);
-    rig_forget(rig);
-    answer(rig, 'B', "stored");
-    answer(rig, 'B', "unchanged");
-    says(rig, "client: -INDOUBT...");
     rig_free(rig);
 }
 
@@ -571,42 +537,6 @@ static void exec_does_nothing_once_a_watched_key_was_written(void **state) {
 
 /* ---- versions ---- */
 
-static void who_speaks_an_earlier_protocol_gets_single_puts(void **state) {
-    (void)state;
-    struct rig *rig = with_two_keys((struct rig_options){0});
-    peer_dies(rig, 'C');
-    peer_holds(rig, 'B', "k", 1);
-    answer(rig, 'B', "absent");
-    peer_holds(rig, 'B', "j", 1);
-    answer(rig, 'B', "absent");
-    rig->protocols['C' - 'A'] = PROTOCOL_WITH_GROUPS - 1;
-    peer_returns(rig, 'C');
-    pass_ms(rig, 100);
-    rig_forget(rig);
-    peer_settles(rig, 'B', "set k v", "set j w");
-    says(rig, "disk: write k a1=v", "disk: write j aa1=w", "B: group of put k a1=v and put j aa1=w", "C: put k a1=v",
-         "C: put j aa1=w");
-    rig_free(rig);
-}
-
-static void no_transaction_is_begun_while_a_member_speaks_less(void **state) {
-    (void)state;
-    struct rig *rig = with_two_keys((struct rig_options){0});
-    peer_dies(rig, 'C');
-    rig->protocols['C' - 'A'] = PROTOCOL_WITH_GROUPS - 1;
-    peer_returns(rig, 'C');
-    pass_ms(rig, 100);
-    client_executes(rig, "SET k v", "SET j w");
-    says(rig, "disk: write k a1=v", "disk: write j aa1=w", "B: put k a1=v, name what you keep",
-         "B: put j aa1=w, name what you keep", "C: put k a1=v, name what you keep",
-         "C: put j aa1=w, name what you keep");
-    peer_holds(rig, 'B', "k", 1);
-    says(rig, "B: result refused: ERR a member of the cluster runs a version without transactions...");
-    client_of(rig, 1, "EVAL return(1) 2 k j");
-    says(rig, "client 1: -ERR a member of the cluster runs a version without transactions...");
-    rig_free(rig);
-}
-
 static void who_runs_when_a_key_is_let_go_does_not_publish_for_the_transaction(void **state) {
     (void)state;
     struct rig *rig = with_two_keys((struct rig_options){.read_quorum = 1});
@@ -631,7 +561,6 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(exec_reads_its_keys_and_writes_them_in_one_step),
         cmocka_unit_test(rename_is_a_transaction),
-        cmocka_unit_test(rename_over_a_larger_key_deletes_its_source_last),
         cmocka_unit_test(a_key_that_another_serves_is_held_there),
         cmocka_unit_test(a_key_of_another_shard_is_held_there),
         cmocka_unit_test(a_read_in_line_behind_a_transaction_passes_once_that_holds_the_key),
@@ -641,7 +570,6 @@ int main(void) {
         cmocka_unit_test(whose_time_ends_while_it_rests_is_told_what_was_in_its_way),
         cmocka_unit_test(what_a_script_publishes_is_told_when_it_is_written),
         cmocka_unit_test(what_a_flush_came_between_begins_anew),
-        cmocka_unit_test(what_was_written_in_part_is_in_doubt),
         cmocka_unit_test(what_a_holder_was_told_when_it_was_lost_is_in_doubt),
         cmocka_unit_test(a_key_whose_holder_is_lost_before_is_held_at_the_next),
         cmocka_unit_test(reads_are_locked_without_a_write_quorum),
@@ -657,8 +585,6 @@ int main(void) {
         cmocka_unit_test(who_waits_for_a_key_is_served_in_order),
         cmocka_unit_test(a_group_that_is_written_within_another_is_sent_by_itself),
         cmocka_unit_test(exec_does_nothing_once_a_watched_key_was_written),
-        cmocka_unit_test(who_speaks_an_earlier_protocol_gets_single_puts),
-        cmocka_unit_test(no_transaction_is_begun_while_a_member_speaks_less),
         cmocka_unit_test(who_runs_when_a_key_is_let_go_does_not_publish_for_the_transaction),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -45,20 +45,6 @@ static void a_change_is_answered_when_all_in_reach_have_it(void **state) {
     rig_free(rig);
 }
 
-static void the_first_change_needs_every_member_beside_release_0_2_0(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
-    peer_dies(rig, 'B');
-    rig->protocols['B' - 'A'] = PROTOCOL_WITH_FLOORS;
-    peer_returns(rig, 'B');
-    pass_ms(rig, 100);
-    peer_dies(rig, 'C');
-    rig_forget(rig);
-    client(rig, "ACL SETUSER ann on");
-    says(rig, "client: -NOREPLICAS the first change of this kind needs every member...");
-    rig_free(rig);
-}
-
 static void later_ones_need_a_majority(void **state) {
     (void)state;
     struct rig *rig = with_ann();
@@ -117,43 +103,13 @@ static void who_is_told_again_says_that_he_has_it(void **state) {
     rig_free(rig);
 }
 
-static void no_user_is_changed_beside_one_who_knows_of_none(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
-    peer_dies(rig, 'C');
-    rig->protocols['C' - 'A'] = PROTOCOL_WITH_USERS - 1;
-    peer_returns(rig, 'C');
-    pass_ms(rig, 100);
-    rig_forget(rig);
-    client(rig, "ACL SETUSER ann on");
-    says(rig, "client: -ERR a member of the cluster runs a version without users: upgrade all nodes first...");
-    rig_free(rig);
-}
-
-static void once_there_are_users_he_is_refused(void **state) {
-    (void)state;
-    struct rig *rig = with_ann();
-    peer_dies(rig, 'C');
-    rig->protocols['C' - 'A'] = PROTOCOL_WITH_USERS - 1;
-    rig->shows_links = true;
-    rig_forget(rig);
-    peer_returns(rig, 'C');
-    pass_ms(rig, 60);
-    const char refused[] = "refused: the peer runs a version without";
-    assert_non_null(memmem(buffer_view(&rig->log).data, buffer_size(&rig->log), refused, sizeof(refused) - 1));
-    rig_free(rig);
-}
-
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_change_is_answered_when_all_in_reach_have_it),
-        cmocka_unit_test(the_first_change_needs_every_member_beside_release_0_2_0),
         cmocka_unit_test(later_ones_need_a_majority),
         cmocka_unit_test(who_returns_is_told_before_anything_else),
         cmocka_unit_test(who_does_not_say_that_he_has_it_is_told_again),
         cmocka_unit_test(who_is_told_again_says_that_he_has_it),
-        cmocka_unit_test(no_user_is_changed_beside_one_who_knows_of_none),
-        cmocka_unit_test(once_there_are_users_he_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -47,7 +47,7 @@ static bool takes(const struct bundle *bundle, const struct message_put *put) {
 
 bool bundle_add(struct shard *shard, struct member_index member, const struct message_put *put) {
     struct bundle *bundle = shard->bundle;
-    if (!takes(bundle, put) || shard->peers[member.value].version < PROTOCOL_WITH_GROUPS) {
+    if (!takes(bundle, put)) {
         return false;
     }
     struct bundle_part *part = part_of(bundle, member);

@@ -177,7 +177,7 @@ static void send_put(struct shard *shard, struct request *request, struct partic
         replica_put_message(shard, request->ring, request->partition, request->operation.key, object);
     put.request = request_wire_id(request);
     put.flags = second_round_check(request) != SIBLINGS_IGNORED ? PUT_NAME_KEPT : 0;
-    if (urgency == SEND_LATER && peer_of(shard, member)->version >= PROTOCOL_WITH_PAGES) {
+    if (urgency == SEND_LATER) {
         put.flags |= PUT_PATIENT;
     }
     if (!quorum_is_replica(&request->quorum, participant)) {

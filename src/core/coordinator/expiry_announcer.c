@@ -97,8 +97,7 @@ static void share_progress(struct shard *shard, struct partition partition) {
     progress->has_news = false;
     for (uint32_t i = 0; i < replicas.count && progress->position != 0; i++) {
         const struct member_index member = replicas.members[i];
-        bool is_told =
-            !member_index_equal(member, shard->self) && peer_of(shard, member)->version >= PROTOCOL_WITH_EVENTS;
+        bool is_told = !member_index_equal(member, shard->self);
         struct buffer *output = is_told ? lane_output_later(shard, member, partition, 0) : NULL;
         if (output != NULL) {
             message_encode_expiry_progress(output, &(struct message_expiry_progress){partition, progress->position});

@@ -4,7 +4,6 @@
 #include "coordinator/lifecycle.h"
 #include "coordinator/router.h"
 #include "coordinator/router_choice.h"
-#include "links/lane.h"
 #include "replica/collections.h"
 #include "ring/page.h"
 
@@ -19,29 +18,6 @@ static struct operation remaining_operation(const struct shard *shard, const str
     operation.deadline_ms = request_left_ms(shard, request, operation.deadline_ms);
     operation.stamp_ms = request_left_ms(shard, request, operation.stamp_ms);
     return operation;
-}
-
-/* A lock cannot be forwarded, because it is released at the node that was asked for it. An old node that is told
- * NOREPLICAS asks the next replica. A new node hands its whole transaction over instead. */
-static void refuse_lock(struct shard *shard, struct request *request) {
-    const struct lane *lane = request->origin.source.lane;
-    if (lane != NULL && lane->peer->version < PROTOCOL_WITH_TREES &&
-        router_choose_old_release(shard, request->partition) >= 0) {
-        request_finish_with(shard, request, OUTCOME_NOREPLICAS, "");
-    } else {
-        request_refuse_because(shard, request, REASON_AWAITS_UPGRADE, VIEW(OLD_FORMAT_AWAITS_UPGRADE));
-    }
-}
-
-/* Without OPERATION_AT_FIRST, the old replica would pass a read of its index on to the key's first replica. */
-static void forward_to_old_replica(struct shard *shard, struct request *request) {
-    struct operation operation = remaining_operation(shard, request);
-    operation.flags |= operation.kind == OPERATION_READ ? OPERATION_AT_FIRST : 0;
-    if (router_forward_to_old_release(shard, &operation, &request->origin, request->partition)) {
-        request_leave(shard, request);
-    } else {
-        request_refuse_because(shard, request, REASON_AWAITS_UPGRADE, VIEW(OLD_FORMAT_AWAITS_UPGRADE));
-    }
 }
 
 /* Any replica coordinates a read or a plain SET, but only the first one can start the conversion. */
@@ -68,20 +44,8 @@ bool old_formats_intercept(struct shard *shard, struct request *request, const s
         request_fail(shard, request); /* an EXPIRE has learnt of the pages between its rounds */
     } else if (collections_use_trees(shard)) {
         await_conversion(shard, request);
-    } else if (request_has(request, OPERATION_HOLD)) {
-        refuse_lock(shard, request);
     } else {
-        forward_to_old_replica(shard, request);
+        request_refuse_because(shard, request, REASON_AWAITS_UPGRADE, VIEW(OLD_FORMAT_AWAITS_UPGRADE));
     }
     return true;
-}
-
-/* An old node accepts an operation only for a key of which it is a replica, and finds the real keys in the script. */
-bool old_formats_forward_transaction(struct shard *shard, const struct operation *operation,
-                                     const struct origin *origin, struct view paged_key) {
-    struct operation forwarded = *operation;
-    forwarded.key = paged_key;
-    forwarded.flags |= OPERATION_ON_KEYS;
-    return (operation->flags & OPERATION_MAY_FALL_BACK) == 0 &&
-           router_forward_to_old_release(shard, &forwarded, origin, ring_partition_of_key(shard->ring, paged_key));
 }

@@ -360,8 +360,7 @@ bool read_batches_take(struct shard *shard, const struct operation *operation, c
 }
 
 static bool may_batch(const struct shard *shard) {
-    return router_may_read(shard) && shard->coordinator->delegations.size == 0 &&
-           lanes_all_speak(shard, PROTOCOL_WITH_READ_BATCHES);
+    return router_may_read(shard) && shard->coordinator->delegations.size == 0;
 }
 
 void read_batches_start(struct shard *shard) {

@@ -30,7 +30,6 @@ struct relay {
     struct origin origin;
     uint64_t id;
     struct instant deadline;
-    uint32_t margin_ms;         /* by which the coordinator's deadline is earlier */
     uint32_t distance_ms;       /* the round trips between regions that its answer takes */
     struct operation operation; /* its views lie in `bytes` */
     struct blob bytes;
@@ -96,7 +95,6 @@ static struct relay *relay_new(struct shard *shard, const struct operation *oper
 static void relay_allow_for_distance(const struct shard *shard, struct relay *relay, struct region region) {
     relay->distance_ms =
         region_round_trip_ms(shard, region, relay->partition) + write_scope_delay_ms(shard, &relay->operation);
-    relay->margin_ms = relay->distance_ms;
     relay->deadline = instant_after_ms(relay->deadline, relay->distance_ms);
 }
 
@@ -204,9 +202,9 @@ static uint64_t relay_left_ms(const struct shard *shard, const struct relay *rel
 }
 
 /* A coordinator's deadline leaves out the margin that its answer needs, unless no more than that is left. */
-static uint32_t relay_left_before_ms(const struct shard *shard, const struct relay *relay, uint32_t margin_ms) {
+static uint32_t coordinator_deadline_ms(const struct shard *shard, const struct relay *relay) {
     uint64_t left_ms = relay_left_ms(shard, relay);
-    return (uint32_t)(left_ms > margin_ms ? left_ms - margin_ms : left_ms);
+    return (uint32_t)(left_ms > relay->distance_ms ? left_ms - relay->distance_ms : left_ms);
 }
 
 /* Each owner gets one: all but the last may decline. */
@@ -227,13 +225,7 @@ static void relay_arm(struct shard *shard, struct relay *relay) {
 /* False when the target is out of reach after all. */
 static bool relay_send(struct shard *shard, struct relay *relay) {
     struct operation operation = relay->operation;
-    operation.deadline_ms = relay_left_before_ms(shard, relay, relay->margin_ms);
-    if (!relay->by_mail && shard->peers[relay->target.value].version < PROTOCOL_WITH_EDITS) {
-        operation.flags &= ~(uint32_t)OPERATION_GIVES_WAY;
-    }
-    if (!relay->by_mail && shard->peers[relay->target.value].version < PROTOCOL_WITH_PAGES) {
-        operation.flags &= ~(uint32_t)(OPERATION_WHOLE | OPERATION_AT_FIRST); /* it has no large collections */
-    }
+    operation.deadline_ms = coordinator_deadline_ms(shard, relay);
     if ((large_reads_may_postpone(shard, &operation, &relay->origin) ||
          large_writes_may_postpone(shard, &operation, &relay->origin)) &&
         (relay->by_mail || shard->peers[relay->target.value].version >= PROTOCOL_WITH_POSTPONED_READS)) {
@@ -292,7 +284,7 @@ static void relay_give_up(struct shard *shard, struct relay *relay) {
 static void relay_end_here(struct shard *shard, struct relay *relay) {
     struct origin origin = relay->origin;
     struct operation operation = relay->operation;
-    operation.deadline_ms = relay_left_before_ms(shard, relay, relay->distance_ms);
+    operation.deadline_ms = coordinator_deadline_ms(shard, relay);
     coordinator_begin(shard, &operation, &origin, relay->partition);
     relay_leave(shard, relay);
     router_send_ready(shard);
@@ -504,21 +496,6 @@ void router_forward_to(struct shard *shard, const struct operation *operation, c
     }
     shard->router->forwarded++;
     relay_try(shard, relay);
-}
-
-bool router_forward_to_old_release(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                                   struct partition partition) {
-    int place = router_choose_old_release(shard, partition);
-    if (place < 0) {
-        return false;
-    }
-    struct relay *relay = relay_new(shard, operation, origin, partition);
-    relay->tried = ~(UINT64_C(1) << place);
-    /* An old node retries a transaction until its deadline. Its refusal must arrive before this node gives up. */
-    relay->margin_ms = (operation->flags & OPERATION_ON_KEYS) != 0 ? operation->deadline_ms / 4 : 0;
-    shard->router->forwarded++;
-    relay_try(shard, relay);
-    return true;
 }
 
 void relay_to_member(struct shard *shard, const struct operation *operation, const struct origin *origin,

@@ -19,8 +19,6 @@
 #include "members/table_changes.h"
 #include "regions/shipping.h"
 #include "replica/redo_log.h"
-#include "replica/trees.h"
-#include "wire/edit.h"
 
 void router_send_result(struct shard *shard, const struct origin *origin, const struct result *result) {
     struct buffer *output = source_output(shard, &origin->source, result->object.size);
@@ -101,9 +99,7 @@ static void route_of_all(struct shard *shard, const struct operation *operation,
     } else if (operation->kind == OPERATION_TABLE) {
         table_changes_begin(shard, operation, origin);
     } else if (operation->kind == OPERATION_FLUSH) {
-        /* Looked for only where it matters: they lie in thousands of partitions. */
-        bool has_others = !lanes_all_speak(shard, PROTOCOL_WITH_DATABASES) && trees_have_others(shard);
-        flush_begin(shard, operation, origin, has_others);
+        flush_begin(shard, operation, origin);
     } else if (member_index_equal(shard->self, first)) {
         keyspaces_begin(shard, operation, origin);
     } else if (hopped || !peer_is_reachable(shard, first, (struct partition){0})) {
@@ -114,13 +110,14 @@ static void route_of_all(struct shard *shard, const struct operation *operation,
     }
 }
 
+/* The answer has a buffer of its own, because CLIENT UNBLOCK can start an operation that uses the shard's. */
 static void route_to_thread(struct shard *shard, const struct operation *operation, const struct origin *origin) {
-    buffer_clear(&shard->encoded);
-    bool is_known = front_asked(shard->front, operation->value, shard_now(shard), shard_wall(shard), &shard->scratch,
-                                &shard->encoded);
-    struct result result = {.outcome = is_known ? OUTCOME_DONE : OUTCOME_REFUSED,
-                            .object = buffer_view(&shard->encoded)};
+    struct buffer answer = {0};
+    bool is_known =
+        front_asked(shard->front, operation->value, shard_now(shard), shard_wall(shard), &shard->scratch, &answer);
+    struct result result = {.outcome = is_known ? OUTCOME_DONE : OUTCOME_REFUSED, .object = buffer_view(&answer)};
     origin_answer(shard, origin, &result);
+    buffer_release(&answer);
 }
 
 /* To an owner of its key that can take it: this node, another, or a stand-in where none can. */
@@ -158,39 +155,10 @@ static void route_by_owner(struct shard *shard, const struct operation *operatio
     relay_to_replica(shard, operation, origin, partition, shard->ring);
 }
 
-#define MEMBER_LACKS(feature) "ERR a member of the cluster runs a version without " feature ": upgrade all nodes first"
-
-/* NULL if every member can take part in the operation. */
-static const char *old_member_error(const struct shard *shard, const struct operation *operation) {
-    static const struct {
-        uint32_t flags;
-        uint16_t protocol; /* 0: that of the edit */
-        const char *error;
-    } features[] = {
-        {OPERATION_ADD, PROTOCOL_WITH_COUNTERS, MEMBER_LACKS("counters")},
-        {OPERATION_EDIT, 0, MEMBER_LACKS("this command")},
-        {OPERATION_ON_TYPE | OPERATION_SCRIPT, PROTOCOL_WITH_ELEMENTS, MEMBER_LACKS("collections")},
-        {OPERATION_ON_KEYS | OPERATION_HOLD, PROTOCOL_WITH_GROUPS, MEMBER_LACKS("transactions")},
-    };
-    for (size_t i = 0; i < sizeof(features) / sizeof(features[0]); i++) {
-        uint16_t protocol = features[i].protocol;
-        if ((operation->flags & features[i].flags) != 0 &&
-            !lanes_all_speak(shard, protocol != 0 ? protocol : edit_protocol(operation->value))) {
-            return features[i].error;
-        }
-    }
-    return NULL;
-}
-
 void router_route_key(struct shard *shard, const struct operation *operation, const struct origin *origin,
                       struct partition partition, bool hopped) {
     if (operation_has_target(operation)) {
         route_to_target(shard, operation, origin, partition, hopped);
-        return;
-    }
-    const char *error = old_member_error(shard, operation);
-    if (error != NULL) {
-        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, error);
         return;
     }
     if (!hopped) {

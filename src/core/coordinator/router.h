@@ -49,9 +49,6 @@ void router_route_key(struct shard *shard, const struct operation *operation, co
 /* Sends the operation to that replica of the partition, and to no other. */
 void router_forward_to(struct shard *shard, const struct operation *operation, const struct origin *origin,
                        struct partition partition, struct member_index replica);
-/* Sends the operation to the first reachable replica that runs release 0.2.0. False if there is none. */
-bool router_forward_to_old_release(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                                   struct partition partition);
 
 /* Asks that member, or that other shard of this node, once and nobody else; who goes out of reach has not answered. */
 void router_ask_member(struct shard *shard, const struct operation *operation, const struct origin *origin,

@@ -67,10 +67,6 @@ static uint64_t cost_of(const struct shard *shard, struct member_index member) {
     return peer->latency_p95_ns * (1 + peer->relays_open);
 }
 
-static bool understands(const struct shard *shard, struct member_index member, const struct operation *operation) {
-    return operation->kind != OPERATION_MERGE || shard->peers[member.value].version >= PROTOCOL_WITH_REDO;
-}
-
 static bool reaches_quorum(const struct shard *shard, const struct operation *operation, struct partition partition) {
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, operation->key);
     const struct member_index *list = ring_preference(shard->ring, partition);
@@ -103,7 +99,7 @@ int router_choose_owner(const struct shard *shard, const struct ring *ring, cons
     for (int place = 0; place < owners; place++) {
         bool is_self = member_index_equal(list[place], shard->self);
         if ((tried & (UINT64_C(1) << place)) != 0 || !peer_is_reachable(shard, list[place], partition) ||
-            (is_self ? !may_coordinate(shard, operation) : !understands(shard, list[place], operation))) {
+            (is_self && !may_coordinate(shard, operation))) {
             continue;
         }
         if (is_self && router_needs_first_replica(shard, operation) && awaits_links(shard, operation, partition)) {
@@ -118,18 +114,6 @@ int router_choose_owner(const struct shard *shard, const struct ring *ring, cons
         }
     }
     return chosen;
-}
-
-int router_choose_old_release(const struct shard *shard, struct partition partition) {
-    const struct member_index *replicas = ring_preference(shard->ring, partition);
-    for (int place = 0; place < (int)ring_replica_count(shard->ring); place++) {
-        uint16_t version = shard->peers[replicas[place].value].version;
-        if (version >= PROTOCOL_WITH_PAGES && version < PROTOCOL_WITH_TREES &&
-            !member_index_equal(replicas[place], shard->self) && peer_is_reachable(shard, replicas[place], partition)) {
-            return place;
-        }
-    }
-    return -1;
 }
 
 bool router_is_first(const struct shard *shard, struct partition partition) {

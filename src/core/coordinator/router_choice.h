@@ -13,8 +13,6 @@ bool router_needs_first_replica(const struct shard *shard, const struct operatio
 /* Returns the coordinator's index in the preference list, or -1. `tried` has a bit for each index to leave out. */
 int router_choose_owner(const struct shard *shard, const struct ring *ring, const struct operation *operation,
                         struct partition partition, uint64_t tried);
-/* The place of the first reachable replica that can serve pages, or -1. */
-int router_choose_old_release(const struct shard *shard, struct partition partition);
 /* Whether this node coordinates the partition's writes, as far as it knows. */
 bool router_is_first(const struct shard *shard, struct partition partition);
 /* False if this node must not assign versions, because its clock is off or its store has failed. */

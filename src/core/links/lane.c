@@ -7,13 +7,10 @@
 #include "links/long_link.h"
 #include "links/progress.h"
 #include "shared/shard_state.h"
-#include "wire/missed_message.h"
 #include "wire/moving_message.h"
 
 /* Heartbeats in which a pause is forgotten, but for a third of it: thirteen seconds. */
 enum { PAUSE_FADES = 128 };
-
-enum { TURN_MOST_MS = 1000 };
 
 static void lane_schedule_dial(struct shard *shard, struct lane *lane);
 
@@ -122,7 +119,8 @@ void peer_observe_latency(struct peer *peer, uint64_t took_ns) {
 
 static bool all_speak(const struct shard *shard, uint16_t version, bool trusts_unheard) {
     bool do_all = shard_protocol(shard) >= version;
-    trusts_unheard = trusts_unheard || (ring_has_regions(shard->ring) && version <= PROTOCOL_WITH_REGIONS);
+    /* A cluster gets regions only after all its members have connected, and admits no older node from then on. */
+    trusts_unheard = trusts_unheard || (ring_has_regions(shard->ring) && version == PROTOCOL_VERSION_LEAST);
     for (uint16_t index = 0; do_all && index < ring_member_count(shard->ring); index++) {
         const struct peer *peer = &shard->peers[index];
         bool is_other = index != shard->self.value && ring_is_present(shard->ring, (struct member_index){index});
@@ -276,9 +274,7 @@ static void peer_observe_time(struct shard *shard, struct peer *peer, struct ins
 /* A machine that was suspended has a clock that stood still. Its answer to what was said at `probed` came later than
  * that: so the offset is less than the two tell, however slow the path is; unless our own clock stood still since. */
 static void peer_bound_time(struct shard *shard, struct peer *peer, struct instant theirs, struct instant probed) {
-    /* Older versions tell when their turn began, which may be before our ping. */
-    int64_t turn_ns = peer->version >= PROTOCOL_WITH_PAGES ? 0 : TURN_MOST_MS * (int64_t)NS_PER_MS;
-    int64_t most_ns = (int64_t)theirs.ns - (int64_t)probed.ns + turn_ns;
+    int64_t most_ns = (int64_t)theirs.ns - (int64_t)probed.ns;
     if (peer->time_offset_ns > most_ns && probed.ns >= peer->time_offset_at.ns) {
         peer->time_offset_ns = most_ns;
         peer->time_offset_at = shard_now(shard);
@@ -323,10 +319,6 @@ void link_heard(struct shard *shard, struct link *link, size_t bytes) {
         lanes_note_return(shard);
         link->silent = false;
         shard_trace_peer(shard, TRACE_PEER_HEARD, link->lane->peer->member, NULL);
-        if (!link->lane->is_bulk) { /* what a silent link for large messages does not carry, the other does */
-            link_wake(shard, link);
-            message_encode_missed(&link->output);
-        }
     }
 }
 

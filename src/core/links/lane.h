@@ -19,7 +19,7 @@
  *
  * What holds: a lane has at most one link; an UP link has a lane, and the lane has it; a link heard nothing from for as
  * long as peer_patience_ms() says is silent: it stays open, nothing but pings and answers is sent on it, and its peer
- * does not count as reachable; when that is heard again it is told so (wire/missed_message.h). After ABANDON_MS it is
+ * does not count as reachable. After ABANDON_MS it is
  * closed, and dialed anew: TCP tries a dead path ever more rarely, up to minutes apart, and would not soon find out
  * that it is mended (RFC 6298); and what waits in the output is worth nothing by then. */
 #ifndef GRAMME_CORE_LINKS_LANE_H

@@ -12,8 +12,7 @@ enum { MESSAGE_BYTES = 32 * 1024, UNSENT_BYTES_MAX = 64 * 1024 * 1024 };
 
 static bool send_by(struct shard *shard, struct member_index member, struct partition partition,
                     const struct message_events *message) {
-    struct buffer *output =
-        peer_of(shard, member)->version >= PROTOCOL_WITH_EVENTS ? lane_output(shard, member, partition, 0) : NULL;
+    struct buffer *output = lane_output(shard, member, partition, 0);
     if (output == NULL || buffer_size(output) > UNSENT_BYTES_MAX) {
         return false;
     }

@@ -111,8 +111,7 @@ static bool leads_to_first_shard(const struct lane *lane) {
 static struct buffer *output_to(const struct cluster_table *table, struct member_index member) {
     struct shard *shard = table->shard;
     const struct lane *lane = shard->peers[member.value].lanes[0][0];
-    if (member_index_equal(member, shard->self) || !peer_first_is_up(shard, member) ||
-        lane->link->version < table->kind->protocol) {
+    if (member_index_equal(member, shard->self) || !peer_first_is_up(shard, member)) {
         return NULL;
     }
     link_wake(shard, lane->link);

@@ -19,8 +19,6 @@ enum { TABLE_RESEND_MS = 1000 }; /* until a member that has not confirmed a vers
 /* What differs between the tables. */
 struct table_kind {
     enum table_id id;
-    uint16_t protocol;   /* the first that knows the table */
-    const char *too_old; /* the error for a change while a member does not support that protocol */
     /* Appends the table that results from a change; or returns false, and appends the text of an error. */
     bool (*apply)(struct view table, struct view change, struct buffer *ret_table, struct buffer *ret_problem);
     void (*on_adopted)(struct shard *shard);

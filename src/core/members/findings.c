@@ -279,11 +279,7 @@ static void report_unreachable(struct survey *survey, struct member_index member
 static bool is_side_effect(const struct survey *survey, enum finding_kind kind, struct member_index member,
                            struct member_index peer) {
     if (kind == FINDING_LINK_DOWN && !reports_link_down(survey->shard, peer, member)) {
-        /* A broken link is soon closed at both ends. So the peer has just restarted, unless it is too old to report. */
-        uint16_t protocol = survey->shard->peers[peer.value].version;
-        if (protocol == 0 || protocol >= PROTOCOL_WITH_TREES) {
-            return true;
-        }
+        return true; /* a broken link is soon closed at both ends, so the peer has just restarted */
     }
     bool has_slow_end = member_set_has(&survey->slow, member) || member_set_has(&survey->slow, peer);
     return !member_set_has(&survey->running, peer) || (kind == FINDING_LINK_SLOW && has_slow_end);

@@ -207,28 +207,17 @@ void flush_asked(struct shard *shard, enum question question, uint64_t id, struc
 
 /* ---- the one that asks ---- */
 
-/* None: refused. */
-static uint16_t databases_of(const struct shard *shard, const struct operation *operation, bool has_others) {
-    struct reader reader = reader_of(operation->value);
-    uint16_t databases = operation->value.size == 0 ? DATABASES_ALL : read_u16(&reader);
-    if (databases == DATABASES_ALL || lanes_all_speak(shard, PROTOCOL_WITH_DATABASES)) {
-        return databases;
-    }
-    return databases == 1 && !has_others ? DATABASES_ALL : 0;
-}
-
 static void ask(struct shard *shard, enum question question, struct hybrid_time time) {
     uint16_t databases = htole16(shard->flush->begun);
     bool is_all = shard->flush->begun == DATABASES_ALL;
     everyone_ask(shard, question, time, is_all ? (struct view){0} : view_of(&databases, sizeof(databases)));
 }
 
-void flush_begin(struct shard *shard, const struct operation *operation, const struct origin *origin, bool has_others) {
-    uint16_t databases = databases_of(shard, operation, has_others);
+void flush_begin(struct shard *shard, const struct operation *operation, const struct origin *origin) {
+    struct reader reader = reader_of(operation->value);
+    const uint16_t databases = operation->value.size == 0 ? DATABASES_ALL : read_u16(&reader);
     if (databases == 0) {
-        origin_answer_outcome(shard, origin, OUTCOME_REFUSED,
-                              "ERR a member of the cluster runs a version that can only flush all databases at once; "
-                              "nothing was done. Upgrade all nodes first");
+        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, "ERR internal error: the flush names no database");
     } else if (everyone_begin(shard, operation, origin)) {
         shard->flush->begun = databases;
         ask(shard, QUESTION_FLUSH_ASK, (struct hybrid_time){0});

@@ -83,9 +83,8 @@ struct flush {
 };
 
 void flush_init(struct shard *shard);
-/* OPERATION_FLUSH, at the node's first shard. `has_others`: a member knows no databases, and there are keys
- * beside those of database 0. */
-void flush_begin(struct shard *shard, const struct operation *operation, const struct origin *origin, bool has_others);
+/* OPERATION_FLUSH, at the node's first shard. */
+void flush_begin(struct shard *shard, const struct operation *operation, const struct origin *origin);
 /* A question to this shard, and all answers to one that its node asked (members/everyone.h). */
 void flush_asked(struct shard *shard, enum question question, uint64_t id, struct hybrid_time time,
                  struct view payload);

@@ -179,7 +179,7 @@ static bool announce(struct shard *shard) {
             continue;
         }
         struct buffer *output = lane_first_output(shard, member);
-        if (output != NULL && peer_of(shard, member)->version >= PROTOCOL_WITH_FORCED_REMOVAL) {
+        if (output != NULL) {
             send_exclusion(shard, output);
         }
         all_agree = all_agree && member_set_has(&removal->agreed, member);
@@ -243,9 +243,7 @@ static const char *member_problem(struct shard *shard, const struct member_set *
     if (!peer_first_is_reachable(shard, member)) {
         return "all remaining members must take part, and one of them is unreachable; nothing was done";
     }
-    return peer_of(shard, member)->version >= PROTOCOL_WITH_FORCED_REMOVAL
-               ? NULL
-               : "a remaining member runs a release before 0.3.0: upgrade it first; nothing was done";
+    return NULL;
 }
 
 /* A change in progress must end before the lost members can leave the ring. That needs a voter, and it deletes every
@@ -290,6 +288,6 @@ const char *forced_removal_begin(struct shard *shard, struct view events) {
 /* ---- a lost member that returns ---- */
 
 bool forced_removal_must_expel(const struct shard *shard, const struct message_hello *hello) {
-    return hello->version >= PROTOCOL_WITH_FORCED_REMOVAL && ring_was_declared_dead(shard->ring, hello->node) &&
+    return hello->version >= PROTOCOL_VERSION_LEAST && ring_was_declared_dead(shard->ring, hello->node) &&
            !digest_equal(hello->ring, ring_digest_at(shard->ring, &shard->roster->log, hello->membership));
 }

@@ -111,9 +111,6 @@ void keyspaces_asked(struct shard *shard, uint64_t id, struct view bytes) {
 static const char *region_options_problem(const struct shard *shard, const struct keyspace_change *change) {
     struct view name = view_of_string(change->keyspace.regions.home);
     struct region home;
-    if (change->region_options != 0 && !lanes_all_speak(shard, PROTOCOL_WITH_REGIONS)) {
-        return "ERR a member of the cluster runs a version without regions: upgrade all nodes first";
-    }
     bool is_valid =
         name.size == 0 || !ring_has_regions(shard->ring) ||
         (ring_find_region(shard->ring, name, &home) && ring_region_state(shard->ring, home) == REGION_SERVING);
@@ -137,9 +134,6 @@ void keyspaces_begin(struct shard *shard, const struct operation *operation, con
     const char *problem = keyspace_change_decode(operation->value, &change)
                               ? keyspace_table_change(&table, &change, most_replicas(shard->ring))
                               : "ERR the keyspace change is malformed, or this version does not support it";
-    if (problem == NULL && keyspace_table_limits_memory(&table) && !lanes_all_speak(shard, PROTOCOL_WITH_EVICTION)) {
-        problem = "ERR a member of the cluster runs a version without maxmemory: upgrade all nodes first";
-    }
     problem = problem != NULL ? problem : region_options_problem(shard, &change);
     if (problem != NULL) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, problem);

@@ -15,8 +15,7 @@ static void note_offer(struct paxos_host *host) {
 static void send_message(void *self, struct member_index to, const struct consensus_word *word) {
     struct paxos_host *host = self;
     struct buffer *output = lane_first_output(host->shard, to);
-    if (output == NULL ||
-        (word->kind == MESSAGE_CONSENSUS_ABSTAINS && peer_of(host->shard, to)->version < PROTOCOL_WITH_ABSTENTIONS)) {
+    if (output == NULL) {
         return;
     }
     if (word->kind == MESSAGE_CONSENSUS_ACCEPT) {

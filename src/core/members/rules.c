@@ -123,7 +123,7 @@ static const char *change_problem(const struct shard *shard, const struct member
     case MEMBERSHIP_MOVE:
         return NULL;
     case MEMBERSHIP_REGION:
-        return lanes_all_surely_speak(shard, PROTOCOL_WITH_REGIONS)
+        return lanes_all_surely_speak(shard, PROTOCOL_VERSION_LEAST)
                    ? NULL
                    : "regions need every member to be running, with release 0.3.0 or later";
     case MEMBERSHIP_REPLICAS:

@@ -5,10 +5,6 @@
 #include "members/cluster_table.h"
 #include "script/function_table.h"
 #include "shared/shard_state.h"
-#include "wire/message.h"
-
-static const char too_old[] =
-    "ERR a member of the cluster runs a release before 0.3.0: upgrade all nodes first; nothing was done";
 
 static void adopt_settings(struct shard *shard) {
     front_take_settings(shard->front, cluster_table_contents(&shard->tables->of[TABLE_SETTINGS]));
@@ -17,8 +13,6 @@ static void adopt_settings(struct shard *shard) {
 
 static const struct table_kind settings_kind = {
     .id = TABLE_SETTINGS,
-    .protocol = PROTOCOL_WITH_TABLES,
-    .too_old = too_old,
     .apply = shared_settings_apply,
     .on_adopted = adopt_settings,
 };
@@ -30,8 +24,6 @@ static void adopt_functions(struct shard *shard) {
 
 static const struct table_kind functions_kind = {
     .id = TABLE_FUNCTIONS,
-    .protocol = PROTOCOL_WITH_TABLES,
-    .too_old = too_old,
     .apply = function_table_apply,
     .on_adopted = adopt_functions,
 };
@@ -41,8 +33,4 @@ void shared_tables_init(struct shard *shard) {
     cluster_table_init(shard, &functions_kind, VIEW(""));
     adopt_settings(shard);
     adopt_functions(shard);
-}
-
-bool shared_tables_are_used(const struct shard *shard) {
-    return shard->tables->of[TABLE_SETTINGS].version > 0 || shard->tables->of[TABLE_FUNCTIONS].version > 0;
 }

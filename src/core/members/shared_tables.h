@@ -9,7 +9,5 @@ struct shard;
 
 /* The shard's front must be open. */
 void shared_tables_init(struct shard *shard);
-/* Whether either has ever been changed. All members must support PROTOCOL_WITH_TABLES from then on. */
-bool shared_tables_are_used(const struct shard *shard);
 
 #endif

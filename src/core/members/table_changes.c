@@ -6,7 +6,6 @@
 #include "shared/shard_state.h"
 
 enum {
-    PROTOCOL_WITH_FIRST_TABLE_BY_MAJORITY = 10,
     RENEWAL_MS_PER_RANK = 500, /* members propose new voters one after another, in case the first ones fail */
     CHECK_MS = 300,
     TOKEN_TABLE_SHIFT = 48,
@@ -77,8 +76,7 @@ static struct paxos_subject subject_of(enum table_id id) {
 
 /* A wiped node ignores other nodes' proposals of version 1. Its own are safe if every member votes. */
 static bool first_change_needs_all(const struct shard *shard) {
-    return ring_phase(shard->ring) == RING_SETTLING || shard->tables->is_store_new ||
-           !lanes_all_speak(shard, PROTOCOL_WITH_FIRST_TABLE_BY_MAJORITY);
+    return ring_phase(shard->ring) == RING_SETTLING || shard->tables->is_store_new;
 }
 
 /* Version 0 has the voters of the membership log; a later version names its own. If a majority of those was declared
@@ -254,10 +252,10 @@ static bool vouches_for(const struct cluster_table *table, uint64_t version) {
     return table->version == version && !may_have_forgotten && !consensus_is_under_way(&paxos->machine);
 }
 
-/* The voters of the users may run a release that cannot answer a check. */
+/* Release 0.3.0 checks only the functions and the settings. */
 static bool may_check(const struct cluster_table *table, const struct table_change *change, struct view record) {
     struct table_record after;
-    return table->kind->protocol >= PROTOCOL_WITH_TABLES && !change->is_renewal && change->check_until.ns == 0 &&
+    return table->kind->id != TABLE_USERS && !change->is_renewal && change->check_until.ns == 0 &&
            vouches_for(table, table->version) && table_record_decode(record, &after) &&
            view_equal(after.table, cluster_table_contents(table));
 }
@@ -307,8 +305,8 @@ static void continue_check(const struct cluster_table *table, struct table_chang
 
 /* Version 1 of a newer table locks out older releases, and a member that has not connected may still run one. */
 static bool may_lock_out_member(const struct cluster_table *table) {
-    return table->version == 0 && table->kind->protocol >= PROTOCOL_WITH_TABLES && !table->shard->has_trees &&
-           !lanes_all_surely_speak(table->shard, table->kind->protocol);
+    return table->version == 0 && table->kind->id != TABLE_USERS && !table->shard->has_trees &&
+           !lanes_all_surely_speak(table->shard, PROTOCOL_VERSION_LEAST);
 }
 
 static void propose(struct cluster_table *table, struct table_change *change) {
@@ -493,9 +491,7 @@ void table_changes_begin(struct shard *shard, const struct operation *operation,
         .origin = *origin,
         .until = instant_after_ms(shard_now(shard), operation->deadline_ms),
     };
-    if (!lanes_all_speak(shard, table->kind->protocol)) {
-        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, table->kind->too_old);
-    } else if (!add_change(table, operation->value, change)) {
+    if (!add_change(table, operation->value, change)) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, too_many);
     } else {
         table_changes_update_voters(table);

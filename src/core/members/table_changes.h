@@ -14,7 +14,7 @@
  * Each version names the *voters* of the next one, so it does not matter when a node hears of a membership change. The
  * same contents are then chosen again with other voters, and the membership change waits for that. Version 0 names no
  * voters, so a majority of the membership log's voters chooses version 1. Every member is needed while a membership
- * change settles, because the voters have just changed, and beside release 0.2.0, which relies on that.
+ * change settles, because the voters have just changed.
  *
  * A voter that has lost its disk abstains as paxos_host.h describes. Until a node has a version of the table, it counts
  * as wiped for as long as it does for the membership log (council.h). */

@@ -78,8 +78,6 @@ static void try_to_open(struct shard *shard) {
 
 static const struct table_kind users_kind = {
     .id = TABLE_USERS,
-    .protocol = PROTOCOL_WITH_USERS,
-    .too_old = "ERR a member of the cluster runs a version without users: upgrade all nodes first; nothing was done",
     .apply = users_apply,
     .on_adopted = on_adopted,
     .on_first_version = on_first_version,

@@ -140,10 +140,6 @@ static bool speaks(const struct shard *shard, struct member_index member, uint16
     return member_index_equal(member, shard->self) || shard->peers[member.value].version >= protocol;
 }
 
-static bool understands(const struct shard *shard, struct member_index member) {
-    return speaks(shard, member, PROTOCOL_WITH_SHARES);
-}
-
 /* Bitmaps of what each member is to be asked, NULL for those who are not; in scratch memory. */
 struct questions {
     uint8_t **of;
@@ -175,8 +171,7 @@ static void choose_owners(struct shard *shard, struct census *census, struct que
         for (uint32_t place = 0; place < owners && more > 0; place++) {
             bool is_self = member_index_equal(list[place], shard->self);
             bool was_asked = (census->asked.data[index] >> place & 1) != 0;
-            if (is_self == (wants_self == 1) && !was_asked && peer_is_alive(shard, list[place]) &&
-                understands(shard, list[place])) {
+            if (is_self == (wants_self == 1) && !was_asked && peer_is_alive(shard, list[place])) {
                 add_question(shard, census, questions, index, place);
                 more--;
             }
@@ -208,24 +203,23 @@ static struct share_ask ask_of(const struct census *census, struct view asked) {
 /* What one node asks the threads of others. Nothing else is answered to them. */
 struct thread_rule {
     enum thread_question question;
-    uint16_t protocol; /* who speaks less is not asked, ... */
-    bool needs_all;    /* ... and then nobody is */
+    uint16_t protocol; /* a member with an older one is not asked */
     bool takes_first;
     bool reaches_all_regions;
     bool awaits_all_regions;
 };
 
 static const struct thread_rule thread_rules[] = {
-    {.question = THREAD_CHANNELS, .protocol = PROTOCOL_WITH_SHARES, .needs_all = true},
-    {.question = THREAD_TEXT, .protocol = PROTOCOL_WITH_GROUPS, .reaches_all_regions = true},
-    {.question = THREAD_NO_TEXTS, .protocol = PROTOCOL_WITH_GROUPS, .reaches_all_regions = true},
-    {.question = THREAD_TEXT_WANTED, .protocol = PROTOCOL_WITH_GROUPS, .takes_first = true},
-    {.question = THREAD_TEXTS_KNOWN, .protocol = PROTOCOL_WITH_GROUPS},
-    {.question = THREAD_KILL_SCRIPTS, .protocol = PROTOCOL_WITH_LONG_SCRIPTS},
-    {.question = THREAD_KILL_FUNCTIONS, .protocol = PROTOCOL_WITH_TABLES},
-    {.question = THREAD_LONG_FUNCTION, .protocol = PROTOCOL_WITH_TABLES, .takes_first = true},
-    {.question = THREAD_LIBRARY_WANTED, .protocol = PROTOCOL_WITH_TABLES, .takes_first = true},
-    {.question = THREAD_SHIPPING, .protocol = PROTOCOL_WITH_REGIONS},
+    {.question = THREAD_CHANNELS},
+    {.question = THREAD_TEXT, .reaches_all_regions = true},
+    {.question = THREAD_NO_TEXTS, .reaches_all_regions = true},
+    {.question = THREAD_TEXT_WANTED, .takes_first = true},
+    {.question = THREAD_TEXTS_KNOWN},
+    {.question = THREAD_KILL_SCRIPTS},
+    {.question = THREAD_KILL_FUNCTIONS},
+    {.question = THREAD_LONG_FUNCTION, .takes_first = true},
+    {.question = THREAD_LIBRARY_WANTED, .takes_first = true},
+    {.question = THREAD_SHIPPING},
     {.question = THREAD_COMMITS, .protocol = PROTOCOL_WITH_COMMIT_POLLS, .awaits_all_regions = true},
 };
 
@@ -456,20 +450,14 @@ static void put_together(struct shard *shard, struct census *census, const struc
 /* ---- rounds ---- */
 
 static void refuse_short(struct shard *shard, struct census *census) {
-    bool has_old = false;
     bool has_missing = false;
     for (size_t index = 0; index < ring_member_count(census->ring); index++) {
         struct member_index member = {(uint16_t)index};
         bool is_awaited = ring_is_awaited(census->ring, member) &&
                           ring_region_of(census->ring, member).value == region_serving(census->ring).value;
         has_missing = has_missing || (is_awaited && !peer_is_alive(shard, member));
-        has_old = has_old || (is_awaited && peer_is_alive(shard, member) && !understands(shard, member));
     }
-    if (has_old) {
-        refuse(shard, census, OUTCOME_REFUSED,
-               "ERR a member of the cluster runs a version that cannot list its keys for other nodes: upgrade all "
-               "nodes first");
-    } else if (census->was_busy) {
+    if (census->was_busy) {
         refuse(shard, census, OUTCOME_BUSY, "");
     } else if (has_missing) {
         refuse(shard, census, OUTCOME_NOQUORUM, "");
@@ -637,13 +625,6 @@ static void ask_all_threads(struct shard *shard, struct census *census, struct r
     struct share_ask ask = ask_of(census, (struct view){0});
     const struct thread_rule *rule = rule_of(ask.text);
     ENSURE(rule != NULL);
-    for (uint16_t index = 0; rule->needs_all && index < ring_member_count(census->ring); index++) {
-        struct member_index member = {(uint16_t)index};
-        if (peer_is_alive(shard, member) && !speaks(shard, member, rule->protocol)) {
-            refuse_short(shard, census);
-            return;
-        }
-    }
     census->takes_first = takes_first(&ask);
     census->waiting = 1;
     for (size_t index = 0; index < ring_member_count(census->ring); index++) {

@@ -79,8 +79,11 @@ static bool next_shared(const struct shard *shard, struct member_index peer, uin
     return false;
 }
 
-static struct digest root_for(struct shard *shard, struct member_index peer, struct partition partition) {
-    return trees_root(shard, partition, peer_of(shard, peer)->version);
+static const struct digest empty_root;
+
+/* The partition's tree must be known. */
+static struct digest root_of(const struct shard *shard, struct partition partition) {
+    return shard->trees->of[partition.value]->sum;
 }
 
 static struct digest shared_roots(struct shard *shard, struct member_index peer, uint32_t peer_shard) {
@@ -88,7 +91,7 @@ static struct digest shared_roots(struct shard *shard, struct member_index peer,
     buffer_clear(&shard->encoded);
     for (uint32_t from = 0; next_shared(shard, peer, peer_shard, from, &partition); from = partition.value + 1u) {
         write_u16(&shard->encoded, partition.value);
-        write_digest(&shard->encoded, root_for(shard, peer, partition));
+        write_digest(&shard->encoded, root_of(shard, partition));
     }
     return hash128(buffer_view(&shard->encoded));
 }
@@ -199,11 +202,11 @@ static bool needs_comparison(const struct shard *shard, struct partition partiti
            shard_now(shard).ns >= instant_after_ms(last_equal, EXCHANGE_BUSY_MS).ns;
 }
 
-static void add_root(struct shard *shard, struct member_index peer, struct buffer *output, struct partition partition) {
+static void add_root(struct shard *shard, struct buffer *output, struct partition partition) {
     struct exchange_root root = {
         .partition = partition,
         .wants_answer = needs_comparison(shard, partition),
-        .root = root_for(shard, peer, partition),
+        .root = root_of(shard, partition),
     };
     message_add_root(output, &root);
 }
@@ -221,7 +224,7 @@ static void send_roots(struct shard *shard, const struct source *source, uint32_
     for (uint32_t from = 0; next_shared(shard, peer, source->lane->peer_shard, from, &partition);
          from = partition.value + 1u) {
         if (exchange_is_comparable(shard, peer, partition)) {
-            add_root(shard, peer, output, partition);
+            add_root(shard, output, partition);
         }
     }
     message_end(output, begun);
@@ -284,18 +287,18 @@ void exchange_send_tree(struct shard *shard, struct member_index peer, struct pa
 
 /* Where one end has nothing there is nothing to compare. This one fills itself; the other is told the roots of all such
  * partitions, and does. Returns how many are left: those that both have something of. */
-static uint32_t leave_empty(struct shard *shard, struct member_index peer, uint32_t their_losses, struct digest nothing,
+static uint32_t leave_empty(struct shard *shard, struct member_index peer, uint32_t their_losses,
                             struct exchange_root *differing, uint32_t count) {
     struct buffer *output = NULL;
     size_t begun = 0;
     uint32_t left = 0;
     for (uint32_t index = 0; index < count; index++) {
         struct partition partition = differing[index].partition;
-        bool is_empty = digest_equal(root_for(shard, peer, partition), nothing);
+        bool is_empty = digest_equal(root_of(shard, partition), empty_root);
         if (is_empty && filling_begin_from(shard, partition, peer)) {
             continue;
         }
-        if (!digest_equal(differing[index].root, nothing)) {
+        if (!digest_equal(differing[index].root, empty_root)) {
             differing[left++] = differing[index];
             continue;
         }
@@ -306,7 +309,7 @@ static uint32_t leave_empty(struct shard *shard, struct member_index peer, uint3
             }
             begun = begin_roots(shard, peer, output, their_losses);
         }
-        add_root(shard, peer, output, partition);
+        add_root(shard, output, partition);
     }
     if (output != NULL) {
         message_end(output, begun);
@@ -316,11 +319,11 @@ static uint32_t leave_empty(struct shard *shard, struct member_index peer, uint3
 
 /* The replicas of a busy partition differ by the writes in flight, so a search would cost more than it finds. It runs
  * anyway if either replica needs it, because that replica may be the one that begins every round. */
-static bool is_worth_comparing(const struct shard *shard, const struct exchange_root *root, struct digest nothing) {
+static bool is_worth_comparing(const struct shard *shard, const struct exchange_root *root) {
     struct partition partition = root->partition;
     uint64_t now = shard_now(shard).ns;
     bool is_quiet = now >= shard->trees->changed[partition.value].ns + EXCHANGE_QUIET_MS * NS_PER_MS;
-    return is_quiet || root->wants_answer || needs_comparison(shard, partition) || digest_equal(root->root, nothing);
+    return is_quiet || root->wants_answer || needs_comparison(shard, partition) || digest_equal(root->root, empty_root);
 }
 
 /* Of more differences than are taken up at once, others each time: those that come first must not starve the rest. */
@@ -333,7 +336,6 @@ void exchange_on_roots(struct shard *shard, struct member_index peer, struct vie
         return;
     }
     recovery_tell_changes(shard);
-    struct digest nothing = trees_empty_root(peer_of(shard, peer)->version);
     differing = ARENA_ARRAY(&shard->scratch, struct exchange_root, reader_left(&message.roots) / 19 + 1);
     buffer_clear(&shard->encoded);
     /* A peer that needs this shard's horizon must compare the roots itself. */
@@ -346,8 +348,8 @@ void exchange_on_roots(struct shard *shard, struct member_index peer, struct vie
         if (!exchange_is_comparable(shard, peer, root.partition)) {
             continue;
         }
-        if (!digest_equal(root.root, root_for(shard, peer, root.partition))) {
-            if (is_worth_comparing(shard, &root, nothing)) {
+        if (!digest_equal(root.root, root_of(shard, root.partition))) {
+            if (is_worth_comparing(shard, &root)) {
                 differing[count++] = root;
             }
             continue;
@@ -370,7 +372,7 @@ void exchange_on_roots(struct shard *shard, struct member_index peer, struct vie
     if (output != NULL) {
         buffer_append_view(output, buffer_view(&shard->encoded));
     }
-    count = leave_empty(shard, peer, message.losses, nothing, differing, count);
+    count = leave_empty(shard, peer, message.losses, differing, count);
     uint32_t first = count > EXCHANGE_TREES_A_ROUND ? (uint32_t)rng_below(&shard->rng, count) : 0;
     for (uint32_t index = 0; index < count && index < EXCHANGE_TREES_A_ROUND; index++) {
         exchange_send_tree(shard, peer, differing[(first + index) % count].partition);

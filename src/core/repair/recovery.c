@@ -211,9 +211,6 @@ static void forget_peer_states(struct shard *shard, const struct lane *lane) {
 }
 
 static void tell_states(struct shard *shard, struct link *link) {
-    if (link->version < PROTOCOL_WITH_REPLICA_STATES) {
-        return;
-    }
     const struct member_index peer = link->lane->peer->member;
     const bool is_neighbour = recovery_has_regions(shard) && ring_is_local(shard->ring, peer);
     link_wake(shard, link);

@@ -8,7 +8,8 @@
 #include "version/object_codec.h"
 
 bool collections_use_trees(const struct shard *shard) {
-    return shard->has_trees || lanes_all_surely_speak(shard, PROTOCOL_WITH_TREES);
+    return shard->has_trees ||
+           lanes_all_surely_speak(shard, shard->options.delays_trees ? PROTOCOL_VERSION : PROTOCOL_VERSION_LEAST);
 }
 
 bool collections_have_ttl_claims(const struct shard *shard) {

@@ -8,7 +8,8 @@
 
 struct shard;
 
-/* Whether collections may get a part. That begins when every member is known to run 0.3.0 or later, and never ends. */
+/* Whether collections may get a part. That begins when every member has connected, and never ends. Until then a member
+ * may still run release 0.2.0, so this node's data must stay readable for a rollback. */
 bool collections_use_trees(const struct shard *shard);
 /* Whether the store is known to hold TTL claims, which release 0.3.0 cannot read. */
 bool collections_have_ttl_claims(const struct shard *shard);

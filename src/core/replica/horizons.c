@@ -202,7 +202,7 @@ void horizons_hear(struct shard *shard, struct horizon_report report) {
 
 struct horizon_report horizons_share(struct shard *shard, struct member_index peer) {
     const uint16_t protocol = peer_of(shard, peer)->version;
-    if (shard->horizons->greatest.value == 0 || protocol < PROTOCOL_WITH_EVICTION) {
+    if (shard->horizons->greatest.value == 0) {
         return (struct horizon_report){0};
     }
     const struct horizon_report report = own_report(shard);

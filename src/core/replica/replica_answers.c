@@ -9,7 +9,6 @@
 #include "replica/horizons.h"
 #include "replica/informed.h"
 #include "replica/label.h"
-#include "replica/old_pages.h"
 #include "replica/replica.h"
 #include "replica/replica_answers.h"
 #include "replica/staging.h"
@@ -309,21 +308,14 @@ static bool is_replaced(const struct object *held, const struct object *incoming
     return is_replaced;
 }
 
-/* `ret_key` is the record that the disk must read first, if any. */
-static enum storage_status load_beside(struct shard *shard, const struct source *source, const struct message_put *put,
-                                       const struct object *incoming, struct copy *ret_copy, struct view *ret_key) {
+static enum storage_status load_beside(struct shard *shard, const struct message_put *put,
+                                       const struct object *incoming, struct copy *ret_copy) {
     bool is_change = (put->flags & PUT_CHANGE) != 0;
-    *ret_key = put->key;
     if (!is_change && incoming->collection == NULL && replica_load_head(shard, put->partition, put->key, ret_copy) &&
         is_replaced(&ret_copy->object, incoming)) {
         return STORAGE_FOUND;
     }
-    enum storage_status status = replica_load(shard, put->partition, put->key, ret_copy);
-    if ((status == STORAGE_FOUND || status == STORAGE_ABSENT) && is_change &&
-        old_pages_are_merged_for(shard, source, put->partition, put->key)) {
-        return old_pages_merge_into(shard, put->partition, put->key, ret_copy, ret_key);
-    }
-    return status;
+    return replica_load(shard, put->partition, put->key, ret_copy);
 }
 
 static void take_put(struct shard *shard, const struct source *source, const struct message_put *sent,
@@ -352,8 +344,7 @@ static void take_put(struct shard *shard, const struct source *source, const str
     incoming.mark = mark_of(&put);
     clock_observe(&shard->clock, shard_wall(shard), incoming.context.greatest);
     struct collection_merge merge = {0};
-    struct view awaited;
-    enum storage_status status = load_beside(shard, source, &put, &incoming, &copy, &awaited);
+    enum storage_status status = load_beside(shard, &put, &incoming, &copy);
     bool has_part =
         (status == STORAGE_FOUND || status == STORAGE_ABSENT) && collections_are_involved(&copy.object, &incoming);
     /* A delta of elements as values says too little to be merged into a part. */
@@ -363,7 +354,7 @@ static void take_put(struct shard *shard, const struct source *source, const str
                              : collections_merge_any_size(shard, put.partition, put.key, &copy, &incoming, &merge);
     }
     if (status == STORAGE_PENDING) {
-        replica_park_put(shard, awaited, source, sent);
+        replica_park_put(shard, put.key, source, sent);
     } else if (status == STORAGE_DAMAGED || status == STORAGE_ERROR) {
         turn_down(shard, source, &put, ANSWER_FAILED);
     } else if (has_part ? is_old_delta || rejects_proposal(shard, &put, &copy, &merge)
@@ -566,14 +557,10 @@ static bool answer_by_head(struct shard *shard, const struct message_read *read,
     return true;
 }
 
-/* Returns false if the disk must first read the record `ret_awaited`. */
-static bool answer_by_record(struct shard *shard, const struct source *source, const struct message_read *read,
-                             struct message_read_answer *answer, struct view *ret_awaited) {
+/* Returns false if the disk must first read the record. */
+static bool answer_by_record(struct shard *shard, const struct message_read *read, struct message_read_answer *answer) {
     struct view object = {0};
-    *ret_awaited = read->key;
-    enum storage_status status = old_pages_are_merged_for(shard, source, read->partition, read->key)
-                                     ? old_pages_load_merged(shard, read->partition, read->key, &object, ret_awaited)
-                                     : replica_load_bytes(shard, read->partition, read->key, &object);
+    enum storage_status status = replica_load_bytes(shard, read->partition, read->key, &object);
     if (status == STORAGE_PENDING) {
         return false;
     }
@@ -602,9 +589,9 @@ static bool may_be_read(const struct shard *shard, const struct message_read *re
     return !replica_is_filling(shard, read->partition) && !informed_is_withheld(shard, read->partition);
 }
 
-/* Returns false if the disk must first read the record `ret_awaited`. */
-static bool prepare_answer(struct shard *shard, const struct source *source, const struct message_read *read,
-                           struct message_read_answer *ret_answer, struct view *ret_awaited) {
+/* Returns false if the disk must first read the record. */
+static bool prepare_answer(struct shard *shard, const struct message_read *read,
+                           struct message_read_answer *ret_answer) {
     load_asked(shard);
     *ret_answer = (struct message_read_answer){.request = read->request};
     if (!placement_holds(shard, read->key, read->partition, read->placement_mark) || !may_be_read(shard, read)) {
@@ -612,7 +599,7 @@ static bool prepare_answer(struct shard *shard, const struct source *source, con
         ret_answer->status = ANSWER_REFUSED;
         return true;
     }
-    if (!answer_by_head(shard, read, ret_answer) && !answer_by_record(shard, source, read, ret_answer, ret_awaited)) {
+    if (!answer_by_head(shard, read, ret_answer) && !answer_by_record(shard, read, ret_answer)) {
         return false;
     }
     shard->replica->reads++;
@@ -625,13 +612,12 @@ static bool prepare_answer(struct shard *shard, const struct source *source, con
 void replica_on_read(struct shard *shard, const struct source *source, struct view body) {
     struct message_read read;
     struct message_read_answer answer;
-    struct view awaited;
     if (!message_decode_read(body, &read)) {
         shard->replica->refusals++;
-    } else if (prepare_answer(shard, source, &read, &answer, &awaited)) {
+    } else if (prepare_answer(shard, &read, &answer)) {
         answer_read(shard, source, read.key, &answer);
     } else {
-        replica_park_read(shard, awaited, source, body);
+        replica_park_read(shard, read.key, source, body);
     }
 }
 
@@ -646,11 +632,10 @@ static void compare_key(struct shard *shard, const struct source *source, const 
         .key = key->key,
     };
     struct message_read_answer answer = {.status = ANSWER_FAILED};
-    struct view awaited;
-    if (!load_step_is_full(shard) && !prepare_answer(shard, source, &read, &answer, &awaited)) {
+    if (!load_step_is_full(shard) && !prepare_answer(shard, &read, &answer)) {
         buffer_clear(&shard->encoded);
         message_add_compare(&shard->encoded, compared->batch, key, 1);
-        replica_park_message(shard, PARKED_COMPARE, awaited, source, buffer_view(&shard->encoded));
+        replica_park_message(shard, PARKED_COMPARE, read.key, source, buffer_view(&shard->encoded));
         return;
     }
     bool is_same = answer.status == ANSWER_SAME ||

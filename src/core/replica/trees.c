@@ -17,7 +17,6 @@ static void set_state(struct trees *trees, uint32_t partition, enum tree_state s
     trees->count[trees->states[partition]]--;
     trees->states[partition] = state;
     trees->count[state]++;
-    trees->has_root[partition] = false;
 }
 
 /* A tree that this shard will not maintain must not reach a later start. */
@@ -47,7 +46,6 @@ void trees_hold(struct shard *shard, struct partition partition) {
     }
     *tree = trees->room[partition.value];
     memset(*tree, 0, sizeof(**tree));
-    trees->has_root[partition.value] = false;
     trees->states[partition.value] = TREE_IN_DOUBT;
     trees->count[TREE_IN_DOUBT]++;
     trees->owned++;
@@ -71,8 +69,6 @@ void trees_init(struct shard *shard) {
     trees->states = ARENA_ARRAY(&shard->permanent, enum tree_state, partitions);
     trees->changed = ARENA_ARRAY(&shard->permanent, struct instant, partitions);
     memset(trees->changed, 0, sizeof(*trees->changed) * partitions);
-    trees->roots = ARENA_ARRAY(&shard->permanent, struct digest, partitions);
-    trees->has_root = ARENA_ARRAY(&shard->permanent, bool, partitions);
     trees->room = ARENA_ARRAY(&shard->permanent, struct hash_tree *, partitions);
     for (uint32_t index = 0; index < partitions; index++) {
         trees->of[index] = NULL;
@@ -96,23 +92,6 @@ uint64_t trees_place(const struct shard *shard, struct view key) {
 
 const struct hash_tree *trees_known(const struct shard *shard, struct partition partition) {
     return shard->trees->states[partition.value] != TREE_IN_DOUBT ? shard->trees->of[partition.value] : NULL;
-}
-
-struct digest trees_root(const struct shard *shard, struct partition partition, uint16_t protocol) {
-    struct trees *trees = shard->trees;
-    if (protocol >= PROTOCOL_WITH_SUMS) {
-        return trees->of[partition.value]->sum;
-    }
-    if (!trees->has_root[partition.value]) {
-        trees->roots[partition.value] = hash_tree_hashed(trees->of[partition.value]);
-        trees->has_root[partition.value] = true;
-    }
-    return trees->roots[partition.value];
-}
-
-struct digest trees_empty_root(uint16_t protocol) {
-    static const struct hash_tree empty;
-    return protocol >= PROTOCOL_WITH_SUMS ? empty.sum : hash_tree_hashed(&empty);
 }
 
 bool trees_count_keys(const struct shard *shard, struct partition partition, uint8_t database, uint64_t *ret_keys) {
@@ -158,7 +137,6 @@ void trees_changed(struct shard *shard, struct partition partition, struct view 
     struct trees *trees = shard->trees;
     uint64_t place = trees_place(shard, key);
     trees->changed[partition.value] = shard_now(shard);
-    trees->has_root[partition.value] = false;
     bool is_frozen = MUTANT(TREES_KEPT_FROZEN) && trees->states[partition.value] == TREE_KEPT;
     if (trees->states[partition.value] != TREE_IN_DOUBT && !is_frozen) {
         apply(trees->of[partition.value], key, place, change);
@@ -352,17 +330,6 @@ void trees_on_scanned(struct shard *shard, enum storage_status status, const str
         scan_ended(shard);
     }
     scan_on(shard);
-}
-
-bool trees_have_others(const struct shard *shard) {
-    uint64_t keys = 0;
-    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
-        for (uint8_t database = 1; database < DATABASE_COUNT; database++) {
-            uint64_t count;
-            keys += trees_count_keys(shard, (struct partition){(uint16_t)index}, database, &count) ? count : 0;
-        }
-    }
-    return keys > 0;
 }
 
 /* ---- for those who look ---- */

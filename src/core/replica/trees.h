@@ -34,8 +34,6 @@ struct trees {
     struct hash_tree **room;     /* by partition: for when it does; NULL: not needed yet */
     enum tree_state *states;     /* by partition */
     struct instant *changed;     /* by partition: when it was last written */
-    struct digest *roots;        /* hashed ones, which take milliseconds for all: by partition, ... */
-    bool *has_root;              /* ... unless it has changed since */
     uint32_t owned;              /* trees that there are */
     uint32_t count[TREE_STATES]; /* of those owned */
     uint32_t turns;              /* how often one became known, or unknown */
@@ -64,10 +62,6 @@ void trees_expect(const struct shard *shard, struct partition partition, struct 
 void trees_changed(struct shard *shard, struct partition partition, struct view key, const struct tree_change *change);
 /* NULL: in doubt, or not this shard's. */
 const struct hash_tree *trees_known(const struct shard *shard, struct partition partition);
-/* Of one that is known, as that version of the protocol has it. */
-struct digest trees_root(const struct shard *shard, struct partition partition, uint16_t protocol);
-/* The same of a tree without any key. */
-struct digest trees_empty_root(uint16_t protocol);
 /* The stored keys of that database that are known to have expired (replica/due.h). The tree must be known. */
 struct key_count trees_expired_keys(const struct shard *shard, struct partition partition, uint8_t database);
 /* How many keys of that database the partition has; false: no tree tells. */
@@ -82,10 +76,6 @@ void trees_let_go(struct shard *shard, struct partition partition);
 
 /* Data of the partition was lost: its tree is built anew, before the others. */
 void trees_doubt(struct shard *shard, struct partition partition);
-
-/* Keys of databases beside the first, as far as trees are known: a cluster that had some may have a member taken back
- * to a version that knows none. */
-bool trees_have_others(const struct shard *shard);
 
 void trees_beat(struct shard *shard);
 void trees_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,

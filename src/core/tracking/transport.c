@@ -10,8 +10,7 @@ bool transport_reaches(const struct shard *shard, struct shard_address address) 
         address.value % LIMIT_SHARDS >= peer_shard_count(shard, member)) {
         return false;
     }
-    return member_index_equal(member, shard->self) || (shard->peers[member.value].version >= PROTOCOL_WITH_TRACKING &&
-                                                       peer_is_reachable(shard, member, shard->tracking->path));
+    return member_index_equal(member, shard->self) || peer_is_reachable(shard, member, shard->tracking->path);
 }
 
 uint32_t transport_count_replicas(const struct shard *shard, struct view key) {
@@ -40,7 +39,7 @@ static struct buffer *output_to(struct shard *shard, struct shard_address addres
     if (transport_is_own_node(shard, address)) {
         return index < shard->options.shard_count ? mail_output(shard, index) : NULL;
     }
-    if (!transport_find_member(shard, address, &member) || peer_of(shard, member)->version < PROTOCOL_WITH_TRACKING) {
+    if (!transport_find_member(shard, address, &member)) {
         return NULL;
     }
     struct buffer *output = lane_output_even_silent(shard, member, shard->tracking->path);

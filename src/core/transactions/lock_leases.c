@@ -127,10 +127,9 @@ static void renew_if_due(struct shard *shard, struct transaction *transaction) {
 /* ---- extending ---- */
 
 /* If the forwarding node cannot be told, it may have answered its client already, so no commit may begin later. */
-static bool may_extend(const struct shard *shard, const struct transaction *transaction) {
-    return lanes_all_speak(shard, PROTOCOL_WITH_LONG_SCRIPTS) &&
-           (transaction->phase != PHASE_LOCKING || (transaction->leases.extended_attempts < EXTENDED_ATTEMPTS_MAX &&
-                                                    source_is_heard(&transaction->origin.source)));
+static bool may_extend(const struct transaction *transaction) {
+    return transaction->phase != PHASE_LOCKING || (transaction->leases.extended_attempts < EXTENDED_ATTEMPTS_MAX &&
+                                                   source_is_heard(&transaction->origin.source));
 }
 
 void transaction_note_work(struct shard *shard, struct transaction *transaction, uint32_t units) {
@@ -146,7 +145,7 @@ void transaction_note_work(struct shard *shard, struct transaction *transaction,
         return;
     }
     leases->is_long = true;
-    if (!may_extend(shard, transaction)) {
+    if (!may_extend(transaction)) {
         return;
     }
     transaction->until = instant_after_ms(shard_now(shard), period_ms);
@@ -160,7 +159,7 @@ bool lock_leases_reserve_commit_time(struct shard *shard, struct transaction *tr
     struct lock_leases *leases = &transaction->leases;
     const uint32_t period_ms = lock_leases_period_ms(shard, transaction);
     uint64_t extra_ms = COMMIT_TIME_PER_RUN_TIME * leases->run_ns / NS_PER_MS;
-    if (leases->commit_until.ns != 0 || extra_ms < period_ms / 4 || !may_extend(shard, transaction)) {
+    if (leases->commit_until.ns != 0 || extra_ms < period_ms / 4 || !may_extend(transaction)) {
         return false;
     }
     extra_ms = extra_ms < COMMIT_EXTRA_MS_MAX ? extra_ms : COMMIT_EXTRA_MS_MAX;

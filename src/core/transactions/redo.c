@@ -202,8 +202,7 @@ static uint32_t write_quorum_of(const struct shard *shard, const struct redo *re
 }
 
 static bool may_keep(const struct shard *shard, struct member_index member) {
-    return member_index_equal(member, shard->self) ||
-           (peer_is_alive(shard, member) && shard->peers[member.value].version >= PROTOCOL_WITH_REDO);
+    return member_index_equal(member, shard->self) || peer_is_alive(shard, member);
 }
 
 static bool was_asked(const struct shard *shard, const struct redo *redo, struct member_index member) {

@@ -62,12 +62,6 @@ static bool has_time(void *self, const char **ret_error) {
 static void restart_as_transaction(struct shard *shard, struct request *request, const struct lone_host *host) {
     struct operation operation = request->operation;
     struct origin origin = request->origin;
-    if (!lanes_all_speak(shard, PROTOCOL_WITH_GROUPS)) {
-        request_finish_with(shard, request, OUTCOME_REFUSED,
-                            "ERR Script attempted to access a key that is not among its KEYS, and a member of the "
-                            "cluster runs a version that does not support this: upgrade all nodes first");
-        return;
-    }
     operation.key = arena_copy(&shard->scratch, operation.key);
     operation.value = arena_copy(&shard->scratch, operation.value);
     operation.deadline_ms = request_left_ms(shard, request, operation.deadline_ms);

@@ -11,7 +11,6 @@
 #include "replica/label.h"
 #include "shared/shard_state.h"
 #include "transactions/atomic_batch.h"
-#include "transactions/commit_order.h"
 #include "transactions/redo.h"
 #include "transactions/transfer.h"
 #include "wire/limit_errors.h"
@@ -216,15 +215,11 @@ void transaction_commit_plan(struct shard *shard, struct transaction *transactio
     abandon_record(shard, commit);
     commit->obstacle = OBSTACLE_NONE;
     commit->is_too_large = false;
-    for (struct transaction_key *key = first_key(transaction); key != NULL; key = next_key(key)) {
-        key->takes_away = false;
-        key->adds = false;
-    }
     enum commit_size size = size_of(transaction);
     bool may_need_record =
         size == WRITES_SEVERAL_BATCHES ||
         (size == WRITES_ONE_BATCH && (may_transfer(transaction) || transaction_converts(transaction)));
-    if (may_need_record && lanes_all_speak(shard, PROTOCOL_WITH_REDO)) {
+    if (may_need_record) {
         commit->redo = redo_new(shard, commit->label, transaction->operation.write_quorum);
     }
 }
@@ -265,9 +260,6 @@ static bool record_key(struct shard *shard, struct transaction_key *key, const s
 bool transaction_commit_prepare_key(struct shard *shard, struct transaction_key *key, const struct object *before,
                                     const struct draft *after, struct arena *arena) {
     const struct transaction *transaction = key->transaction;
-    if (!transaction_commit_has_record(transaction) || may_transfer(transaction)) {
-        commit_order_note(key, before, &after->object);
-    }
     /* A flush that is asked for from now on removes this write too. */
     struct hybrid_time last = {after->stamp.time.value - 1};
     clock_observe(&shard->clock, shard_wall(shard), last);
@@ -291,16 +283,16 @@ static bool partitions_fit_messages(const struct transaction *transaction) {
     return true;
 }
 
-/* Sends the SETTLEs of the earliest round that still has locked keys. Returns false if there is none. */
+/* Sends the SETTLEs of the keys that are still locked. Returns false if there is none. The destination of a transfer
+ * goes first, so that a failure cannot remove the source without it. */
 static bool send_next_round(struct shard *shard, struct transaction *transaction) {
-    enum commit_round next = ROUND_ONLY_LOSES;
+    const struct transaction_key *destination = transaction->transfer != NULL ? transaction->destination : NULL;
+    const bool destination_goes_first = destination != NULL && destination->state == KEY_HELD;
     bool has_locks = false;
-    for (const struct transaction_key *key = first_key(transaction); key != NULL; key = next_key(key)) {
-        has_locks = has_locks || key->state == KEY_HELD;
-        next = key->state == KEY_HELD && commit_order_round(key) < next ? commit_order_round(key) : next;
-    }
     for (struct transaction_key *key = first_key(transaction); key != NULL; key = next_key(key)) {
-        if (key->state == KEY_HELD && commit_order_round(key) == next && !transaction->must_restart) {
+        has_locks = has_locks || key->state == KEY_HELD;
+        if (key->state == KEY_HELD && !transaction->must_restart &&
+            (!destination_goes_first || key->first_in_partition == destination->first_in_partition)) {
             (void)send_batch(shard, key, BATCH_WRITES);
         }
     }

@@ -1,7 +1,7 @@
 /* Commits a transaction that has run, and unlocks its keys. The keys of one partition are written by their lock holder
  * as an atomic batch (atomic_batch.h). A commit of several batches first stores a redo record (redo.h):
  *
- *     PREPARING --> UNRECORDED                                  one batch, or a member runs 0.2.0 (commit_order.h)
+ *     PREPARING --> UNRECORDED                                  one batch, or a transfer that has staged no tree
  *         |
  *         +-------> STORING --+--> SETTLING <--> PAUSING        a window of batches at a time
  *                      |      |       |

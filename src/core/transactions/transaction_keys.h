@@ -44,8 +44,6 @@ struct transaction_key {
     uint32_t renewal_round;  /* the latest that has included it (lock_leases.h) */
     uint32_t holder_attempt; /* the first key of a partition only: the attempt in which `partition_holder` was set */
     struct node_id partition_holder; /* likewise: the holder of the partition's first lock */
-    bool takes_away;                 /* the first key of a partition only: from any of its keys */
-    bool adds;                       /* the first key of a partition only: to any of its keys */
     bool awaits_regions;             /* no_op_keys.h */
     bool is_question;                /* `name` is a question to the cluster, as for KEYS, and `held` is its answer */
 };
@@ -114,11 +112,9 @@ struct transaction {
     bool is_resting;      /* until its alarm */
     bool must_rest;       /* RESTARTING: before it locks again */
     bool is_advancing;    /* further up the stack */
-    bool had_conflict;    /* with another transaction */
     bool waits_alone;     /* for `busy`, while it holds no lock */
     struct transaction_chance chance;
-    struct transaction_key *busy;  /* another transaction has locked it */
-    struct transaction_key *paged; /* only release 0.2.0 can use it (coordinator/old_formats.h) */
+    struct transaction_key *busy; /* another transaction has locked it */
     struct blob reply;
     struct blob published; /* by the run that is being written */
     struct blob events;    /* the keyspace events of that run */

@@ -3,7 +3,6 @@
 #include "coordinator/large_reads.h"
 #include "coordinator/large_writes.h"
 #include "coordinator/locks.h"
-#include "coordinator/old_formats.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/router.h"
 #include "coordinator/write_scope.h"
@@ -172,7 +171,6 @@ static void begin_ending(struct shard *shard, struct transaction *transaction) {
 
 static void end_with_result(struct shard *shard, struct transaction *transaction, struct result result) {
     transaction_take_failure(shard, transaction, &result);
-    transaction->paged = NULL;
     begin_ending(shard, transaction);
 }
 
@@ -188,15 +186,6 @@ static void end_done(struct shard *shard, struct transaction *transaction) {
     notifications_publish(shard, blob_view(&transaction->events));
     scripting_publish(shard, blob_view(&transaction->published));
     end_with(shard, transaction, OUTCOME_DONE, (struct view){0});
-}
-
-/* A transaction that has met a paged collection goes to a replica that runs release 0.2.0. */
-static bool is_forwarded(struct shard *shard, const struct transaction *transaction) {
-    struct operation operation = transaction->operation;
-    operation.deadline_ms = transaction_left_ms(shard, transaction);
-    return transaction->paged != NULL && operation.deadline_ms > 0 &&
-           old_formats_forward_transaction(shard, &operation, &transaction->origin,
-                                           blob_view(&transaction->paged->name));
 }
 
 static void free_and_answer(struct shard *shard, struct transaction *transaction) {
@@ -236,9 +225,6 @@ static void go_on_ending(struct shard *shard, struct transaction *transaction) {
         return;
     }
     transaction_commit_release(shard, transaction);
-    if (is_forwarded(shard, transaction)) {
-        transaction->origin = (struct origin){.kind = ORIGIN_NOBODY};
-    }
     drop_transfer(transaction);
     transaction->phase = transaction->unconfirmed != NULL ? PHASE_CONFIRMING : PHASE_FREEING;
 }
@@ -289,7 +275,6 @@ static void lock_again(struct shard *shard, struct transaction *transaction) {
     blob_give(&shard->blobs, &transaction->published);
     transaction->unasked = list_first(&transaction->keys);
     transaction->waits_alone = busy != NULL;
-    transaction->had_conflict = transaction->had_conflict || busy != NULL;
     transaction->busy = NULL;
     transaction->must_restart = false;
     transaction->failure = OUTCOME_DONE;
@@ -343,20 +328,9 @@ static void begin_transfer(struct shard *shard, struct transaction *transaction,
         list_push_back(&shard->transactions->with_transfers, &transaction->with_transfer);
         shard->transactions->transfers++;
     }
-    transaction->destination->first_in_partition->adds = true;
     transaction->phase = PHASE_TRANSFERRING;
     transaction_run_end(transaction);
     timers_schedule(&shard->timers, &transaction->alarm.timer, instant_after_ns(shard_now(shard), 1));
-}
-
-/* Release 0.2.0 cannot renew locks, and a commit that it takes part in can end half done if one of them is lost. */
-static bool must_stay_short(const struct shard *shard) {
-    return !lanes_all_speak(shard, PROTOCOL_WITH_LONG_SCRIPTS);
-}
-
-static bool was_paused(const struct shard *shard, const struct transaction *transaction) {
-    return shard->progress->back.ns > transaction->attempt_began.ns ||
-           (progress_is_late(shard) && shard_now(shard).ns > transaction->attempt_began.ns);
 }
 
 static void finish_run(struct shard *shard, struct transaction *transaction) {
@@ -383,12 +357,6 @@ static void finish_run(struct shard *shard, struct transaction *transaction) {
     transaction->published = blob_copy(&shard->blobs, buffer_view(&scripting->published));
     if (scripting->run.logged_bytes == 0) {
         end_done(shard, transaction);
-    } else if (must_stay_short(shard) && transaction->leases.is_long &&
-               transaction_left_ms(shard, transaction) < transaction->operation.deadline_ms / 4) {
-        end_refused(shard, transaction, REASON_LIMIT, VIEW(LIMIT_ERROR_OLD_MEMBER));
-    } else if (must_stay_short(shard) && was_paused(shard, transaction)) {
-        transaction->must_restart = true;
-        rest_and_restart(shard, transaction);
     } else {
         transaction_run_end(transaction);
         transaction_commit_begin(shard, transaction);
@@ -410,7 +378,6 @@ static void run(struct shard *shard, struct transaction *transaction, uint64_t s
         rest_and_restart(shard, transaction);
         return;
     }
-    uint32_t key_count = transaction->key_count;
     enum run_state state = transaction_run_resume(shard, transaction, slice_end_ns);
     /* A short run waits for a backup without its locks, so that it holds up no other command. */
     const bool awaits_backup = state == RUN_FINISHED && must_await_backup(shard, transaction);
@@ -423,9 +390,6 @@ static void run(struct shard *shard, struct transaction *transaction, uint64_t s
         sleep_for(shard, transaction, 1);
     } else if (state == RUN_FINISHED) {
         finish_run(shard, transaction);
-    } else if (transaction->key_count > key_count && transaction->key_count > LIMIT_TRANSACTION_KEYS &&
-               must_stay_short(shard)) {
-        end_refused(shard, transaction, REASON_LIMIT, VIEW(LIMIT_ERROR_OLD_MEMBER));
     }
 }
 
@@ -434,8 +398,6 @@ static bool check_limits(struct shard *shard, struct transaction *transaction) {
     bool is_late = transaction_left_ms(shard, transaction) == 0;
     if (transaction->read_bytes + transaction->postponed_bytes > shard->load.budget.transaction_bytes) {
         end_refused(shard, transaction, REASON_LIMIT, VIEW(LIMIT_ERROR_TRANSACTION_MEMORY));
-    } else if (is_late && transaction->leases.is_long && !transaction->had_conflict && must_stay_short(shard)) {
-        end_refused(shard, transaction, REASON_LIMIT, VIEW(LIMIT_ERROR_OLD_MEMBER));
     } else if (transaction->failure != OUTCOME_DONE) {
         begin_ending(shard, transaction);
     } else if (is_late) {
@@ -584,11 +546,6 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
         transaction->postponed_bytes += large_reads_postponed_bytes(result);
         transaction_take_failure(shard, transaction, result);
     }
-    const struct result paged = result_refused(REASON_AWAITS_UPGRADE, VIEW(OLD_FORMAT_AWAITS_UPGRADE));
-    if (is_held ? held.object.size > 0 && object_awaits_pages(&object) : result->reason == paged.reason) {
-        transaction_take_failure(shard, transaction, &paged);
-        transaction->paged = key;
-    }
 }
 
 static void take_nodes(struct shard *shard, struct transaction_key *key, const struct result *result) {
@@ -724,9 +681,6 @@ static void add_first_keys(struct shard *shard, struct transaction *transaction,
     declared->added = transaction_keys_add_declared(shard, transaction, message, 0, LOCK_WINDOW);
     if (declared->added < count) {
         (void)transaction_decode_message(&transaction->operation, &declared->arena, &declared->message);
-    }
-    if (message->kind != SCRIPT_BATCH && count > LIMIT_TRANSACTION_KEYS && must_stay_short(shard)) {
-        end_refused(shard, transaction, REASON_LIMIT, VIEW(LIMIT_ERROR_OLD_MEMBER));
     }
 }
 

@@ -289,9 +289,6 @@ static const char *problem_of(const struct front *front, struct user *user, stru
     if (is_of_password(rule)) {
         return "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters";
     }
-    if (rule_is_selector(rule) && !front->port.all_speak(front->port.self, PROTOCOL_WITH_TABLES)) {
-        return "Selectors need release 0.3.0 on every member; upgrade all nodes first";
-    }
     const char *problem = command_rule_problem(&front->commands, rule);
     return problem != NULL ? problem : user_apply(user, rule);
 }

@@ -183,15 +183,9 @@ void run_gramme_restore(struct call *call) {
         call_syntax_error(call);
         return;
     }
-    if (call->count > 3 &&
-        !port->all_speak(port->self, if_absent ? PROTOCOL_WITH_TREES : PROTOCOL_WITH_CHECKED_RESTORES)) {
+    if ((is_checked || has_elements) && !port->all_speak(port->self, PROTOCOL_WITH_CHECKED_RESTORES)) {
         call_error(call, VIEW("ERR a member of the cluster runs a version that cannot restore deleted keys; upgrade "
                               "all nodes first"));
-        return;
-    }
-    if (database_of_key(call->arguments[1]) != 0 && !port->all_speak(port->self, PROTOCOL_WITH_DATABASES)) {
-        call_error(call, VIEW("ERR cannot restore a key outside database 0: a member of the cluster runs a version "
-                              "that has only database 0; upgrade all nodes first"));
         return;
     }
     if (page_is(call->arguments[1])) {

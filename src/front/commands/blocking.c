@@ -43,11 +43,8 @@ static bool is_late(const struct front *front, const struct blocking *blocking) 
     return blocking->until.ns != 0 && front->now.ns >= blocking->until.ns;
 }
 
-/* An older coordinator would report a key of another type as ready, again and again. */
 bool blocking_skips_reply(struct answer *answer) {
-    const struct front_port *port = &answer->front->port;
-    return blocking_of(answer->pending)->turn > 0 && view_starts_with(answer->result->object, VIEW("-" TYPE_WRONG)) &&
-           port->all_speak(port->self, PROTOCOL_WITH_MOVE_WAITS);
+    return blocking_of(answer->pending)->turn > 0 && view_starts_with(answer->result->object, VIEW("-" TYPE_WRONG));
 }
 
 /* ---- clients that have left ---- */
@@ -189,10 +186,6 @@ static struct view question(struct answer *answer, const struct blocking *blocki
     return arena_copy(answer->arena, buffer_view(encoded));
 }
 
-static bool is_reported_move(const struct front *front, const struct blocking *blocking) {
-    return blocking->is_move && front->port.all_speak(front->port.self, PROTOCOL_WITH_MOVE_WAITS);
-}
-
 static const struct pending_kind report_kind = {.finish = finish_told, .outlives_session = true};
 
 void blocking_report_done(struct answer *answer, struct view key) {
@@ -243,7 +236,7 @@ bool blocking_begin_with(struct answer *answer, const struct view *keys, const s
         return false;
     }
     uint32_t time_ms = turn_ms(front, blocking);
-    uint32_t for_move = is_reported_move(front, blocking) ? OPERATION_FOR_MOVE : 0;
+    uint32_t for_move = blocking->is_move ? OPERATION_FOR_MOVE : 0;
     blocking->turn++;
     blocking->must_report = blocking->must_report || for_move != 0;
     blocking->left = count;

@@ -31,11 +31,6 @@ static bool fits_memory(const struct call *call, const struct type_command *comm
     return elements_fit(ELEMENTS_READ, count, bytes, budget_bytes);
 }
 
-/* A coordinator of release 0.2.0 would ignore WITHSCORE, and reply with only the rank. */
-static bool is_rank_with_score(const struct call *call, struct view name) {
-    return call->count > 3 && (view_equal(name, VIEW("zrank")) || view_equal(name, VIEW("zrevrank")));
-}
-
 void run_on_type(struct call *call) {
     struct buffer *encoded = &call->front->encoding;
     char full_name[COMMAND_NAME_BYTES];
@@ -43,9 +38,6 @@ void run_on_type(struct call *call) {
     const struct type_command *command = type_command_find(name);
     struct view *arguments = ARENA_ARRAY(call->turn->arena, struct view, call->count);
     ENSURE(command != NULL);
-    if (is_rank_with_score(call, name) && call_awaits_upgrade(call)) {
-        return;
-    }
     memcpy(arguments, call->arguments, sizeof(*arguments) * call->count);
     arguments[0] = name;
     if (call->command->parent != NULL) { /* a handler expects the key first, so it swaps places with the subcommand */

@@ -108,11 +108,8 @@ void run_move(struct call *call);
 
 /* dump.c */
 void run_dump(struct call *call);
-/* Runs a command of types/whole_value.h at the key's coordinator, and sets the pending command's option to
- * WHOLE_AT_COORDINATOR. While a member runs release 0.2.0, it reads the whole object instead, and the option is the
- * length of the key. */
+/* Runs a command of types/whole_value.h at the key's coordinator. */
 void read_whole_value(struct call *call, const struct pending_kind *kind, struct view key, struct view command);
-#define WHOLE_AT_COORDINATOR UINT32_MAX
 void run_restore(struct call *call);
 
 /* keys.c */

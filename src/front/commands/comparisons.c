@@ -124,7 +124,7 @@ static void finish_compared(struct answer *answer) {
 void compare_and_write(struct call *call, struct comparison comparison, const struct operation *write) {
     static const struct pending_kind kind = {.next = write_if_it_holds, .finish = finish_compared};
     const struct compared_write compared = {comparison, *write};
-    if (!call_value_fits(call, write->value) || call_awaits_upgrade(call)) {
+    if (!call_value_fits(call, write->value)) {
         return;
     }
     if (call->session->is_on_copies) {

@@ -55,16 +55,12 @@ void run_nothing(struct call *call) {
 }
 
 bool session_may_select(struct call *call, int64_t database) {
-    struct front *front = call->front;
     if (database < INT32_MIN || database > INT32_MAX) {
         call_error(call, VIEW("ERR value is out of range, value must between -2147483648 and 2147483647"));
     } else if (database < 0 || database >= DATABASE_COUNT) {
         call_error(call, VIEW("ERR DB index is out of range"));
     } else if (database != 0 && call->session->redirects) {
         call_error(call, VIEW("ERR SELECT is not allowed in cluster mode"));
-    } else if (database != 0 && !front->port.all_speak(front->port.self, PROTOCOL_WITH_DATABASES)) {
-        call_error(
-            call, VIEW("ERR a member of the cluster runs a version that has only database 0: upgrade all nodes first"));
     } else {
         return true;
     }

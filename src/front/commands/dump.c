@@ -11,20 +11,9 @@
 
 static void finish_dump(struct answer *answer) {
     struct view reply = answer->result->object;
-    struct object object;
-    if (!answer_is_good(answer)) {
-        return;
-    }
-    if (answer->pending->option == WHOLE_AT_COORDINATOR) {
+    if (answer_is_good(answer)) {
         answer_count_hit(answer, !view_starts_with(reply, VIEW("$-1")) && !view_starts_with(reply, VIEW("_")));
         answer_relay(answer, reply);
-    } else if (answer_object(answer, &object)) {
-        answer_count_hit(answer, object_shown(&object, answer->wall, answer->arena) != NULL);
-        type_dump(&(struct type_call){.object = &object,
-                                      .now = answer->wall,
-                                      .arena = answer->arena,
-                                      .reply = answer->reply,
-                                      .protocol = answer->pending->protocol});
     }
 }
 
@@ -32,14 +21,9 @@ static const struct pending_kind dump_kind = {.finish = finish_dump};
 
 void read_whole_value(struct call *call, const struct pending_kind *kind, struct view key, struct view command) {
     struct buffer *encoded = &call->front->encoding;
-    if (!call->front->port.all_speak(call->front->port.self, PROTOCOL_WITH_TREES)) {
-        call_submit(call, kind, (uint32_t)key.size,
-                    &(struct operation){.kind = OPERATION_READ, .flags = OPERATION_WHOLE, .key = key});
-        return;
-    }
     buffer_clear(encoded);
     type_arguments_encode(encoded, (struct view[]){command, key}, 2, call_protocol(call));
-    call_submit(call, kind, WHOLE_AT_COORDINATOR,
+    call_submit(call, kind, 0,
                 &(struct operation){
                     .kind = OPERATION_READ, .flags = OPERATION_ON_TYPE, .key = key, .value = buffer_view(encoded)});
 }
@@ -138,10 +122,9 @@ struct restored {
 };
 
 /* A large collection is written by a transaction, which can take several steps. */
-static bool uses_recipe(const struct call *call, const struct collection *collection) {
+static bool uses_recipe(const struct collection *collection) {
     enum { ONE_WRITE_ELEMENTS_MAX = 4096, ONE_WRITE_BYTES_MAX = LIMIT_VALUE_BYTES - 1024 };
-    return (collection->count > ONE_WRITE_ELEMENTS_MAX || collection_bytes(collection) > ONE_WRITE_BYTES_MAX) &&
-           call->front->port.all_speak(call->front->port.self, PROTOCOL_WITH_TREES);
+    return collection->count > ONE_WRITE_ELEMENTS_MAX || collection_bytes(collection) > ONE_WRITE_BYTES_MAX;
 }
 
 /* NULL, or what is wrong. */
@@ -162,10 +145,9 @@ static const char *read_restored(const struct call *call, bool is_absolute, stru
         .rng = &rng,
         .arena = call->turn->arena,
         .command_bytes = call->front->options.command_bytes,
-        .writes_old_format = !call->front->port.all_speak(call->front->port.self, PROTOCOL_WITH_TREES),
     };
     const char *problem = redis_payload_read(call->arguments[3], &context, &ret->value);
-    bool is_too_large = problem == NULL && ret->value.collection != NULL && !uses_recipe(call, ret->value.collection) &&
+    bool is_too_large = problem == NULL && ret->value.collection != NULL && !uses_recipe(ret->value.collection) &&
                         !type_fill_fits(ret->value.collection, call->front->options.command_bytes);
     call->front->has_met_limit |= is_too_large || ret->value.exceeds_limit;
     return is_too_large ? LIMIT_ERROR_ELEMENTS : problem;
@@ -203,7 +185,7 @@ static struct operation write_of(const struct call *call, const struct restored 
             .expires_at_ms = restored->expires_at_ms,
         };
     }
-    if (uses_recipe(call, restored->value.collection)) {
+    if (uses_recipe(restored->value.collection)) {
         return recipe_of(call, restored, replaces);
     }
     (void)collection_changes(restored->value.collection, &write);

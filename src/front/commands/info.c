@@ -1,6 +1,7 @@
 /* INFO. The front tells what it counts, of all threads of the node together, and what Redis' clients look for; the
  * shard knows the ring and its data, and the driver the process. Monitoring programs go by the headings, so each line
  * stands where Redis has it. Source: Redis command reference, INFO. */
+#include "base/redis_version.h"
 #include "front/commands/commands.h"
 #include "front/figures.h"
 #include "front/text.h"
@@ -143,9 +144,8 @@ static void describe(const struct front *front, enum section section, const stru
     struct figure_list lines = text_figures(text);
     switch (section) {
     case SECTION_SERVER:
-        buffer_append_view(text, VIEW("redis_version:"));
-        buffer_append_view(text, front_redis_version(front));
-        buffer_append_view(text, VIEW("\r\ngramme_version:" GRAMME_VERSION "\r\n"
+        buffer_append_view(text, VIEW("redis_version:" REDIS_VERSION "\r\n"
+                                      "gramme_version:" GRAMME_VERSION "\r\n"
                                       "redis_mode:cluster\r\n"
                                       "arch_bits:64\r\n"));
         break;

@@ -1,4 +1,5 @@
 /* AUTH and HELLO: a connection becomes a user, and chooses the protocol. */
+#include "base/redis_version.h"
 #include "front/commands/commands.h"
 #include "front/denials.h"
 #include "front/passwords.h"
@@ -76,7 +77,7 @@ static void hello_reply(struct call *call) {
     resp_write_bulk(reply, VIEW("server"));
     resp_write_bulk(reply, VIEW("redis"));
     resp_write_bulk(reply, VIEW("version"));
-    resp_write_bulk(reply, front_redis_version(call->front));
+    resp_write_bulk(reply, VIEW(REDIS_VERSION));
     resp_write_bulk(reply, VIEW("proto"));
     resp_write_integer(reply, protocol);
     resp_write_bulk(reply, VIEW("id"));

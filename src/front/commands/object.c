@@ -62,15 +62,8 @@ static void finish_idletime(struct answer *answer) {
 
 /* What one replica keeps of the key: name, values and their context. */
 static void finish_usage(struct answer *answer) {
-    const struct value *value;
-    if (!answer_is_good(answer)) {
-        return;
-    }
-    if (answer->pending->option == WHOLE_AT_COORDINATOR) {
+    if (answer_is_good(answer)) {
         answer_relay(answer, answer->result->object);
-    } else if (answer_shown(answer, &value)) {
-        size_t bytes = answer->result->object.size + answer->pending->option;
-        write_number(answer, value, (int64_t)bytes);
     }
 }
 

@@ -46,10 +46,10 @@ static uint64_t members_per_write(const struct front *front) {
     return fit < 1 ? 1 : fit < RANGE_REMOVAL_MEMBERS_MAX ? fit : RANGE_REMOVAL_MEMBERS_MAX;
 }
 
-/* A script or a transaction is one write in any case, and a node of an older release has no large sorted sets. */
+/* A script or a transaction is one write in any case. */
 void run_range_removal(struct call *call) {
     struct front *front = call->front;
-    if (call->session->is_on_copies || !front->port.all_speak(front->port.self, PROTOCOL_WITH_TREES)) {
+    if (call->session->is_on_copies) {
         run_on_type(call);
         return;
     }

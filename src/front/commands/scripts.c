@@ -47,11 +47,10 @@ static const struct function_entry *function_of(const struct call *call) {
 
 /* A valid call of an unknown function goes to its coordinator, whose table may be later than this node's. */
 static bool may_call_function(struct call *call) {
-    const struct front_port *port = &call->front->port;
     int64_t keys;
     bool is_number = view_to_int64(call->arguments[2], &keys);
     bool is_valid = is_number && keys >= 0 && keys <= (int64_t)call->count - 3;
-    if (!port->all_speak(port->self, PROTOCOL_WITH_TABLES) || (!is_valid && function_of(call) == NULL)) {
+    if (!is_valid && function_of(call) == NULL) {
         call_error(call, VIEW(FUNCTION_NOT_FOUND));
         return false;
     }
@@ -131,7 +130,7 @@ bool script_counts_listeners(const struct call *call) {
     for (size_t i = 3; i < call->count && !may_publish; i++) {
         may_publish = call_is(call, i, VIEW("publish")) || call_is(call, i, VIEW("spublish"));
     }
-    return may_publish && front->port.all_speak(front->port.self, PROTOCOL_WITH_REDO);
+    return may_publish;
 }
 
 /* A script without keys runs where those of the empty key do. */
@@ -142,11 +141,9 @@ static void eval(struct call *call, struct view text, bool is_read_only) {
         return;
     }
     /* One that names none uses those that it makes up, or it needs none. */
-    struct front_port *port = &call->front->port;
-    bool has_several =
-        message.key_count > 1 || (message.key_count == 0 && port->all_speak(port->self, PROTOCOL_WITH_GROUPS));
-    bool runs_here = joint_runs_here(call->front, message.keys, message.key_count) || script_counts_listeners(call);
-    bool allows_oom = declares(call, text, SCRIPT_ALLOW_OOM) && port->all_speak(port->self, PROTOCOL_WITH_EVICTION);
+    bool has_several = message.key_count != 1;
+    bool runs_here = joint_runs_here(message.keys, message.key_count) || script_counts_listeners(call);
+    bool allows_oom = declares(call, text, SCRIPT_ALLOW_OOM);
     message.keys = plain_keys(call, message.key_count);
     message.reporting = report_wanted(call->front);
     monitors_show_early(call);

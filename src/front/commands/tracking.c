@@ -168,11 +168,6 @@ static void turn_on(struct call *call, struct tracking_options *options) {
         (void)refuse(call, "ERR CLIENT TRACKING is not available on this connection");
         return;
     }
-    if (!front->port.all_speak(front->port.self, PROTOCOL_WITH_TRACKING)) {
-        (void)refuse(call,
-                     "ERR a member of the cluster runs a version without CLIENT TRACKING: upgrade all nodes first");
-        return;
-    }
     struct cache_client *client = cache_client_of(front, call->session);
     if ((options->has_redirect && !find_target(call, client, options->redirect)) || !check_mode(call, options) ||
         !check_prefixes(call, options)) {

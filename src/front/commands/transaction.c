@@ -54,9 +54,7 @@ static const struct pending_kind exec_kind = {
     .gather = report_deliver, .finish = finish_exec, .is_alone = true, .outlives_session = true};
 
 static bool falls_back(const struct segment *segment, const struct result *result) {
-    bool lacks_quorum = result->outcome == OUTCOME_NOQUORUM || result->outcome == OUTCOME_NOREPLICAS;
-    return (segment->fallback != FALLBACK_NEVER && batch_exceeds_limits(result, segment->key_count)) ||
-           (segment->fallback == FALLBACK_WITHOUT_QUORUM && lacks_quorum);
+    return segment->may_fall_back && batch_exceeds_limits(result, segment->key_count);
 }
 
 /* EXEC's array has begun, so the transaction's error becomes the reply of each of its commands. */
@@ -111,8 +109,7 @@ static void submit(struct call *call, const struct batch_plan *plan) {
     struct session *session = call->session;
     struct batch *batch = session->batch;
     const struct segment *segment = &batch->segment;
-    bool keeps_batch =
-        !segment->is_whole_batch || segment->fallback != FALLBACK_NEVER || segment->database != session->database;
+    bool keeps_batch = !segment->is_whole_batch || segment->may_fall_back || segment->database != session->database;
     struct pending *pending = pending_begin(front, session, keeps_batch ? &segment_kind : &exec_kind, 1);
     pending->command = batch->is_running ? NULL : pending->command; /* EXEC is counted once */
     pending->uses_queue = plan->route == BATCH_QUEUED;

@@ -17,7 +17,7 @@ static void gather_watch(struct answer *answer) {
     if (object_awaits_pages(&object)) { /* a write to a page does not change the root */
         answer_count_failure(answer, OUTCOME_REFUSED,
                              VIEW("BUSY this large collection is in the format of release 0.2.0, and can be watched "
-                                  "once it has been converted; upgrade all nodes, or retry shortly"));
+                                  "once it has been converted; retry shortly"));
         return;
     }
     struct watched_key watched = {.print = object_print(&object, answer->wall)};
@@ -71,10 +71,6 @@ void run_watch(struct call *call) {
     struct front *front = call->front;
     if (call->session->batch != NULL) {
         call_error(call, VIEW("ERR WATCH inside MULTI is not allowed"));
-        return;
-    }
-    if (!front->port.all_speak(front->port.self, PROTOCOL_WITH_GROUPS)) {
-        call_error(call, VIEW("ERR a member of the cluster runs a version without WATCH: upgrade all nodes first"));
         return;
     }
     buffer_clear(&front->encoding);

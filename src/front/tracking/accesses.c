@@ -42,8 +42,7 @@ void accesses_prepare(struct front *front, uint64_t token, struct operation *ope
         return;
     }
     flight->tracked_key = blob_copy(&front->blobs, operation->key);
-    flight->has_client = front->port.all_speak(front->port.self, PROTOCOL_WITH_TRACKING);
-    operation->client = flight->has_client ? flight->pending->session_id : 0;
+    operation->client = flight->pending->session_id;
 }
 
 /* The watch would report the write too, but the client could read its cache before that. */
@@ -59,7 +58,7 @@ static void take_read_result(const struct flight *flight, const struct answer *a
                              struct result *result) {
     struct reader context = reader_of(result->context);
     struct key_access read;
-    if (flight->has_client && key_access_decode(&context, &read)) {
+    if (key_access_decode(&context, &read)) {
         result->context = read_bytes(&context, reader_left(&context));
     } else {
         read = (struct key_access){.flags = ACCESS_UNCACHEABLE};

@@ -8,6 +8,8 @@
 #include "version/shown.h"
 #include "wire/message.h"
 #include "wire/listing_message.h"
+#include "wire/resp_writer.h"
+#include "wire/script_message.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -182,15 +184,22 @@ static bool do_type(struct world *world, struct world_entry *entry, const struct
            !view_equal(result->object, VIEW(":0\r\n"));
 }
 
+/* Answering can submit an operation, which uses the world's scratch buffer. */
+static struct view ask_thread(struct world *world, struct front *front, struct view question) {
+    struct buffer answer = {0};
+    assert_true(front_asked(front, question, world->now, world->wall, &world->arena, &answer));
+    const struct view kept = arena_copy(&world->arena, buffer_view(&answer));
+    buffer_release(&answer);
+    return kept;
+}
+
 static void do_ask_threads(struct world *world, struct view question, struct result *result) {
     struct front *fronts[] = {world->front, world->other};
     struct listing_answer answer = {0};
     struct buffer answers;
     buffer_init(&answers);
     for (size_t i = 0; i < 2 && fronts[i] != NULL; i++) {
-        buffer_clear(&world->scratch);
-        assert_true(front_asked(fronts[i], question, world->now, world->wall, &world->arena, &world->scratch));
-        write_sized(&answers, buffer_view(&world->scratch));
+        write_sized(&answers, ask_thread(world, fronts[i], question));
     }
     answer.keys = buffer_view(&answers);
     buffer_clear(&world->scratch);
@@ -246,14 +255,49 @@ static void do_list(struct world *world, const struct operation *operation, stru
     buffer_release(&keys);
 }
 
-static void operate(struct world *world, const struct operation *operation, uint64_t token) {
+/* The commands of a transaction run in a front of their own, as at a coordinator. Scripts do not run at all. */
+static struct view do_transaction(struct world *world, const struct operation *operation) {
+    struct script_message message;
+    assert_true(script_message_decode(operation->value, &world->arena, &message));
+    if (world->fakes_transactions || (message.kind != SCRIPT_BATCH && message.kind != SCRIPT_COMMAND)) {
+        return view_of_string(world->script_reply);
+    }
+    if (message.watched_count > 0 && world->has_watched_change) {
+        return VIEW("*-1\r\n");
+    }
+    struct buffer replies = {0};
+    struct batch_entry entry;
+    size_t count = 0;
+    for (struct reader entries = reader_of(message.text); batch_read(&entries, &world->arena, &entry); count++) {
+        const struct front_call call = {.arguments = entry.arguments,
+                                        .count = entry.count,
+                                        .protocol = message.protocol,
+                                        .database = &message.database,
+                                        .now = world->now,
+                                        .wall = world->wall};
+        if (entry.kind == BATCH_COMMAND) {
+            (void)front_call(world->inner, world->inner_session, &call, &world->arena, &replies);
+        } else {
+            buffer_append_view(&replies, entry.kind == BATCH_REPLY ? entry.bytes : view_of_string(world->script_reply));
+        }
+    }
+    buffer_clear(&world->scratch);
+    if (message.kind == SCRIPT_BATCH) {
+        resp_write_array(&world->scratch, count);
+    }
+    buffer_append_view(&world->scratch, buffer_view(&replies));
+    buffer_release(&replies);
+    return arena_copy(&world->arena, buffer_view(&world->scratch));
+}
+
+static void operate(struct world *world, struct front *front, const struct operation *operation, uint64_t token) {
     bool has_key =
         operation->kind != OPERATION_LIST && operation->kind != OPERATION_TABLE && operation->kind != OPERATION_THREAD;
     struct world_entry none = {.object = {0}};
     struct world_entry *entry = has_key ? entry_of(world, operation->key) : &none;
     struct result result = {.outcome = OUTCOME_DONE};
-    bool has_reply =
-        (operation->flags & (OPERATION_ON_TYPE | OPERATION_SCRIPT)) != 0 && world->outcome == OUTCOME_UNCHANGED;
+    bool has_reply = (operation->flags & (OPERATION_ON_TYPE | OPERATION_SCRIPT | OPERATION_BY_RECIPE)) != 0 &&
+                     world->outcome == OUTCOME_UNCHANGED;
     bool fails = (world->failing == NULL || view_equal(operation->key, view_of_string(world->failing))) && !has_reply;
     result.object = arena_copy(&world->arena, buffer_view(&entry->object));
     if (world->outcome != OUTCOME_DONE && fails) {
@@ -264,12 +308,11 @@ static void operate(struct world *world, const struct operation *operation, uint
     } else if (operation->kind == OPERATION_TABLE) {
         do_users(world, operation, &result);
     } else if (operation->kind == OPERATION_THREAD) {
-        buffer_clear(&world->scratch);
-        assert_true(
-            front_asked(world->front, operation->value, world->now, world->wall, &world->arena, &world->scratch));
-        result.object = arena_copy(&world->arena, buffer_view(&world->scratch));
-    } else if ((operation->flags & OPERATION_SCRIPT) != 0) {
+        result.object = ask_thread(world, world->front, operation->value);
+    } else if ((operation->flags & OPERATION_BY_RECIPE) != 0) {
         result.object = view_of_string(world->script_reply);
+    } else if ((operation->flags & OPERATION_SCRIPT) != 0) {
+        result.object = do_transaction(world, operation);
     } else if ((operation->flags & OPERATION_ON_TYPE) != 0) {
         if (!do_type(world, entry, operation, &result)) {
             assert_true(world->wait_count < WORLD_WAITS);
@@ -287,17 +330,27 @@ static void operate(struct world *world, const struct operation *operation, uint
     } else if (operation->kind == OPERATION_EXPIRE) {
         do_expire(world, entry, operation, &result);
     }
-    front_complete(world->front, token, &result, world->now, world->wall, &world->arena);
+    front_complete(front, token, &result, world->now, world->wall, &world->arena);
 }
 
 /* ---- the port ---- */
 
+static void port_submit_inside(void *self, const struct operation *operation, uint64_t token) {
+    struct world *world = self;
+    operate(world, world->inner, operation, token);
+}
+
 static void port_submit(void *self, const struct operation *operation, uint64_t token) {
     struct world *world = self;
+    if (world->refuses_pipelines && (operation->flags & OPERATION_MAY_FALL_BACK) != 0) {
+        const struct result refusal = {.outcome = OUTCOME_REFUSED, .reason = REASON_LIMIT, .detail = VIEW("ERR limit")};
+        front_complete(world->front, token, &refusal, world->now, world->wall, &world->arena);
+        return;
+    }
     world->submitted++;
     world->last = *operation;
     if (!world->holds) {
-        operate(world, operation, token);
+        operate(world, world->front, operation, token);
         return;
     }
     assert_true(world->held_count < WORLD_HELD);
@@ -393,6 +446,11 @@ static void port_publish(void *self, bool is_sharded, struct view channel, struc
     world->published++;
 }
 
+static void port_publish_inside(void *self, bool is_sharded, struct view channel, struct view payload) {
+    struct world *world = self;
+    (void)front_deliver(world->front, is_sharded, channel, payload);
+}
+
 static void port_show(void *self, uint32_t thread, struct view line) {
     struct world *world = self;
     world->shown_to = thread;
@@ -479,12 +537,17 @@ int world_setup(void **state) {
     world->now.ns = 5 * NS_PER_S;
     world->wall.ms = 1700000000123;
     world->replica_count = 3;
-    world->protocol = PROTOCOL_WITH_GROUPS - 1; /* its store runs no batches */
+    world->protocol = PROTOCOL_VERSION_LEAST;
     world->listed_at_once = 3;
     world->script_reply = ":7\r\n";
     world->detail = "";
     world->front = front_new(options, port);
     world->session = world_open(world);
+    port.submit = port_submit_inside;
+    port.publish = port_publish_inside;
+    world->inner = front_new(options, port);
+    front_describe_node_as(world->inner, world->front);
+    world->inner_session = front_open(world->inner, NULL, &(struct client_ends){"", "", -1}, world->now);
     *state = world;
     return 0;
 }
@@ -492,6 +555,7 @@ int world_setup(void **state) {
 int world_teardown(void **state) {
     struct world *world = *state;
     front_free(world->front);
+    front_free(world->inner);
     if (world->other != NULL) {
         front_free(world->other);
     }
@@ -564,7 +628,7 @@ void world_release(struct world *world, size_t index) {
     struct reader reader = reader_of(buffer_view(&held.bytes));
     struct operation operation;
     assert_true(operation_decode(&reader, &operation));
-    operate(world, &operation, held.token);
+    operate(world, world->front, &operation, held.token);
     buffer_release(&held.bytes);
 }
 

@@ -29,6 +29,11 @@ struct world_held {
 struct world {
     struct front *front;
     struct session *session;
+    struct front *inner; /* runs the commands of transactions */
+    struct session *inner_session;
+    bool fakes_transactions; /* they get `script_reply` instead */
+    bool refuses_pipelines;  /* as too large for one transaction, so their commands run one by one */
+    bool has_watched_change;
     struct arena arena;
     struct rng rng;
     struct instant now;

@@ -4,18 +4,9 @@
 
 #include "front/state.h"
 
-#include "wire/message.h"
-
 #include <stdio.h>
 
 enum { TOGETHER = OPERATION_SCRIPT | OPERATION_ON_KEYS };
-
-static int with_transactions(void **state) {
-    int status = world_setup(state);
-    struct world *world = *state;
-    world->protocol = PROTOCOL_WITH_GROUPS;
-    return status;
-}
 
 /* The flags of the batch's operation if it is one, else 0. */
 static uint32_t flags_of(struct world *world, const char *commands) {
@@ -34,21 +25,17 @@ static void test_what_goes_as_one(void **state) {
     assert_int_equal(flags_of(world, "GET a\r\nGET a\r\n"), OPERATION_SCRIPT);
     assert_int_equal(flags_of(world, "SET {a}1 x\r\nSET {a}2 x\r\n"), TOGETHER);
     assert_int_equal(flags_of(world, "INCR a\r\nINCR b\r\n"), TOGETHER);
+    assert_int_equal(flags_of(world, "SET a x\r\nSET b x EX 10\r\nGET c\r\n"), TOGETHER);
     assert_int_equal(flags_of(world, "INCR a\r\nPUBLISH c x\r\n"), OPERATION_SCRIPT);
     assert_int_equal(flags_of(world, "EVAL \"return 1\" 2 a b\r\nPING\r\n"), TOGETHER);
 }
 
-/* Pipelines of clients that call them transactions lose nothing by it. */
 static void test_what_does_not(void **state) {
     struct world *world = *state;
     assert_int_equal(flags_of(world, ""), 0);
-    assert_int_equal(flags_of(world, "SET a x\r\nSET b x EX 10\r\nGET c\r\n"), 0);
     assert_int_equal(flags_of(world, "INCR a\r\n") & TOGETHER, 0);
     assert_int_equal(flags_of(world, "INCR a\r\nDBSIZE\r\n"), 0);
     assert_int_equal(flags_of(world, "PING\r\nECHO x\r\n"), 0);
-    world->protocol = PROTOCOL_WITH_GROUPS - 1;
-    assert_int_equal(flags_of(world, "INCR a\r\nINCR b\r\n"), 0);
-    ask(world, "WATCH a", "-ERR a member of the cluster runs a version without WATCH: upgrade all nodes first\r\n");
 }
 
 /* Clients send the text once, also where that is in a transaction. */
@@ -76,12 +63,11 @@ static void test_watched(void **state) {
 /* What can't run as one runs behind a look at the watched keys. */
 static void test_a_look_before_others(void **state) {
     struct world *world = *state;
-    world->script_reply = "*0\r\n";
     ask(world, "WATCH a", "+OK\r\n");
     world_send(world, "MULTI\r\nSET a 1\r\nDBSIZE\r\nEXEC\r\nGET a\r\n");
     world_resume(world);
     expect(world, "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n:1\r\n$1\r\n1\r\n");
-    world->script_reply = "*-1\r\n";
+    world->has_watched_change = true;
     ask(world, "WATCH a", "+OK\r\n");
     world_send(world, "MULTI\r\nSET a 2\r\nDBSIZE\r\nEXEC\r\nGET a\r\n");
     world_resume(world);
@@ -90,11 +76,11 @@ static void test_a_look_before_others(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_what_goes_as_one, with_transactions, world_teardown),
-        cmocka_unit_test_setup_teardown(test_what_does_not, with_transactions, world_teardown),
-        cmocka_unit_test_setup_teardown(test_texts_are_kept, with_transactions, world_teardown),
-        cmocka_unit_test_setup_teardown(test_watched, with_transactions, world_teardown),
-        cmocka_unit_test_setup_teardown(test_a_look_before_others, with_transactions, world_teardown),
+        cmocka_unit_test_setup_teardown(test_what_goes_as_one, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_what_does_not, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_texts_are_kept, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_watched, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_a_look_before_others, world_setup, world_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -24,17 +24,8 @@ static void test_small_talk(void **state) {
     ask(world, "AUTH a b c", "-ERR syntax error\r\n");
 }
 
-static void test_version_during_an_upgrade(void **state) {
-    struct world *world = *state;
-    world->protocol = PROTOCOL_WITH_REDIS_7_4 - 1;
-    ask(world, "HELLO",
-        "*14\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$6\r\n7.0.15\r\n$5\r\nproto\r\n:2\r\n"
-        "$2\r\nid\r\n:1\r\n$4\r\nmode\r\n$7\r\ncluster\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*0\r\n");
-}
-
 static void test_hello(void **state) {
     struct world *world = *state;
-    world->protocol = PROTOCOL_WITH_REDIS_7_4;
     ask(world, "HELLO",
         "*14\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n$5\r\nproto\r\n:2\r\n$2\r\nid\r\n:1\r\n"
         "$4\r\nmode\r\n$7\r\ncluster\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*0\r\n");
@@ -156,7 +147,6 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_small_talk, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_hello, world_setup, world_teardown),
-        cmocka_unit_test_setup_teardown(test_version_during_an_upgrade, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_client, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_subcommand_errors, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_unknown_commands, world_setup, world_teardown),

@@ -60,15 +60,6 @@ static void nobody_reaches_another_database_by_a_name(void **state) {
     expect(world, "$-1\r\n");
 }
 
-static void the_others_wait_until_all_members_know_them(void **state) {
-    struct world *world = *state;
-    world->protocol = 2;
-    ask(world, "SELECT 0", "+OK\r\n");
-    ask(world, "SELECT 1",
-        "-ERR a member of the cluster runs a version that has only database 0: upgrade all nodes first\r\n");
-    ask(world, "SET k 1", "+OK\r\n");
-}
-
 static void clients_of_a_cluster_have_one(void **state) {
     struct world *world = *state;
     session_redirect(world->session);
@@ -83,7 +74,6 @@ int main(void) {
                                         world_teardown),
         cmocka_unit_test_setup_teardown(a_batch_selects_as_it_runs, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(nobody_reaches_another_database_by_a_name, world_setup, world_teardown),
-        cmocka_unit_test_setup_teardown(the_others_wait_until_all_members_know_them, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(clients_of_a_cluster_have_one, world_setup, world_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

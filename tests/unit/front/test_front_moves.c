@@ -18,7 +18,7 @@ static bool is_under_way(const struct world *world, const char *command) {
 static void begin_move(struct world *world) {
     ask(world, "RPUSH q v", ":1\r\n");
     world->holds = true;
-    ask(world, "LMOVE q to RIGHT LEFT", "");
+    ask(world, "BLMOVE q to RIGHT LEFT 0", "");
 }
 
 static void expect_lengths(struct world *world, const char *from, const char *to) {
@@ -64,22 +64,6 @@ static void test_what_may_be_in_both_places_is_told(void **state) {
     answer(world, OUTCOME_INDOUBT);
     expect(world, "-INDOUBT the element was added to the destination, but may still be in the source\r\n");
     expect_lengths(world, ":1\r\n", ":1\r\n");
-}
-
-/* Members are equal wherever they are put: all of it may be done twice. */
-static void test_members_of_sets(void **state) {
-    struct world *world = *state;
-    ask(world, "SADD s v", ":1\r\n");
-    world->holds = true;
-    ask(world, "SMOVE s t v", "");
-    for (int step = 0; step < 3; step++) {
-        answer(world, OUTCOME_INDOUBT);
-        answer(world, OUTCOME_DONE);
-    }
-    expect(world, ":1\r\n");
-    world->holds = false;
-    ask(world, "SMEMBERS t", "*1\r\n$1\r\nv\r\n");
-    ask(world, "EXISTS s", ":0\r\n");
 }
 
 /* The first key was empty: nothing was taken from it. */
@@ -168,7 +152,6 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_a_push_is_not_tried_again_and_others_get_the_item, world_setup,
                                         world_teardown),
         cmocka_unit_test_setup_teardown(test_what_may_be_in_both_places_is_told, world_setup, world_teardown),
-        cmocka_unit_test_setup_teardown(test_members_of_sets, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_a_pop_tells_what_failed, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_what_may_be_taken_is_given, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_what_is_surely_not_taken_is_left_to_others, world_setup, world_teardown),

@@ -307,7 +307,7 @@ static void test_close_in_flight(void **state) {
     struct world *world = *state;
     struct session *other = world_open(world);
     world->holds = true;
-    world_send_to(world, other, VIEW("SET a 1\r\nMSET b 1 c 2 d 3\r\nGRAMME.GET a\r\nPING\r\n"));
+    world_send_to(world, other, VIEW("SET a 1\r\nSET c 2\r\nMSET b 1 d 3\r\nGRAMME.GET a\r\nPING\r\n"));
     world_send(world, "GET a\r\n");
     world_release(world, 2);
     uint64_t token = world->held[0].token;
@@ -371,13 +371,17 @@ static void send_many(struct world *world, const char *command, const char *tail
     buffer_release(&request);
 }
 
-/* At most 256 operations of a command at a time, and nothing overtakes it. */
 static void test_scatter_window(void **state) {
     struct world *world = *state;
     world->holds = true;
-    send_many(world, "MSET", " first", 1000);
-    assert_int_equal(world->held_count, 256);
+    send_many(world, "EXISTS", "", 1000);
+    assert_int_equal(world->held_count, 16);
+    while (world->held_count < 256) { /* the window grows with each answer */
+        world_release(world, 0);
+        world_resume(world);
+    }
     assert_true(session_has_more(world->session));
+    world->woken = 0;
     for (int i = 0; i < 127; i++) {
         world_release(world, 0);
     }
@@ -391,9 +395,7 @@ static void test_scatter_window(void **state) {
         world_resume(world);
     }
     assert_int_equal(world->most_held, 256);
-    expect(world, "+OK\r\n+OK\r\n");
-    world->holds = false;
-    ask(world, "MGET k0 k500 k999", "*3\r\n$5\r\nfirst\r\n$5\r\nfirst\r\n$5\r\nlater\r\n");
+    expect(world, ":0\r\n+OK\r\n"); /* the SET of the last key has waited */
 }
 
 static void resume_until_done(struct world *world) {
@@ -405,13 +407,14 @@ static void resume_until_done(struct world *world) {
 static void test_scatter_at_once(void **state) {
     struct world *world = *state;
     send_many(world, "MSET", " v", 3000);
-    assert_true(world->submitted < 1000); /* the step ends early, so that other clients are served */
     resume_until_done(world);
     expect(world, "+OK\r\n+OK\r\n");
-    assert_int_equal(world->submitted, 3001);
+    world->submitted = 0;
     send_many(world, "EXISTS", "", 3500);
+    assert_true(world->submitted < 1000); /* the step ends early, so that other clients are served */
     resume_until_done(world);
     expect(world, ":3000\r\n+OK\r\n");
+    assert_int_equal(world->submitted, 3501);
 }
 
 static void test_scatter_close(void **state) {
@@ -519,18 +522,12 @@ static void test_keys_of_many(void **state) {
     world_send(world, "SET a 1\r\n");
     (void)world_take(world);
     world->holds = true;
-    /* The second `a` of the command waits for the first. */
     world_send(world, "DEL a b a\r\nMSET x 1 x 2\r\nEXISTS x a\r\nGRAMME.EXPLAIN x\r\n");
-    assert_int_equal(world->held_count, 4);
+    assert_int_equal(world->held_count, 2);
     world_release(world, 0);
-    assert_int_equal(world->held_count, 4);
-    world_release(world, 0);
-    world_release(world, 2);
+    world_resume(world);
     expect(world, ":1\r\n");
-    /* EXISTS reads `a`, which DEL is done with, and `x`, which MSET writes. */
-    assert_int_equal(world->held_count, 3);
-    world_release(world, 0);
-    world_release(world, 0);
+    /* EXISTS reads `a`, which DEL is done with, and waits for `x`, which MSET writes. */
     assert_int_equal(world->held_count, 2);
     world_release_all(world);
     world_resume(world);
@@ -541,19 +538,23 @@ static void test_keys_of_many(void **state) {
 static void test_waiting_in_a_batch(void **state) {
     struct world *world = *state;
     world->holds = true;
-    world_send(world, "MULTI\r\nSET a 1\r\nGET a\r\nSET a 2\r\nEXEC\r\nGET a\r\n");
+    world->refuses_pipelines = true;
+    world_send(world, "MULTI\r\nSET b 1\r\nSET a 1\r\nGET a\r\nSET a 2\r\nEXEC\r\nGET a\r\n");
+    world_resume(world);
+    world_release(world, 0);
     for (int i = 0; i < 4; i++) {
         assert_int_equal(world->held_count, 1);
         world_release(world, 0);
         world_resume(world);
     }
-    expect(world, "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*3\r\n+OK\r\n$1\r\n1\r\n+OK\r\n$1\r\n2\r\n");
+    expect(world,
+           "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*4\r\n+OK\r\n+OK\r\n$1\r\n1\r\n+OK\r\n$1\r\n2\r\n");
 }
 
 static void test_close_while_waiting(void **state) {
     struct world *world = *state;
     world->holds = true;
-    world_send(world, "SET a 1\r\nDEL a b\r\nGET a\r\n");
+    world_send(world, "SET a 1\r\nEXISTS b\r\nDEL a\r\nGET a\r\n");
     assert_int_equal(world->held_count, 2);
     front_close(world->front, world->session);
     world->session = world_open(world);
@@ -627,12 +628,10 @@ static void test_multi_in_flight(void **state) {
     world->holds = true;
     world_send(world, "GET x\r\nMULTI\r\nSET a 1\r\nPING\r\nGET b\r\nMGET b c\r\nEXEC\r\nPING last\r\n");
     expect(world, "");
-    world_release(world, 4);
-    world_release(world, 2);
-    world_release(world, 2);
-    world_release(world, 1);
-    expect(world, "");
-    world_release(world, 0);
+    while (world->held_count > 0) {
+        world_release(world, world->held_count - 1);
+        world_resume(world);
+    }
     expect(world, "$-1\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*4\r\n+OK\r\n+PONG\r\n$-1\r\n"
                   "*2\r\n$-1\r\n$-1\r\n$4\r\nlast\r\n");
 }
@@ -642,11 +641,13 @@ static void test_long_multi(void **state) {
     struct world *world = *state;
     world_send(world, "MULTI\r\n");
     for (int i = 0; i < 500; i++) {
-        world_send(world, "GET a\r\n");
+        world_send(world, i % 2 == 0 ? "GET a\r\n" : "GET b\r\n");
     }
     (void)world_take(world);
     world->holds = true;
+    world->refuses_pipelines = true;
     world_send(world, "EXEC\r\nPING\r\n");
+    world_resume(world);
     assert_int_equal(world->held_count, 64);
     assert_false(session_is_idle(world->session));
     while (world->held_count > 0) {

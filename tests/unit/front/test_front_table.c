@@ -152,7 +152,6 @@ static void test_command_list_and_keys(void **state) {
 
 static void test_info(void **state) {
     struct world *world = *state;
-    world->protocol = PROTOCOL_WITH_REDIS_7_4;
     world_send(world, "INFO\r\n");
     struct view all = world_take(world);
     static const char *const wanted[] = {

@@ -10,6 +10,7 @@ static int upgraded(void **state) {
     struct world *world = *state;
     world->protocol = PROTOCOL_VERSION;
     world->holds = true;
+    world->fakes_transactions = true;
     return status;
 }
 
@@ -181,14 +182,6 @@ static void a_barrier_splits_a_batch_and_other_commands_do_not(void **state) {
     expect(world, "*6\r\n:1\r\n$-1\r\n*-1\r\n:0\r\n-ERR no\r\n-ERR no\r\n");
 }
 
-static void keys_are_written_separately_until_all_members_are_upgraded(void **state) {
-    struct world *world = *state;
-    world->protocol = PROTOCOL_WITH_REDO - 1;
-    world_send(world, "MSET a 1 b 1\r\nMULTI\r\nSET c 1\r\nSET d 1\r\nEXEC\r\nDEL e f\r\n");
-    assert_int_equal(world->held_count, 6);
-    world_release_all(world);
-}
-
 static void a_failed_segment_still_selects_its_database(void **state) {
     struct world *world = *state;
     world_send(world, "MULTI\r\nDBSIZE\r\nSELECT 1\r\nSET a 1\r\nDBSIZE\r\nDEL b\r\nEXEC\r\n");
@@ -235,7 +228,6 @@ int main(void) {
         TEST(a_command_past_a_limit_is_written_in_pieces),
         TEST(a_deletion_without_a_read_quorum_writes_every_tombstone),
         TEST(a_barrier_splits_a_batch_and_other_commands_do_not),
-        TEST(keys_are_written_separately_until_all_members_are_upgraded),
         TEST(a_failed_segment_still_selects_its_database),
         TEST(no_transaction_waits_for_more_than_two_deadlines),
     };

@@ -208,10 +208,6 @@ static void test_bad_rules(void **state) {
     ask(world, "ACL SETUSER a <none",
         "-ERR Error in ACL SETUSER modifier '<none': The password you are trying to remove from the user does not "
         "exist\r\n");
-    ask(world, "ACL SETUSER a (~b)",
-        "-ERR Error in ACL SETUSER modifier '(~b)': Selectors need release 0.3.0 on every member; upgrade all nodes "
-        "first\r\n");
-    world->protocol = PROTOCOL_WITH_TABLES;
     ask(world, "ACL SETUSER a \"(~b) +get)\"",
         "-ERR Error in ACL SETUSER modifier '(~b) +get)': A rule in a selector cannot end with ')'; write '[)]' "
         "instead\r\n");

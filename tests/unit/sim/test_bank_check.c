@@ -80,13 +80,15 @@ static void a_transfer_in_doubt_must_be_complete_or_absent(void **state) {
     assert_violation(*state, "id 5 of 5.000000 s is half done");
 }
 
-static void only_transfers_before_the_end_of_an_upgrade_are_excused(void **state) {
+static void only_transfers_of_a_lost_region_are_excused(void **state) {
     struct books *books = *state;
-    books->history.upgraded = (struct instant){3 * NS_PER_S};
     transfer(books, OP_IN_DOUBT, RECEIPT);
     transfer(books, OP_IN_DOUBT, PAYMENT);
+    for (size_t i = 0; i < books->history.count; i++) {
+        books->history.operations[i].is_in_lost_region = true;
+    }
     assert_true(holds(books));
-    assert_int_equal(books->history.granted[EXCUSE_OLD_PROTOCOL], 2);
+    assert_int_equal(books->history.granted[EXCUSE_REGION_LOST], 2);
     transfer(books, OP_IN_DOUBT, RECEIPT);
     assert_false(holds(books));
 }
@@ -144,7 +146,7 @@ static void a_vault_must_be_under_exactly_one_key(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         WITH_BOOKS(a_transfer_in_doubt_must_be_complete_or_absent),
-        WITH_BOOKS(only_transfers_before_the_end_of_an_upgrade_are_excused),
+        WITH_BOOKS(only_transfers_of_a_lost_region_are_excused),
         WITH_BOOKS(a_refused_transfer_must_be_absent),
         WITH_BOOKS(only_a_later_flush_may_remove_an_acknowledged_transfer),
         WITH_BOOKS(a_transfer_must_not_count_twice),

@@ -151,15 +151,12 @@ static void an_element_must_not_be_lost_to_an_earlier_expiry(void **state) {
     assert_false(holds(history));
 }
 
-static void a_transaction_across_slots_may_stay_half_done_only_before_an_upgrade_ends(void **state) {
+static void a_transaction_across_slots_may_not_stay_half_done(void **state) {
     struct history *history = *state;
     change_keys(history, 2, 1, OP_IN_DOUBT, put(7));
     converge(history, 2);
     read_both(history, 3, 7, NOTHING);
     assert_false(holds(history));
-    history->upgraded = at(2);
-    assert_true(holds(history));
-    assert_int_equal(history->granted[EXCUSE_OLD_PROTOCOL], 1);
 }
 
 static void lost_data_excuses_half_a_transaction_only_within_one_partition(void **state) {
@@ -341,7 +338,7 @@ int main(void) {
         WITH_HISTORY(a_failed_write_must_not_show),
         WITH_HISTORY(an_element_must_not_outlive_its_expiry),
         WITH_HISTORY(an_element_must_not_be_lost_to_an_earlier_expiry),
-        WITH_HISTORY(a_transaction_across_slots_may_stay_half_done_only_before_an_upgrade_ends),
+        WITH_HISTORY(a_transaction_across_slots_may_not_stay_half_done),
         WITH_HISTORY(lost_data_excuses_half_a_transaction_only_within_one_partition),
         WITH_HISTORY(a_transaction_must_not_see_half_of_a_concurrent_one),
         WITH_HISTORY(a_set_that_lost_to_a_del_is_no_sign_of_a_later_removal),

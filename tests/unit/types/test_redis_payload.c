@@ -71,7 +71,6 @@ struct world {
     struct buffer buffer;
     uint32_t version;
     size_t command_bytes;
-    bool writes_old_format;
     char text[4096];
 };
 
@@ -107,8 +106,7 @@ static struct view bytes_of_hex(struct world *world, const char *hex) {
 }
 
 static const char *read_payload(struct world *world, struct view payload, struct redis_value *ret) {
-    const struct payload_context context = {world->now, &world->rng, &world->arena, world->command_bytes,
-                                            world->writes_old_format};
+    const struct payload_context context = {world->now, &world->rng, &world->arena, world->command_bytes};
     const char *error = redis_payload_read(payload, &context, ret);
     return error == NULL ? "OK" : error;
 }
@@ -256,8 +254,6 @@ static void test_groups_need_an_upgraded_cluster(void **state) {
     assert_reply(read_payload(world, payload, &value), "OK");
     assert_true(group_exists(&(struct stream_group){value.collection, VIEW("g")}));
     assert_int_equal(stream_statistics_of(value.collection).removed, 2);
-    world->writes_old_format = true;
-    assert_reply(read_payload(world, payload, &value), "upgrade all nodes");
 }
 
 /* A member of so many bytes, alone or with another. */

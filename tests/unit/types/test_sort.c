@@ -101,8 +101,8 @@ static void test_errors(void **state) {
     RIG_EXPECT(rig, "SORT_RO k GET", "(error) ERR syntax error");
     RIG_EXPECT(rig, "SORT_RO k STORE to", "(error) ERR syntax error");
     RIG_EXPECT(rig, "SORT_RO k LIMIT 1 x", "(error) ERR value is not an integer or out of range");
-    assert_non_null(strstr(rig_say(rig, "SORT_RO k BY w_*"), "upgrade all nodes"));
-    assert_non_null(strstr(rig_say(rig, "SORT_RO k GET w_*"), "upgrade all nodes"));
+    assert_non_null(strstr(rig_say(rig, "SORT_RO k BY w_*"), "cannot run at the coordinator"));
+    assert_non_null(strstr(rig_say(rig, "SORT_RO k GET w_*"), "cannot run at the coordinator"));
     RIG_EXPECT(rig, "LTRIM k 1 0", "OK");
     RIG_EXPECT(rig, "HSET k a 1", "1");
     RIG_EXPECT(rig, "SORT_RO k", "(error) " TYPE_WRONG);
