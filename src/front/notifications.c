@@ -51,7 +51,6 @@ static const struct label {
     {"restore", KEY_EVENT_RESTORE, KEY_EVENT_DEL},
     {"restore-asking", KEY_EVENT_RESTORE, KEY_EVENT_DEL},
     {"gramme.restore", KEY_EVENT_RESTORE, KEY_EVENT_DEL},
-    {"msetnx", KEY_EVENT_SET, KEY_EVENT_DEL},
     {"sort", KEY_EVENT_SORTSTORE, KEY_EVENT_DEL},
     {"sinterstore", KEY_EVENT_SINTERSTORE, KEY_EVENT_DEL},
     {"sunionstore", KEY_EVENT_SUNIONSTORE, KEY_EVENT_DEL},

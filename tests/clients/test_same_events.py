@@ -30,11 +30,10 @@ def observe(port, letters, commands):
 
 
 def normalized(command):
-    """MSET and MSETNX may report a key once although they name it twice, and MSETNX sorts its keys."""
-    if command[0].upper() not in ("MSET", "MSETNX") or len(command) % 2 == 0:
+    """MSET may report a key once although it names it twice."""
+    if command[0].upper() != "MSET" or len(command) % 2 == 0:
         return command
-    pairs = dict(zip(command[1::2], command[2::2])).items()
-    return [command[0], *sum(sorted(pairs) if command[0].upper() == "MSETNX" else pairs, ())]
+    return [command[0], *sum(dict(zip(command[1::2], command[2::2])).items(), ())]
 
 
 def differences(commands, ours, theirs, are_misses):

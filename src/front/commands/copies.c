@@ -1,4 +1,4 @@
-/* RENAME, RENAMENX, COPY, MOVE, as in Redis 7.0, of keys that lie at different nodes.
+/* RENAME, RENAMENX, COPY, MOVE, as in Redis 7.0. They always run in a transaction (front/joint.h).
  *
  *      READ source --absent--> no such key, or 0
  *         |  its values, each with its time to live, and their context
@@ -8,9 +8,7 @@
  *         v
  *      DELETE source, with the context that was read (not of a COPY)
  *
- * What holds: at each moment, whoever fails, the values lie under the old name, the new one, or both; and what others
- * wrote under the old name since it was read stays there, and is shown. A counter is copied as the number that it
- * shows: its additions belong to those who made them, who go on under the old name only. */
+ * A counter is copied as the number that it shows, because its increments belong to actors of the source key. */
 #include "front/commands/commands.h"
 #include "ring/database.h"
 #include "types/fill.h"
@@ -276,7 +274,6 @@ static const struct pending_kind copy_kind = {
     .next = next_copy,
     .finish = finish_copy,
     .operation = OPERATION_READ,
-    .operation_flags = OPERATION_WHOLE,
     .is_alone = true,
     .outlives_session = true,
 };
@@ -294,8 +291,7 @@ static void begin_copy(struct call *call, uint32_t flags, struct view target) {
         memcpy(pending->extra.data + sizeof(chain), target.data, target.size);
     }
     pending->key = blob_copy(&call->front->blobs, source);
-    uint32_t whole = call->session->is_on_copies ? 0 : OPERATION_WHOLE;
-    pending_submit(call->front, pending, 0, &(struct operation){.kind = OPERATION_READ, .flags = whole, .key = source});
+    pending_submit(call->front, pending, 0, &(struct operation){.kind = OPERATION_READ, .key = source});
 }
 
 /* ---- the commands ---- */
