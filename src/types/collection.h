@@ -158,8 +158,8 @@ struct collection *collection_new(enum value_type kind, struct wall_time now, st
 
 enum { LIMIT_COLLECTION_BYTES = 1024 * 1024 };
 #define COLLECTION_TOO_LARGE                                                                                           \
-    "ERR the collection would be larger than 1 MiB, the limit while a member runs an older release; "                  \
-    "upgrade all nodes, or remove elements first"
+    "ERR the collection would be larger than 1 MiB, the limit until every member has connected; "                      \
+    "start or upgrade all nodes, or remove elements first"
 
 /* The size after the changes. The collection must come from one of the two functions above. */
 size_t collection_bytes(const struct collection *collection);

@@ -48,8 +48,8 @@ bool stream_require_group(struct type_call *call, const struct stream_group *gro
 
 bool stream_require_records(struct type_call *call) {
     if (call->writes_old_format) {
-        type_error(call, VIEW("ERR consumer groups and XSETID are not available while a member runs an older release; "
-                              "upgrade all nodes first"));
+        type_error(call, VIEW("ERR consumer groups and XSETID are not available until every member has connected; "
+                              "start or upgrade all nodes first"));
     }
     return !call->has_failed;
 }

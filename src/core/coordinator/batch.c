@@ -67,8 +67,7 @@ static bool is_too_late(const struct shard *shard, const struct request *request
     return !has_no_limit && shard_now(shard).ns >= request->version_until.ns;
 }
 
-/* With a strict quorum, a SET must replace every earlier write. The replicas cannot report those that they have lost.
- */
+/* With a strict quorum, a SET must replace every earlier write, but replicas cannot report what they have lost. */
 static bool needs_lost_writes(const struct shard *shard, const struct request *request) {
     return informed_is_withheld(shard, request->partition) && request_has(request, OPERATION_PLAIN) &&
            quorum_is_strict_for_writes(&request->quorum);

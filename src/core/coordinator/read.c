@@ -379,8 +379,7 @@ static void advance(struct shard *shard, struct request *request) {
     if (request->wait != WAIT_NONE) {
         return; /* read_continue() will look again */
     }
-    /* Even an addition or a DEL is refused: its reply would be wrong, and it would not replace what another region has.
-     */
+    /* An addition or a DEL is refused too: its reply would be wrong, and it would miss what another region has. */
     if (informed_is_withheld(shard, request->partition) &&
         (!request_has(request, OPERATION_MAY_SKIP_READ) || quorum_is_strict_for_writes(quorum))) {
         request_fail_withheld(shard, request);

@@ -19,9 +19,8 @@
  *
  * What holds: a lane has at most one link; an UP link has a lane, and the lane has it; a link heard nothing from for as
  * long as peer_patience_ms() says is silent: it stays open, nothing but pings and answers is sent on it, and its peer
- * does not count as reachable. After ABANDON_MS it is
- * closed, and dialed anew: TCP tries a dead path ever more rarely, up to minutes apart, and would not soon find out
- * that it is mended (RFC 6298); and what waits in the output is worth nothing by then. */
+ * does not count as reachable. After ABANDON_MS it is closed and dialed again, because TCP retries a dead path ever
+ * more rarely, up to minutes apart (RFC 6298), and the waiting output is worthless by then. */
 #ifndef GRAMME_CORE_LINKS_LANE_H
 #define GRAMME_CORE_LINKS_LANE_H
 
