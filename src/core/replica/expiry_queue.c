@@ -200,8 +200,14 @@ static void announce_end(struct shard *shard, struct view key, const struct obje
     notifications_publish_in_region(shard, ends_with_fields(object) ? KEY_EVENT_DEL : KEY_EVENT_EXPIRED, key);
 }
 
-/* Only a command that found the key alive can give one of its values another TTL. */
+/* Only a command that found the key alive can give one of its values another TTL, or keep a collection alive without
+ * adding to it. */
 static bool was_renewed(const struct object *before, const struct object *after) {
+    if (before->collection != NULL && after->collection != NULL && after->collection->kind != VALUE_TOMBSTONE &&
+        after->collection->added.value == before->collection->added.value &&
+        after->collection->expires_at.ms != before->collection->expires_at.ms && after->value_count == 0) {
+        return true;
+    }
     const struct value *old = object_latest(before);
     const struct value *kept = old != NULL ? object_find(after, old->dot) : NULL;
     return kept != NULL && kept->expiry.at.ms != old->expiry.at.ms;
