@@ -108,9 +108,13 @@ void notifications_publish(struct shard *shard, struct view records) {
 void notifications_publish_at_coordinator(struct shard *shard, struct partition partition, struct view records) {
     bool is_served;
     const struct member_index coordinator = lanes_primary(shard, partition, &is_served);
+    const bool is_local = member_index_equal(coordinator, shard->self);
+    const uint32_t index = shard_of_partition(shard, partition);
     while (records.size > 0) {
         const struct message_events message = take_message(shard, SCOPE_CLUSTER, &records);
-        if (member_index_equal(coordinator, shard->self) || !send_by(shard, coordinator, partition, &message)) {
+        if (is_local && index != shard->options.shard_index) {
+            message_encode_events(mail_output(shard, index), &message);
+        } else if (is_local || !send_by(shard, coordinator, partition, &message)) {
             spread(shard, &message);
         }
     }

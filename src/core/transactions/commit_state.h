@@ -26,8 +26,9 @@ struct transaction_commit {
     struct list_node *next; /* the first key whose batch has not been sent */
     uint64_t label;         /* the garbage-collection epoch before the first key was locked */
     struct instant locking_since;
-    enum write_obstacle obstacle; /* that one of the changes would meet at its lock holder */
-    bool is_too_large;            /* one key's change does not fit into a message */
+    enum write_obstacle obstacle;          /* that one of the changes would meet at its lock holder */
+    const struct transaction_key *expired; /* a key that is written after it had expired, or NULL */
+    bool is_too_large;                     /* one key's change does not fit into a message */
 };
 
 struct key_commit {

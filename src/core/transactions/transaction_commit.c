@@ -259,7 +259,10 @@ static bool record_key(struct shard *shard, struct transaction_key *key, const s
 
 bool transaction_commit_prepare_key(struct shard *shard, struct transaction_key *key, const struct object *before,
                                     const struct draft *after, struct arena *arena) {
-    const struct transaction *transaction = key->transaction;
+    struct transaction *transaction = key->transaction;
+    if (shard->notify_flags != 0 && object_is_key(before) && !object_has_live(before, transaction->chance.wall)) {
+        transaction->commit.expired = key;
+    }
     /* A flush that is asked for from now on removes this write too. */
     struct hybrid_time last = {after->stamp.time.value - 1};
     clock_observe(&shard->clock, shard_wall(shard), last);

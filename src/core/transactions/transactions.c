@@ -182,8 +182,18 @@ static void end_refused(struct shard *shard, struct transaction *transaction, en
     end_with_result(shard, transaction, result_refused(reason, error));
 }
 
+/* The coordinator of an expired key announces its expiry, and the events of a write that replaces it must follow. */
+static void publish_events(struct shard *shard, const struct transaction *transaction) {
+    const struct transaction_key *expired = transaction->commit.expired;
+    if (expired != NULL) {
+        notifications_publish_at_coordinator(shard, expired->partition, blob_view(&transaction->events));
+    } else {
+        notifications_publish(shard, blob_view(&transaction->events));
+    }
+}
+
 static void end_done(struct shard *shard, struct transaction *transaction) {
-    notifications_publish(shard, blob_view(&transaction->events));
+    publish_events(shard, transaction);
     scripting_publish(shard, blob_view(&transaction->published));
     end_with(shard, transaction, OUTCOME_DONE, (struct view){0});
 }
@@ -431,7 +441,7 @@ static void go_on_committing(struct shard *shard, struct transaction *transactio
         end_done(shard, transaction);
         break;
     case COMMIT_IN_DOUBT:
-        notifications_publish(shard, blob_view(&transaction->events));
+        publish_events(shard, transaction);
         end_with(shard, transaction, OUTCOME_INDOUBT, (struct view){0});
         break;
     case COMMIT_LOST_LOCKS:
