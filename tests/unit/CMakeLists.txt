@@ -35,7 +35,8 @@ foreach(layer base users http tree rdb ring version orset wire types script fron
         get_filename_component(name ${source} NAME_WE)
         add_test(NAME ${layer}/${name} COMMAND ${layer}_tests ${name})
         test_labels(labels ${layer}/${name} unit ${layer})
+        # The limit only ends a hang. Some suites run at idle priority, and can wait for a core for many minutes.
         set_tests_properties(${layer}/${name} PROPERTIES
-            LABELS "${labels}" TIMEOUT 900 ENVIRONMENT "${GRAMME_SANITIZER_OPTIONS}")
+            LABELS "${labels}" TIMEOUT 3000 ENVIRONMENT "${GRAMME_SANITIZER_OPTIONS}")
     endforeach()
 endforeach()
