@@ -3,6 +3,7 @@
 #include "front/batches.h"
 #include "front/notifications.h"
 #include "front/replies.h"
+#include "front/transaction_plan.h"
 #include "wire/message.h"
 
 /* A command with more keys waits until its session has nothing else in flight, instead of for each key. */
@@ -63,16 +64,17 @@ static struct operation transaction_of(const struct atomic_write *write, const s
                                                              .key_count = write->piece_keys,
                                                              .protocol = 2,
                                                              .database = write->database});
-    const struct operation operation = {
-        .kind = OPERATION_PUT,
-        .flags = OPERATION_SCRIPT | OPERATION_ON_KEYS | OPERATION_MAY_FALL_BACK |
-                 (write->skips_read ? OPERATION_MAY_SKIP_READ : 0),
+    const struct transaction_plan plan = transaction_plan(&(struct transaction_request){
         .key = arena_copy(arena, database_stored(write->database, keys[0], arena)),
-        .value = arena_copy(arena, buffer_view(&encoded)),
-    };
+        .payload = arena_copy(arena, buffer_view(&encoded)),
+        .atomicity = ATOMICITY_OPTIONAL,
+        .may_be_queued = true,
+        .may_skip_read = write->skips_read,
+    });
+    ENSURE(plan.route == TRANSACTION_QUEUED);
     buffer_release(&entries);
     buffer_release(&encoded);
-    return operation;
+    return plan.operation;
 }
 
 static struct operation plain_write_of(const struct atomic_write *write, const struct view *arguments,
@@ -186,8 +188,7 @@ static bool must_wait(struct call *call, size_t stride, uint32_t key_count) {
         return call_must_wait_alone(call);
     }
     for (size_t i = 1; i < call->count && !call->has_to_wait; i += stride) {
-        const struct operation exclusive = {
-            .kind = OPERATION_PUT, .flags = OPERATION_SCRIPT, .key = call->arguments[i]};
+        const struct operation exclusive = {.kind = OPERATION_PUT, .key = call->arguments[i]};
         call->has_to_wait = session_turn(call->front, call->session, &exclusive) != KEY_TURN_NOW;
         call->session->waits_for_key = call->has_to_wait;
     }

@@ -9,8 +9,8 @@
 
 enum atomic_write_kind { ATOMIC_MSET, ATOMIC_DEL };
 
-/* Returns false if the caller must write key by key: there is only one, the command is part of a transaction already,
- * or a member of the cluster cannot commit across slots. Otherwise the command has begun, failed, or has to wait. */
+/* Returns false if the caller must write key by key: there is only one, or the command is part of a transaction
+ * already. Otherwise the command has begun, failed, or has to wait. */
 bool atomic_write_run(struct call *call, enum atomic_write_kind kind);
 
 #endif

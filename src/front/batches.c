@@ -14,8 +14,8 @@
 
 /* A batch with more keys is taken for a pipeline that a client library has wrapped in MULTI. */
 enum { SHORT_KEYS_MAX = 128 };
-/* Beyond these, a pipeline is not worth forwarding. */
-enum { ONE_SLOT_ARGUMENTS_MAX = 65536, SLOTS_ARGUMENTS_MAX = 16384 };
+/* A pipeline with more arguments is not worth forwarding. */
+enum { FORWARDED_ARGUMENTS_MAX = 65536 };
 /* With more keys, BUSY probably means that the locks do not fit into the coordinators' memory. */
 enum { MANY_LOCKS = 1024 };
 
@@ -219,7 +219,7 @@ void segment_run_one_by_one(struct segment *segment) {
     }
 }
 
-/* ---- routes ---- */
+/* ---- the segment's transaction ---- */
 
 /* Clients send such a batch for the sake of isolation, and not merely to save round trips. */
 static bool looks_like_transaction(const struct survey *survey) {
@@ -227,9 +227,9 @@ static bool looks_like_transaction(const struct survey *survey) {
            (survey->is_in_one_slot || !survey->only_sets_and_reads);
 }
 
-static bool is_long_on_few_keys(const struct call *exec, const struct survey *survey) {
-    size_t arguments_max = survey->is_in_one_slot ? ONE_SLOT_ARGUMENTS_MAX : SLOTS_ARGUMENTS_MAX;
-    if (!looks_like_transaction(survey) || survey->argument_count > arguments_max || survey->has_invalid_key) {
+static bool has_few_keys(const struct call *exec, const struct survey *survey) {
+    if (!survey->is_in_one_slot || !looks_like_transaction(survey) || survey->reads_several_keys ||
+        survey->argument_count > FORWARDED_ARGUMENTS_MAX || survey->has_invalid_key) {
         return false;
     }
     struct name_index distinct = name_index_new(SHORT_KEYS_MAX + 1, exec->turn->wall.ms, exec->turn->arena);
@@ -239,41 +239,17 @@ static bool is_long_on_few_keys(const struct call *exec, const struct survey *su
     return distinct.count <= SHORT_KEYS_MAX;
 }
 
-static bool fits_message(const struct batch_plan *plan) {
-    return buffer_size(&plan->encoded) <= LIMIT_VALUE_BYTES;
+static enum atomicity atomicity_of(const struct session *session, const struct survey *survey) {
+    if (session->watched_count > 0) {
+        return ATOMICITY_REQUIRED;
+    }
+    return looks_like_transaction(survey) && survey->key_count <= SHORT_KEYS_MAX ? ATOMICITY_PREFERRED
+                                                                                 : ATOMICITY_OPTIONAL;
 }
 
-static bool watches_other_slot(const struct call *exec, const struct survey *survey) {
-    size_t count;
-    const struct watched_key *watched = watched_keys(exec->session, exec->turn->arena, &count);
-    for (size_t i = 0; i < count; i++) {
-        if (slot_of_key(watched[i].key).value !=
-            slot_of_key(survey->key_count > 0 ? survey->first : watched[0].key).value) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* A batch in one slot is cheapest at that slot's coordinator. Any other runs here, where the failure of another node
- * cannot leave it in doubt. A single write is atomic by itself. */
-static enum batch_route route_of(const struct call *exec, const struct survey *survey, bool is_pipeline) {
-    bool watches = exec->session->watched_count > 0;
-    if (!watches && (survey->key_count == 0 || (survey->command_count == 1 && !survey->reads_several_keys))) {
-        return BATCH_ONE_BY_ONE;
-    }
-    if (survey->counts_listeners || survey->has_select) {
-        return BATCH_HERE;
-    }
-    if (watches || survey->has_script) {
-        return is_pipeline || !survey->is_in_one_slot || watches_other_slot(exec, survey) ? BATCH_HERE
-                                                                                          : BATCH_FORWARDED;
-    }
-    bool is_short = !is_pipeline || (!survey->reads_several_keys && is_long_on_few_keys(exec, survey));
-    return survey->is_in_one_slot && is_short ? BATCH_FORWARDED : BATCH_QUEUED;
-}
-
-static void encode(struct call *exec, const struct survey *survey, struct batch_plan *plan) {
+/* The plan's operation borrows from `encoded`. */
+static struct transaction_plan plan_transaction(struct call *exec, const struct survey *survey,
+                                                struct buffer *encoded) {
     const struct session *session = exec->session;
     struct script_message message = {
         .text = buffer_view(&survey->entries),
@@ -285,78 +261,62 @@ static void encode(struct call *exec, const struct survey *survey, struct batch_
         .reporting = report_wanted(exec->front),
     };
     message.watched = watched_keys(session, exec->turn->arena, &message.watched_count);
-    buffer_clear(&plan->encoded);
-    script_message_encode(&plan->encoded, &message);
-    /* The batch may end before the operation is submitted. */
-    struct view first = arena_copy(exec->turn->arena, survey->key_count > 0 ? survey->first : message.watched[0].key);
-    bool has_several_keys = survey->has_several_keys;
-    for (size_t i = 0; i < message.watched_count; i++) {
-        has_several_keys = has_several_keys || !view_equal(message.watched[i].key, first);
-    }
-    bool skips_read = survey->may_skip_read && message.watched_count == 0;
-    plan->operation = (struct operation){
-        .kind = OPERATION_PUT,
-        .flags =
-            OPERATION_SCRIPT | (has_several_keys ? OPERATION_ON_KEYS : 0) | (skips_read ? OPERATION_MAY_SKIP_READ : 0),
-        .key = first,
-        .value = buffer_view(&plan->encoded),
+    ENSURE(survey->key_count > 0 || message.watched_count > 0);
+    script_message_encode(encoded, &message);
+    const enum atomicity atomicity = atomicity_of(session, survey);
+    struct transaction_request request = {
+        /* The batch may end before the operation is submitted, so the key is copied. */
+        .key = arena_copy(exec->turn->arena, survey->key_count > 0 ? survey->first : message.watched[0].key),
+        .payload = buffer_view(encoded),
+        .atomicity = atomicity,
+        .uses_other_keys = survey->has_several_keys,
+        .spans_slots = !survey->is_in_one_slot,
+        .must_run_locally = survey->counts_listeners || survey->has_select,
+        .may_be_queued = message.watched_count == 0 && !survey->has_script,
+        .has_few_keys = atomicity == ATOMICITY_OPTIONAL && has_few_keys(exec, survey),
+        .is_read_only = !session->batch->has_writes,
+        .may_skip_read = survey->may_skip_read && message.watched_count == 0,
     };
+    for (size_t i = 0; i < message.watched_count; i++) {
+        const struct view keys[] = {request.key, message.watched[i].key};
+        request.uses_other_keys = request.uses_other_keys || !view_equal(keys[0], keys[1]);
+        request.spans_slots = request.spans_slots || keys_span_slots(keys, 2);
+    }
+    return transaction_plan(&request);
 }
 
 static void plan_segment(struct call *exec, const struct survey *survey, struct batch_plan *plan) {
-    struct batch *batch = exec->session->batch;
+    const struct session *session = exec->session;
+    struct batch *batch = session->batch;
     struct segment *segment = &batch->segment;
-    bool watches = exec->session->watched_count > 0;
-    bool is_pipeline = !watches && !(looks_like_transaction(survey) && survey->key_count <= SHORT_KEYS_MAX);
-    plan->route = route_of(exec, survey, is_pipeline);
-    if (plan->route != BATCH_ONE_BY_ONE) {
-        encode(exec, survey, plan);
+    /* A single command is atomic by itself, unless it reads several keys. */
+    plan->has_transaction = session->watched_count > 0 ||
+                            (survey->key_count > 0 && (survey->command_count > 1 || survey->reads_several_keys));
+    if (plan->has_transaction) {
+        plan->transaction = plan_transaction(exec, survey, &plan->encoded);
+    } else {
+        segment_run_one_by_one(segment);
+        segment->database = session->database;
     }
-    if (!fits_message(plan)) {
-        plan->route = plan->route == BATCH_FORWARDED ? BATCH_HERE : plan->route;
-        is_pipeline = !watches;
-    }
-    if (plan->route == BATCH_HERE || plan->route == BATCH_QUEUED) {
-        plan->operation.flags |= OPERATION_ON_KEYS | (is_pipeline ? OPERATION_MAY_FALL_BACK : OPERATION_IN_STEPS);
-    }
-    /* A lock normally needs a write quorum. A batch that only reads must stay available with just a read quorum. */
-    plan->operation.write_quorum = is_pipeline && !batch->has_writes ? 1 : 0;
-    segment->may_fall_back = is_pipeline;
+    segment->may_fall_back = plan->transaction.may_split;
     segment->key_count = survey->key_count;
     segment->reads_several_keys = survey->reads_several_keys;
     segment->is_whole_batch = !batch->is_running && survey->command_count == batch->count;
 }
 
-/* A transaction without commands, which only compares the watched keys. */
-static void plan_check(struct call *exec, struct batch_plan *plan) {
-    struct segment *segment = &exec->session->batch->segment;
-    encode(exec, &(struct survey){0}, plan);
-    plan->route = BATCH_FORWARDED;
-    segment->is_whole_batch = false;
-}
-
 bool batch_plan(struct call *exec, struct batch_plan *ret_plan) {
-    struct session *session = exec->session;
-    struct segment *segment = &session->batch->segment;
     struct survey survey = {
         .only_sets_and_reads = true,
         .may_skip_read = true,
         .is_in_one_slot = true,
-        .first_database = session->database,
+        .first_database = exec->session->database,
     };
     *ret_plan = (struct batch_plan){0};
-    survey_segment(exec, &survey, segment);
+    survey_segment(exec, &survey, &exec->session->batch->segment);
     bool has_texts = survey.unknown_count == 0 || lookup_texts(exec, survey.unknown, survey.unknown_count);
     if (has_texts) {
         plan_segment(exec, &survey, ret_plan);
     }
     buffer_release(&survey.entries);
-    if (has_texts && ret_plan->route == BATCH_ONE_BY_ONE) {
-        segment_run_one_by_one(segment);
-        segment->database = session->database;
-        if (session->watched_count > 0) {
-            plan_check(exec, ret_plan);
-        }
-    }
     return has_texts;
 }

@@ -12,19 +12,13 @@
 #define GRAMME_FRONT_BATCHES_H
 
 #include "front/call.h"
+#include "front/transaction_plan.h"
 #include "wire/script_message.h"
 
-enum batch_route {
-    BATCH_ONE_BY_ONE, /* there is no transaction */
-    BATCH_FORWARDED,  /* to the coordinator of its first key */
-    BATCH_HERE,       /* it runs in the session's shard */
-    BATCH_QUEUED,     /* likewise, through transaction_queue.h */
-};
-
 struct batch_plan {
-    enum batch_route route;
-    struct operation operation; /* its value is in `encoded` */
-    struct buffer encoded;      /* the caller releases it */
+    bool has_transaction;                /* otherwise the session runs the commands one by one */
+    struct transaction_plan transaction; /* its operation's value is in `encoded` */
+    struct buffer encoded;               /* the caller releases it */
 };
 
 /* Reads the next command from a batch's `commands` and returns its number of arguments. They point into the batch. */

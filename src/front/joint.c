@@ -1,7 +1,8 @@
 #include "front/joint.h"
 
+#include "front/commands/commands.h"
+#include "front/transaction_plan.h"
 #include "ring/database.h"
-#include "ring/slot.h"
 #include "wire/script_message.h"
 
 static void finish_joint(struct answer *answer) {
@@ -10,108 +11,89 @@ static void finish_joint(struct answer *answer) {
     }
 }
 
-/* The command has met a large collection, and has written nothing. `extra` is its message. */
-static bool next_in_steps(struct answer *answer, struct operation *ret_operation) {
+/* A forwarded command that meets a large collection writes nothing. It runs again in the client's shard, where it can
+ * become a transfer. The pending command's `extra` has its message. */
+static bool retry_locally(struct answer *answer, struct operation *ret_operation) {
     struct script_message message;
     if (answer->result->reason != REASON_NEEDS_STEPS) {
         return false;
     }
-    struct view encoded = arena_copy(answer->arena, blob_view(&answer->pending->extra));
-    if (!script_message_decode(encoded, answer->arena, &message)) {
+    const struct view payload = arena_copy(answer->arena, blob_view(&answer->pending->extra));
+    if (!script_message_decode(payload, answer->arena, &message)) {
         return false;
     }
-    *ret_operation = (struct operation){
-        .kind = OPERATION_PUT,
-        .flags = OPERATION_SCRIPT | OPERATION_ON_KEYS | OPERATION_IN_STEPS,
+    const struct transaction_request request = {
         .key = database_stored(message.database, message.keys[0], answer->arena),
-        .value = encoded,
+        .payload = payload,
+        .must_run_locally = true,
     };
+    *ret_operation = transaction_plan(&request).operation;
     return true;
 }
 
-static const struct pending_kind joint_kind = {.next = next_in_steps, .finish = finish_joint, .is_alone = true};
-
-/* To another database, in which its key has another name. */
-static bool goes_elsewhere(const struct call *call) {
-    return view_equal(view_of_string(call->command->name), VIEW("move")) ||
-           view_equal(view_of_string(call->command->name), VIEW("copy"));
-}
-
-/* False: it has one key alone. A list that is turned round is named twice, and held once. */
-static bool find_keys(const struct call *call, struct view *keys, size_t *ret_count) {
-    bool differ = false;
-    size_t count = 0;
-    for (size_t key = command_next_key(call->command, call->arguments, call->count, 0); key != 0;
-         key = command_next_key(call->command, call->arguments, call->count, key)) {
-        keys[count] = call->arguments[key];
-        differ = differ || !view_equal(keys[count], keys[0]);
-        count++;
-    }
-    *ret_count = differ ? count : 1;
-    return count > 1 || goes_elsewhere(call);
-}
-
-bool joint_runs_here(const struct view *keys, size_t count) {
-    for (size_t i = 1; i < count; i++) {
-        if (slot_of_key(keys[i]).value != slot_of_key(keys[0]).value) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* `message` has the keys. The result is in the front's encoding buffer. */
-static struct view encode_command(struct call *call, const struct view *arguments, struct script_message message) {
+/* The result is in the front's encoding buffer. */
+static struct view encode_command(struct call *call, const struct view *arguments, const struct view *keys,
+                                  size_t key_count) {
     struct buffer entry = {0};
     batch_add_command(&entry, arguments, call->count);
-    message.kind = SCRIPT_COMMAND;
-    message.protocol = (uint8_t)call->session->protocol;
-    message.database = call->session->database;
-    message.text = buffer_view(&entry);
     buffer_clear(&call->front->encoding);
-    script_message_encode(&call->front->encoding, &message);
+    script_message_encode(&call->front->encoding, &(struct script_message){.kind = SCRIPT_COMMAND,
+                                                                           .text = buffer_view(&entry),
+                                                                           .keys = keys,
+                                                                           .key_count = key_count,
+                                                                           .protocol = (uint8_t)call_protocol(call),
+                                                                           .database = call->session->database});
     buffer_release(&entry);
     return buffer_view(&call->front->encoding);
 }
 
 void joint_run_on_key(struct call *call) {
     static const struct pending_kind kind = {.finish = finish_joint};
+    ENSURE(!call->session->is_on_copies);
     struct view *typed = ARENA_ARRAY(call->turn->arena, struct view, call->count);
     memcpy(typed, call->arguments, call->count * sizeof(*typed));
     typed[1] = database_strip(typed[1]);
-    const struct view encoded = encode_command(call, typed, (struct script_message){.keys = &typed[1], .key_count = 1});
-    if (encoded.size > LIMIT_VALUE_BYTES) {
+    const struct transaction_request request = {.key = call->arguments[1],
+                                                .payload = encode_command(call, typed, &typed[1], 1)};
+    if (request.payload.size > LIMIT_VALUE_BYTES) {
         call_error(call,
                    VIEW("ERR the arguments together are longer than 16 MiB; compare a digest instead of a long value"));
         return;
     }
-    call_submit(call, &kind, 0,
-                &(struct operation){
-                    .kind = OPERATION_PUT, .flags = OPERATION_SCRIPT, .key = call->arguments[1], .value = encoded});
+    const struct transaction_plan plan = transaction_plan(&request);
+    call_submit(call, &kind, 0, &plan.operation);
 }
 
 bool joint_run(struct call *call) {
-    struct session *session = call->session;
-    if ((call->command->flags & COMMAND_JOINT) == 0 || session->is_on_copies) {
+    static const struct pending_kind kind = {.next = retry_locally, .finish = finish_joint, .is_alone = true};
+    const struct command *command = call->command;
+    if ((command->flags & COMMAND_JOINT) == 0 || call->session->is_on_copies) {
         return false;
     }
     struct view *keys = ARENA_ARRAY(call->turn->arena, struct view, call->count);
-    struct script_message message = {.keys = keys};
-    if (!find_keys(call, keys, &message.key_count)) {
+    size_t count = 0;
+    bool keys_differ = false;
+    for (size_t key = command_next_key(command, call->arguments, call->count, 0); key != 0;
+         key = command_next_key(command, call->arguments, call->count, key)) {
+        keys[count++] = call->arguments[key];
+        keys_differ = keys_differ || !view_equal(call->arguments[key], keys[0]);
+    }
+    /* In another database, the same name is another key. */
+    const bool may_change_database = command->run == run_move || command->run == run_copy;
+    if (count < 2 && !may_change_database) {
         return false;
     }
     if (call_must_wait_alone(call)) {
         return true;
     }
-    const uint32_t on_keys = message.key_count > 1 || goes_elsewhere(call) ? OPERATION_ON_KEYS : 0;
-    const uint32_t in_steps = joint_runs_here(keys, message.key_count) ? OPERATION_IN_STEPS : 0;
-    const struct view encoded = encode_command(call, call->arguments, message);
-    call_submit_with(call, &joint_kind, call->command->group != GROUP_STRING ? encoded : (struct view){0},
-                     &(struct operation){
-                         .kind = OPERATION_PUT,
-                         .flags = OPERATION_SCRIPT | on_keys | in_steps,
-                         .key = database_stored(session->database, keys[0], call->turn->arena),
-                         .value = encoded,
-                     });
+    const struct transaction_request request = {
+        .key = database_stored(call->session->database, keys[0], call->turn->arena),
+        .payload = encode_command(call, call->arguments, keys, keys_differ ? count : 1),
+        .uses_other_keys = keys_differ || may_change_database,
+        .spans_slots = keys_span_slots(keys, count),
+    };
+    const struct transaction_plan plan = transaction_plan(&request);
+    /* A command on strings never becomes a transfer, so its values need not be kept for a retry. */
+    call_submit_with(call, &kind, command->group != GROUP_STRING ? request.payload : (struct view){0}, &plan.operation);
     return true;
 }

@@ -2,6 +2,7 @@
 
 #include "front/pending.h"
 #include "front/replies.h"
+#include "front/transaction_plan.h"
 #include "wire/resp_writer.h"
 
 enum {
@@ -253,13 +254,6 @@ static uint32_t count_entries(struct transaction_queue *queue, struct view text)
     return count;
 }
 
-/* The group may skip a read, or lock with fewer than W nodes, only if every member may. */
-static void combine_options(struct operation *combined, const struct operation *own) {
-    combined->flags |= own->flags & ~(uint32_t)OPERATION_MAY_SKIP_READ;
-    combined->flags &= own->flags | ~(uint32_t)OPERATION_MAY_SKIP_READ;
-    combined->write_quorum = combined->write_quorum == own->write_quorum ? own->write_quorum : 0;
-}
-
 /* Returns one operation with the commands of all members. Its views point into `bytes`. */
 static struct operation combine(struct transaction_queue *queue, struct group *group, struct buffer *bytes) {
     struct operation combined = kept_operation(blob_view(&transaction_of(list_first(&group->members))->operation));
@@ -270,7 +264,7 @@ static struct operation combine(struct transaction_queue *queue, struct group *g
     for (struct list_node *node = list_first(&group->members); node != NULL; node = list_next(&group->members, node)) {
         const struct operation operation = kept_operation(blob_view(&transaction_of(node)->operation));
         const struct script_message own = message_of(queue, &operation);
-        combine_options(&combined, &operation);
+        transaction_plan_merge(&combined, &operation);
         transaction_of(node)->reply_count = count_entries(queue, own.text);
         buffer_append_view(&text, own.text);
         for (size_t i = 0; i < own.key_count; i++) {

@@ -1,6 +1,7 @@
 /* DUMP and RESTORE: values in the form in which Redis' own tools carry them from server to server
  * (types/redis_payload.h). GRAMME.RESTORE is another thing: it merges what a backup has of a key. */
 #include "front/commands/commands.h"
+#include "front/transaction_plan.h"
 #include "types/fill.h"
 #include "types/recipe.h"
 #include "types/redis_payload.h"
@@ -163,13 +164,20 @@ static struct operation recipe_of(const struct call *call, const struct restored
                                             .element_kind = restored->value.collection->kind,
                                             .elements = buffer_view(&elements)});
     buffer_release(&elements);
-    uint32_t transaction = call->session->is_on_copies ? 0 : OPERATION_ON_KEYS | OPERATION_IN_STEPS;
-    return (struct operation){
-        .kind = OPERATION_PUT,
-        .flags = OPERATION_BY_RECIPE | transaction | (replaces ? 0 : OPERATION_IF_ABSENT),
-        .key = call->arguments[1],
-        .value = buffer_view(encoded),
-    };
+    if (call->session->is_on_copies) {
+        return (struct operation){
+            .kind = OPERATION_PUT,
+            .flags = OPERATION_BY_RECIPE | (replaces ? 0 : OPERATION_IF_ABSENT),
+            .key = call->arguments[1],
+            .value = buffer_view(encoded),
+        };
+    }
+    const struct transaction_request request = {.key = call->arguments[1],
+                                                .payload = buffer_view(encoded),
+                                                .is_recipe = true,
+                                                .if_absent = !replaces,
+                                                .must_run_locally = true};
+    return transaction_plan(&request).operation;
 }
 
 /* The write of a collection is a command that fills the key; it looks itself whether there is one. */
@@ -229,7 +237,7 @@ void run_restore(struct call *call) {
         operation = write_of(call, &restored, options.replaces);
         kind = restored.value.collection != NULL ? RESTORE_COLLECTION : kind;
     }
-    if ((operation.flags & OPERATION_IN_STEPS) == 0) {
+    if ((operation.flags & OPERATION_BY_RECIPE) == 0 || call->session->is_on_copies) {
         call_submit(call, &restore_kind, kind, &operation);
     } else if (!call_must_wait_alone(call)) {
         call_submit(call, &restore_in_steps_kind, kind, &operation);

@@ -1,12 +1,12 @@
 /* EVAL and its like. A script travels to the first owner in reach of its key, which holds the key, runs it on a copy
  * and writes what became of that (transactions/script.h). */
 #include "front/commands/commands.h"
-#include "front/joint.h"
 #include "front/latency.h"
 #include "front/lookup.h"
 #include "front/monitors.h"
 #include "front/reports.h"
 #include "front/threads.h"
+#include "front/transaction_plan.h"
 #include "front/users.h"
 #include "script/script.h"
 #include "wire/message.h"
@@ -140,24 +140,22 @@ static void eval(struct call *call, struct view text, bool is_read_only) {
     if (!read_script(call, text, is_read_only, &message) || call_must_wait_alone(call)) {
         return;
     }
-    /* One that names none uses those that it makes up, or it needs none. */
-    bool has_several = message.key_count != 1;
-    bool runs_here = joint_runs_here(message.keys, message.key_count) || script_counts_listeners(call);
-    bool allows_oom = declares(call, text, SCRIPT_ALLOW_OOM);
+    struct transaction_request request = {
+        .key = message.key_count > 0 ? call->arguments[3]
+                                     : database_stored(message.database, (struct view){0}, call->turn->arena),
+        .uses_other_keys = message.key_count != 1, /* a script without declared keys may compute their names */
+        .spans_slots = keys_span_slots(message.keys, message.key_count),
+        .must_run_locally = script_counts_listeners(call),
+        .allows_oom = declares(call, text, SCRIPT_ALLOW_OOM),
+    };
     message.keys = plain_keys(call, message.key_count);
     message.reporting = report_wanted(call->front);
     monitors_show_early(call);
     buffer_clear(encoded);
     script_message_encode(encoded, &message);
-    struct view none = database_stored(message.database, (struct view){0}, call->turn->arena);
-    call_submit(call, &eval_kind, 0,
-                &(struct operation){
-                    .kind = OPERATION_PUT,
-                    .flags = OPERATION_SCRIPT | (has_several || runs_here ? OPERATION_ON_KEYS : 0) |
-                             (runs_here ? OPERATION_IN_STEPS : 0) | (allows_oom ? OPERATION_ALLOWS_OOM : 0),
-                    .key = message.key_count > 0 ? call->arguments[3] : none,
-                    .value = buffer_view(encoded),
-                });
+    request.payload = buffer_view(encoded);
+    const struct transaction_plan plan = transaction_plan(&request);
+    call_submit(call, &eval_kind, 0, &plan.operation);
 }
 
 static bool text_fits(struct call *call, struct view text) {

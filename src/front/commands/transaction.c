@@ -104,7 +104,7 @@ static const struct pending_kind segment_kind = {
 /* ---- beginning a segment ---- */
 
 /* The session keeps its batch only if the result may leave something to do. */
-static void submit(struct call *call, const struct batch_plan *plan) {
+static void submit(struct call *call, const struct transaction_plan *plan) {
     struct front *front = call->front;
     struct session *session = call->session;
     struct batch *batch = session->batch;
@@ -112,7 +112,7 @@ static void submit(struct call *call, const struct batch_plan *plan) {
     bool keeps_batch = !segment->is_whole_batch || segment->may_fall_back || segment->database != session->database;
     struct pending *pending = pending_begin(front, session, keeps_batch ? &segment_kind : &exec_kind, 1);
     pending->command = batch->is_running ? NULL : pending->command; /* EXEC is counted once */
-    pending->uses_queue = plan->route == BATCH_QUEUED;
+    pending->uses_queue = plan->route == TRANSACTION_QUEUED;
     if (segment->is_whole_batch) {
         monitors_show_batch(call);
     } else {
@@ -132,17 +132,17 @@ static void begin_segment(struct call *call) {
     struct session *session = call->session;
     struct segment *segment = &session->batch->segment;
     struct batch_plan plan;
-    if (!batch_plan(call, &plan) || (plan.route != BATCH_ONE_BY_ONE && call_must_wait_alone(call))) {
+    if (!batch_plan(call, &plan) || (plan.has_transaction && call_must_wait_alone(call))) {
         buffer_clear(&segment->places);
         buffer_release(&plan.encoded);
         return;
     }
     bool has_commands = view_find(buffer_view(&segment->places), PLACE_TRANSACTION) < buffer_size(&segment->places);
     front->statistics.unisolated_reads += segment->reads_several_keys && !has_commands ? 1 : 0;
-    if (plan.route == BATCH_ONE_BY_ONE) {
-        begin_batch(front, session, call->reply);
+    if (plan.has_transaction) {
+        submit(call, &plan.transaction);
     } else {
-        submit(call, &plan);
+        begin_batch(front, session, call->reply);
     }
     buffer_release(&plan.encoded);
 }

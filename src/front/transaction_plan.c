@@ -1,0 +1,62 @@
+#include "front/transaction_plan.h"
+
+#include "base/ensure.h"
+#include "base/limits.h"
+#include "ring/slot.h"
+
+bool keys_span_slots(const struct view *keys, size_t count) {
+    for (size_t i = 1; i < count; i++) {
+        if (slot_of_key(keys[i]).value != slot_of_key(keys[0]).value) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_oversized(const struct transaction_request *request) {
+    return request->payload.size > LIMIT_VALUE_BYTES;
+}
+
+static enum transaction_route route_of(const struct transaction_request *request) {
+    if (request->must_run_locally) {
+        return TRANSACTION_LOCAL;
+    }
+    const bool is_bulk = request->atomicity == ATOMICITY_OPTIONAL && !(request->may_be_queued && request->has_few_keys);
+    if (request->spans_slots || is_bulk) {
+        return request->may_be_queued ? TRANSACTION_QUEUED : TRANSACTION_LOCAL;
+    }
+    return is_oversized(request) ? TRANSACTION_LOCAL : TRANSACTION_FORWARDED;
+}
+
+struct transaction_plan transaction_plan(const struct transaction_request *request) {
+    ENSURE(request->is_recipe ? request->must_run_locally : !request->if_absent); /* a recipe is never sent */
+    const enum transaction_route route = route_of(request);
+    const bool may_split = request->atomicity == ATOMICITY_OPTIONAL ||
+                           (request->atomicity == ATOMICITY_PREFERRED && is_oversized(request));
+    ENSURE(route != TRANSACTION_FORWARDED || !is_oversized(request));
+
+    uint32_t flags = request->is_recipe ? OPERATION_BY_RECIPE : OPERATION_SCRIPT;
+    flags |= request->if_absent ? OPERATION_IF_ABSENT : 0;
+    flags |= request->uses_other_keys ? OPERATION_ON_KEYS : 0;
+    flags |= request->may_skip_read ? OPERATION_MAY_SKIP_READ : 0;
+    flags |= request->allows_oom ? OPERATION_ALLOWS_OOM : 0;
+    if (route != TRANSACTION_FORWARDED) {
+        flags |= OPERATION_ON_KEYS | (may_split ? OPERATION_MAY_FALL_BACK : OPERATION_IN_STEPS);
+    }
+    /* A lock normally needs a write quorum. A pipeline that only reads must stay available with just a read quorum. */
+    const struct operation operation = {
+        .kind = OPERATION_PUT,
+        .flags = flags,
+        .write_quorum = may_split && request->is_read_only ? 1 : 0,
+        .key = request->key,
+        .value = request->payload,
+    };
+    return (struct transaction_plan){.route = route, .may_split = may_split, .operation = operation};
+}
+
+/* The group may skip a read, or lock with fewer than W nodes, only if every member may. */
+void transaction_plan_merge(struct operation *group, const struct operation *member) {
+    group->flags |= member->flags & ~(uint32_t)OPERATION_MAY_SKIP_READ;
+    group->flags &= member->flags | ~(uint32_t)OPERATION_MAY_SKIP_READ;
+    group->write_quorum = group->write_quorum == member->write_quorum ? member->write_quorum : 0;
+}

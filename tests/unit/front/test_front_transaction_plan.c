@@ -1,0 +1,115 @@
+/* Where each kind of transaction runs, and with which flags. */
+#include "front/transaction_plan.h"
+
+#include "base/limits.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+enum {
+    ONE_KEY = OPERATION_SCRIPT,
+    KEYS = OPERATION_SCRIPT | OPERATION_ON_KEYS,
+    STEPS = KEYS | OPERATION_IN_STEPS,
+    SPLITS = KEYS | OPERATION_MAY_FALL_BACK,
+    RECIPE = OPERATION_BY_RECIPE | OPERATION_ON_KEYS | OPERATION_IN_STEPS,
+};
+
+/* The planner looks only at the size of a payload. */
+#define LONGEST      .payload = {.size = LIMIT_VALUE_BYTES}
+#define OVERSIZED    .payload = {.size = LIMIT_VALUE_BYTES + 1}
+#define ACROSS_SLOTS .uses_other_keys = true, .spans_slots = true
+#define SHORT_EXEC   .atomicity = ATOMICITY_PREFERRED
+#define PIPELINE     .atomicity = ATOMICITY_OPTIONAL
+#define NO_SCRIPTS   .may_be_queued = true
+#define RESTORE      .is_recipe = true, .must_run_locally = true
+
+static const struct example {
+    const char *name;
+    struct transaction_request request;
+    enum transaction_route route;
+    uint32_t flags;
+    bool may_split;
+    uint8_t write_quorum;
+} examples[] = {
+    {"one key", {.atomicity = ATOMICITY_REQUIRED}, TRANSACTION_FORWARDED, ONE_KEY, false, 0},
+    {"one slot", {.uses_other_keys = true}, TRANSACTION_FORWARDED, KEYS, false, 0},
+    {"several slots", {ACROSS_SLOTS}, TRANSACTION_LOCAL, STEPS, false, 0},
+    {"a transfer", {.must_run_locally = true}, TRANSACTION_LOCAL, STEPS, false, 0},
+    {"allow-oom", {.allows_oom = true}, TRANSACTION_FORWARDED, ONE_KEY | OPERATION_ALLOWS_OOM, false, 0},
+    {"oversized, with WATCH", {OVERSIZED, .is_read_only = true}, TRANSACTION_LOCAL, STEPS, false, 0},
+
+    {"RESTORE", {RESTORE, .if_absent = true}, TRANSACTION_LOCAL, RECIPE | OPERATION_IF_ABSENT, false, 0},
+    {"RESTORE REPLACE", {RESTORE, OVERSIZED}, TRANSACTION_LOCAL, RECIPE, false, 0},
+
+    {"EXEC", {SHORT_EXEC, NO_SCRIPTS, LONGEST}, TRANSACTION_FORWARDED, ONE_KEY, false, 0},
+    {"EXEC of reads", {SHORT_EXEC, NO_SCRIPTS, .is_read_only = true}, TRANSACTION_FORWARDED, ONE_KEY, false, 0},
+    {"EXEC across slots", {SHORT_EXEC, NO_SCRIPTS, ACROSS_SLOTS}, TRANSACTION_QUEUED, STEPS, false, 0},
+    {"EXEC of scripts", {SHORT_EXEC, ACROSS_SLOTS}, TRANSACTION_LOCAL, STEPS, false, 0},
+    {"oversized EXEC", {SHORT_EXEC, NO_SCRIPTS, OVERSIZED}, TRANSACTION_LOCAL, SPLITS, true, 0},
+    {"oversized across slots", {SHORT_EXEC, NO_SCRIPTS, ACROSS_SLOTS, OVERSIZED}, TRANSACTION_QUEUED, SPLITS, true, 0},
+
+    {"pipeline or DEL", {PIPELINE, NO_SCRIPTS}, TRANSACTION_QUEUED, SPLITS, true, 0},
+    {"pipeline of reads", {PIPELINE, NO_SCRIPTS, .is_read_only = true}, TRANSACTION_QUEUED, SPLITS, true, 1},
+    {"pipeline with SELECT", {PIPELINE, NO_SCRIPTS, .must_run_locally = true}, TRANSACTION_LOCAL, SPLITS, true, 0},
+    {"pipeline on few keys", {PIPELINE, NO_SCRIPTS, .has_few_keys = true}, TRANSACTION_FORWARDED, ONE_KEY, true, 0},
+    {"pipeline of scripts", {PIPELINE, .has_few_keys = true}, TRANSACTION_LOCAL, SPLITS, true, 0},
+    {"MSET",
+     {PIPELINE, NO_SCRIPTS, .may_skip_read = true},
+     TRANSACTION_QUEUED,
+     SPLITS | OPERATION_MAY_SKIP_READ,
+     true,
+     0},
+};
+
+static void test_examples(void **state) {
+    (void)state;
+    for (size_t i = 0; i < sizeof(examples) / sizeof(examples[0]); i++) {
+        const struct example *example = &examples[i];
+        struct transaction_request request = example->request;
+        request.key = VIEW("key");
+        const struct transaction_plan plan = transaction_plan(&request);
+        if (plan.route != example->route || plan.operation.flags != example->flags ||
+            plan.may_split != example->may_split || plan.operation.write_quorum != example->write_quorum) {
+            fail_msg("%s: route %d, flags %#x, may_split %d, write quorum %d", example->name, (int)plan.route,
+                     plan.operation.flags, plan.may_split, plan.operation.write_quorum);
+        }
+        assert_int_equal(plan.operation.kind, OPERATION_PUT);
+        assert_true(view_equal(plan.operation.key, request.key));
+        assert_int_equal(plan.operation.value.size, request.payload.size);
+    }
+}
+
+static void test_a_group_is_as_strict_as_its_strictest_member(void **state) {
+    (void)state;
+    const struct operation lenient = {.flags = SPLITS | OPERATION_MAY_SKIP_READ, .write_quorum = 1};
+    struct operation group = lenient;
+    transaction_plan_merge(&group, &lenient);
+    assert_int_equal(group.flags, lenient.flags);
+    assert_int_equal(group.write_quorum, 1);
+
+    transaction_plan_merge(&group, &(struct operation){.flags = SPLITS});
+    transaction_plan_merge(&group, &lenient);
+    assert_int_equal(group.flags, SPLITS);
+    assert_int_equal(group.write_quorum, 0);
+}
+
+static void test_keys_with_one_hash_tag_share_a_slot(void **state) {
+    (void)state;
+    const struct view keys[] = {VIEW("{a}1"), VIEW("{a}2"), VIEW("b")};
+    assert_false(keys_span_slots(keys, 0));
+    assert_false(keys_span_slots(keys, 2));
+    assert_true(keys_span_slots(keys, 3));
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_examples),
+        cmocka_unit_test(test_a_group_is_as_strict_as_its_strictest_member),
+        cmocka_unit_test(test_keys_with_one_hash_tag_share_a_slot),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
