@@ -18,6 +18,7 @@ struct call {
     bool has_to_wait; /* nothing was begun: the command is to be run again when the session's key is free */
     bool was_shown;   /* to monitors */
     bool is_message;  /* what was written is no reply, and CLIENT REPLY does not hide it */
+    bool has_failed;  /* call_fail() has written its reply (call_apply.h) */
 };
 
 /* Finds the command and runs it, queues it, or refuses it. False when it has to wait, with nothing done. */

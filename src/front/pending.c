@@ -438,10 +438,7 @@ static const struct result *refusal_of_read(struct front *front, struct flight *
     return !was_reserved && reservations_are_full(front, pending->gathered_bytes) ? &full : NULL;
 }
 
-/* A command that runs on copies reads all of its keys in one step, and the arena is not freed in between. Limiting the
- * arena's growth bounds both the memory and the time of that step. */
 static void limit_reads_on_copies(struct answer *answer) {
-    enum { ARENA_GROWTH_BYTES_MAX = 256 * 1024 * 1024 };
     struct pending *pending = answer->pending;
     bool reads_more = pending->answered + 1 < pending->parts && pending->kind->operation == OPERATION_READ;
     if (!reads_more || pending->session == NULL || !pending->session->is_on_copies || pending->is_cut_short) {
@@ -451,13 +448,8 @@ static void limit_reads_on_copies(struct answer *answer) {
         pending->arena_start = arena_bytes(answer->arena);
     } else if (arena_bytes(answer->arena) > pending->arena_start + ARENA_GROWTH_BYTES_MAX) {
         pending->is_cut_short = true;
-        answer_count_limit(answer, VIEW("ERR the values together are larger than the 256 MiB that one command may read "
-                                        "atomically; use fewer keys at a time"));
+        answer_count_limit(answer, VIEW(ERROR_ARENA_GROWTH));
     }
-}
-
-static bool outcome_is_good(enum outcome outcome) {
-    return outcome == OUTCOME_DONE || outcome == OUTCOME_UNCHANGED;
 }
 
 static void keep_earliest(struct instant *earliest, struct instant instant) {
@@ -723,7 +715,7 @@ void answer_relay(struct answer *answer, struct view reply) {
     resp_write_raw(answer->reply, reply);
 }
 
-static struct view outcome_text(enum outcome outcome, struct view detail) {
+struct view outcome_text(enum outcome outcome, struct view detail) {
     switch (outcome) {
     case OUTCOME_NOREPLICAS:
         return view_starts_with(detail, VIEW("NOREPLICAS "))
@@ -811,8 +803,6 @@ bool answer_all_good(struct answer *answer) {
     return false;
 }
 
-static const char unreadable[] = "IOERR the data stored under this key cannot be read";
-
 static bool decode_object(struct view bytes, struct arena *arena, struct object *ret_object) {
     if (bytes.size == 0) {
         *ret_object = object_empty();
@@ -825,7 +815,7 @@ bool answer_object(struct answer *answer, struct object *ret_object) {
     if (decode_object(answer->result->object, answer->arena, ret_object)) {
         return true;
     }
-    answer_error(answer, view_of_string(unreadable));
+    answer_error(answer, VIEW(ERROR_UNREADABLE_KEY));
     return false;
 }
 
@@ -856,7 +846,7 @@ const struct value *answer_count_shown(struct answer *answer) {
         return NULL;
     }
     if (!decode_object(answer->result->object, answer->arena, &object)) {
-        answer_count_failure(answer, OUTCOME_REFUSED, view_of_string(unreadable));
+        answer_count_failure(answer, OUTCOME_REFUSED, VIEW(ERROR_UNREADABLE_KEY));
         return NULL;
     }
     return object_shown(&object, answer->wall, answer->arena);

@@ -166,6 +166,21 @@ void scatter_continue(struct front *front, struct session *session);
 
 /* ---- replies from results ---- */
 
+#define ERROR_UNREADABLE_KEY "IOERR the data stored under this key cannot be read"
+
+/* A command that runs on copies reads all of its keys in one step, and the arena is not freed in between. Limiting the
+ * arena's growth bounds both the memory and the time of that step. */
+enum { ARENA_GROWTH_BYTES_MAX = 256 * 1024 * 1024 };
+#define ERROR_ARENA_GROWTH                                                                                             \
+    "ERR the values together are larger than the 256 MiB that one command may read atomically; use fewer keys at a "   \
+    "time"
+
+static inline bool outcome_is_good(enum outcome outcome) {
+    return outcome == OUTCOME_DONE || outcome == OUTCOME_UNCHANGED;
+}
+/* The error for any other outcome. */
+struct view outcome_text(enum outcome outcome, struct view detail);
+
 void answer_error(struct answer *answer, struct view text);
 /* Like answer_error() and answer_count_failure(), for one of Gramme's own limits (wire/limit_errors.h). */
 void answer_limit_error(struct answer *answer, struct view text);

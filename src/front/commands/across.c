@@ -1,22 +1,22 @@
-/* Commands on several collections: each key is read on its own, then the command is run here, on what they held; what
- * it stores is written as one key. Nothing spans the steps: others may write between them. In a script
- * or a transaction, which includes a STORE command on its own, the core runs the command (types/recipe.h). */
+/* Commands on several collections, such as SUNION and SUNIONSTORE.
+ *
+ * Inside a transaction, the core runs the command on the locked keys (types/recipe.h). A STORE command always runs in
+ * one (front/joint.h). Outside, a command only reads: it fetches each key on its own and without a lock, so other
+ * clients may write in between, and then computes the reply here. */
+#include "front/call_apply.h"
 #include "front/commands/commands.h"
 #include "front/commands/source_batches.h"
 #include "ring/database.h"
 #include "types/element_cost.h"
-#include "types/fill.h"
 #include "types/recipe.h"
 #include "version/object_codec.h"
 #include "wire/limit_errors.h"
 
-enum across_state { ACROSS_READING, ACROSS_IN_BATCHES, ACROSS_STORING };
-
 /* The start of the pending command's `extra`. The arguments as they were typed follow, and then the stored names of the
- * sources. The pending command's key is the target, and its only piece is the reply. */
+ * sources. In the end, the pending command's only piece is the reply. */
 struct across {
     uint32_t sources;
-    enum across_state state;
+    bool is_in_batches; /* it has the small sources, and is reading the large ones */
     struct source_batches batches;
 };
 
@@ -25,11 +25,8 @@ static struct across *across_of(const struct pending *pending) {
 }
 
 static void gather_across(struct answer *answer) {
-    enum across_state state = across_of(answer->pending)->state;
-    if (state != ACROSS_STORING) {
-        answer_count(answer);
-    }
-    if (state == ACROSS_READING && answer->result->outcome == OUTCOME_DONE) {
+    answer_count(answer);
+    if (!across_of(answer->pending)->is_in_batches && answer->result->outcome == OUTCOME_DONE) {
         (void)answer_keep(answer, answer->result->object);
     }
 }
@@ -67,23 +64,6 @@ static struct view read_arguments(struct answer *answer, struct type_call *call)
     return read_bytes(&reader, reader_left(&reader));
 }
 
-/* What the target becomes: an empty collection is no key. */
-static struct operation store(struct answer *answer, const struct element_write *write, bool is_empty) {
-    struct buffer *encoded = &answer->front->encoding;
-    struct view target = arena_copy(answer->arena, blob_view(&answer->pending->key));
-    if (is_empty) {
-        return (struct operation){
-            .kind = OPERATION_PUT,
-            .flags = OPERATION_PLAIN | OPERATION_TOMBSTONE | OPERATION_IF_PRESENT,
-            .key = target,
-        };
-    }
-    buffer_clear(encoded);
-    type_fill_encode(encoded, write, 0, false);
-    return (struct operation){
-        .kind = OPERATION_PUT, .flags = OPERATION_ON_TYPE, .key = target, .value = buffer_view(encoded)};
-}
-
 static bool has_large_source(const struct type_call *call) {
     bool has_one = false;
     for (size_t i = 0; i < call->source_count && !has_one; i++) {
@@ -114,9 +94,10 @@ static bool run_on_sources(struct answer *answer, struct object *sources, struct
     struct element_write write;
     const struct type_command *command = type_command_find(call.arguments[0]);
     buffer_clear(call.reply);
-    bool has_elements = type_run(&call, command, &write);
-    if (command->use == TYPE_READS && !call.has_failed && has_large_source(&call)) {
-        across->state = ACROSS_IN_BATCHES;
+    ENSURE(command->use == TYPE_READS);
+    (void)type_run(&call, command, &write);
+    if (!call.has_failed && has_large_source(&call)) {
+        across->is_in_batches = true;
         if (source_batches_begin(&across->batches, answer, &call, keys, ret_operation)) {
             return true;
         }
@@ -126,23 +107,14 @@ static bool run_on_sources(struct answer *answer, struct object *sources, struct
     }
     pending_add_piece(answer->front, pending, buffer_view(call.reply));
     answer->front->has_met_limit |= reason_is_limit(call.reason);
-    across->state = ACROSS_STORING;
-    if (command->use == TYPE_READS || call.has_failed) {
-        return false;
-    }
-    if (has_elements && !type_fill_fits(call.collection, answer->front->options.command_bytes)) {
-        answer_count_limit(answer, VIEW(LIMIT_ERROR_ELEMENTS));
-        return false;
-    }
-    *ret_operation = store(answer, &write, !has_elements);
-    return true;
+    return false;
 }
 
 static bool next_across(struct answer *answer, struct operation *ret_operation) {
     struct pending *pending = answer->pending;
     struct across *across = across_of(pending);
-    bool is_in_batches = across->state == ACROSS_IN_BATCHES;
-    if (across->state == ACROSS_STORING || pending->answered < across->sources || pending->tally.failed > 0) {
+    const bool is_in_batches = across->is_in_batches;
+    if (pending->answered < across->sources || pending->tally.failed > 0) {
         return false;
     }
     if (is_in_batches && source_batches_continue(&across->batches, answer, ret_operation)) {
@@ -165,7 +137,7 @@ static bool next_across(struct answer *answer, struct operation *ret_operation) 
 }
 
 static void finish_across(struct answer *answer) {
-    if (answer_all_good(answer) && answer_is_good(answer)) {
+    if (answer_all_good(answer)) {
         struct reader pieces = pending_pieces(answer->pending);
         answer_relay(answer, read_sized(&pieces));
     }
@@ -177,20 +149,11 @@ static const struct pending_kind across_kind = {
     .finish = finish_across,
     .operation = OPERATION_READ,
     .operation_flags = OPERATION_WHOLE,
-    .is_alone = true,
-};
-
-static const struct pending_kind across_read_kind = {
-    .gather = gather_across,
-    .next = next_across,
-    .finish = finish_across,
-    .operation = OPERATION_READ,
-    .operation_flags = OPERATION_WHOLE,
     .operation_offset = SOURCE_WHOLE_BYTES_MAX,
     .is_alone = true,
 };
 
-/* Clients are told keys as they named them. */
+/* The arguments are kept with the key names that the client used, because a reply may contain them. */
 static struct blob keep_arguments(const struct call *call, const struct view *keys, uint32_t sources) {
     struct buffer *kept = &call->front->encoding;
     struct across across = {.sources = sources};
@@ -210,13 +173,13 @@ static struct blob keep_arguments(const struct call *call, const struct view *ke
     return blob_copy(&call->front->blobs, buffer_view(kept));
 }
 
-/* The arguments count none, or more than there are: the command says what is wrong. */
+/* The number of keys is invalid. The command's handler writes the error. */
 static void run_without_keys(struct call *call, const struct type_command *command) {
     const struct object nothing = object_empty();
     struct element_write write;
     struct view *arguments = ARENA_ARRAY(call->turn->arena, struct view, call->count);
     memcpy(arguments, call->arguments, call->count * sizeof(*arguments));
-    arguments[0] = view_of_string(call->command->name); /* in errors it stands in small letters */
+    arguments[0] = view_of_string(call->command->name); /* errors name the command in lower case */
     struct type_call alone = {
         .arguments = arguments,
         .count = call->count,
@@ -229,14 +192,6 @@ static void run_without_keys(struct call *call, const struct type_command *comma
     (void)type_run(&alone, command, &write);
     call->front->statistics.errors += alone.has_failed ? 1 : 0;
 }
-
-static void finish_recipe(struct answer *answer) {
-    if (answer_is_good(answer)) {
-        answer_relay(answer, answer->result->object);
-    }
-}
-
-static const struct pending_kind recipe_kind = {.finish = finish_recipe, .is_alone = true};
 
 /* A transaction has all the keys, and reads only as much of them as the command needs. `keys` begins with the target,
  * if there is one. */
@@ -252,11 +207,14 @@ static void run_on_copies(struct call *call, const struct view *keys, uint32_t c
                                             .arguments = arguments,
                                             .argument_count = call->count,
                                             .protocol = call_protocol(call)});
-    call_submit(call, &recipe_kind, 0,
-                &(struct operation){.kind = targets > 0 ? OPERATION_PUT : OPERATION_READ,
-                                    .flags = OPERATION_BY_RECIPE,
-                                    .key = keys[0],
-                                    .value = buffer_view(encoded)});
+    const struct operation operation = {.kind = targets > 0 ? OPERATION_PUT : OPERATION_READ,
+                                        .flags = OPERATION_BY_RECIPE,
+                                        .key = keys[0],
+                                        .value = buffer_view(encoded)};
+    const struct result result = call_apply(call, &operation);
+    if (call_check_reply(call, &result)) {
+        resp_write_raw(call->reply, result.object);
+    }
 }
 
 void run_on_types(struct call *call) {
@@ -280,13 +238,12 @@ void run_on_types(struct call *call) {
         run_on_copies(call, keys, count, targets);
         return;
     }
+    ENSURE(targets == 0);
     if (call_must_wait_alone(call)) {
         return;
     }
-    struct pending *pending =
-        pending_begin(call->front, call->session, targets > 0 ? &across_kind : &across_read_kind, count - targets);
-    pending->extra = keep_arguments(call, keys + targets, count - targets);
-    pending->key = targets == 0 ? (struct blob){0} : blob_copy(&call->front->blobs, keys[0]);
-    pending_gather_parts(call->front, pending, count - targets);
-    scatter_begin(call->front, pending, keys + targets);
+    struct pending *pending = pending_begin(call->front, call->session, &across_kind, count);
+    pending->extra = keep_arguments(call, keys, count);
+    pending_gather_parts(call->front, pending, count);
+    scatter_begin(call->front, pending, keys);
 }

@@ -1,8 +1,10 @@
 /* Commands on the bits of a value, as in Redis 7.0. What writes is done where the key is held (wire/edit.h). */
 #include "base/bits.h"
+#include "front/call_apply.h"
 #include "front/commands/commands.h"
 #include "types/type_call.h"
 #include "wire/edit.h"
+#include "wire/limit_errors.h"
 
 /* Redis' longest value has 512 MiB, ours fewer: what lies between is clear when it is read, and refused when written.
  */
@@ -368,71 +370,32 @@ void run_bitfield_ro(struct call *call) {
 
 /* ---- BITOP ---- */
 
-/* Reads its keys, each on its own, then writes what they make: nothing, and the key goes. */
-struct combination {
-    enum bit_operation operation;
-    uint32_t count; /* of keys that are read */
-    size_t size;
-    bool is_written;
-};
-
-static struct combination combination_of(const struct pending *pending) {
-    struct combination combination;
-    memcpy(&combination, pending->extra.data, sizeof(combination));
-    return combination;
+/* An absent key counts as empty. The keys after one of the wrong type are still read, and raise their keyspace events.
+ * Returns false if the call has failed. */
+static bool read_operands(struct call *call, const struct view *keys, size_t count, struct view *ret_values) {
+    size_t total_bytes = 0;
+    size_t arena_start = 0;
+    for (size_t i = 0; i < count; i++) {
+        const struct value *value = key_read(call, keys[i], NULL);
+        arena_start = i == 0 ? arena_bytes(call->turn->arena) : arena_start;
+        if (i + 1 < count && arena_bytes(call->turn->arena) > arena_start + ARENA_GROWTH_BYTES_MAX) {
+            call_fail_limit(call, VIEW(ERROR_ARENA_GROWTH));
+            break;
+        }
+        const bool is_string = value != NULL && !value_is_element(value);
+        if (value != NULL && !is_string) {
+            call_fail(call, VIEW(TYPE_WRONG));
+        }
+        ret_values[i] = is_string ? value->bytes : (struct view){0};
+        total_bytes += ret_values[i].size;
+        if (total_bytes > call->front->options.reply_bytes) {
+            call_fail_limit(call,
+                            total_bytes > LIMIT_OUTPUT_BYTES ? VIEW(LIMIT_ERROR_VALUES) : VIEW(LIMIT_ERROR_REPLY));
+            break;
+        }
+    }
+    return !call->has_failed;
 }
-
-static void gather_bitop(struct answer *answer) {
-    if (combination_of(answer->pending).is_written) {
-        return;
-    }
-    const struct value *value = answer_count_shown(answer);
-    if (value != NULL && value_is_element(value)) {
-        answer_count_failure(answer, OUTCOME_REFUSED, VIEW(TYPE_WRONG));
-    } else if (value != NULL) {
-        (void)answer_keep(answer, value->bytes);
-    }
-}
-
-static bool next_bitop(struct answer *answer, struct operation *ret_operation) {
-    struct pending *pending = answer->pending;
-    struct combination combination = combination_of(pending);
-    if (combination.is_written || pending->answered < combination.count || pending->tally.failed > 0) {
-        return false;
-    }
-    struct view *values = ARENA_ARRAY(answer->arena, struct view, combination.count);
-    for (uint32_t i = 0; i < combination.count; i++) {
-        values[i] = blob_view(&pending_part(pending, i)->bytes);
-        combination.size = values[i].size > combination.size ? values[i].size : combination.size;
-    }
-    uint8_t *made = arena_take(answer->arena, combination.size);
-    if (combination.size > 0) {
-        bits_combine(combination.operation, values, combination.count, made, combination.size);
-    }
-    combination.is_written = true;
-    memcpy(pending->extra.data, &combination, sizeof(combination));
-    *ret_operation = (struct operation){
-        .kind = OPERATION_PUT,
-        .flags = OPERATION_PLAIN | (combination.size > 0 ? 0 : OPERATION_TOMBSTONE | OPERATION_IF_PRESENT),
-        .key = arena_copy(answer->arena, blob_view(&pending->key)),
-        .value = view_of(made, combination.size),
-    };
-    return true;
-}
-
-static void finish_bitop(struct answer *answer) {
-    if (answer_all_good(answer) && answer_is_good(answer)) {
-        resp_write_integer(answer->reply, (int64_t)combination_of(answer->pending).size);
-    }
-}
-
-static const struct pending_kind bitop_kind = {
-    .gather = gather_bitop,
-    .next = next_bitop,
-    .finish = finish_bitop,
-    .operation = OPERATION_READ,
-    .is_alone = true,
-};
 
 static bool read_bit_operation(struct call *call, enum bit_operation *ret) {
     static const struct {
@@ -449,12 +412,15 @@ static bool read_bit_operation(struct call *call, enum bit_operation *ret) {
     return false;
 }
 
+/* BITOP operation target source [source ...]. It always runs in a transaction (front/joint.h). An empty result deletes
+ * the target. */
 void run_bitop(struct call *call) {
-    struct combination combination = {.count = (uint32_t)(call->count - 3)};
-    if (!read_bit_operation(call, &combination.operation)) {
+    const size_t count = call->count - 3;
+    enum bit_operation operation;
+    if (!read_bit_operation(call, &operation)) {
         return;
     }
-    if (combination.operation == BITS_NOT && combination.count != 1) {
+    if (operation == BITS_NOT && count != 1) {
         call_error(call, VIEW("ERR BITOP NOT must be called with a single source key."));
         return;
     }
@@ -463,13 +429,25 @@ void run_bitop(struct call *call) {
             return;
         }
     }
-    if (call_must_wait_alone(call)) {
+    struct view *values = ARENA_ARRAY(call->turn->arena, struct view, count);
+    if (!read_operands(call, call->arguments + 3, count, values)) {
         return;
     }
-    struct front *front = call->front;
-    struct pending *pending = pending_begin(front, call->session, &bitop_kind, combination.count);
-    pending->extra = blob_copy(&front->blobs, view_of(&combination, sizeof(combination)));
-    pending->key = blob_copy(&front->blobs, call->arguments[2]);
-    pending_gather_parts(front, pending, combination.count);
-    scatter_begin(front, pending, call->arguments + 3);
+    size_t size = 0;
+    for (size_t i = 0; i < count; i++) {
+        size = values[i].size > size ? values[i].size : size;
+    }
+    uint8_t *combined = arena_take(call->turn->arena, size);
+    if (size > 0) {
+        bits_combine(operation, values, count, combined, size);
+    }
+    const struct operation write = {
+        .kind = OPERATION_PUT,
+        .flags = OPERATION_PLAIN | (size > 0 ? 0 : OPERATION_TOMBSTONE | OPERATION_IF_PRESENT),
+        .key = call->arguments[2],
+        .value = view_of(combined, size),
+    };
+    if (key_write(call, &write)) {
+        resp_write_integer(call->reply, (int64_t)size);
+    }
 }

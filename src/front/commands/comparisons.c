@@ -1,6 +1,7 @@
 #include "front/commands/comparisons.h"
 
 #include "base/hash.h"
+#include "front/call_apply.h"
 #include "front/commands/commands.h"
 #include "front/joint.h"
 #include "types/type_call.h"
@@ -48,90 +49,61 @@ enum comparison_kind comparison_named(struct view word) {
     return COMPARE_NOTHING;
 }
 
-/* The pending command's `extra`. A command in a transaction ends before its handler returns, so the views can point
- * into its arguments. */
-struct compared_write {
-    struct comparison comparison;
-    struct operation write;
-};
-
-static const struct compared_write *write_of(const struct answer *answer) {
-    return (const struct compared_write *)(const void *)answer->pending->extra.data;
-}
-
-static bool is_delete(const struct answer *answer) {
-    return (write_of(answer)->write.flags & OPERATION_TOMBSTONE) != 0;
-}
-
-static bool refuse(struct answer *answer, struct view error) {
-    answer_count_failure(answer, OUTCOME_REFUSED, error);
+static bool refuse(struct call *call, struct view error) {
+    call_fail(call, error);
     return false;
 }
 
 /* As in Redis, a malformed comparison is an error only if the key exists. */
-static bool comparison_holds(struct answer *answer, const struct value *value) {
-    const struct comparison comparison = write_of(answer)->comparison;
+static bool comparison_holds(struct call *call, struct comparison comparison, const struct value *value, bool deletes) {
     const bool wants_equal = comparison.kind == IF_EQUAL || comparison.kind == IF_DIGEST_EQUAL;
     if (value == NULL) {
-        return !wants_equal && !is_delete(answer);
+        return !wants_equal && !deletes;
     }
     if (value_is_element(value)) {
-        return refuse(answer, answer->pending->command->run == run_delex
-                                  ? VIEW("ERR Key should be of string type if conditions are specified")
-                                  : VIEW(TYPE_WRONG));
+        return refuse(call, call->command->run == run_delex
+                                ? VIEW("ERR Key should be of string type if conditions are specified")
+                                : VIEW(TYPE_WRONG));
     }
     if (comparison.kind == COMPARE_NOTHING) {
-        return refuse(answer, VIEW("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE"));
+        return refuse(call, VIEW("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE"));
     }
     if (comparison.kind == IF_EQUAL || comparison.kind == IF_NOT_EQUAL) {
         return view_equal(value->bytes, comparison.operand) == wants_equal;
     }
     if (comparison.operand.size != DIGEST_DIGITS) {
-        return refuse(answer, VIEW("ERR must be exactly 16 hexadecimal characters"));
+        return refuse(call, VIEW("ERR must be exactly 16 hexadecimal characters"));
     }
-    return view_equal_ignoring_case(comparison.operand, digest_of(value->bytes, answer->arena)) == wants_equal;
-}
-
-static bool write_if_it_holds(struct answer *answer, struct operation *ret_operation) {
-    if (answer->part > 0) {
-        answer_count(answer);
-        return false;
-    }
-    const struct value *value = answer_count_shown(answer);
-    *ret_operation = write_of(answer)->write;
-    return answer->pending->tally.failed == 0 && comparison_holds(answer, value);
-}
-
-/* For SET with GET, the last result has the old value, whether it is that of the read or of the write. */
-static void finish_compared(struct answer *answer) {
-    const bool has_written = answer->part > 0;
-    const bool returns_old = (write_of(answer)->write.flags & OPERATION_RETURN_OLD) != 0;
-    const struct value *old = NULL;
-    if (!answer_all_good(answer) || (returns_old && !answer_string(answer, &old))) {
-        return;
-    }
-    if (is_delete(answer)) {
-        resp_write_integer(answer->reply, has_written ? 1 : 0);
-    } else if (old != NULL) {
-        resp_write_bulk(answer->reply, old->bytes);
-    } else if (has_written && !returns_old) {
-        resp_write_simple(answer->reply, VIEW("OK"));
-    } else {
-        resp_write_null(answer->reply, answer->pending->protocol);
-    }
+    return view_equal_ignoring_case(comparison.operand, digest_of(value->bytes, call->turn->arena)) == wants_equal;
 }
 
 void compare_and_write(struct call *call, struct comparison comparison, const struct operation *write) {
-    static const struct pending_kind kind = {.next = write_if_it_holds, .finish = finish_compared};
-    const struct compared_write compared = {comparison, *write};
     if (!call_value_fits(call, write->value)) {
         return;
     }
-    if (call->session->is_on_copies) {
-        call_submit_with(call, &kind, view_of(&compared, sizeof(compared)),
-                         &(struct operation){.kind = OPERATION_READ, .key = write->key});
-    } else {
+    if (!call->session->is_on_copies) {
         joint_run_on_key(call);
+        return;
+    }
+    if (!call_key_fits(call, write->key)) {
+        return;
+    }
+    const bool deletes = (write->flags & OPERATION_TOMBSTONE) != 0;
+    const bool returns_old = (write->flags & OPERATION_RETURN_OLD) != 0;
+    const struct value *old = key_read(call, write->key, NULL);
+    const bool has_written =
+        !call->has_failed && comparison_holds(call, comparison, old, deletes) && key_write(call, write);
+    if (call->has_failed) {
+        return;
+    }
+    if (deletes) {
+        resp_write_integer(call->reply, has_written ? 1 : 0);
+    } else if (returns_old && old != NULL) {
+        resp_write_bulk(call->reply, old->bytes);
+    } else if (has_written && !returns_old) {
+        call_ok(call);
+    } else {
+        resp_write_null(call->reply, call_protocol(call));
     }
 }
 
