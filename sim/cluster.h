@@ -4,7 +4,7 @@
 #ifndef GRAMME_SIM_CLUSTER_H
 #define GRAMME_SIM_CLUSTER_H
 
-#include "core/shard.h"
+#include "node/assembly.h"
 #include "ring/regions.h"
 #include "sim/disk_watch.h"
 #include "sim/network.h"
@@ -40,7 +40,8 @@ struct sim_session {
 struct sim_shard {
     struct node *node;
     uint32_t index;
-    struct shard *shard;
+    struct assembly assembly;
+    struct shard *shard; /* its core */
     struct store *store;
     struct leaf_port *port;
     struct world_event tick;

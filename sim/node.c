@@ -108,7 +108,7 @@ static void shard_flush_sessions(struct sim_shard *shard) {
             node_session_close(session);
             session->ended(session);
         } else {
-            shard_session_resume(shard->shard, session->session, node_moment(shard->node));
+            assembly_resume(&shard->assembly, session->session, node_moment(shard->node));
         }
     }
 }
@@ -342,7 +342,7 @@ bool node_session_open(struct node *node, uint32_t shard, struct sim_session *se
     session->all = (struct list_node){0};
     list_push_back(&at->sessions, &session->all);
     const struct client_ends ends = {"simulated", "simulated", -1};
-    session->session = shard_session_open(at->shard, session, &ends, node_moment(node));
+    session->session = assembly_open(&at->assembly, session, &ends, node_moment(node));
     return true;
 }
 
@@ -351,7 +351,7 @@ void node_session_send(struct sim_session *session, struct view bytes) {
     struct sim_shard *shard = &node->shards[session->shard];
     world_note(node->cluster->world, "request", node->index, session->shard, bytes);
     session->has_blocked = false;
-    shard_session_input(shard->shard, session->session, bytes, node_moment(node));
+    assembly_input(&shard->assembly, session->session, bytes, node_moment(node));
     turn_end(shard);
 }
 
@@ -375,7 +375,7 @@ void node_session_close(struct sim_session *session) {
     }
     list_remove(&session->all);
     session->node = NULL;
-    shard_session_closed(node->shards[session->shard].shard, session->session, node_moment(node));
+    assembly_close(&node->shards[session->shard].assembly, session->session, node_moment(node));
 }
 
 /* ---- life ---- */
@@ -417,8 +417,6 @@ static void start_release(struct start *start) {
 
 static struct shard_driver driver_of(struct sim_shard *shard) {
     return (struct shard_driver){.self = shard,
-                                 .session_wake = driver_session_wake,
-                                 .session_presence = driver_session_presence,
                                  .link_dial = driver_link_dial,
                                  .link_wake = driver_link_wake,
                                  .link_close = driver_link_close,
@@ -456,7 +454,15 @@ static struct budget budget_of(struct node *node) {
 }
 
 static void shard_launch(struct node *node, struct sim_shard *shard, const struct shard_options *options) {
-    shard->shard = shard_new(options, node_moment(node));
+    const struct front_options front = {.notify_flags = node->cluster->options.notify_flags,
+                                        .answers_for_cluster = true,
+                                        .slow_us = 10000,
+                                        .slow_most = 16,
+                                        .max_pipelined = 64};
+    const struct front_driver driver = {
+        .self = shard, .session_wake = driver_session_wake, .session_presence = driver_session_presence};
+    assembly_init(&shard->assembly, options, front, &driver, node_moment(node));
+    shard->shard = shard->assembly.core;
     shard->tick.happen = tick;
     shard->mail.happen = carry_mail;
     world_schedule(node->cluster->world, &shard->tick, 0);
@@ -469,7 +475,6 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
     struct shard_options options = {
         .ring = start->ring,
         .log = &start->log,
-        .notify_flags = cluster->options.notify_flags,
         .addresses = start->kept.addresses,
         .configured_addresses = buffer_view(&start->own_addresses),
         .log_is_kept = buffer_size(&birth->membership) > 0,
@@ -518,12 +523,8 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         /* Where writes count as long early, transactions are suspended after every few commands too. */
         .script_slice_us = cluster->options.long_write_elements < 64 ? 15 : 0,
         .scan_records = cluster->options.scan_records,
-        .answers_for_cluster = true,
         .deadline_ms = cluster->options.deadline_ms,
         .budget = budget_of(node),
-        .slow_us = 10000,
-        .slow_most = 16,
-        .max_pipelined = 64,
         .max_requests = cluster->options.max_requests,
         .background_latency_ms = 50,
         .prune_pause_ms = 5000,
@@ -630,7 +631,7 @@ static void node_end(struct node *node) {
         shard->record = (struct watched_record){0};
         node->has_trees = node->has_trees || shard->shard->has_trees;
         node->has_ttl_claims = node->has_ttl_claims || collections_have_ttl_claims(shard->shard);
-        shard_free(shard->shard);
+        assembly_release(&shard->assembly);
         store_free(shard->store);
         shard->shard = NULL;
         shard->store = NULL;

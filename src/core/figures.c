@@ -1,4 +1,5 @@
-#include "core/figures.h"
+/* A shard's metrics, and its description of the members. */
+#include "core/api.h"
 
 #include "base/mutant.h"
 #include "coordinator/coordinator.h"
@@ -6,7 +7,7 @@
 #include "coordinator/expiry_announcer.h"
 #include "coordinator/router.h"
 #include "core/shard.h"
-#include "front/text.h"
+#include "wire/text.h"
 #include "links/addresses.h"
 #include "links/detection.h"
 #include "links/lane.h"
@@ -38,7 +39,7 @@
 #include "tracking/tracking.h"
 #include "transactions/transactions.h"
 
-void shard_figures(void *self, const struct figure_list *list) {
+void core_list_metrics(const struct shard *shard, const struct figure_list *list) {
     static void (*const modules[])(const struct shard *shard, const struct figure_list *list) = {
         roster_figures,   lanes_figures,     keyspaces_figures,    coordinator_figures,   router_figures,
         replica_figures,  catch_ups_figures, hint_count_figures,   hints_figures,         trees_figures,
@@ -48,7 +49,6 @@ void shard_figures(void *self, const struct figure_list *list) {
         tracking_figures, records_figures,   transactions_figures, users_figures,         conversions_figures,
         redos_figures,    eviction_figures,
     };
-    const struct shard *shard = self;
     for (size_t index = 0; index < sizeof(modules) / sizeof(modules[0]); index++) {
         modules[index](shard, list);
     }
@@ -136,16 +136,12 @@ static void describe_members(struct shard *shard, struct buffer *text) {
     }
 }
 
-void shard_information(void *self, struct view section, struct buffer *text) {
-    struct shard *shard = self;
+void core_describe(struct shard *shard, struct view section, struct buffer *text) {
     if (view_equal_ignoring_case(section, VIEW("cluster"))) {
         describe_cluster(shard, text);
     } else if (view_equal_ignoring_case(section, VIEW("members"))) {
         describe_members(shard, text);
     } else if (view_equal_ignoring_case(section, VIEW("health")) && ring_has_regions(shard->ring)) {
         describe_remote_members(shard, text);
-    }
-    if (shard->options.driver.information != NULL) {
-        shard->options.driver.information(shard->options.driver.self, section, text);
     }
 }

@@ -1,6 +1,5 @@
 #include "core/health.h"
 
-#include "core/figures.h"
 #include "core/shard.h"
 #include "links/lane.h"
 #include "members/advance.h"
@@ -105,7 +104,7 @@ void shard_vitals(struct shard *shard, uint64_t ret_vitals[VITAL_COUNT]) {
                                        [VITAL_EPOCH_STARTED] = VIEW("gramme_fence_heard"),
                                        [VITAL_EPOCH_FINISHED] = VIEW("gramme_fence_passed"),
                                    }};
-    shard_figures(shard, &(struct figure_list){.self = &search, .take = take_vital});
+    core_list_metrics(shard, &(struct figure_list){.self = &search, .take = take_vital});
     ENSURE(search.found == VITAL_COUNT);
     memcpy(ret_vitals, search.values, sizeof(search.values));
 }

@@ -11,11 +11,7 @@
 #include "coordinator/router.h"
 #include "coordinator/router_choice.h"
 #include "coordinator/write_scope.h"
-#include "core/cluster_view.h"
-#include "core/counters.h"
-#include "core/figures.h"
 #include "core/health.h"
-#include "front/notifications.h"
 #include "links/addresses.h"
 #include "links/detection.h"
 #include "links/lane.h"
@@ -31,7 +27,6 @@
 #include "members/keyspaces.h"
 #include "members/member_records.h"
 #include "members/roster.h"
-#include "members/shared_tables.h"
 #include "members/stage.h"
 #include "members/users.h"
 #include "members/witness.h"
@@ -74,233 +69,13 @@
 #include "shared/cleanup.h"
 #include "shared/shard_state.h"
 #include "tracking/tracking.h"
-#include "tracking/transport.h"
 #include "tracking/watchers.h"
 #include "transactions/atomic_batch.h"
 #include "transactions/commit_pause.h"
 #include "transactions/runners.h"
-#include "transactions/script.h"
+#include "transactions/single_key.h"
 #include "transactions/transactions.h"
-#include "users/password.h"
 #include "core/steps.h"
-
-/* ---- the front's port ---- */
-
-static void port_submit(void *self, const struct operation *operation, uint64_t token) {
-    struct origin origin = {.kind = ORIGIN_CLIENT, .token = token};
-    item_leases_watch(self, operation, &origin);
-    router_route(self, operation, &origin);
-}
-
-/* An owner looks at its own copy first. */
-static void port_expect(void *self, struct view key) {
-    struct shard *shard = self;
-    struct storage *storage = &shard->options.storage;
-    struct partition partition = ring_partition_of_key(shard->ring, key);
-    if (shard_of_partition(shard, partition) == shard->options.shard_index) {
-        storage->expect(storage->self, replica_family(shard, partition), partition, key);
-    }
-}
-
-/* Clients that pipeline are slowed down then, so that what is under way ends in time, and few of those that don't
- * pipeline are turned away. */
-static bool port_is_crowded(void *self) {
-    return load_is_crowded(self) || coordinator_is_behind(self);
-}
-
-static void port_keyspaces(void *self, int protocol, struct buffer *reply) {
-    keyspaces_describe(self, protocol, reply);
-}
-
-static const struct keyspace *port_default_keyspace(void *self) {
-    return &shard_keyspaces(self)->keyspaces[0];
-}
-
-static void port_backup(void *self, enum backup_kind kind, struct view argument, uint64_t token) {
-    struct shard *shard = self;
-    const struct shard_driver *driver = &shard->options.driver;
-    const char *refusal = driver->backup != NULL ? driver->backup(driver->self, kind, argument, token)
-                                                 : "ERR this node has no data on disk to back up";
-    if (refusal != NULL) {
-        struct result result = {.outcome = OUTCOME_REFUSED, .detail = view_of_string(refusal)};
-        front_complete(shard->front, token, &result, shard_now(shard), shard_wall(shard), &shard->scratch);
-    }
-}
-
-static void port_ask_password(void *self, struct view question, uint64_t token) {
-    struct shard *shard = self;
-    const struct shard_driver *driver = &shard->options.driver;
-    struct password_question asked;
-    struct buffer answer;
-    buffer_init(&answer);
-    enum password_outcome outcome = PASSWORD_ANSWERED;
-    if (driver->ask_password != NULL) {
-        outcome = driver->ask_password(driver->self, question, token, &answer);
-    } else if (password_question_read(question, &asked)) {
-        password_answer_write(&asked, &password_means_of_nothing, &answer);
-    }
-    if (outcome != PASSWORD_LATER) {
-        struct result result = {.outcome = outcome == PASSWORD_BUSY ? OUTCOME_BUSY : OUTCOME_DONE,
-                                .object = buffer_view(&answer)};
-        front_complete(shard->front, token, &result, shard_now(shard), shard_wall(shard), &shard->scratch);
-    }
-    buffer_release(&answer);
-}
-
-static void port_draw(void *self, uint8_t *ret_bytes, size_t size) {
-    struct shard *shard = self;
-    const struct shard_driver *driver = &shard->options.driver;
-    if (driver->draw != NULL) {
-        driver->draw(driver->self, ret_bytes, size);
-        return;
-    }
-    for (size_t i = 0; i < size; i++) {
-        ret_bytes[i] = (uint8_t)rng_next(&shard->rng);
-    }
-}
-
-static void port_session_wake(void *self, struct session *session) {
-    struct shard *shard = self;
-    shard->options.driver.session_wake(shard->options.driver.self, session);
-}
-
-static enum client_presence port_session_presence(void *self, const struct session *session) {
-    const struct shard_driver *driver = &((struct shard *)self)->options.driver;
-    return driver->session_presence != NULL ? driver->session_presence(driver->self, session) : CLIENT_CONNECTED;
-}
-
-static void port_configuration(void *self, void (*emit)(void *context, struct view name, struct view value),
-                               void *context) {
-    struct shard *shard = self;
-    if (shard->options.driver.configuration != NULL) {
-        shard->options.driver.configuration(shard->options.driver.self, emit, context);
-    }
-}
-
-static const char *port_renew(void *self) {
-    const struct shard *shard = self;
-    const struct shard_driver *driver = &shard->options.driver;
-    return driver->renew == NULL ? NULL : driver->renew(driver->self);
-}
-
-static const char *port_rewrite(void *self, struct view settings) {
-    struct shard *shard = self;
-    const struct shard_driver *driver = &shard->options.driver;
-    return driver->rewrite == NULL ? "ERR The server is running without a config file"
-                                   : driver->rewrite(driver->self, settings);
-}
-
-static void port_sleep(void *self, uint64_t ms) {
-    const struct shard *shard = self;
-    shard->options.driver.sleep(shard->options.driver.self, ms);
-}
-
-static uint8_t port_least_write_quorum(void *self) {
-    struct shard *shard = self;
-    const struct keyspace_table *table = shard->options.keyspaces;
-    uint8_t least = LIMIT_REPLICAS;
-    for (size_t index = 0; index < table->count; index++) {
-        uint8_t quorum = table->keyspaces[index].write_quorum;
-        least = quorum < least ? quorum : least;
-    }
-    return least;
-}
-
-static bool port_all_keyspaces_sync(void *self) {
-    const struct keyspace_table *table = ((const struct shard *)self)->options.keyspaces;
-    bool all_sync = true;
-    for (size_t index = 0; index < table->count; index++) {
-        all_sync = all_sync && table->keyspaces[index].durability == DURABILITY_SYNC;
-    }
-    return all_sync;
-}
-
-static bool port_has_other_regions(void *self) {
-    const struct ring *ring = shard_ring(self);
-    uint32_t count = 0;
-    for (struct region region = {0}; region.value < ring_region_count(ring); region.value++) {
-        count += ring_region_state(ring, region) != REGION_EMPTY ? 1 : 0;
-    }
-    return count > 1;
-}
-
-static bool port_all_speak(void *self, uint16_t protocol) {
-    return lanes_all_speak(self, protocol);
-}
-
-static bool port_kill_scripts(void *self, bool of_functions) {
-    return runners_kill_scripts(self, of_functions);
-}
-
-static const struct script_message *port_long_function(void *self, uint64_t *ret_ran_ms) {
-    return runners_long_function(self, ret_ran_ms);
-}
-
-static uint64_t port_work_clock(void *self) {
-    return runners_clock(self);
-}
-
-static void shard_open_front(struct shard *shard) {
-    struct front_options options = {
-        .deadline_ms = shard->options.deadline_ms,
-        .shard_index = shard->options.shard_index,
-        .shard_count = shard->options.shard_count,
-        .moved_port_offset = shard->options.moved_port_offset,
-        .answers_for_cluster = shard->options.answers_for_cluster,
-        .max_strangers = shard->options.max_strangers,
-        .slow_us = shard->options.slow_us,
-        .slow_most = shard->options.slow_most,
-        .latency_threshold_ms = shard->options.latency_threshold_ms,
-        .script_time_limit_ms = shard->options.script_time_limit_ms,
-        .notify_flags = shard->options.notify_flags,
-        .max_pipelined = shard->options.max_pipelined,
-        .reply_bytes = shard->load.budget.reply_bytes,
-        .memory = shard->load.budget.shared,
-        .command_bytes = shard->load.budget.command_bytes,
-        .client_id_base = (uint64_t)transport_own_address(shard).value << CLIENT_COUNTER_BITS,
-        .tracked_keys_max = shard->options.tracked_keys_max,
-        .tracking_bytes = shard->load.budget.tracking_bytes,
-        .secrets = shard->options.secrets,
-    };
-    struct front_port port = {
-        .self = shard,
-        .submit = port_submit,
-        .expect = shard->options.storage.expect != NULL ? port_expect : NULL,
-        .poll_memory = large_reads_schedule_poll,
-        .is_crowded = port_is_crowded,
-        .session_wake = port_session_wake,
-        .session_presence = port_session_presence,
-        .cluster_command = cluster_view_command,
-        .moved = cluster_view_moved,
-        .information = shard_information,
-        .count_keys = shard_count_keys,
-        .figures = shard_figures,
-        .configuration = port_configuration,
-        .rewrite = port_rewrite,
-        .renew = port_renew,
-        .sleep = shard->options.debug_commands && shard->options.driver.sleep != NULL ? port_sleep : NULL,
-        .all_speak = port_all_speak,
-        .all_keyspaces_sync = port_all_keyspaces_sync,
-        .least_write_quorum = port_least_write_quorum,
-        .has_other_regions = port_has_other_regions,
-        .keyspaces = port_keyspaces,
-        .default_keyspace = port_default_keyspace,
-        .backup = port_backup,
-        .ask_password = port_ask_password,
-        .draw = port_draw,
-        .placement = cluster_view_placement,
-        .tracking = tracking_port(),
-        .publish = publish_spread,
-        .show = publish_show,
-        .kill_scripts = port_kill_scripts,
-        .long_function = port_long_function,
-        .work_clock = port_work_clock,
-        .script_log = shard->options.driver.script_log,
-        .flush_log = shard->options.driver.flush_log,
-    };
-    shard->front = front_new(options, port);
-    front_take_users(shard->front, shard->users->table->version, users_table(shard));
-}
 
 /* ---- what modules below ask for ---- */
 
@@ -491,14 +266,14 @@ static struct shard *take_whole(struct arena *permanent) {
 }
 
 /* A session tracks its writes for WAIT only if their results name a region. */
-static void answer_client(struct shard *shard, uint64_t token, const struct result *result) {
+static void answer_client(struct shard *shard, const struct origin *origin, const struct result *result) {
     struct result local;
     if (shipping_is_on(shard) && result->regions == 0) {
         local = *result;
         local.regions = (uint8_t)(1U << ring_home(shard->ring).value);
         result = &local;
     }
-    front_complete(shard->front, token, result, shard_now(shard), shard_wall(shard), &shard->scratch);
+    origin->client->complete(origin->client->self, origin->token, result);
 }
 
 static void answer(struct shard *shard, const struct origin *origin, const struct result *result) {
@@ -509,7 +284,7 @@ static void answer(struct shard *shard, const struct origin *origin, const struc
     case ORIGIN_NOBODY:
         break;
     case ORIGIN_CLIENT:
-        answer_client(shard, origin->token, result);
+        answer_client(shard, origin, result);
         break;
     case ORIGIN_RELAY:
         write_lines_on_result(shard, shard->self, origin->token, result);
@@ -561,14 +336,6 @@ static void absorbed(struct shard *shard, uint64_t request, enum answer_status s
     }
 }
 
-static void settings_changed(struct shard *shard) {
-    const uint32_t flags = front_notify_setting(shard->front);
-    const uint32_t channels = flags & NOTIFY_CHANNELS;
-    shard->notify_flags = channels != 0 && flags != channels ? flags : 0;
-    front_set_notify_flags(shard->front, shard->notify_flags);
-    expiry_announcer_update(shard);
-}
-
 static struct shard_calls calls_up(void) {
     return (struct shard_calls){.answer = answer,
                                 .still_working = router_send_still_working,
@@ -580,8 +347,8 @@ static struct shard_calls calls_up(void) {
                                 .transact = transactions_begin,
                                 .settle = atomic_batch_begin,
                                 .atomic_batch_continues = atomic_batch_continue,
-                                .apply_script = script_apply,
-                                .scripts_ended = script_end_batch,
+                                .apply_script = single_key_apply,
+                                .scripts_ended = single_key_end_batch,
                                 .poll_commits = commit_pause_poll,
                                 .list = census_asked,
                                 .await_copies = remote_copies_await,
@@ -596,7 +363,6 @@ static struct shard_calls calls_up(void) {
                                 .write_upkeep = coordinator_write_upkeep,
                                 .convert = conversions_request,
                                 .keyspaces_changed = eviction_follow_table,
-                                .settings_changed = settings_changed,
                                 .expiry_changed = expiry_queue_changed,
                                 .adopt = adopt};
 }
@@ -665,6 +431,7 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     timers_init(&shard->timers);
     clock_init(&shard->clock, options->clock_floor);
     shard->next_request = 1;
+    shard->slow_us = UINT64_MAX;
     for (uint32_t index = 0; index < options->shard_count; index++) {
         frame_reader_init(&shard->mailboxes[index].reader);
         buffer_init(&shard->mailboxes[index].output);
@@ -698,19 +465,20 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     stage_init(shard);
     catch_up_init(shard);
     shard->options.summaries = NULL;
-    shard_open_front(shard);
-    shared_tables_init(shard);
+    cluster_tables_init_opaque(shard);
     shard->heartbeat.kind = ALARM_HEARTBEAT;
     shard->later.kind = ALARM_LATER;
     timers_schedule(&shard->timers, &shard->heartbeat.timer, moment.now);
     return shard;
 }
 
-void shard_free(struct shard *shard) {
+void shard_stop(struct shard *shard) {
     timers_stop(&shard->timers);
-    transactions_release(shard); /* before the other modules, because suspended scripts run to their end */
+    transactions_release(shard);
     tracking_stop(shard);
-    front_free(shard->front);
+}
+
+void shard_free(struct shard *shard) {
     tracking_release(shard);
     lanes_release(shard);
     router_release(shard);

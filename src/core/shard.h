@@ -3,8 +3,8 @@
  * calls on `struct shard_driver` and `struct storage`, which return at once and never call back. Two drivers run it:
  * the server for real, the simulator for virtual time.
  *
- *      sessions --bytes--> front --operations--> router --+--> coordinator --+--> replica --> storage
- *      (RESP)                                             |                  |
+ *      front ends --operations--> dispatcher --> router --+--> coordinator --+--> replica --> storage
+ *      (core/api.h)                                       |                  |
  *                                                         +---- lanes -------+---> other shards and nodes
  *
  * Every step is told the time. A turn is some steps and then shard outputs flushed: outputs of a turn leave together.
@@ -14,10 +14,11 @@
 
 #include "base/buffer.h"
 #include "base/identity.h"
-#include "front/front.h"
 #include "shared/driver.h"
 
 struct shard *shard_new(const struct shard_options *options, struct moment moment);
+/* Ends the suspended programs, and frees their states. The front ends may be freed after this, and then the shard. */
+void shard_stop(struct shard *shard);
 void shard_free(struct shard *shard);
 
 /* The node stops: tells its peers that it takes no new requests. What is under way goes on (links/leaving.h). */
@@ -30,26 +31,11 @@ uint32_t shard_requests_under_way(const struct shard *shard);
 void shard_tick(struct shard *shard, struct moment moment);
 struct instant shard_next_deadline(const struct shard *shard);
 
-struct session *shard_session_open(struct shard *shard, void *handle, const struct client_ends *ends,
-                                   struct moment moment);
-/* See front_enter(). */
-bool shard_session_enter(struct shard *shard, struct session *session, struct view user, struct moment moment);
-/* See front_leave_uncounted(). */
-void shard_session_leave_uncounted(struct shard *shard, struct session *session);
-/* See front_enter_as_operator(). */
-void shard_session_enter_as_operator(struct shard *shard, struct session *session);
-/* The client has proved by a certificate that it is that node. Who may read a member's key could tell the others
- * anything, and may do everything here too. */
-void shard_session_proved(struct shard *shard, struct session *session, struct node_id node);
-void shard_session_input(struct shard *shard, struct session *session, struct view bytes, struct moment moment);
-void shard_session_resume(struct shard *shard, struct session *session, struct moment moment);
-void shard_session_closed(struct shard *shard, struct session *session, struct moment moment);
-
-/* `text` is what was written (front/front.h), or an error line. */
-void shard_backup_done(struct shard *shard, uint64_t token, bool is_made, struct view text, struct moment moment);
-
-/* What was asked by shard_driver.ask_password(). */
-void shard_password_answered(struct shard *shard, uint64_t token, struct view answer, struct moment moment);
+/* Begins a step in which a front end works. */
+void shard_begin_step(struct shard *shard, struct moment moment);
+/* A step in which a front end takes a client's input. The reads that it submits leave together at the end. */
+void shard_begin_client_step(struct shard *shard, struct moment moment);
+void shard_end_client_step(struct shard *shard);
 
 /* A peer connected to us and its first bytes name this shard (hello_target() in wire/message.h says which shard): the
  * whole input from its first byte follows through shard_link_input(). */

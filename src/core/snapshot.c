@@ -1,7 +1,6 @@
 #include "core/snapshot.h"
 
 #include "base/codec.h"
-#include "front/figures.h"
 #include "links/addresses.h"
 #include "links/detection.h"
 #include "members/findings.h"
@@ -63,16 +62,13 @@ static void write_regions(const struct shard *shard, struct buffer *text) {
     }
 }
 
-void shard_tell_snapshot(struct shard *shard, struct buffer *text) {
+void shard_tell_snapshot(struct shard *shard, struct view figures, struct view slow, struct buffer *text) {
     static void (*const parts[])(const struct shard *shard, struct buffer *text) = {
         hint_count_tell, tell_uninformed, tell_verdicts, members_describe, write_findings, write_regions};
     struct buffer part;
     buffer_init(&part);
-    figures_tell(shard->front, &part);
-    write_sized(text, buffer_view(&part));
-    buffer_clear(&part);
-    latency_tell_slow(shard->front, &part);
-    write_sized(text, buffer_view(&part));
+    write_sized(text, figures);
+    write_sized(text, slow);
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
         bool is_told = shard_is_first(shard) || i < 2;
         buffer_clear(&part);

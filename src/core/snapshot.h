@@ -22,7 +22,8 @@ struct snapshot {
     struct view keyspaces;  /* keyspace_table_encode() */
 };
 
-void shard_tell_snapshot(struct shard *shard, struct buffer *text);
+/* The first two parts come from the front end. */
+void shard_tell_snapshot(struct shard *shard, struct view figures, struct view slow, struct buffer *text);
 bool snapshot_read(struct view text, struct snapshot *ret_snapshot);
 
 struct snapshot_region {

@@ -116,7 +116,7 @@ static void shard_beat(struct shard *shard) {
     detection_beat(shard);
     redo_log_tick(shard);
     redos_tick(shard);
-    uint64_t watched_epoch = front_oldest_watched_epoch(shard->front, shard->label->now, shard_now(shard));
+    uint64_t watched_epoch = listeners_oldest_epoch(shard, shard->label->now);
     fence_beat(shard, least(least(oldest_label(shard), watched_epoch), shipping_oldest_epoch(shard)));
     reaper_beat(shard);
     cache_scan_continue(shard);
@@ -136,7 +136,7 @@ static void shard_beat(struct shard *shard) {
     cluster_tables_tick(shard);
     witness_beat(shard);
     tracking_tick(shard);
-    front_beat(shard->front, shard_now(shard));
+    listeners_tick(shard);
     clock_bound_keep(shard);
     buffer_clear(&shard->encoded);
     buffer_shrink(&shard->encoded, KEPT_ENCODED_BYTES);
@@ -256,65 +256,20 @@ struct instant shard_next_deadline(const struct shard *shard) {
     return due;
 }
 
-/* ---- sessions ---- */
+/* ---- front ends ---- */
 
-struct session *shard_session_open(struct shard *shard, void *handle, const struct client_ends *ends,
-                                   struct moment moment) {
+void shard_begin_step(struct shard *shard, struct moment moment) {
     shard_step_begin(shard, moment);
-    return front_open(shard->front, handle, ends, moment.now);
 }
 
-void shard_session_proved(struct shard *shard, struct session *session, struct node_id node) {
-    struct member_index member;
-    if (ring_find_member(shard->ring, node, &member) && ring_is_awaited(shard->ring, member)) {
-        front_enter_as_operator(shard->front, session);
-    }
-}
-
-bool shard_session_enter(struct shard *shard, struct session *session, struct view user, struct moment moment) {
-    shard_step_begin(shard, moment);
-    return front_enter(shard->front, session, user);
-}
-
-void shard_session_leave_uncounted(struct shard *shard, struct session *session) {
-    front_leave_uncounted(shard->front, session);
-}
-
-void shard_session_enter_as_operator(struct shard *shard, struct session *session) {
-    front_enter_as_operator(shard->front, session);
-}
-
-void shard_session_input(struct shard *shard, struct session *session, struct view bytes, struct moment moment) {
+void shard_begin_client_step(struct shard *shard, struct moment moment) {
     shard_step_begin(shard, moment);
     read_batches_gather(shard);
-    front_input(shard->front, session, bytes, moment.now, moment.wall, &shard->scratch);
+}
+
+void shard_end_client_step(struct shard *shard) {
     read_batches_start(shard);
     tracking_end_step(shard);
-}
-
-void shard_session_resume(struct shard *shard, struct session *session, struct moment moment) {
-    shard_step_begin(shard, moment);
-    read_batches_gather(shard);
-    front_resume(shard->front, session, moment.now, moment.wall, &shard->scratch);
-    read_batches_start(shard);
-    tracking_end_step(shard);
-}
-
-void shard_session_closed(struct shard *shard, struct session *session, struct moment moment) {
-    shard_step_begin(shard, moment);
-    front_close(shard->front, session);
-}
-
-void shard_backup_done(struct shard *shard, uint64_t token, bool is_made, struct view text, struct moment moment) {
-    struct result result = {.outcome = is_made ? OUTCOME_DONE : OUTCOME_REFUSED, .detail = text};
-    shard_step_begin(shard, moment);
-    front_complete(shard->front, token, &result, moment.now, moment.wall, &shard->scratch);
-}
-
-void shard_password_answered(struct shard *shard, uint64_t token, struct view answer, struct moment moment) {
-    struct result result = {.outcome = OUTCOME_DONE, .object = answer};
-    shard_step_begin(shard, moment);
-    front_complete(shard->front, token, &result, moment.now, moment.wall, &shard->scratch);
 }
 
 /* ---- messages ---- */

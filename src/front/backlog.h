@@ -27,10 +27,6 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define BACKLOG_FULL_ERROR                                                                                             \
-    "BUSY other clients' unread replies and queued commands use too much of memory-limit; nothing was done. Retry "    \
-    "shortly"
-
 struct front;
 struct session;
 

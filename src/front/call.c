@@ -7,7 +7,7 @@
 #include "front/reports.h"
 #include "front/scripted.h"
 #include "front/secrets.h"
-#include "front/text.h"
+#include "wire/text.h"
 #include "front/tracking/accesses.h"
 #include "front/users.h"
 #include "ring/database.h"
@@ -355,7 +355,7 @@ static void batch_queue(struct call *call) {
         buffer_release(&batch->commands);
         call_error(call, is_too_big ? VIEW("ERR the transaction is too large: MULTI can queue at most 1048576 commands "
                                            "or 64 MiB; split it up")
-                                    : VIEW(BACKLOG_FULL_ERROR));
+                                    : VIEW(CLIENT_MEMORY_FULL_ERROR));
         return;
     }
     write_varint(&batch->commands, call->count);

@@ -1,7 +1,7 @@
 #include "front/clients.h"
 
 #include "front/pending.h"
-#include "front/text.h"
+#include "wire/text.h"
 #include "front/tracking/cache_clients.h"
 #include "front/users.h"
 

@@ -17,6 +17,7 @@ struct front *front_new(struct front_options options, struct front_port port) {
     front->options.reply_bytes = options.reply_bytes != 0 ? options.reply_bytes : LIMIT_OUTPUT_BYTES;
     front->options.command_bytes = options.command_bytes != 0 ? options.command_bytes : SIZE_MAX;
     front->port = port;
+    front->node_port = &front->port;
     front->next_session = options.client_id_base;
     command_index_init(&front->commands);
     list_init(&front->sessions);

@@ -13,6 +13,7 @@
 #include "base/buffer.h"
 #include "base/figure.h"
 #include "base/identity.h"
+#include "core/api.h"
 #include "front/driver_requests.h"
 #include "front/explained.h"
 #include "ring/database.h"
@@ -24,16 +25,6 @@ struct front;
 struct function_index;
 struct session;
 struct tracking_port;
-
-/* Keys, by database, and what became of some. */
-struct key_counts {
-    uint64_t keys[DATABASE_COUNT];
-    uint64_t expiring[DATABASE_COUNT]; /* of those, the ones with a time to live */
-    uint64_t left_ms[DATABASE_COUNT];  /* of these times, together */
-    uint64_t expired;                  /* since the node began */
-    uint64_t evicted;                  /* since the node began */
-    uint64_t budgeted_bytes;           /* that count against the default keyspace's maxmemory */
-};
 
 /* Things that the front asks of the shard around it. */
 struct front_port {
@@ -61,7 +52,7 @@ struct front_port {
      * that one is appended. */
     bool (*moved)(void *self, struct view key, uint32_t port_offset, struct buffer *text);
     void (*information)(void *self, struct view section, struct buffer *text);
-    /* INFO: of the keys that this thread shows (core/counters.h). NULL: none. */
+    /* INFO: of the keys that this thread shows. NULL: none. */
     void (*count_keys)(void *self, struct key_counts *ret_counts);
     /* INFO: what the shard tells of itself. NULL: nothing. */
     void (*figures)(void *self, const struct figure_list *list);
@@ -109,6 +100,8 @@ struct front_port {
     /* GRAMME.EXPLAIN: placement as known here; the front gathers the replicas' records through INSPECT operations to
      * each of the nodes that this lists. Returns their number. */
     size_t (*placement)(void *self, struct view key, struct placement *ret_placement);
+    /* front_slow_us() or front_script_time_limit_ms() may have changed. May be NULL. */
+    void (*time_limits_changed)(void *self);
     const struct tracking_port *tracking; /* front/tracking/port.h; may be NULL */
 };
 
@@ -184,8 +177,7 @@ struct front_call {
  * returns. Returns REASON_LIMIT if the command has failed because of a limit, and otherwise REASON_NONE. */
 enum reason front_call(struct front *front, struct session *session, const struct front_call *called,
                        struct arena *arena, struct buffer *reply);
-/* Lets a front for such commands answer INFO, CLUSTER and PUBLISH as `of_clients` does. Both ports must have the same
- * `self`. */
+/* Lets a front for such commands answer INFO, CLUSTER and PUBLISH as `of_clients` does. */
 void front_describe_node_as(struct front *front, const struct front *of_clients);
 /* The report of one run of a script or batch (wire/script_report.h), in a front for such commands. */
 void front_report_begin(struct front *front, enum script_reporting reporting);

@@ -150,6 +150,9 @@ void latency_set(struct front *front, enum latency_setting setting, int64_t numb
         latency->tracked_keys = (uint32_t)number;
         latency->tracked_keys_was_set = true;
     }
+    if (front->port.time_limits_changed != NULL) {
+        front->port.time_limits_changed(front->port.self);
+    }
 }
 
 uint32_t front_script_time_limit_ms(const struct front *front) {

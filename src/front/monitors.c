@@ -3,7 +3,7 @@
 #include "front/reports.h"
 #include "front/secrets.h"
 #include "front/session.h"
-#include "front/text.h"
+#include "wire/text.h"
 
 enum {
     /* The longest values of text are shown whole. What is cut could not be sent to a client that has not read all that

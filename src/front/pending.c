@@ -425,8 +425,9 @@ static const struct result *refusal_of_read(struct front *front, struct flight *
         .outcome = OUTCOME_REFUSED,
         .reason = REASON_LIMIT,
         .detail = {(const uint8_t *)LIMIT_ERROR_REPLY, sizeof(LIMIT_ERROR_REPLY) - 1}};
-    static const struct result full = {.outcome = OUTCOME_REFUSED,
-                                       .detail = {(const uint8_t *)BACKLOG_FULL_ERROR, sizeof(BACKLOG_FULL_ERROR) - 1}};
+    static const struct result full = {
+        .outcome = OUTCOME_REFUSED,
+        .detail = {(const uint8_t *)CLIENT_MEMORY_FULL_ERROR, sizeof(CLIENT_MEMORY_FULL_ERROR) - 1}};
     const struct pending *pending = flight->pending;
     const bool was_reserved = postponed_release(front, flight);
     if (!pending_is_long_read(pending, result->object.size)) {

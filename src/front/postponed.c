@@ -178,7 +178,7 @@ static enum verdict judge(struct front *front, const struct flight *flight, cons
 }
 
 void postponed_poll(struct front *front, struct wall_time wall, struct arena *arena) {
-    const struct result busy = {.outcome = OUTCOME_BUSY, .detail = VIEW(BACKLOG_FULL_ERROR)};
+    const struct result busy = {.outcome = OUTCOME_BUSY, .detail = VIEW(CLIENT_MEMORY_FULL_ERROR)};
     const size_t bytes_max = front->options.memory->transit_bytes;
     size_t bytes = front->reservations.read_bytes;
     struct list waiting;

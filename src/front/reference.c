@@ -2,7 +2,7 @@
 
 #include "base/ensure.h"
 #include "front/command.h"
-#include "front/text.h"
+#include "wire/text.h"
 
 enum { LINE_COLUMNS_MAX = 120, SECTION_COMMANDS_MAX = 128 };
 

@@ -260,7 +260,7 @@ bool reservations_admit(struct call *call) {
         session_end_batch(front, session);
         watched_clear(session);
     }
-    call_error(call, VIEW(BACKLOG_FULL_ERROR));
+    call_error(call, VIEW(CLIENT_MEMORY_FULL_ERROR));
     return false;
 }
 
@@ -292,7 +292,7 @@ static void give_up(struct front *front, struct session *session) {
     }
     own->wait = MEMORY_WAIT_NONE;
     if (receives_large_command(session)) {
-        resp_refuse(&session->parser, BACKLOG_FULL_ERROR);
+        resp_refuse(&session->parser, CLIENT_MEMORY_FULL_ERROR);
         session->has_more = true;
     }
 }

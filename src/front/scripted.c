@@ -79,10 +79,8 @@ const struct command *command_named(const struct front *front, const struct view
 }
 
 void front_describe_node_as(struct front *front, const struct front *of_clients) {
-    ENSURE(front->port.self == of_clients->port.self);
     front->client_subscriptions = &of_clients->subscriptions;
-    front->port.information = of_clients->port.information;
-    front->port.cluster_command = of_clients->port.cluster_command;
+    front->node_port = &of_clients->port;
     front->options.shard_index = of_clients->options.shard_index;
     front->options.shard_count = of_clients->options.shard_count;
     front->options.moved_port_offset =

@@ -275,6 +275,7 @@ struct front {
     struct pool memory; /* of the front itself */
     struct front_options options;
     struct front_port port;
+    const struct front_port *node_port; /* for INFO and CLUSTER: `port`, or that of the front which has the clients */
     struct front_statistics statistics;
     uint64_t expired_before; /* CONFIG RESETSTAT: keys; those since are told */
     uint64_t evicted_before;

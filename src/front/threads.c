@@ -87,14 +87,6 @@ void threads_finish_ok(struct answer *answer) {
     }
 }
 
-bool threads_read(struct reader *answers, struct view *ret_answer) {
-    if (reader_left(answers) == 0 || answers->failed) {
-        return false;
-    }
-    *ret_answer = read_sized(answers);
-    return !answers->failed;
-}
-
 /* ---- answering ---- */
 
 static uint64_t unblock(struct front *front, struct reader *question, const struct turn *turn) {

@@ -1,7 +1,6 @@
 #include "server/acceptor.h"
 
 #include "base/ensure.h"
-#include "core/counters.h"
 #include "server/certificates.h"
 #include "server/connection.h"
 #include "server/information.h"
@@ -272,7 +271,7 @@ static void acceptor_give(struct acceptor *acceptor, uint32_t shard, struct arri
  * (server/encryption.h); false for those beyond. */
 static bool accept_surplus(struct acceptor *acceptor, struct arrival *arrival) {
     struct node *node = acceptor->loop->node;
-    shard_counters(acceptor->loop->shard)->connections_refused++;
+    front_counters(acceptor->loop->assembly.redis.front)->connections_refused++;
     log_repeated(CONFIG_LOG_WARNING, "client-refused", (struct log_subject){.kind = "client-refused"},
                  "address=%s max_clients=%u", arrival->address, node->max_clients);
     arrival->is_surplus = acceptor->refusals_left > 0 && node->config->tls.clients != CONFIG_DEMAND_NO;

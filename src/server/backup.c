@@ -168,7 +168,8 @@ static void answer_and_free(struct backup *backup) {
     bool is_done = backup->problem[0] == '\0';
     struct view text = is_done ? buffer_view(&backup->reply) : view_of_string(backup->problem);
     if (loop->phase != NODE_ENDING) {
-        shard_backup_done(loop->shard, backup->token, is_done, text, loop_step(loop));
+        const struct result result = {.outcome = is_done ? OUTCOME_DONE : OUTCOME_REFUSED, .detail = text};
+        assembly_complete(&loop->assembly, backup->token, &result, loop_step(loop));
     }
     buffer_release(&backup->argument);
     buffer_release(&backup->reply);

@@ -2,7 +2,6 @@
 
 #include "base/codec.h"
 #include "base/ensure.h"
-#include "core/counters.h"
 #include "front/session.h"
 #include "server/dial.h"
 #include "server/encryption.h"
@@ -90,8 +89,8 @@ static bool connection_break(struct connection *connection) {
 
 static void session_take(struct connection *connection, struct view bytes) {
     struct loop *loop = connection->loop;
-    shard_counters(loop->shard)->input_bytes += bytes.size;
-    shard_session_input(loop->shard, connection->session, bytes, loop_step(loop));
+    front_counters(loop->assembly.redis.front)->input_bytes += bytes.size;
+    assembly_input(&loop->assembly, connection->session, bytes, loop_step(loop));
     if (session_listens_meanwhile(connection->session)) {
         acknowledge_now(connection);
     }
@@ -195,23 +194,23 @@ static void enter_as_named(struct connection *connection, const struct arrival *
     struct reader names = reader_of(buffer_view(&arrival->names));
     bool is_user = false;
     while (!is_user && reader_left(&names) > 0 && !names.failed) {
-        is_user = shard_session_enter(loop->shard, connection->session, read_sized(&names), loop_step(loop));
+        is_user = assembly_enter(&loop->assembly, connection->session, read_sized(&names), loop_step(loop));
     }
 }
 
 static void session_begin(struct connection *connection, const struct arrival *arrival) {
     struct loop *loop = connection->loop;
     const struct client_ends ends = {arrival->address, arrival->local_address, arrival->descriptor};
-    connection->session = shard_session_open(loop->shard, connection, &ends, loop_step(loop));
+    connection->session = assembly_open(&loop->assembly, connection, &ends, loop_step(loop));
     connection->is_surplus = arrival->is_surplus;
     if (arrival->redirects) {
         session_redirect(connection->session);
     }
     if (arrival->is_operator) {
-        shard_session_enter_as_operator(loop->shard, connection->session);
+        front_enter_as_operator(loop->assembly.redis.front, connection->session);
     } else {
         if (arrival->is_by_http) {
-            shard_session_leave_uncounted(loop->shard, connection->session);
+            front_leave_uncounted(loop->assembly.redis.front, connection->session);
             enter_as_named(connection, arrival);
         } else {
             encryption_expect(connection);
@@ -282,7 +281,7 @@ void connection_lose(struct connection *connection) {
     struct link *link = connection->link;
     connection_close(connection);
     if (session != NULL) {
-        shard_session_closed(loop->shard, session, loop_step(loop));
+        assembly_close(&loop->assembly, session, loop_step(loop));
     } else if (link != NULL) {
         shard_link_closed(loop->shard, link, loop_step(loop));
     }
@@ -375,7 +374,7 @@ void connection_part(struct connection *connection) {
         return;
     }
     if (connection->session != NULL) {
-        shard_session_closed(loop->shard, connection->session, loop_step(loop));
+        assembly_close(&loop->assembly, connection->session, loop_step(loop));
     } else {
         shard_link_closed(loop->shard, connection->link, loop_step(loop));
     }
@@ -434,7 +433,7 @@ static void session_end_answered(struct connection *connection) {
 static void session_look_again(struct connection *connection) {
     struct loop *loop = connection->loop;
     if (session_has_more(connection->session)) {
-        shard_session_resume(loop->shard, connection->session, loop_step(loop));
+        assembly_resume(&loop->assembly, connection->session, loop_step(loop));
     }
     if (session_wants_close(connection->session) && !connection->ending) {
         log_foreigner(connection->session);
@@ -462,7 +461,7 @@ static bool connection_send_output(struct connection *connection) {
     bool is_there =
         connection->encryption == NULL ? connection_send(connection, output) : encryption_send(connection, output);
     if (is_there && connection->session != NULL) {
-        shard_counters(connection->loop->shard)->output_bytes += before - buffer_size(output);
+        front_counters(connection->loop->assembly.redis.front)->output_bytes += before - buffer_size(output);
     }
     return is_there;
 }

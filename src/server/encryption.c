@@ -102,7 +102,7 @@ static void recognise(struct connection *connection) {
     for (size_t nth = 0; tls_uri(connection->encryption->tls, nth, &uri); nth++) {
         if (tls_read_node(buffer_view(&uri), &cluster, &node) &&
             memcmp(&cluster, &connection->loop->node->config->secrets.cluster, sizeof(cluster)) == 0) {
-            shard_session_proved(connection->loop->shard, connection->session, node);
+            assembly_enter_as_node(&connection->loop->assembly, connection->session, node);
         }
         buffer_clear(&uri);
     }
@@ -117,7 +117,7 @@ static void enter_as_named(struct connection *connection) {
     buffer_init(&uri);
     for (size_t nth = 0; !is_user && tls_uri(connection->encryption->tls, nth, &uri); nth++) {
         struct view user = tls_read_user(buffer_view(&uri));
-        is_user = shard_session_enter(loop->shard, connection->session, user, loop_step(loop));
+        is_user = assembly_enter(&loop->assembly, connection->session, user, loop_step(loop));
     }
     buffer_release(&uri);
 }

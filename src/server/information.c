@@ -1,7 +1,7 @@
 #include "server/information.h"
 
 #include "core/health.h"
-#include "front/text.h"
+#include "wire/text.h"
 #include "ring/database.h"
 #include "server/certificates.h"
 #include "server/health/self_check.h"

@@ -547,7 +547,8 @@ static void take_passwords(struct loop *loop) {
     buffer_init(&answer);
     while (password_thread_take(loop->node->passwords, loop, &token, &answer)) {
         if (loop->phase != NODE_ENDING) {
-            shard_password_answered(loop->shard, token, buffer_view(&answer), loop_step(loop));
+            const struct result result = {.outcome = OUTCOME_DONE, .object = buffer_view(&answer)};
+            assembly_complete(&loop->assembly, token, &result, loop_step(loop));
         }
         buffer_clear(&answer);
     }
@@ -690,8 +691,27 @@ static void loop_init_handles(struct loop *loop) {
     (void)uv_timer_start(&loop->housekeeping, on_housekeeping, HOUSEKEEPING_MS, HOUSEKEEPING_MS);
 }
 
+static struct front_driver front_driver_of(struct loop *loop) {
+    return (struct front_driver){
+        .self = loop,
+        .session_wake = driver_session_wake,
+        .session_presence = driver_session_presence,
+        .configuration = driver_configuration,
+        .rewrite = driver_rewrite,
+        .renew = driver_renew,
+        .sleep = loop->node->config->debug_commands ? driver_sleep : NULL,
+        .information = driver_information,
+        .backup = driver_backup,
+        .ask_password = driver_ask_password,
+        .draw = driver_draw,
+        .script_log = script_log,
+        .flush_log = flush_log,
+    };
+}
+
 void loop_init(struct loop *loop, struct node *node, uint32_t index, struct leaf_port *port,
-               const struct shard_options *options, struct store_options store_options) {
+               const struct shard_options *options, struct front_options front_options,
+               struct store_options store_options) {
     memset(loop, 0, sizeof(*loop));
     loop->node = node;
     loop->index = index;
@@ -716,27 +736,17 @@ void loop_init(struct loop *loop, struct node *node, uint32_t index, struct leaf
     complete.storage = store_storage(loop->store);
     complete.driver = (struct shard_driver){
         .self = loop,
-        .session_wake = driver_session_wake,
-        .session_presence = driver_session_presence,
         .link_dial = driver_link_dial,
         .link_wake = driver_link_wake,
         .link_close = driver_link_close,
         .mail_wake = driver_mail_wake,
-        .rewrite = driver_rewrite,
-        .renew = driver_renew,
-        .sleep = driver_sleep,
         .clock = driver_clock,
-        .configuration = driver_configuration,
-        .information = driver_information,
-        .backup = driver_backup,
-        .ask_password = driver_ask_password,
-        .draw = driver_draw,
         .make_room = driver_make_room,
-        .script_log = script_log,
-        .flush_log = flush_log,
         .trace = driver_trace,
     };
-    loop->shard = shard_new(&complete, moment_of_node(node));
+    const struct front_driver front_driver = front_driver_of(loop);
+    assembly_init(&loop->assembly, &complete, front_options, &front_driver, moment_of_node(node));
+    loop->shard = loop->assembly.core;
     loop->has_work = true;
     information_publish(loop); /* or all that is not counted yet would look well */
 }
@@ -784,7 +794,7 @@ void loop_release(struct loop *loop) {
     while ((arrival = loop_next_arrival(loop)) != NULL) {
         acceptor_turn_away(loop->node, arrival);
     }
-    shard_free(loop->shard);
+    assembly_release(&loop->assembly);
     store_free(loop->store);
     pool_release(&loop->connection_pool);
     dials_release(loop);

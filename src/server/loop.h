@@ -15,7 +15,7 @@
 
 #include "base/list.h"
 #include "base/pool.h"
-#include "core/shard.h"
+#include "node/assembly.h"
 #include "server/cache_budget.h"
 #include "server/condition.h"
 #include "server/log.h"
@@ -64,7 +64,8 @@ struct loop {
     uv_timer_t housekeeping;
     uv_async_t wake;
 
-    struct shard *shard;
+    struct assembly assembly;
+    struct shard *shard; /* its core */
     struct store *store;
     struct leaf_port *port;
     struct moment moment; /* of this batch of callbacks */
@@ -102,7 +103,8 @@ struct loop {
 /* The options of the shard but for `driver` and `storage`, which the loop makes itself. The port must call loop_wake()
  * when it has completions. */
 void loop_init(struct loop *loop, struct node *node, uint32_t index, struct leaf_port *port,
-               const struct shard_options *options, struct store_options store_options);
+               const struct shard_options *options, struct front_options front_options,
+               struct store_options store_options);
 /* Starts the thread; false when there is none to be had. */
 bool loop_start(struct loop *loop);
 void loop_join(struct loop *loop);

@@ -4,7 +4,7 @@
 #ifndef GRAMME_SERVER_PASSWORD_THREAD_H
 #define GRAMME_SERVER_PASSWORD_THREAD_H
 
-#include "shared/driver.h"
+#include "front/binding/binding.h"
 
 struct loop;
 struct password_thread;
@@ -15,7 +15,7 @@ struct password_thread *password_thread_new(struct view cluster);
 void password_thread_stop(struct password_thread *passwords);
 void password_thread_free(struct password_thread *passwords);
 
-/* On the loop's thread: as shard_driver.ask_password(); what is answered later comes by password_thread_take(). */
+/* On the loop's thread: as front_driver.ask_password(); what is answered later comes by password_thread_take(). */
 enum password_outcome password_thread_ask(struct password_thread *passwords, struct loop *loop, struct view question,
                                           uint64_t token, struct buffer *ret_answer);
 /* The loop was woken: false when there is no answer for it. */

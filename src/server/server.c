@@ -382,14 +382,19 @@ static void set_sizes(struct shard_options *options, struct stage *stage) {
     }
 }
 
-/* The settings that CONFIG SET can change later. */
-static void set_live_settings(struct shard_options *options, const struct config *config) {
-    options->slow_us = config->slow_us;
-    options->slow_most = config->slow_most;
-    options->latency_threshold_ms = config->latency_threshold_ms;
-    options->script_time_limit_ms = config->script_time_limit_ms;
-    options->tracked_keys_max = config->tracked_keys_max;
-    options->notify_flags = config->notify_flags;
+static struct front_options front_options_of(const struct node *node, const struct config *config) {
+    return (struct front_options){
+        .max_pipelined = PIPELINED_MOST,
+        .max_strangers = node->max_clients / STRANGERS_DIVISOR / node->shard_count + 1,
+        .moved_port_offset = config->moved_port_offset,
+        .answers_for_cluster = config->answers_for == CONFIG_ANSWERS_FOR_CLUSTER,
+        .slow_us = config->slow_us,
+        .slow_most = config->slow_most,
+        .latency_threshold_ms = config->latency_threshold_ms,
+        .script_time_limit_ms = config->script_time_limit_ms,
+        .tracked_keys_max = config->tracked_keys_max,
+        .notify_flags = config->notify_flags,
+    };
 }
 
 /* What the store may lack, and why. */
@@ -438,18 +443,12 @@ static bool make_loops(struct stage *stage) {
         .scrub_period_ms = (uint64_t)config->scrub_period_s * 1000,
         .deadline_ms = config->deadline_ms,
         .extra_silence_ms = extra_silence_ms(),
-        .max_pipelined = PIPELINED_MOST,
         .max_requests = config->max_requests,
-        .moved_port_offset = config->moved_port_offset,
-        .max_strangers = node->max_clients / STRANGERS_DIVISOR / node->shard_count + 1,
-        .answers_for_cluster = config->answers_for == CONFIG_ANSWERS_FOR_CLUSTER,
         .auto_join = config->auto_join != 0,
-        .debug_commands = config->debug_commands,
         .background_latency_ms = config->background_latency_ms,
         .prune_pause_ms = PRUNE_PAUSE_MS,
     };
     uint64_t seeds[LIMIT_SHARDS];
-    set_live_settings(&options, config);
     set_sizes(&options, stage);
     set_losses(&options, stage);
     config_add_addresses(config, &stage->configured_addresses);
@@ -471,7 +470,8 @@ static bool make_loops(struct stage *stage) {
     ENSURE(loops != NULL);
     for (uint32_t index = 0; index < node->shard_count; index++) {
         options.seed = seeds[index];
-        loop_init(&loops[index], node, index, node_leaf_port(node->leaf, index), &options, store_options);
+        loop_init(&loops[index], node, index, node_leaf_port(node->leaf, index), &options,
+                  front_options_of(node, config), store_options);
     }
     node->store_id = stage->birth.lineage.store;
     store_birth_release(&stage->birth);

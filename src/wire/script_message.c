@@ -81,7 +81,7 @@ static void read_more(struct reader *reader, struct arena *arena, struct script_
     const bool watches_fields = (kind & WATCHES_FIELDS) != 0;
     kind &= (uint8_t)~WATCHES_FIELDS;
     message->kind = (enum script_kind)kind;
-    if (reader->failed || kind > SCRIPT_FUNCTION || count > reader_left(reader)) {
+    if (reader->failed || kind >= PROGRAM_NUMBERS || count > reader_left(reader)) {
         reader->failed = true;
         return;
     }
@@ -121,7 +121,9 @@ bool script_message_decode(struct view bytes, struct arena *arena, struct script
         message.rights = read_sized(&reader);
     }
     *ret_message = message;
-    bool is_known = message.database < DATABASE_COUNT && (message.protocol == 2 || message.protocol == 3);
+    const bool is_of_redis = message.kind <= SCRIPT_FUNCTION;
+    bool is_known =
+        message.database < DATABASE_COUNT && (!is_of_redis || message.protocol == 2 || message.protocol == 3);
     return reader_finished(&reader) && is_known && message.reporting <= SCRIPT_REPORTS_COMMANDS;
 }
 

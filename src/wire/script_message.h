@@ -25,12 +25,15 @@ struct watched_key {
     bool may_be_purged;    /* the watch no longer keeps tombstones */
 };
 
+/* The number of a program (core/api.h). These four belong to the Redis front end. */
 enum script_kind {
     SCRIPT_IN_LUA,
     SCRIPT_BATCH,    /* EXEC: the reply is an array of theirs */
     SCRIPT_COMMAND,  /* one that changes a key by what others hold */
     SCRIPT_FUNCTION, /* FCALL: the text is the name of the function */
 };
+
+enum { PROGRAM_NUMBERS = 16 };
 
 /* What the client's node wants in the script's report (wire/script_report.h). */
 enum script_reporting {

@@ -40,8 +40,9 @@ DEPENDS = {
     "wire": ["version"],
     "script": ["wire"],
     "types": ["wire", "orset", "rdb"],
-    "front": ["types", "script", "users"],
-    "shared": ["front"],
+    "api": ["wire"],
+    "front": ["api", "types", "script", "users"],
+    "shared": ["api", "types", "users"],
     "links": ["shared"],
     "replica": ["links"],
     "members": ["links"],
@@ -55,12 +56,14 @@ DEPENDS = {
     "tracking": ["coordinator"],
     "core": ["transactions", "upgrade", "tracking"],
     "store": ["shared"],
+    "node": ["front", "core"],
     "rocksdb": ["store"],
     "tls": ["base"],
-    "server": ["core", "store", "rocksdb", "tls", "http"],
+    "server": ["node", "store", "rocksdb", "tls", "http"],
     "cli": ["server"],
-    "sim": ["core", "store"],
+    "sim": ["node", "store"],
 }
+API = "core/api.h"  # a layer of its own, whose functions the core defines
 # The folders of src/core.
 ROOMS = ["shared", "links", "replica", "members", "repair", "queues", "regions", "coordinator", "queries",
          "transactions", "upgrade", "tracking"]
@@ -71,7 +74,7 @@ COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "route
                                                            "expiry_announcer", "large_reads")}
 CIRCLE_MOST = 6  # modules of one room that know each other, directly or by way of others
 PURE = ["base", "users", "http", "tree", "rdb", "ring", "version", "orset", "wire", "script", "types", "front", *ROOMS,
-        "core", "store"]
+        "api", "core", "store", "node"]
 
 PURE_HEADERS = {"endian.h", "inttypes.h", "limits.h", "stdalign.h", "stdbool.h", "stddef.h", "stdint.h", "string.h"}
 # What single layers or files may see beside those: memory, in the two layers that ask libc for it; the hash library; the
@@ -156,10 +159,14 @@ def layer_folder(root, layer):
 
 
 def layer_files(root, layer, suffixes=(".c", ".h")):
+    api = os.path.join(root, "src", API)
+    if layer == "api":
+        return [api] if ".h" in suffixes else []
     folder = layer_folder(root, layer)
     files = list(walk_files(folder, ["."], suffixes))
     if layer == "core":
-        return [path for path in files if os.path.dirname(os.path.relpath(path, folder)) == ""]
+        return [path for path in files if os.path.dirname(os.path.relpath(path, folder)) == ""
+                and os.path.normpath(path) != os.path.normpath(api)]
     return files
 
 
@@ -172,7 +179,7 @@ def include_problems(root, layer):
     for path in layer_files(root, layer):
         where = os.path.relpath(path, root)
         for line, is_system, name in includes(read_text(path)):
-            first = name.split("/")[0]
+            first = "api" if name == API else name.split("/")[0]
             if ".." in name.split("/"):
                 yield f"{where}:{line}: include by \"..\": {name}"
             elif not is_system and "/" not in name:
@@ -208,9 +215,11 @@ def first_includes(root, layer):
 
 
 def header_problems(root, layer):
+    if layer == "api":
+        return  # core/api.c includes it first
     proven = first_includes(root, layer)
     with tempfile.TemporaryDirectory() as farm:
-        for name in layers_below(layer):
+        for name in {"core" if name == "api" else name for name in layers_below(layer)}:
             os.symlink(os.path.abspath(layer_folder(root, name)), os.path.join(farm, name))
         for path in layer_files(root, layer, (".h",)):
             where = os.path.relpath(path, root)
@@ -256,11 +265,17 @@ def defined_symbols(build, layer):
     return frozenset(symbol for _, symbol in nm(build, layer, "--defined-only"))
 
 
-def symbol_problems(build, layer):
+def api_functions(root):
+    return set(re.findall(r"^\w[^(\n]*\b((?:core|execution)_\w+)\(", read_text(os.path.join(root, "src", API)), re.M))
+
+
+def symbol_problems(root, build, layer):
     if not os.path.exists(archive_path(build, layer)):
         yield f"{archive_path(build, layer)}: not built"
         return
     allowed = PURE_SYMBOLS.union(*(defined_symbols(build, name) for name in layers_below(layer)))
+    if layer == "front":
+        allowed |= api_functions(root)
     for member, symbol in sorted(set(nm(build, layer, "--undefined-only"))):
         if symbol in allowed or COMPILER_SYMBOLS.match(symbol):
             continue
@@ -321,6 +336,19 @@ def upward_problems(root, build, room):
             yield f"src/core/{room}: {header} {'compiles' if layer not in layers_below(room) else 'does not compile'}"
 
 
+def seam_problems(root, build):
+    """The core and the store cannot include a front end or Lua, and a front end can include only the core's API."""
+    for layer in [*ROOMS, "core", "store"]:
+        flags = room_flags(root, build, layer)
+        for header in ("front/front.h", "script/script.h", "lua.h"):
+            if compiles(flags, header):
+                yield f"{layer} can include {header}"
+    flags = room_flags(root, build, "front")
+    for header in (API, "core/shard.h", "shared/shard_state.h"):
+        if compiles(flags, header) != (header == API):
+            yield f"front {'cannot' if header == API else 'can'} include {header}"
+
+
 def modules_of(root, room):
     """Each header of the room, and the headers of the room that its files include. A file without a header of its own
     belongs to the one whose name its own begins with."""
@@ -359,13 +387,14 @@ def run(root, build, report, layers=tuple(DEPENDS)):
         report.check(f"includes of {layer}", include_problems(root, layer))
     check_headers(root, report, layers)
     for layer in layers:
-        if layer in PURE:
-            report.check(f"symbols of {layer}", symbol_problems(build, layer))
+        if layer in PURE and layer != "api":
+            report.check(f"symbols of {layer}", symbol_problems(root, build, layer))
             report.check(f"no writable data in {layer}", state_problems(build, layer))
 
 
 def run_programs(root, build, report):
     report.check("no mutants in what is shipped", mutant_problems(build))
+    report.check("the core and its front ends share only the API", seam_problems(root, build))
     for room in ROOMS:
         report.check(f"what lies above {room} does not compile there", upward_problems(root, build, room))
         report.check(f"few modules of {room} know each other", circle_problems(root, room))

@@ -24,6 +24,7 @@ def write(root, path, text):
 
 
 def plant_tree(root):
+    write(root, f"src/{test_layers.API}", HEADER.format("GRAMME_CORE_API_H", "api"))
     for layer in test_layers.DEPENDS:
         folder = test_layers.layer_folder("", layer)
         guard = f"GRAMME/{folder}/{layer}_H".replace("/src/", "/").replace("/", "_").upper()

@@ -211,11 +211,11 @@ static void flush_session(struct rig *rig, int number) {
     }
     if (session_wants_close(session)) {
         print_format(&rig->log, number == 0 ? "client: closed\n" : "client %d: closed\n", number);
-        shard_session_closed(rig->shard, session, rig->moment);
+        assembly_close(&rig->assembly, session, rig->moment);
         rig->sessions[number] = NULL;
         buffer_clear(replies); /* it may have been closed in the middle of one */
     } else if (session_has_more(session)) {
-        shard_session_resume(rig->shard, session, rig->moment); /* what waited may go on now */
+        assembly_resume(&rig->assembly, session, rig->moment); /* what waited may go on now */
     }
 }
 
@@ -302,7 +302,14 @@ static void start_shard(struct rig *rig, struct shard_options options) {
     assert_true(entries == NULL || summaries_apply(&summaries, buffer_view(entries)));
     options.summaries = &summaries;
     options.storage.summary_entries = entries;
-    rig->shard = shard_new(&options, rig->moment);
+    const struct front_options front = {
+        .answers_for_cluster = rig->options.answers_for_cluster,
+        .slow_us = rig->options.slow_ms != 0 ? (int64_t)rig->options.slow_ms * 1000 : -1,
+        .max_pipelined = 128,
+    };
+    const struct front_driver driver = {.self = rig, .session_wake = rig_session_wake};
+    assembly_init(&rig->assembly, &options, front, &driver, rig->moment);
+    rig->shard = rig->assembly.core;
     summaries_release(&summaries);
 }
 
@@ -343,17 +350,13 @@ static void make_shard(struct rig *rig) {
         .script_slice_us = rig->options.has_virtual_work ? 200 : 0,
         .heads_bytes = 64 * 1024,
         .scan_records = 64,
-        .answers_for_cluster = rig->options.answers_for_cluster,
         .deadline_ms = 1000,
-        .slow_us = rig->options.slow_ms != 0 ? (int64_t)rig->options.slow_ms * 1000 : -1,
-        .max_pipelined = 128,
         .max_requests = rig->options.max_requests != 0 ? rig->options.max_requests : 4096,
         .budget = rig->options.budget,
         .background_latency_ms = 50,
         .prune_pause_ms = 5000,
         .storage = disk_storage(&rig->disk),
         .driver = {.self = rig,
-                   .session_wake = rig_session_wake,
                    .link_dial = rig_link_dial,
                    .link_wake = rig_link_wake,
                    .link_close = rig_link_close,
@@ -415,11 +418,11 @@ struct rig *rig_new(struct rig_options options) {
 void rig_free(struct rig *rig) {
     for (int i = 0; i < RIG_CLIENTS; i++) {
         if (rig->sessions[i] != NULL) {
-            shard_session_closed(rig->shard, rig->sessions[i], rig->moment);
+            assembly_close(&rig->assembly, rig->sessions[i], rig->moment);
         }
         buffer_release(&rig->replies[i]);
     }
-    shard_free(rig->shard);
+    assembly_release(&rig->assembly);
     for (size_t i = 0; i < RIG_LINKS; i++) {
         if (rig->links[i].state != FAKE_FREE) {
             frame_reader_release(&rig->links[i].reader);
@@ -549,9 +552,9 @@ static void client_says(struct rig *rig, int number, const char *command) {
     step_begin(rig);
     if (rig->sessions[number] == NULL) {
         const struct client_ends ends = {"10.1.0.1:40000", "10.1.0.2:6379", 9};
-        rig->sessions[number] = shard_session_open(rig->shard, rig, &ends, rig->moment);
+        rig->sessions[number] = assembly_open(&rig->assembly, rig, &ends, rig->moment);
     }
-    shard_session_input(rig->shard, rig->sessions[number], buffer_view(&bytes), rig->moment);
+    assembly_input(&rig->assembly, rig->sessions[number], buffer_view(&bytes), rig->moment);
     step_end(rig);
     buffer_release(&bytes);
 }

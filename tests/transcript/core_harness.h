@@ -22,7 +22,7 @@
 #include "core_disk.h"
 #include "core_notation.h"
 
-#include "core/shard.h"
+#include "node/assembly.h"
 #include "repair/fence.h"
 #include "wire/exchange_message.h"
 #include "wire/fence_message.h"
@@ -88,7 +88,7 @@ struct rig_options {
     bool holds_scans;                 /* from the start: see rig.holds_scans */
     uint16_t protocol;                /* PROTOCOL_VERSION */
     bool delays_trees;                /* shard_options */
-    bool answers_for_cluster;         /* shard_options */
+    bool answers_for_cluster;         /* front_options */
     uint32_t long_write_elements;     /* 0: as in a server */
     bool has_tiny_nodes;              /* a few elements make a deep tree, and work on it takes many steps */
     bool keeps_messages;              /* in rig.sent, for real peers (core_group.h) */
@@ -149,7 +149,8 @@ struct rig {
     struct keyspace_table keyspaces;
     struct token_secrets secrets;
     struct node_id ids[RIG_MEMBERS];
-    struct shard *shard;
+    struct assembly assembly;
+    struct shard *shard; /* its core */
     struct disk disk;
     struct notation notation;
     struct fake_link links[RIG_LINKS];

@@ -218,7 +218,7 @@ static void a_full_step_leaves_requests_to_later_steps_in_order(void **state) {
         buffer_append_view(&pipeline, view_of_string(line));
     }
     prepare(rig, "PING");
-    shard_session_input(rig->shard, rig->sessions[0], buffer_view(&pipeline), rig->moment);
+    assembly_input(&rig->assembly, rig->sessions[0], buffer_view(&pipeline), rig->moment);
     assert_in_range(arena_bytes(&rig->shard->scratch), STEP_BYTES, 2 * STEP_BYTES);
     buffer_release(&pipeline);
     client_of(rig, 1, "GET i");

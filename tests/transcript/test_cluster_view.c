@@ -1,5 +1,5 @@
 /* What clients are told of the ring: CLUSTER SLOTS, SHARDS, NODES, INFO, MYID, KEYSLOT, and INFO's section, with all
- * peers there and with some down (Redis command reference; core/cluster_view.h). */
+ * peers there and with some down (Redis command reference; front/binding/cluster_replies.h). */
 #include "core_harness.h"
 
 #include <stdio.h>

@@ -1,8 +1,6 @@
 /* Links and lanes: greeting, silence, redialing, replacing (links/lane.h). A has the least id and dials everybody. */
 #include "core_harness.h"
 
-#include "core/figures.h"
-
 #include <stdio.h>
 
 static struct rig *alone(void) {
@@ -214,7 +212,7 @@ static void check_release(uint16_t protocol, struct release release, const char 
 
     struct buffer text;
     buffer_init(&text);
-    shard_information(rig->shard, VIEW("members"), &text);
+    core_describe(rig->shard, VIEW("members"), &text);
     buffer_append_view(&text, view_of("", 1));
     char expected[64];
     (void)snprintf(expected, sizeof(expected), ",version=%s\r\nmember2:", shown);

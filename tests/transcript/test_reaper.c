@@ -1,5 +1,4 @@
 /* How a tombstone goes: proofs, fences and what is refused after them (repair/reaper.h, repair/fence.h). */
-#include "core/counters.h"
 #include "core_harness.h"
 #include "repair/fence.h"
 #include "repair/reaper.h"
@@ -348,7 +347,7 @@ static uint64_t expired_at(uint32_t self, const char *before, uint32_t ms, const
     pass_ms(rig, ms);
     peer_puts(rig, from, "k", after, 0);
     disk_done(rig);
-    shard_count_keys(rig->shard, &counts);
+    core_count_keys(rig->shard, &counts);
     rig_forget(rig);
     rig_free(rig);
     return counts.expired;

@@ -32,7 +32,7 @@ static void node_free(struct rig *rig, struct memory_budget *shared) {
 
 static void send_bytes(struct rig *rig, int number, struct view bytes) {
     step_begin(rig);
-    shard_session_input(rig->shard, rig->sessions[number], bytes, rig->moment);
+    assembly_input(&rig->assembly, rig->sessions[number], bytes, rig->moment);
     step_end(rig);
 }
 
@@ -136,7 +136,7 @@ static void a_backed_up_replica_gets_only_the_writes_that_need_it(void **state) 
         const struct view words[] = {VIEW("SET "), rig_key_name(rig, "k"), VIEW(" v\r\n")};
         step_begin(rig);
         for (size_t i = 0; i < 3; i++) {
-            shard_session_input(rig->shard, rig->sessions[0], words[i], rig->moment);
+            assembly_input(&rig->assembly, rig->sessions[0], words[i], rig->moment);
         }
         int sent_count = 0;
         for (int i = 0; i < slow_count; i++) {

@@ -166,7 +166,7 @@ static void a_push_passes_many_who_waited_and_have_gone(void **state) {
     rig->disk.writes_at_once = true;
     for (int i = 0; i < GONE; i++) {
         client_of(rig, 1, "BLPOP k 0");
-        shard_session_closed(rig->shard, rig->sessions[1], rig->moment);
+        assembly_close(&rig->assembly, rig->sessions[1], rig->moment);
         rig->sessions[1] = NULL;
     }
     client_of(rig, 1, "BLPOP k 0");

@@ -1,7 +1,7 @@
 # The tests/unit/<layer>/test_<module>.c are one program, <layer>_tests, linked to their layer and those below. Each is a
 # ctest <layer>/test_<module> with the labels "unit" and <layer>. Other C files in a layer's folder help all its tests.
 
-foreach(layer base users http tree rdb ring version orset wire types script front core store sim rocksdb tls server cli)
+foreach(layer base users http tree rdb ring version orset wire types script front core store api sim rocksdb tls server cli)
     if(NOT TARGET gramme_${layer})
         continue()
     endif()
@@ -23,6 +23,9 @@ foreach(layer base users http tree rdb ring version orset wire types script fron
     test_program(${layer}_tests LIBRARIES gramme_${layer} SOURCES ${tests})
     target_sources(${layer}_tests PRIVATE ${helpers})
     target_include_directories(${layer}_tests PRIVATE ${folder})
+    if(layer STREQUAL api) # a whole node without a front end
+        target_link_libraries(api_tests PRIVATE gramme_core gramme_store)
+    endif()
     if(layer STREQUAL server) # which needs certificates too
         target_sources(${layer}_tests PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/tls/authority.c)
         target_include_directories(${layer}_tests PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/tls)

@@ -74,7 +74,7 @@ static bool needs_lost_writes(const struct shard *shard, const struct request *r
 }
 
 /* Returns false if the request has ended, because it is too late or cannot get its quorum. A script may turn out to
- * write nothing, so its nodes are counted after it has run (transactions/script.h). */
+ * write nothing, so its nodes are counted after it has run (transactions/single_key.h). */
 static bool admit(struct shard *shard, struct request *request) {
     bool is_first_round = request->write.round == 0;
     bool needs_nodes = is_first_round && !request_has(request, OPERATION_SCRIPT);

@@ -1,9 +1,6 @@
 #include "coordinator/large_reads.h"
 
 #include "coordinator/large_writes.h"
-#include "front/backlog.h"
-#include "front/postponed.h"
-#include "front/reservations.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
 
@@ -12,14 +9,15 @@ enum { POLL_MS = 1 };
 bool large_reads_may_postpone(const struct shard *shard, const struct operation *operation,
                               const struct origin *origin) {
     return operation->kind == OPERATION_READ && (operation->flags & OPERATION_WAITS) == 0 &&
-           shard->load.budget.shared != NULL && (origin->kind == ORIGIN_CLIENT || origin->may_postpone);
+           shard->load.budget.shared != NULL &&
+           (origin->kind == ORIGIN_CLIENT ? origin->client->memory != NULL : origin->may_postpone);
 }
 
 struct result large_reads_postponement(struct shard *shard, size_t bytes) {
     uint8_t *size = arena_take(&shard->scratch, VARINT_BYTES_MOST);
     return (struct result){.outcome = OUTCOME_BUSY,
                            .context = view_of(size, (size_t)(varint_store(size, bytes) - size)),
-                           .detail = VIEW(BACKLOG_FULL_ERROR)};
+                           .detail = VIEW(CLIENT_MEMORY_FULL_ERROR)};
 }
 
 size_t large_reads_postponed_bytes(const struct result *result) {
@@ -46,15 +44,16 @@ static bool is_congested(struct shard *shard, const struct source *source, size_
     return output != NULL && buffer_size(output) >= budget->transit_bytes / shard->options.shard_count;
 }
 
-static bool intercept_for_client(struct shard *shard, const struct operation *operation, uint64_t token,
+static bool intercept_for_client(struct shard *shard, const struct operation *operation, const struct origin *origin,
                                  const struct result *result) {
     const struct memory_budget *budget = shard->load.budget.shared;
+    const struct core_client *client = origin->client;
     if (result->outcome != OUTCOME_DONE ||
         (!is_large(result) && memory_budget_used(budget, MEMORY_FOR_CLIENTS) <= budget->tight_bytes) ||
-        postponed_reserve_read(shard->front, token, result->object.size, shard_now(shard))) {
+        client->memory->reserve_read(client->self, origin->token, result->object.size)) {
         return false;
     }
-    return postponed_add(shard->front, token, operation, result->object.size, shard_now(shard));
+    return client->memory->postpone(client->self, origin->token, operation, result->object.size);
 }
 
 bool large_reads_intercept(struct shard *shard, const struct operation *operation, const struct origin *origin,
@@ -63,13 +62,13 @@ bool large_reads_intercept(struct shard *shard, const struct operation *operatio
     if (postponed_bytes > 0 && origin->kind == ORIGIN_CLIENT) {
         return (large_reads_may_postpone(shard, operation, origin) ||
                 large_writes_may_postpone(shard, operation, origin)) &&
-               postponed_add(shard->front, origin->token, operation, postponed_bytes, shard_now(shard));
+               origin->client->memory->postpone(origin->client->self, origin->token, operation, postponed_bytes);
     }
     if (!large_reads_may_postpone(shard, operation, origin)) {
         return false;
     }
     if (origin->kind == ORIGIN_CLIENT) {
-        return intercept_for_client(shard, operation, origin->token, result);
+        return intercept_for_client(shard, operation, origin, result);
     }
     if (!is_large(result) || !is_congested(shard, &origin->source, result->object.size)) {
         return false;
@@ -116,14 +115,13 @@ bool large_reads_take_permit(struct shard *shard, const struct operation *operat
         *result = large_reads_postponement(shard, budget->transit_bytes);
         return false;
     }
-    large_reads_schedule_poll(shard);
+    core_poll_memory(shard);
     return true;
 }
 
 /* ---- polling ---- */
 
-void large_reads_schedule_poll(void *self) {
-    struct shard *shard = self;
+void core_poll_memory(struct shard *shard) {
     struct alarm *alarm = &shard->load.memory_poll;
     if (!timer_is_scheduled(&alarm->timer)) {
         alarm->kind = ALARM_MEMORY;
@@ -134,10 +132,9 @@ void large_reads_schedule_poll(void *self) {
 /* A deferred read may have filled this very step. */
 void large_reads_on_alarm(struct shard *shard) {
     if (load_step_is_full(shard)) {
-        large_reads_schedule_poll(shard);
+        core_poll_memory(shard);
     } else {
         memory_permit_give(shard->load.budget.shared, PERMIT_DECODE, shard);
     }
-    reservations_poll(shard->front, shard_now(shard));
-    postponed_poll(shard->front, shard_wall(shard), &shard->scratch);
+    listeners_poll_memory(shard);
 }

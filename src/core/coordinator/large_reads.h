@@ -1,6 +1,6 @@
 /* Keeps the results of clients' reads within the node's memory budget (docs/internals/memory.md). A result that does
  * not fit, here or on the way to its client, is dropped. The client's shard learns only its size, and repeats the read
- * later (front/postponed.h). */
+ * later (core/api.h). */
 #ifndef GRAMME_CORE_COORDINATOR_LARGE_READS_H
 #define GRAMME_CORE_COORDINATOR_LARGE_READS_H
 
@@ -33,8 +33,6 @@ size_t large_reads_decode_bytes(const struct shard *shard, const struct operatio
 bool large_reads_take_permit(struct shard *shard, const struct operation *operation, const struct origin *origin,
                              struct result *result);
 
-/* The front's poll_memory(). */
-void large_reads_schedule_poll(void *self);
 void large_reads_on_alarm(struct shard *shard);
 
 #endif

@@ -1,6 +1,5 @@
 #include "coordinator/large_writes.h"
 
-#include "front/postponed.h"
 #include "shared/shard_state.h"
 
 /* Delegated operations must keep their order. */
@@ -11,8 +10,11 @@ bool large_writes_may_postpone(const struct shard *shard, const struct operation
     if (!reads_key || (operation->flags & OPERATION_DELEGATED) != 0 || shard->load.budget.shared == NULL) {
         return false;
     }
-    return origin->kind == ORIGIN_CLIENT ? postponed_lacks_reservation(shard->front, origin->token)
-                                         : origin->may_postpone;
+    if (origin->kind != ORIGIN_CLIENT) {
+        return origin->may_postpone;
+    }
+    const struct core_client *client = origin->client;
+    return client->memory != NULL && client->memory->lacks_reservation(client->self, origin->token);
 }
 
 bool large_writes_is_large(const struct shard *shard, size_t bytes) {
@@ -25,5 +27,5 @@ bool large_writes_must_wait(struct shard *shard, const struct operation *operati
                             size_t bytes) {
     return large_writes_is_large(shard, bytes) && large_writes_may_postpone(shard, operation, origin) &&
            (origin->kind != ORIGIN_CLIENT ||
-            !postponed_reserve_write(shard->front, origin->token, bytes, shard_now(shard)));
+            !origin->client->memory->reserve_write(origin->client->self, origin->token, bytes));
 }

@@ -1,6 +1,6 @@
 /* Keeps short commands that meet large values, such as GETSET, LPOP, SETRANGE and scripts, within the memory budget
  * (docs/internals/memory.md). The result of a write cannot be dropped, so the write stops before it takes effect. The
- * client's shard learns its size, reserves the memory, and submits it again (front/postponed.h).
+ * client's shard learns its size, reserves the memory, and submits it again (core/api.h).
  *
  * Invariants:
  * - A postponed write has stored, leased and published nothing, and holds no lock while it waits.

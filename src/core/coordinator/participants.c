@@ -1,7 +1,6 @@
 #include "coordinator/participants.h"
 
 #include "base/decimal.h"
-#include "front/front.h"
 #include "links/addresses.h"
 
 static const struct member_index *replicas_of(const struct request *request, enum placement_kind placement,
@@ -127,7 +126,7 @@ static uint8_t *add_timing(uint8_t *to, struct view name, uint64_t us, bool is_k
 
 struct view participants_describe_timing(struct shard *shard, const struct request *request) {
     uint64_t took_us = (shard_now(shard).ns - request->begun.ns) / NS_PER_US;
-    if (took_us < front_slow_us(shard->front)) {
+    if (took_us < shard->slow_us) {
         return (struct view){0};
     }
     return participants_describe(shard, &request->quorum, request->queued_us);

@@ -6,7 +6,6 @@
 #include "coordinator/read.h"
 #include "coordinator/router.h"
 #include "coordinator/router_choice.h"
-#include "front/front.h"
 #include "links/progress.h"
 #include "replica/cache_usage.h"
 #include "replica/replica_answers.h"
@@ -113,7 +112,7 @@ static void answer(struct shard *shard, struct read_batch *batch, struct batched
     struct coordinator *coordinator = shard->coordinator;
     uint64_t took_ns = shard_now(shard).ns - batch->begun.ns;
     struct result result = {.outcome = OUTCOME_DONE, .object = blob_view(&read->object)};
-    if (took_ns / NS_PER_US >= front_slow_us(shard->front)) {
+    if (took_ns / NS_PER_US >= shard->slow_us) {
         result.detail = describe_timing(shard, batch, read);
     }
     if (shard->has_prefix_watchers) {

@@ -10,7 +10,6 @@
 #include "coordinator/relay.h"
 #include "coordinator/router_choice.h"
 #include "coordinator/write_obstacle.h"
-#include "front/front.h"
 #include "links/lane.h"
 #include "links/progress.h"
 #include "members/flush.h"
@@ -113,8 +112,7 @@ static void route_of_all(struct shard *shard, const struct operation *operation,
 /* The answer has a buffer of its own, because CLIENT UNBLOCK can start an operation that uses the shard's. */
 static void route_to_thread(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     struct buffer answer = {0};
-    bool is_known =
-        front_asked(shard->front, operation->value, shard_now(shard), shard_wall(shard), &shard->scratch, &answer);
+    bool is_known = listeners_ask(shard, operation->value, &answer);
     struct result result = {.outcome = is_known ? OUTCOME_DONE : OUTCOME_REFUSED, .object = buffer_view(&answer)};
     origin_answer(shard, origin, &result);
     buffer_release(&answer);

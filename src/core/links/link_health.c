@@ -1,6 +1,6 @@
 #include "links/link_health.h"
 
-#include "front/text.h"
+#include "wire/text.h"
 #include "links/detection.h"
 #include "shared/shard_state.h"
 

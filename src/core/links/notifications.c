@@ -1,9 +1,7 @@
 #include "links/notifications.h"
 
-#include "front/notifications.h"
 #include "links/gateway.h"
 #include "links/lane.h"
-#include "ring/page.h"
 #include "shared/shard_state.h"
 
 enum { MESSAGE_BYTES = 32 * 1024, UNSENT_BYTES_MAX = 64 * 1024 * 1024 };
@@ -47,18 +45,6 @@ static void send_to_shards(struct shard *shard, struct message_events message) {
     }
 }
 
-/* The pages in which release 0.2.0 stored large collections are no keys for clients. */
-static void deliver(struct shard *shard, const struct message_events *message) {
-    struct reader records = reader_of(message->records);
-    struct event_record record;
-    while (front_has_subscribers(shard->front) && event_records_next(&records, &record)) {
-        if (key_event_class(record.event) != 0 && !page_is(record.key)) {
-            bool is_own_slot = lanes_is_primary(shard, ring_partition_of_key(shard->ring, record.key));
-            front_notify(shard->front, message->channels, record, is_own_slot, &shard->scratch);
-        }
-    }
-}
-
 static void spread(struct shard *shard, const struct message_events *message) {
     const struct partition way = lanes_path(shard);
     const uint8_t regions = message->scope == SCOPE_CLUSTER ? ring_region_count(shard->ring) : 0;
@@ -73,7 +59,7 @@ static void spread(struct shard *shard, const struct message_events *message) {
     if (message->scope >= SCOPE_NODE) {
         send_to_shards(shard, *message);
     }
-    deliver(shard, message);
+    NOTIFY_LISTENERS(shard, on_key_events, message->records, message->channels)
 }
 
 void notifications_receive(struct shard *shard, struct view body) {

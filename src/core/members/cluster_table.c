@@ -88,7 +88,10 @@ void cluster_table_adopt(struct cluster_table *table, uint64_t version, struct v
     blob_give(&shard->blobs, &table->record);
     table->record = copy;
     table->version = version;
-    table->kind->on_adopted(shard);
+    if (table->kind->on_adopted != NULL) {
+        table->kind->on_adopted(shard);
+    }
+    NOTIFY_LISTENERS(shard, on_table, table->kind->id, version, cluster_table_contents(table))
     if (!shard_is_first(shard)) {
         return;
     }
@@ -269,6 +272,22 @@ void cluster_table_init(struct shard *shard, const struct table_kind *kind, stru
         table_changes_init(table, record_of(shard->options.table_promises, kind->id), stored.abstains_below);
         table->reported = own_progress(table);
     }
+}
+
+void cluster_tables_init_opaque(struct shard *shard) {
+    static const struct table_kind kinds[] = {{.id = TABLE_SETTINGS}, {.id = TABLE_FUNCTIONS}};
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        cluster_table_init(shard, &kinds[i], VIEW(""));
+    }
+}
+
+void core_set_table_editor(struct shard *shard, enum table_id id, table_editor *edit) {
+    shard->tables->of[id].edit = edit;
+}
+
+uint64_t core_latest_table_version(const struct shard *shard, enum table_id id) {
+    const struct cluster_table *table = &shard->tables->of[id];
+    return table->announced_version > table->version ? table->announced_version : table->version;
 }
 
 void cluster_tables_release(struct shard *shard) {

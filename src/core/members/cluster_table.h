@@ -1,5 +1,5 @@
 /* A cluster table is a byte string with a version, of which every shard of every member has a copy: the users
- * (users.h), the shared settings and the function libraries (shared_tables.h). Version 0 comes from each node's
+ * (users.h), the shared settings and the function libraries. Version 0 comes from each node's
  * configuration. The members choose every later version by Paxos (table_changes.h), and keep only the latest.
  *
  * A node's first shard stores the table, passes it to the other shards, and reports its progress to the other nodes'
@@ -19,9 +19,7 @@ enum { TABLE_RESEND_MS = 1000 }; /* until a member that has not confirmed a vers
 /* What differs between the tables. */
 struct table_kind {
     enum table_id id;
-    /* Appends the table that results from a change; or returns false, and appends the text of an error. */
-    bool (*apply)(struct view table, struct view change, struct buffer *ret_table, struct buffer *ret_problem);
-    void (*on_adopted)(struct shard *shard);
+    void (*on_adopted)(struct shard *shard); /* optional */
     /* Optional, at the first shard. Version 0 was replaced without this node's vote. */
     void (*on_first_version)(struct shard *shard);
     /* Optional, at the first shard. This node or another may have made progress. */
@@ -41,6 +39,7 @@ struct table_peer {
 struct cluster_table {
     struct shard *shard;
     const struct table_kind *kind;
+    table_editor *edit; /* NULL if no front end knows the table */
     uint64_t version;
     struct blob record;         /* an encoded table_record; for version 0, only the contents */
     uint64_t announced_version; /* the greatest that a peer has named in a handshake */
@@ -71,6 +70,8 @@ bool stored_table_decode(struct view bytes, struct stored_table *ret_stored);
 
 /* `configured` is version 0. It is copied, unless the shard's options have a stored version. */
 void cluster_table_init(struct shard *shard, const struct table_kind *kind, struct view configured);
+/* For the tables whose contents mean nothing to the core. Unlike the users, they delay no handshake and no start. */
+void cluster_tables_init_opaque(struct shard *shard);
 /* Valid until the shard adopts another version. */
 struct view cluster_table_contents(const struct cluster_table *table);
 /* Appends a message with the table. */

@@ -1,6 +1,6 @@
 #include "members/findings.h"
 
-#include "front/text.h"
+#include "wire/text.h"
 #include "links/addresses.h"
 #include "links/detection.h"
 #include "members/member_records.h"

@@ -152,44 +152,6 @@ void keyspaces_begin(struct shard *shard, const struct operation *operation, con
 
 /* ---- for those who look ---- */
 
-static void describe_number(struct buffer *reply, struct view name, uint64_t number) {
-    resp_write_bulk(reply, name);
-    resp_write_integer(reply, (int64_t)number);
-}
-
-static void describe(const struct keyspace *keyspace, int protocol, struct buffer *reply) {
-    size_t region_options = region_options_are_default(&keyspace->regions) ? 0 : REGION_OPTION_COUNT;
-    resp_write_map(reply, (keyspace_limits_memory(keyspace) ? 9 : 7) + region_options, protocol);
-    resp_write_bulk(reply, VIEW("prefix"));
-    resp_write_bulk(reply, view_of(keyspace->prefix, keyspace->prefix_bytes));
-    describe_number(reply, VIEW("read-quorum"), keyspace->read_quorum);
-    describe_number(reply, VIEW("write-quorum"), keyspace->write_quorum);
-    describe_number(reply, VIEW("primary-read-quorum"), keyspace->primary_read_quorum);
-    describe_number(reply, VIEW("primary-write-quorum"), keyspace->primary_write_quorum);
-    resp_write_bulk(reply, VIEW("conflict"));
-    resp_write_bulk(reply, view_of_string(conflict_names[keyspace->conflict]));
-    resp_write_bulk(reply, VIEW("durability"));
-    resp_write_bulk(reply, view_of_string(durability_names[keyspace->durability]));
-    if (keyspace_limits_memory(keyspace)) {
-        describe_number(reply, VIEW("maxmemory"), keyspace->max_bytes);
-        resp_write_bulk(reply, VIEW("maxmemory-policy"));
-        resp_write_bulk(reply, view_of_string(policy_names[keyspace->policy]));
-    }
-    for (size_t option = 0; option < region_options; option++) {
-        resp_write_bulk(reply, view_of_string(region_option_names[option]));
-        resp_write_bulk(reply, view_of_string(region_option_text(&keyspace->regions, option)));
-    }
-}
-
-void keyspaces_describe(const struct shard *shard, int protocol, struct buffer *reply) {
-    const struct keyspace_table *table = shard->options.keyspaces;
-    resp_write_array(reply, table->count + 1);
-    resp_write_integer(reply, (int64_t)table->version);
-    for (size_t index = 0; index < table->count; index++) {
-        describe(&table->keyspaces[index], protocol, reply);
-    }
-}
-
 void keyspaces_figures(const struct shard *shard, const struct figure_list *list) {
     const struct keyspace_table *table = shard->options.keyspaces;
     const struct keyspace *usual = &table->keyspaces[0];

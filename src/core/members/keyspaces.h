@@ -44,8 +44,6 @@ bool keyspaces_are_later(const struct shard *shard, uint64_t version, struct dig
 void keyspaces_receive(struct shard *shard, struct view body);
 /* Adds this table's message for one that has an earlier version. */
 void keyspaces_tell(struct shard *shard, struct buffer *output);
-/* GRAMME.KEYSPACES: appends the whole reply. */
-void keyspaces_describe(const struct shard *shard, int protocol, struct buffer *reply);
 
 /* For people and for monitoring. */
 void keyspaces_figures(const struct shard *shard, const struct figure_list *list);

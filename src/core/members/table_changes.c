@@ -221,8 +221,10 @@ static bool apply(struct cluster_table *table, const struct table_change *change
     bool is_done = change->is_renewal;
     if (is_done) {
         buffer_append_view(&contents, cluster_table_contents(table));
+    } else if (table->edit == NULL) {
+        buffer_append_view(problem, VIEW("ERR this node cannot change that table"));
     } else {
-        is_done = table->kind->apply(cluster_table_contents(table), blob_view(&change->change), &contents, problem);
+        is_done = table->edit(cluster_table_contents(table), blob_view(&change->change), &contents, problem);
     }
     if (is_done) {
         append_voters(table->shard, &voters);

@@ -1,7 +1,6 @@
 #include "members/users.h"
 
 #include "base/mutant.h"
-#include "front/front.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
 #include "users/table.h"
@@ -12,13 +11,12 @@ struct view users_table(const struct shard *shard) {
 
 static void on_adopted(struct shard *shard) {
     shard_trace_peer(shard, TRACE_USERS, shard->self, NULL);
-    front_take_users(shard->front, shard->users->table->version, users_table(shard));
 }
 
 /* With `is_new` the clients must go. Without it, a majority has confirmed the table. */
 static void on_notice(struct shard *shard, const struct table_progress *notice) {
     if (notice->is_new) {
-        front_send_away(shard->front);
+        listeners_revoke_users(shard);
     }
     shard->users->is_confirmed = !notice->is_new;
 }
@@ -78,7 +76,6 @@ static void try_to_open(struct shard *shard) {
 
 static const struct table_kind users_kind = {
     .id = TABLE_USERS,
-    .apply = users_apply,
     .on_adopted = on_adopted,
     .on_first_version = on_first_version,
     .on_progress = try_to_open,
@@ -88,6 +85,7 @@ static const struct table_kind users_kind = {
 void users_init(struct shard *shard) {
     struct users *users = shard->users;
     cluster_table_init(shard, &users_kind, shard->options.users);
+    core_set_table_editor(shard, TABLE_USERS, users_apply);
     users->table = &shard->tables->of[TABLE_USERS];
     bool may_be_revoked = users->table->version > 0 || (shard->options.users.size > 0 && shard->options.log_is_kept &&
                                                         lanes_awaited_members(shard) > 2);

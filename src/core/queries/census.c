@@ -3,7 +3,7 @@
 #include "base/mutant.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/router.h"
-#include "front/threads.h"
+#include "wire/thread_question.h"
 #include "links/gateway.h"
 #include "links/lane.h"
 #include "queries/commit_polls.h"
@@ -571,7 +571,7 @@ static void answer_question(struct shard *shard, const struct share_ask *ask, co
     } else if (is_known && ask->text.data[0] == THREAD_COMMITS) {
         commit_polls_report(shard, view_slice(ask->text, 1, ask->text.size - 1), &answer);
     } else if (is_known) {
-        is_known = front_asked(shard->front, ask->text, shard_now(shard), shard_wall(shard), &shard->scratch, &answer);
+        is_known = listeners_ask(shard, ask->text, &answer);
     }
     buffer_clear(&shard->encoded);
     write_sized(&shard->encoded, buffer_view(&answer));

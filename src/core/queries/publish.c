@@ -1,6 +1,5 @@
 #include "queries/publish.h"
 
-#include "front/front.h"
 #include "links/gateway.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
@@ -51,8 +50,7 @@ static void tell_shards(struct shard *shard, const struct message_publish *messa
     }
 }
 
-void publish_spread(void *self, bool is_sharded, struct view channel, struct view payload) {
-    struct shard *shard = self;
+void core_publish(struct shard *shard, bool is_sharded, struct view channel, struct view payload) {
     struct message_publish message = {.is_sharded = is_sharded, .channel = channel, .payload = payload};
     shard->publish->spread++;
     if (shard_is_first(shard)) {
@@ -64,8 +62,8 @@ void publish_spread(void *self, bool is_sharded, struct view channel, struct vie
     }
 }
 
-void publish_show(void *self, uint32_t to_shard, struct view line) {
-    message_encode_publish(mail_output(self, to_shard), MESSAGE_SHOWN, &(struct message_publish){.payload = line});
+void core_send_note(struct shard *shard, uint32_t to_shard, struct view note) {
+    message_encode_publish(mail_output(shard, to_shard), MESSAGE_SHOWN, &(struct message_publish){.payload = note});
 }
 
 void publish_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
@@ -75,10 +73,10 @@ void publish_receive(struct shard *shard, const struct source *source, uint8_t k
         return;
     }
     if (kind == MESSAGE_SHOWN) {
-        front_shown(shard->front, source->shard, message.payload);
+        NOTIFY_LISTENERS(shard, on_note, source->shard, message.payload)
         return;
     }
-    (void)front_deliver(shard->front, message.is_sharded, message.channel, message.payload);
+    NOTIFY_LISTENERS(shard, on_published, message.is_sharded, message.channel, message.payload)
     if (kind == MESSAGE_PUBLISH && shard_is_first(shard)) {
         if (is_mail) {
             tell_other_regions(shard, &message);

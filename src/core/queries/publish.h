@@ -27,10 +27,6 @@ struct publish {
     uint64_t dropped; /* first shards: once for each member that was not told */
 };
 
-/* The front's: what listens at this shard has been told already. */
-void publish_spread(void *shard, bool is_sharded, struct view channel, struct view payload);
-/* The same: what clients see by MONITOR, from shard to shard of this node. */
-void publish_show(void *shard, uint32_t to_shard, struct view line);
 /* MESSAGE_PUBLISH, MESSAGE_PUBLISHED and MESSAGE_SHOWN. */
 void publish_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
 

@@ -2,7 +2,7 @@
 
 #include "base/mutant.h"
 #include "coordinator/region_choice.h"
-#include "front/threads.h"
+#include "wire/thread_question.h"
 #include "queries/census.h"
 #include "regions/shipping.h"
 #include "wire/wait_message.h"

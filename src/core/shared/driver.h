@@ -4,7 +4,7 @@
 
 #include "base/buffer.h"
 #include "base/identity.h"
-#include "front/driver_requests.h"
+#include "core/api.h"
 #include "ring/keyspace.h"
 #include "ring/ring.h"
 #include "ring/unsynced_keys.h"
@@ -16,7 +16,6 @@
 #include "version/token.h"
 
 struct link;
-struct session;
 struct shard;
 
 /* Which of a node's shards a partition belongs to: the order of the partitions is scattered (Knuth's multiplicative
@@ -26,24 +25,9 @@ static inline uint32_t partition_shard(struct partition partition, uint32_t shar
     return (uint32_t)((uint64_t)scattered * shard_count >> 32);
 }
 
-struct moment {
-    struct instant now;
-    struct wall_time wall;
-};
-
-enum password_outcome {
-    PASSWORD_ANSWERED, /* appended */
-    PASSWORD_LATER,    /* by shard_password_answered() in a later step */
-    PASSWORD_BUSY      /* too many wait */
-};
-
 /* What the shard asks of its driver. */
 struct shard_driver {
     void *self;
-    /* The session has output, or wants to be closed: flush by the end of the turn. */
-    void (*session_wake)(void *self, struct session *session);
-    /* See struct front_port. May be NULL. */
-    enum client_presence (*session_presence)(void *self, const struct session *session);
     /* Connect to a peer's address, which is valid during the call: answered by shard_link_connected() or
      * shard_link_closed(). */
     void (*link_dial)(void *self, struct link *link, const char *address);
@@ -53,30 +37,10 @@ struct shard_driver {
     void (*link_close)(void *self, struct link *link);
     /* There is mail for another shard of this node: deliver by the end of the turn. */
     void (*mail_wake)(void *self, uint32_t to_shard);
-    /* CONFIG GET: see front_port. NULL: nothing to tell. */
-    void (*configuration)(void *self, void (*emit)(void *context, struct view name, struct view value), void *context);
-    /* CONFIG REWRITE: see front_port. NULL: there is no file. */
-    const char *(*rewrite)(void *self, struct view settings);
-    /* CONFIG SET: see front_port. NULL: there are no such files. */
-    const char *(*renew)(void *self);
-    /* DEBUG SLEEP: this thread does nothing for so long. NULL: it cannot. */
-    void (*sleep)(void *self, uint64_t ms);
     /* The time as it is, not as it was when the step began: for what may take long within one. NULL: it never does. */
     struct instant (*clock)(void *self);
-    /* Appends "name:value\r\n" lines that only the driver knows (memory, cpu, uptime) to INFO's section. NULL: none. */
-    void (*information)(void *self, struct view section, struct buffer *text);
-    /* Returns an error for the client, or returns NULL and calls shard_backup_done() in a later step. It is NULL if the
-     * driver has nothing to copy. */
-    const char *(*backup)(void *self, enum backup_kind kind, struct view argument, uint64_t token);
-    /* A question about a password (users/password.h), which takes its time. NULL: passwords cost nothing here. */
-    enum password_outcome (*ask_password)(void *self, struct view question, uint64_t token, struct buffer *ret_answer);
-    /* Random bytes that nobody can guess. NULL: the shard's own will do. */
-    void (*draw)(void *self, uint8_t *ret_bytes, size_t size);
     /* The step is about to take this much more scratch memory, so caches should give way. May be NULL. */
     void (*make_room)(void *self, size_t bytes);
-    /* redis.log(): see front_port. NULL: there is no log. */
-    void (*script_log)(int level, struct view text);
-    void (*flush_log)(const struct flush_report *report); /* NULL: there is no log */
     /* What happened, for checkers and people (shared/trace.h). NULL: nobody listens. */
     void (*trace)(void *self, const struct trace_record *record);
     /* Records of single keys (stamped, stored, repaired, second round) are wanted too, not only those of peers. */
@@ -140,20 +104,9 @@ struct shard_options {
     uint32_t scan_records;        /* that background work reads at once */
     uint32_t first_knock_ms; /* until it contacts a member that has not connected since the start; 0: KNOCK_LEAST_MS */
     uint32_t deadline_ms;
-    uint32_t extra_silence_ms; /* added to the silence after which a peer is unreachable; only tests set it */
-    uint32_t max_pipelined;
-    uint32_t moved_port_offset; /* front_options */
-    bool answers_for_cluster;   /* the same */
-    uint32_t max_strangers;     /* the same */
-    int64_t slow_us;            /* the same */
-    uint32_t slow_most;
-    uint32_t latency_threshold_ms;
-    uint32_t notify_flags;         /* `notify-keyspace-events`, until CONFIG SET changes it */
-    uint32_t script_time_limit_ms; /* until CONFIG SET changes it; 0: none */
-    uint32_t tracked_keys_max;     /* likewise */
-    uint32_t script_slice_us;      /* that a transaction works before others get a turn; 0: the default */
-    bool auto_join;                /* members/auto_join.h */
-    bool debug_commands;
+    uint32_t extra_silence_ms;      /* added to the silence after which a peer is unreachable; only tests set it */
+    uint32_t script_slice_us;       /* that a transaction works before others get a turn; 0: the default */
+    bool auto_join;                 /* members/auto_join.h */
     struct budget budget;           /* all zeros: that of a node without a memory limit */
     uint32_t max_requests;          /* operations under way at once; past it, BUSY (shared/load.h) */
     uint64_t prune_pause_ms;        /* between passes over a partition for the sake of vectors */

@@ -2,8 +2,7 @@
 #ifndef GRAMME_CORE_SHARED_ORIGIN_H
 #define GRAMME_CORE_SHARED_ORIGIN_H
 
-#include "ring/ring.h"
-#include "wire/operation.h"
+#include "core/api.h"
 
 struct lane;
 struct shard;
@@ -21,7 +20,7 @@ struct source {
 enum origin_kind {
     ORIGIN_MESSAGE,       /* another node, or another shard of this node */
     ORIGIN_NOBODY,        /* the result is not needed */
-    ORIGIN_CLIENT,        /* a client's session */
+    ORIGIN_CLIENT,        /* a front end (core/api.h) */
     ORIGIN_RELAY,         /* a forwarded operation that this node coordinates after all (coordinator/router.h) */
     ORIGIN_CENSUS,        /* a cluster-wide scan (queries/census.h) */
     ORIGIN_TRANSACTION,   /* transactions/transactions.h */
@@ -39,9 +38,10 @@ enum origin_kind {
 
 struct origin {
     enum origin_kind kind;
-    bool may_postpone;    /* MESSAGE: coordinator/large_reads.h */
-    struct source source; /* of ORIGIN_MESSAGE; otherwise zero */
-    uint64_t token;       /* identifies the operation to its sender */
+    bool may_postpone;                /* MESSAGE: coordinator/large_reads.h */
+    struct source source;             /* of ORIGIN_MESSAGE; otherwise zero */
+    const struct core_client *client; /* of ORIGIN_CLIENT */
+    uint64_t token;                   /* identifies the operation to its sender */
 };
 
 /* Delivers the result. The origin may start further operations before this returns. */

@@ -13,6 +13,7 @@
 #include "shared/alarm.h"
 #include "shared/driver.h"
 #include "shared/floor.h"
+#include "shared/listeners.h"
 #include "shared/load.h"
 #include "shared/origin.h"
 #include "version/clock.h"
@@ -53,7 +54,7 @@ struct shard_calls {
     void (*settle)(struct shard *shard, const struct operation *operation, const struct origin *origin);
     /* A key of an atomic batch no longer waits, or its deadline has passed. */
     void (*atomic_batch_continues)(struct shard *shard, uint64_t id, bool is_overdue);
-    /* Applies a script to a batch's draft, and frees the memory of that batch's scripts (transactions/script.h). */
+    /* Applies a script to a batch's draft, and frees the memory of that batch's scripts (transactions/single_key.h). */
     bool (*apply_script)(struct shard *shard, struct request *request, const struct copy *copy, struct draft *draft,
                          struct result *ret_result);
     void (*scripts_ended)(struct shard *shard);
@@ -85,8 +86,6 @@ struct shard_calls {
     void (*convert)(struct shard *shard, struct partition partition, struct view key);
     /* `options.keyspaces` has been replaced. */
     void (*keyspaces_changed)(struct shard *shard);
-    /* The front has new shared settings (front/shared_settings.h). */
-    void (*settings_changed)(struct shard *shard);
     /* A record has changed while there is an expiry queue (replica/expiry_queue.h). */
     void (*expiry_changed)(struct shard *shard, struct partition partition, struct view key,
                            const struct object *before, struct view encoded);
@@ -119,7 +118,9 @@ struct shard {
     uint64_t next_request;
     uint16_t run_tag; /* of the actors that are drawn here */
 
-    struct front *front;
+    struct listeners listeners;
+    uint64_t slow_us; /* these two: core_set_time_limits() */
+    uint32_t program_ms;
     struct mailbox mailboxes[LIMIT_SHARDS];
 
     struct peer *peers;                          /* by member, this node's own unused */
@@ -189,7 +190,6 @@ struct shard {
     struct waits *waits;
     struct held_replies *held_replies;
     struct item_leases *item_leases;
-    struct scripting *scripting; /* whose command is running */
     struct runners *runners;
     struct atomic_batches *atomic_batches;
     struct bundle *bundle;

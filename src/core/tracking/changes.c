@@ -66,7 +66,8 @@ static void add_write(struct shard *shard, const struct message_tracking *report
 static void send_change(struct shard *shard, struct timer *timer) {
     struct tracking_changes *changes = &shard->tracking->changes;
     struct change *change = CONTAINER_OF(timer, struct change, timer);
-    front_broadcast(shard->front, blob_view(&change->key), change->has_several_versions ? 0 : change->writer);
+    shard->listeners.cache->broadcast(shard->listeners.cache->self, blob_view(&change->key),
+                                      change->has_several_versions ? 0 : change->writer);
     if (list_node_linked(&change->write)) {
         list_remove(&change->write);
     }
@@ -79,7 +80,7 @@ static void send_change(struct shard *shard, struct timer *timer) {
 /* Any number of nodes may report an expiry, so it always waits for the whole time. */
 void tracking_changes_add(struct shard *shard, const struct message_tracking *report) {
     if (shard->tracking->changes.bytes >= WAITING_BYTES_MAX) {
-        front_broadcast(shard->front, report->bytes, 0);
+        shard->listeners.cache->broadcast(shard->listeners.cache->self, report->bytes, 0);
     } else if (report->verb == TRACKING_STORED) {
         add_write(shard, report);
     } else {

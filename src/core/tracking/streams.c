@@ -114,10 +114,10 @@ static void fail(struct shard *shard, struct stream *stream) {
     shard->tracking->streams.failures++;
     close_stream(shard, stream, true);
     if ((failed.id & FOR_REDIRECTS) != 0) {
-        front_redirect_lost(shard->front, address_of(&failed), 0);
+        shard->listeners.cache->redirect_lost(shard->listeners.cache->self, address_of(&failed), 0);
     } else {
-        front_flush_caches(shard->front, (failed.watches > 0 ? FLUSH_READERS : 0U) |
-                                             (failed.subscription == SUBSCRIBED ? FLUSH_SUBSCRIBERS : 0U));
+        caches_flush(shard, (failed.watches > 0 ? FLUSH_READERS : 0U) |
+                                (failed.subscription == SUBSCRIBED ? FLUSH_SUBSCRIBERS : 0U));
     }
 }
 
@@ -190,7 +190,7 @@ static bool is_in_regions(const struct shard *shard, struct member_index member,
 static void send_all_prefixes(struct shard *shard, struct stream *stream) {
     struct map_cursor cursor = {0};
     struct map_node *node;
-    while ((node = map_each(&front_prefixes(shard->front)->prefixes, &cursor)) != NULL) {
+    while ((node = map_each(&caches_prefixes(shard)->prefixes, &cursor)) != NULL) {
         const struct view prefix = CONTAINER_OF(node, struct prefix, node)->text;
         request(shard, stream, (struct message_tracking){.verb = TRACKING_SUBSCRIBE, .bytes = prefix});
     }
@@ -218,13 +218,13 @@ void tracking_streams_subscribe(struct shard *shard, struct view prefix) {
             request(shard, stream, (struct message_tracking){.verb = TRACKING_SUBSCRIBE, .bytes = prefix});
         }
     }
-    if (front_prefixes(shard->front)->prefixes.size == 1) {
+    if (caches_prefixes(shard)->prefixes.size == 1) {
         subscribe_where_missing(shard, regions_read(shard), SUBSCRIBED);
     }
 }
 
 void tracking_streams_unsubscribe(struct shard *shard, struct view prefix) {
-    const bool is_last = front_prefixes(shard->front)->prefixes.size == 1;
+    const bool is_last = caches_prefixes(shard)->prefixes.size == 1;
     struct map_cursor cursor = {0};
     struct stream *stream;
     while ((stream = each_stream(shard, &cursor)) != NULL) {
@@ -281,7 +281,7 @@ static void take_pong(struct shard *shard, struct stream *stream, uint64_t ticke
     stream->confirmed = ticket;
     if (stream->subscription == SUBSCRIBING_LATE && ticket >= stream->requested) {
         stream->subscription = SUBSCRIBED;
-        front_flush_caches(shard->front, FLUSH_SUBSCRIBERS);
+        caches_flush(shard, FLUSH_SUBSCRIBERS);
     }
 }
 
@@ -293,9 +293,10 @@ void tracking_streams_receive(struct shard *shard, const struct message_tracking
     if (message->verb == TRACKING_RESET || (message->number != stream->received++ && !MUTANT(TRACKING_IGNORES_GAP))) {
         fail(shard, stream);
     } else if (message->verb == TRACKING_CHANGED) {
-        stream->watches -= front_key_changed(shard->front, message->value, message->id) ? 1 : 0;
+        stream->watches -=
+            shard->listeners.cache->key_changed(shard->listeners.cache->self, message->value, message->id) ? 1 : 0;
     } else if (message->verb == TRACKING_GONE) {
-        front_redirect_lost(shard->front, message->from, message->id);
+        shard->listeners.cache->redirect_lost(shard->listeners.cache->self, message->from, message->id);
     } else if (message->verb == TRACKING_PONG) {
         take_pong(shard, stream, message->id);
     } else {
@@ -316,12 +317,12 @@ static bool has_failed(const struct shard *shard, const struct stream *stream, u
 }
 
 static bool is_needed(const struct shard *shard, const struct stream *stream) {
-    return (stream->id & FOR_REDIRECTS) != 0 ? front_has_redirects(shard->front)
+    return (stream->id & FOR_REDIRECTS) != 0 ? shard->listeners.cache->has_redirects(shard->listeners.cache->self)
                                              : stream->watches > 0 || stream->subscription != UNSUBSCRIBED;
 }
 
 void tracking_streams_tick(struct shard *shard) {
-    const uint32_t regions = front_prefixes(shard->front) != NULL ? regions_read(shard) : 0;
+    const uint32_t regions = caches_prefixes(shard) != NULL ? regions_read(shard) : 0;
     struct map_cursor cursor = {0};
     struct stream *stream;
     while ((stream = each_stream(shard, &cursor)) != NULL) {
@@ -336,7 +337,7 @@ void tracking_streams_tick(struct shard *shard) {
     }
     /* Clients may have read from a region whose subscription was never confirmed. */
     if (regions != 0 && (shard->tracking->streams.subscribed_regions & ~regions) != 0) {
-        front_flush_caches(shard->front, FLUSH_SUBSCRIBERS);
+        caches_flush(shard, FLUSH_SUBSCRIBERS);
     }
     shard->tracking->streams.subscribed_regions = regions;
     subscribe_where_missing(shard, regions, SUBSCRIBING_LATE);

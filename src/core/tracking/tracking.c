@@ -41,51 +41,43 @@ void tracking_release(struct shard *shard) {
     }
 }
 
-/* ---- the front's port ---- */
+/* ---- core/api.h ---- */
 
-static uint64_t port_watch(void *self, struct view key, uint64_t watch, uint64_t version) {
-    return tracking_streams_watch(self, key, watch, version);
+void core_set_cache_listener(struct shard *shard, const struct cache_listener *listener) {
+    ENSURE(shard->listeners.cache == NULL);
+    shard->listeners.cache = listener;
 }
 
-static void port_unwatch(void *self, uint64_t stream, uint64_t key_hash, uint64_t watch) {
-    tracking_streams_unwatch(self, stream, key_hash, watch);
+uint64_t core_watch(struct shard *shard, struct view key, uint64_t watch, uint64_t version) {
+    return tracking_streams_watch(shard, key, watch, version);
 }
 
-static void port_subscribe(void *self, struct view prefix) {
-    tracking_streams_subscribe(started(self), prefix);
+void core_unwatch(struct shard *shard, uint64_t stream, uint64_t key_hash, uint64_t watch) {
+    tracking_streams_unwatch(shard, stream, key_hash, watch);
 }
 
-static void port_unsubscribe(void *self, struct view prefix) {
-    tracking_streams_unsubscribe(self, prefix);
+void core_subscribe(struct shard *shard, struct view prefix) {
+    tracking_streams_subscribe(started(shard), prefix);
 }
 
-static bool port_find_client(void *self, uint64_t client) {
-    return tracking_streams_find_client(started(self), client);
+void core_unsubscribe(struct shard *shard, struct view prefix) {
+    tracking_streams_unsubscribe(shard, prefix);
 }
 
-static void port_redirect(void *self, uint64_t client, struct view keys) {
-    tracking_streams_redirect(self, client, keys);
+bool core_find_client(struct shard *shard, uint64_t client) {
+    return tracking_streams_find_client(started(shard), client);
 }
 
-static void port_sync(void *self, uint64_t token) {
-    struct shard *shard = started(self);
+void core_redirect(struct shard *shard, uint64_t client, struct view keys) {
+    tracking_streams_redirect(shard, client, keys);
+}
+
+void core_sync_caches(struct shard *shard, uint64_t token) {
+    (void)started(shard);
     buffer_append(&shard->tracking->syncs, &(struct sync){.token = token}, sizeof(struct sync));
     shard->tracking->new_syncs++;
     tracking_streams_ask_for_confirmation(shard);
     transport_wake_at(shard, shard_now(shard));
-}
-
-const struct tracking_port *tracking_port(void) {
-    static const struct tracking_port port = {
-        .watch = port_watch,
-        .unwatch = port_unwatch,
-        .subscribe = port_subscribe,
-        .unsubscribe = port_unsubscribe,
-        .find_client = port_find_client,
-        .redirect = port_redirect,
-        .sync = port_sync,
-    };
-    return &port;
 }
 
 /* ---- messages ---- */
@@ -100,7 +92,8 @@ static void dispatch(struct shard *shard, const struct message_tracking *message
 
 void tracking_receive(struct shard *shard, struct view body) {
     struct message_tracking message;
-    if (!message_decode_tracking(body, &message) || !transport_is_own_node(shard, message.to)) {
+    if (shard->listeners.cache == NULL || !message_decode_tracking(body, &message) ||
+        !transport_is_own_node(shard, message.to)) {
         return;
     }
     if (message.to.value == transport_own_address(shard).value) {
@@ -145,8 +138,7 @@ static void complete_syncs(struct shard *shard) {
             return;
         }
         buffer_consume(&tracking->syncs, sizeof(first));
-        front_complete(shard->front, first.token, &(struct result){.outcome = OUTCOME_DONE}, shard_now(shard),
-                       shard_wall(shard), &shard->scratch);
+        shard->listeners.cache->synced(shard->listeners.cache->self, first.token);
     }
 }
 
@@ -154,7 +146,7 @@ void tracking_settle(struct shard *shard) {
     struct tracking *tracking = shard->tracking;
     if (tracking->flushes_seen != shard->floor.rises) {
         tracking->flushes_seen = shard->floor.rises;
-        front_flush_caches(shard->front, FLUSH_ALL_TRACKING);
+        caches_flush(shard, FLUSH_ALL_TRACKING);
         watchers_reset(shard);
     }
     timers_cancel(&shard->timers, &tracking->alarm.timer);
@@ -163,7 +155,7 @@ void tracking_settle(struct shard *shard) {
         deliver_loopback(shard);
         tracking_changes_send_due(shard);
         complete_syncs(shard);
-        front_send_invalidations(shard->front);
+        shard->listeners.cache->send(shard->listeners.cache->self);
     } while (buffer_size(&tracking->loopback) > 0);
 }
 
@@ -171,7 +163,7 @@ void tracking_tick(struct shard *shard) {
     if (shard->tracking != NULL) {
         watchers_tick(shard);
         tracking_streams_tick(shard);
-        front_tracking_tick(shard->front, shard_wall(shard));
+        shard->listeners.cache->tick(shard->listeners.cache->self);
         tracking_settle(shard);
     }
 }

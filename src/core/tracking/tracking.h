@@ -1,6 +1,6 @@
 /* Client-side caching across the cluster (docs/internals/tracking.md, models/tracking.pml).
  *
- *     front --port--> streams.h <==== transport.h ====> watchers.h <-- every change of a replica's copy
+ *     front ---API--> streams.h <==== transport.h ====> watchers.h <-- every change of a replica's copy
  *       ^                 |
  *       +--- changes.h <--+  BCAST only
  *
@@ -11,7 +11,6 @@
 
 #include "shared/shard_state.h"
 
-const struct tracking_port *tracking_port(void);
 /* A shard that is being freed sends nothing for the sessions that it closes. */
 void tracking_stop(struct shard *shard);
 void tracking_release(struct shard *shard);

@@ -2,7 +2,6 @@
 #ifndef GRAMME_CORE_TRACKING_TRACKING_STATE_H
 #define GRAMME_CORE_TRACKING_TRACKING_STATE_H
 
-#include "front/tracking/port.h"
 #include "shared/shard_state.h"
 
 /* The end that serves a stream waits longer, so that a redirection has stopped before its target is flushed. */
@@ -62,6 +61,15 @@ struct tracking {
     struct tracking_changes changes;
     struct tracking_expiries expiries;
 };
+
+static inline void caches_flush(const struct shard *shard, unsigned scopes) {
+    shard->listeners.cache->flush(shard->listeners.cache->self, scopes);
+}
+
+/* NULL if no client has subscribed to a prefix. */
+static inline const struct prefix_table *caches_prefixes(const struct shard *shard) {
+    return shard->listeners.cache->prefixes(shard->listeners.cache->self);
+}
 
 /* A replica that refuses writes would not notice that its keys change. */
 static inline bool shard_can_watch(const struct shard *shard) {

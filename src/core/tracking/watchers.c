@@ -262,7 +262,7 @@ static void close_watcher(struct shard *shard, struct watcher *watcher, bool has
         free_prefix(shard, CONTAINER_OF(list_first(&watcher->prefixes), struct watched_prefix, link));
     }
     if (has_failed && watcher->has_redirects) {
-        front_flush_caches(shard->front, FLUSH_REDIRECT_TARGETS);
+        caches_flush(shard, FLUSH_REDIRECT_TARGETS);
     }
     map_remove(&watchers_of(shard)->by_stream, &watcher->node);
     list_push_back(&watchers_of(shard)->closed, &watcher->closed);
@@ -312,9 +312,10 @@ static struct watcher *watcher_for(struct shard *shard, const struct message_tra
 }
 
 static void serve_redirect(struct shard *shard, struct watcher *watcher, const struct message_tracking *message) {
-    const bool is_found = message->verb == TRACKING_FIND
-                              ? front_accept_redirect(shard->front, message->id)
-                              : front_deliver_invalidation(shard->front, message->id, message->bytes);
+    const bool is_found =
+        message->verb == TRACKING_FIND
+            ? shard->listeners.cache->accept_redirect(shard->listeners.cache->self, message->id)
+            : shard->listeners.cache->deliver(shard->listeners.cache->self, message->id, message->bytes);
     watcher->has_redirects = true;
     if (!is_found) {
         send_to(shard, watcher, (struct message_tracking){.verb = TRACKING_GONE, .id = message->id});

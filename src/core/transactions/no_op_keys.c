@@ -9,7 +9,7 @@
 enum { KEYS_AT_ONCE = 256 };
 
 bool no_op_keys_find(struct shard *shard, struct transaction *transaction) {
-    const struct scripting_key *key = transaction_run_scripting(transaction)->run.first_key;
+    const struct execution_key *key = transaction_run_execution(transaction)->run.first_key;
     for (; shipping_is_on(shard) && key != NULL; key = key->next) {
         const struct operation write = {.kind = OPERATION_PUT, .key = key->key};
         if (key->has_no_op) {

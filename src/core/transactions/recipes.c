@@ -1,9 +1,36 @@
 #include "transactions/recipes.h"
 
 #include "coordinator/apply_collection.h"
+#include "coordinator/operation_events.h"
+#include "replica/collections.h"
+#include "shared/shard_state.h"
+#include "transactions/transfer.h"
+#include "transactions/transfer_sources.h"
 #include "types/bounded_source.h"
+#include "types/element_cost.h"
+#include "types/recipe.h"
+#include "wire/limit_errors.h"
 #include "wire/restore_message.h"
 #include "wire/transfer_message.h"
+
+struct recipe_budget {
+    size_t cost_max; /* of listed_element_cost(), for the elements that it reads, and again for those that it writes */
+    size_t written_max; /* elements */
+};
+
+enum recipe_end {
+    RECIPE_REPLIES, /* it has nothing to store: the command only reads, or has failed */
+    RECIPE_WRITES,
+    RECIPE_TOO_LARGE,
+    RECIPE_MISSES_NODES, /* `failed` is set in the trees of some sources */
+};
+
+/* Both live in the environment's arena. */
+struct recipe_result {
+    struct view reply;
+    enum reason reason;     /* if the reply is an error */
+    struct operation write; /* WRITES: replaces the operation's key */
+};
 
 struct following {
     const struct recipe *recipe;
@@ -113,9 +140,10 @@ static enum recipe_end follow(struct following *following, const struct operatio
     return RECIPE_WRITES;
 }
 
-enum recipe_end recipes_follow(const struct operation *operation, const struct recipe *recipe,
-                               const struct draft *const *sources, const struct apply_env *env,
-                               struct recipe_budget budget, struct recipe_result *ret_result) {
+/* `sources` has one copy for each source of the recipe. The environment's own trees are not used. */
+static enum recipe_end recipes_follow(const struct operation *operation, const struct recipe *recipe,
+                                      const struct draft *const *sources, const struct apply_env *env,
+                                      struct recipe_budget budget, struct recipe_result *ret_result) {
     struct following following = {
         .recipe = recipe,
         .copies = sources,
@@ -127,4 +155,122 @@ enum recipe_end recipes_follow(const struct operation *operation, const struct r
     buffer_release(&following.reply);
     buffer_release(&following.elements);
     return end;
+}
+
+/* ---- within a run ---- */
+
+#define TOO_FEW_TO_TRANSFER                                                                                            \
+    "NOREPLICAS too few of the destination's own replicas are reachable to write a large collection; nothing was done"
+
+static struct result replied(struct view reply) {
+    return (struct result){.outcome = OUTCOME_DONE, .object = reply};
+}
+
+static struct recipe_budget one_step_budget(const struct shard *shard) {
+    const struct budget *budget = &shard->load.budget;
+    size_t affordable = budget->command_bytes / element_cost(ELEMENTS_WRITTEN, 1, 0);
+    size_t cost_max = budget->command_bytes / element_cost(ELEMENTS_COMBINED, 1, 0) * ELEMENT_COST_BYTES;
+    return (struct recipe_budget){
+        .cost_max = LIMIT_RESTORED_BYTES + (cost_max < budget->reply_bytes ? cost_max : budget->reply_bytes),
+        .written_max = affordable < RECIPE_ONE_STEP_ELEMENTS_MAX ? affordable : RECIPE_ONE_STEP_ELEMENTS_MAX,
+    };
+}
+
+/* The run goes on as if the key had been written. The transaction writes it afterwards, with a transfer. */
+static struct result leave_to_transfer(struct execution *execution, const struct operation *operation,
+                                       const struct recipe *recipe) {
+    struct operation *transfer = &execution->run.transfer;
+    if (execution->run.steps == STEPS_ELSEWHERE) {
+        (void)execution_refuse(execution, REASON_NEEDS_STEPS, VIEW(LIMIT_ERROR_NEEDS_STEPS));
+    } else if (recipe->source_count > LIMIT_TRANSACTION_KEYS) {
+        (void)execution_refuse(execution, REASON_LIMIT, VIEW(LIMIT_ERROR_TRANSFER_KEYS));
+    } else {
+        *transfer = *operation;
+        transfer->key = arena_copy(&execution->memory, operation->key);
+        transfer->value = arena_copy(&execution->memory, operation->value);
+        const struct key_events events =
+            operation_events(&execution_find_key(execution, operation->key)->copy.object, operation, OUTCOME_DONE,
+                             &(struct effect){.kind = EFFECT_COLLECTION}, execution->run.job.wall);
+        run_events_add(&execution->events, operation->event, &events, operation->key);
+    }
+    return replied(VIEW(":1\r\n"));
+}
+
+/* NULL if the run has ended. */
+static const struct draft **lock_sources(struct execution *execution, const struct recipe *recipe, bool is_read) {
+    const struct draft **copies =
+        ARENA_ARRAY(workspace_arena(&execution->workspace), const struct draft *, recipe->source_count);
+    if (!execution_find_keys(execution, recipe->sources, recipe->source_count)) {
+        (void)execution_wait(execution);
+    }
+    for (size_t i = 0; i < recipe->source_count && execution_goes_on(execution); i++) {
+        struct execution_key *source = execution_lock_key(execution, recipe->sources[i]);
+        if (source != NULL) {
+            source->access |= is_read ? ACCESS_READ : 0;
+            copies[i] = &source->copy;
+        }
+        if (source != NULL && (execution->events.flags & NOTIFY_KEY_MISS) != 0 &&
+            !object_has_live(&source->copy.object, execution->run.job.wall)) {
+            run_events_add(&execution->events, KEY_EVENT_NONE, &(struct key_events){1, {KEY_EVENT_KEYMISS}},
+                           source->key);
+        }
+    }
+    return execution_goes_on(execution) ? copies : NULL;
+}
+
+static bool fetch_nodes_of_sources(struct execution *execution, const struct recipe *recipe, uint32_t attempts) {
+    const struct execution_job *job = &execution->run.job;
+    for (size_t i = 0; i < recipe->source_count; i++) {
+        struct execution_key *source = execution_find_key(execution, recipe->sources[i]);
+        if (source->copy.trees->failed != NULL) {
+            job->host->want_nodes(job->self, source, attempts);
+        }
+    }
+    return execution_wait(execution);
+}
+
+static struct result write_result_of_recipe(struct execution *execution, const struct recipe_result *result) {
+    struct result written = execution_apply_to_key(execution, &result->write);
+    bool has_failed = written.outcome == OUTCOME_REFUSED ||
+                      ((result->write.flags & OPERATION_ON_TYPE) != 0 && view_starts_with(written.object, VIEW("-")));
+    return has_failed ? written : replied(result->reply);
+}
+
+struct result execution_run_recipe(struct execution *execution, const struct operation *operation) {
+    struct shard *shard = execution->shard;
+    const struct recipe recipe = recipe_decode(operation->value, workspace_arena(&execution->workspace));
+    const struct execution_key *key = execution_lock_key(execution, operation->key);
+    const struct draft **sources = lock_sources(execution, &recipe, operation->kind == OPERATION_READ);
+    if (key == NULL || sources == NULL) {
+        return execution_abandoned();
+    }
+    if ((operation->flags & OPERATION_IF_ABSENT) != 0 && object_has_live(&key->copy.object, execution->run.job.wall)) {
+        return replied(VIEW(":0\r\n"));
+    }
+    bool is_alone = execution->run.steps != STEPS_NEVER && collections_use_trees(shard);
+    bool is_readable = recipe.source_count == 0 ||
+                       transfer_sources_seem_readable(shard, &recipe, part_count(sources[0]->object.collection));
+    bool may_transfer = is_alone && transfer_is_possible(shard, operation->key);
+    const struct recipe_budget small = {2 * shard->options.tree_step_bytes, RECIPE_ONE_STEP_ELEMENTS_MAX};
+    const struct recipe_budget budget = may_transfer && is_readable ? small : one_step_budget(shard);
+    const struct apply_env env = execution_env(execution, key, &execution->run.rng);
+    struct recipe_result result;
+    enum recipe_end end = recipes_follow(operation, &recipe, sources, &env, budget, &result);
+    for (uint32_t attempts = 0; end == RECIPE_MISSES_NODES; attempts++) {
+        if (!fetch_nodes_of_sources(execution, &recipe, attempts)) {
+            return execution_abandoned();
+        }
+        end = recipes_follow(operation, &recipe, sources, &env, budget, &result);
+    }
+    if (end != RECIPE_TOO_LARGE) {
+        return end == RECIPE_WRITES
+                   ? write_result_of_recipe(execution, &result)
+                   : (struct result){.outcome = OUTCOME_DONE, .reason = result.reason, .object = result.reply};
+    }
+    if (may_transfer) {
+        return leave_to_transfer(execution, operation, &recipe);
+    }
+    (void)execution_refuse(execution, is_alone ? REASON_NONE : REASON_LIMIT,
+                           is_alone ? VIEW(TOO_FEW_TO_TRANSFER) : VIEW(LIMIT_ERROR_ONE_STEP));
+    return execution_abandoned();
 }

@@ -1,8 +1,6 @@
 #include "transactions/runners.h"
 
 #include "base/fiber.h"
-#include "front/front.h"
-#include "script/script.h"
 #include "shared/shard_state.h"
 #include "wire/limit_errors.h"
 
@@ -18,11 +16,10 @@ enum {
     /* Using a key costs far more than in Redis, so each key adds this to the time limit. The memory limit bounds the
      * number of keys. */
     US_PER_KEY = 500,
-    /* SCRIPT KILL spares the ordinary scripts that happen to be suspended. */
-    KILLABLE_AFTER_MS = 10,
+    /* An ordinary program that happens to be suspended is not long. */
+    LONG_RUN_MS = 10,
 };
 
-#define KILLED_ERROR "ERR Script killed by user with SCRIPT KILL..."
 #define CROWDED_ERROR                                                                                                  \
     "BUSY the scripts and transactions that are running together need more memory than script-memory-limit allows; "   \
     "nothing was written. Retry shortly"
@@ -31,6 +28,15 @@ void runners_init(struct shard *shard) {
     list_init(&shard->runners->idle);
     list_init(&shard->runners->busy);
     pool_init(&shard->runners->pool, sizeof(struct runner), 4);
+}
+
+void core_add_program(struct shard *shard, const struct program *program) {
+    struct runners *runners = shard->runners;
+    ENSURE(runners->program_count < FRONT_ENDS_MAX && program->numbers >> PROGRAM_NUMBERS == 0);
+    for (uint32_t slot = 0; slot < runners->program_count; slot++) {
+        ENSURE((runners->programs[slot]->numbers & program->numbers) == 0);
+    }
+    runners->programs[runners->program_count++] = program;
 }
 
 static void count_bytes(struct runner *runner, size_t bytes) {
@@ -47,7 +53,7 @@ static void free_runner(struct runner *runner) {
     bool has_returned = fiber_resume(runner->fiber);
     ENSURE(has_returned);
     fiber_free(runner->fiber);
-    scripting_release(&runner->scripting);
+    execution_release(&runner->execution);
     count_bytes(runner, 0);
     pool_give(&runner->shard->runners->pool, runner);
 }
@@ -59,12 +65,12 @@ void runners_release(struct shard *shard) {
         free_runner(CONTAINER_OF(node, struct runner, link));
     }
     pool_release(&shard->runners->pool);
-    scripting_release(&shard->runners->lone);
+    execution_release(&shard->runners->lone);
 }
 
 /* ---- time ---- */
 
-uint64_t runners_clock(struct shard *shard) {
+uint64_t core_work_clock(struct shard *shard) {
     if (shard->options.driver.clock != NULL) {
         return shard_clock(shard).ns;
     }
@@ -76,35 +82,16 @@ uint64_t runners_slice_ns(const struct shard *shard) {
     return (shard->options.script_slice_us != 0 ? shard->options.script_slice_us : SLICE_US) * NS_PER_US;
 }
 
-static bool is_killable(const struct runner *runner, bool as_function) {
-    const struct scripting_run *run = &runner->scripting.run;
-    return run->has_lua && (run->function_call != NULL) == as_function &&
-           runner->ran_ns >= KILLABLE_AFTER_MS * NS_PER_MS;
-}
-
-const struct script_message *runners_long_function(const struct shard *shard, uint64_t *ret_ran_ms) {
+void core_visit_long_runs(struct shard *shard, const struct program *program,
+                          const char *(*visit)(void *context, void *state, uint64_t ran_ms), void *context) {
     const struct list *busy = &shard->runners->busy;
-    for (struct list_node *node = list_first(busy); node != NULL; node = list_next(busy, node)) {
-        const struct runner *runner = CONTAINER_OF(node, struct runner, link);
-        if (is_killable(runner, true)) {
-            *ret_ran_ms = runner->ran_ns / NS_PER_MS;
-            return runner->scripting.run.function_call;
-        }
-    }
-    return NULL;
-}
-
-bool runners_kill_scripts(struct shard *shard, bool of_functions) {
-    const struct list *busy = &shard->runners->busy;
-    bool has_killed = false;
     for (struct list_node *node = list_first(busy); node != NULL; node = list_next(busy, node)) {
         struct runner *runner = CONTAINER_OF(node, struct runner, link);
-        if (is_killable(runner, of_functions)) {
-            runner->error = runner->error != NULL ? runner->error : KILLED_ERROR;
-            has_killed = true;
+        if (runner->execution.run.program == program && runner->ran_ns >= LONG_RUN_MS * NS_PER_MS) {
+            const char *error = visit(context, runner->execution.run.state, runner->ran_ns / NS_PER_MS);
+            runner->error = runner->error != NULL ? runner->error : error;
         }
     }
-    return has_killed;
 }
 
 /* ---- inside the fiber ---- */
@@ -128,7 +115,7 @@ bool runner_suspend(struct runner *runner) {
 }
 
 bool runner_poll(struct runner *runner) {
-    if (runners_clock(runner->shard) >= runner->slice_end_ns) {
+    if (core_work_clock(runner->shard) >= runner->slice_end_ns) {
         return runner_suspend(runner);
     }
     return !runner->is_abandoned && runner->error == NULL;
@@ -163,14 +150,14 @@ struct runner *runner_take(struct shard *shard, void (*job)(void *argument)) {
 
 static void check_limits(struct runner *runner) {
     const struct shard *shard = runner->shard;
-    uint64_t limit_ms = front_script_time_limit_ms(shard->front);
+    uint64_t limit_ms = shard->program_ms;
     size_t bytes_max = shard->load.budget.transaction_bytes;
-    count_bytes(runner, scripting_bytes(&runner->scripting));
+    count_bytes(runner, execution_bytes(&runner->execution));
     if (runner->error != NULL) {
         return;
     }
     if (limit_ms != 0 &&
-        runner->ran_ns > limit_ms * NS_PER_MS + runner->scripting.run.key_count * US_PER_KEY * NS_PER_US) {
+        runner->ran_ns > limit_ms * NS_PER_MS + runner->execution.run.key_count * US_PER_KEY * NS_PER_US) {
         runner->error = LIMIT_ERROR_TRANSACTION_TIME;
         runner->reason = REASON_LIMIT;
     } else if (runner->bytes > SMALL_JOB_BYTES &&
@@ -183,11 +170,11 @@ static void check_limits(struct runner *runner) {
 
 uint64_t runner_resume(struct runner *runner, uint64_t slice_end_ns) {
     ENSURE(runner->state == RUNNER_SUSPENDED);
-    uint64_t began_ns = runners_clock(runner->shard);
+    uint64_t began_ns = core_work_clock(runner->shard);
     runner->state = RUNNER_RUNNING;
     runner->slice_end_ns = slice_end_ns;
     (void)fiber_resume(runner->fiber);
-    uint64_t took_ns = runners_clock(runner->shard) - began_ns;
+    uint64_t took_ns = core_work_clock(runner->shard) - began_ns;
     runner->ran_ns += took_ns < SLICE_CHARGED_MS_MAX * NS_PER_MS ? took_ns : SLICE_CHARGED_MS_MAX * NS_PER_MS;
     if (runner->state == RUNNER_SUSPENDED) {
         check_limits(runner);
@@ -205,13 +192,12 @@ void runner_abandon(struct runner *runner) {
 /* The runner that was used last is taken first, because it has most likely compiled the next script. */
 void runner_give(struct runner *runner) {
     struct runners *runners = runner->shard->runners;
-    const struct scripts *scripts = runner->scripting.scripts;
     ENSURE(runner->state == RUNNER_FINISHED);
     list_remove(&runner->link);
-    scripting_forget(&runner->scripting);
+    execution_forget(&runner->execution);
     count_bytes(runner, 0);
     runner->state = RUNNER_IDLE;
-    count_bytes(runner, scripts != NULL ? scripts_bytes(scripts) : 0);
+    count_bytes(runner, execution_idle_bytes(&runner->execution));
     if (runners->idle_count == IDLE_RUNNERS_MAX || (runners->idle_count > 0 && runners->idle_bytes > IDLE_BYTES_MAX)) {
         free_runner(runner);
         return;

@@ -1,5 +1,5 @@
-/* A runner is what one script or batch of a transaction needs in order to be suspended: a C stack (base/fiber.h), a Lua
- * state, and a session for its commands. Runners are pooled, so the scripts that they have compiled are used again.
+/* A runner is what a transaction's program needs in order to be suspended: a C stack (base/fiber.h) and the program's
+ * state. Runners are pooled, so that a program can reuse what it has prepared, such as compiled scripts.
  *
  *     IDLE --runner_take()--> SUSPENDED <--runner_resume()--> RUNNING --its job returns--> FINISHED
  *      ^                          |                                                            |
@@ -12,7 +12,7 @@
 
 #include "base/list.h"
 #include "base/pool.h"
-#include "transactions/scripting.h"
+#include "transactions/execution.h"
 
 enum runner_state { RUNNER_IDLE, RUNNER_SUSPENDED, RUNNER_RUNNING, RUNNER_FINISHED };
 
@@ -20,7 +20,7 @@ struct runner {
     struct list_node link;
     struct shard *shard;
     struct fiber *fiber;
-    struct scripting scripting;
+    struct execution execution;
     enum runner_state state;
     void (*job)(void *argument); /* NULL tells the fiber to return */
     void *argument;
@@ -33,28 +33,24 @@ struct runner {
 };
 
 struct runners {
-    struct scripting lone; /* for scripts on one key, which are never suspended (script.h) */
+    const struct program *programs[FRONT_ENDS_MAX];
+    uint32_t program_count;
+    struct execution lone; /* for programs on one key, which are never suspended (single_key.h) */
     struct list idle;
     struct list busy;
     uint32_t idle_count;
     struct pool pool;
     size_t busy_bytes;
-    size_t idle_bytes;   /* of their Lua states */
-    uint64_t virtual_ns; /* see runners_clock() */
+    size_t idle_bytes;   /* of their programs' states */
+    uint64_t virtual_ns; /* see core_work_clock() */
 };
 
 void runners_init(struct shard *shard);
 /* All runners must be idle. */
 void runners_release(struct shard *shard);
 
-/* Measures work within a step. In virtual time each reading stands for a few microseconds of work. */
-uint64_t runners_clock(struct shard *shard);
 /* How long a transaction works before other clients get a turn. */
 uint64_t runners_slice_ns(const struct shard *shard);
-/* Ends the scripts, or the functions, that have run for long, and returns whether there were any. */
-bool runners_kill_scripts(struct shard *shard, bool of_functions);
-/* The call of a function that has run for long, or NULL. It is valid during this step. */
-const struct script_message *runners_long_function(const struct shard *shard, uint64_t *ret_ran_ms);
 
 /* NULL if too many are busy. The job starts at the first runner_resume(). */
 struct runner *runner_take(struct shard *shard, void (*job)(void *argument));

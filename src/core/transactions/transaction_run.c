@@ -13,7 +13,7 @@ enum { LOADS_PER_POLL = 16 };
 
 /* Everything here lives in the runner's memory. */
 struct used_key {
-    struct scripting_key key;
+    struct execution_key key;
     struct transaction_run *run;
     struct transaction_key *locked;
     struct part_env trees;
@@ -26,7 +26,7 @@ struct transaction_run {
     struct shard *shard;
     struct transaction *transaction;
     struct runner *runner;
-    struct scripting_host host;
+    struct execution_host host;
     struct script_message message;
     enum run_state state;
     struct used_key *missing;         /* the keys whose nodes must be fetched */
@@ -36,7 +36,7 @@ struct transaction_run {
     bool has_missed; /* a node, so that some key may have a list of wanted ones */
 };
 
-static struct used_key *used_key_of(struct scripting_key *key) {
+static struct used_key *used_key_of(struct execution_key *key) {
     return CONTAINER_OF(key, struct used_key, key);
 }
 
@@ -44,7 +44,7 @@ static struct used_key *used_key_of(struct scripting_key *key) {
 
 static enum forest_status load_node(void *self, uint64_t generation, struct tree_node_id id, struct view *ret_node) {
     struct used_key *used = self;
-    struct arena *arena = workspace_arena(&used->run->runner->scripting.workspace);
+    struct arena *arena = workspace_arena(&used->run->runner->execution.workspace);
     ENSURE(generation == used->nodes.part->generation);
     enum forest_status status = locked_nodes_load(used->run->shard, &used->nodes, id, arena, ret_node);
     used->run->has_missed = used->run->has_missed || status == FOREST_WAITING;
@@ -67,11 +67,11 @@ static bool was_flushed(struct shard *shard, struct view key, const struct objec
 
 static struct used_key *use_key(struct transaction_run *run, struct transaction_key *locked) {
     struct shard *shard = run->shard;
-    struct scripting *scripting = &run->runner->scripting;
+    struct execution *execution = &run->runner->execution;
     const struct view name = blob_view(&locked->name);
     struct object object;
-    const struct held_message held = transaction_key_decode(locked, &scripting->memory, &object);
-    struct used_key *used = ARENA_ARRAY(&scripting->memory, struct used_key, 1);
+    const struct held_message held = transaction_key_decode(locked, &execution->memory, &object);
+    struct used_key *used = ARENA_ARRAY(&execution->memory, struct used_key, 1);
     *used = (struct used_key){
         .key = {.key = name,
                 .copy = {.object = object,
@@ -97,12 +97,12 @@ static struct used_key *use_key(struct transaction_run *run, struct transaction_
                   .is_local = node_id_equal(locked->holder, ring_member(shard->ring, shard->self)->id) &&
                               shard_of_partition(shard, locked->partition) == shard->options.shard_index},
     };
-    scripting_add_key(scripting, &used->key);
+    execution_add_key(execution, &used->key);
     run->state = was_flushed(shard, name, &object) ? RUN_MET_FLUSH : run->state;
     return used;
 }
 
-static struct scripting_key *find_key(void *self, struct view name) {
+static struct execution_key *find_key(void *self, struct view name) {
     struct transaction_run *run = self;
     struct transaction_key *key = transaction_keys_add(run->shard, run->transaction, &run->transaction->keys, name);
     if (key->state != KEY_HELD) {
@@ -121,7 +121,7 @@ static bool find_answer(void *self, struct view name, struct view *ret_answer) {
     return question->state == KEY_HELD;
 }
 
-static void want_nodes(void *self, struct scripting_key *key, uint32_t attempts) {
+static void want_nodes(void *self, struct execution_key *key, uint32_t attempts) {
     struct transaction_run *run = self;
     struct used_key *used = used_key_of(key);
     used->is_damaged = orset_status(used->trees.failed) != FOREST_WAITING;
@@ -145,8 +145,8 @@ static bool poll(void *self, const char **ret_error) {
 
 /* Returns false if the run must end. */
 static bool prepare_key(struct transaction_run *run, struct used_key *used) {
-    const struct scripting_key *key = &used->key;
-    struct arena *arena = workspace_arena(&run->runner->scripting.workspace);
+    const struct execution_key *key = &used->key;
+    struct arena *arena = workspace_arena(&run->runner->execution.workspace);
     for (uint32_t attempts = 0;
          !transaction_commit_prepare_key(run->shard, used->locked, &key->before.object, &key->copy, arena);
          attempts++) {
@@ -160,7 +160,7 @@ static bool prepare_key(struct transaction_run *run, struct used_key *used) {
 
 static bool prepare_commit(struct transaction_run *run) {
     transaction_commit_plan(run->shard, run->transaction);
-    for (struct scripting_key *key = run->runner->scripting.run.first_key; key != NULL; key = key->next) {
+    for (struct execution_key *key = run->runner->execution.run.first_key; key != NULL; key = key->next) {
         if (buffer_size(key->changes) > 0 && !prepare_key(run, used_key_of(key))) {
             return false;
         }
@@ -170,8 +170,8 @@ static bool prepare_commit(struct transaction_run *run) {
 
 static void run_job(void *argument) {
     struct transaction_run *run = argument;
-    bool is_done =
-        scripting_run(&run->runner->scripting) == SCRIPTING_DONE && run->state == RUN_SUSPENDED && prepare_commit(run);
+    bool is_done = execution_run_program(&run->runner->execution) == EXECUTION_DONE && run->state == RUN_SUSPENDED &&
+                   prepare_commit(run);
     if (run->state == RUN_SUSPENDED) {
         run->state = is_done ? RUN_FINISHED : RUN_REFUSED;
     }
@@ -184,21 +184,21 @@ bool transaction_run_begin(struct shard *shard, struct transaction *transaction)
     if (runner == NULL) {
         return false;
     }
-    struct scripting *scripting = &runner->scripting;
-    struct transaction_run *run = ARENA_ARRAY(&scripting->memory, struct transaction_run, 1);
+    struct execution *execution = &runner->execution;
+    struct transaction_run *run = ARENA_ARRAY(&execution->memory, struct transaction_run, 1);
     *run = (struct transaction_run){.shard = shard,
                                     .transaction = transaction,
                                     .runner = runner,
                                     .host = {find_key, find_answer, want_nodes, wait_for_answers, poll}};
-    bool is_valid = transaction_decode_message(&transaction->operation, &scripting->memory, &run->message);
+    bool is_valid = transaction_decode_message(&transaction->operation, &execution->memory, &run->message);
     ENSURE(is_valid);
-    const struct scripting_job job = {.operation = &transaction->operation,
+    const struct execution_job job = {.operation = &transaction->operation,
                                       .message = &run->message,
                                       .wall = transaction->chance.wall,
                                       .seed = transaction->chance.seed,
                                       .host = &run->host,
                                       .self = run};
-    scripting_begin(shard, scripting, &job);
+    execution_begin(shard, execution, &job);
     runner->argument = run;
     transaction->run = run;
     return true;
@@ -222,7 +222,7 @@ static void fetch_nodes(struct shard *shard, struct transaction *transaction, st
 
 static void ask_cluster(struct shard *shard, struct transaction *transaction, struct transaction_key *question) {
     struct operation operation = {.kind = OPERATION_LIST, .value = blob_view(&question->name)};
-    (void)scripting_question_decode(blob_view(&question->name), &operation);
+    (void)execution_question_decode(blob_view(&question->name), &operation);
     operation.deadline_ms = transaction_left_ms(shard, transaction);
     question->state = KEY_ASKED;
     transaction->awaited++;
@@ -242,9 +242,9 @@ static void send_requests(struct shard *shard, struct transaction_run *run) {
 enum run_state transaction_run_resume(struct shard *shard, struct transaction *transaction, uint64_t slice_end_ns) {
     struct transaction_run *run = transaction->run;
     struct runner *runner = run->runner;
-    struct scripting *scripting = &runner->scripting;
+    struct execution *execution = &runner->execution;
     if (runner->state == RUNNER_SUSPENDED) {
-        scripting->run.read_bytes = transaction->read_bytes + run->node_bytes;
+        execution->run.read_bytes = transaction->read_bytes + run->node_bytes;
         const uint64_t run_ns = runner_resume(runner, slice_end_ns);
         transaction->leases.run_ns += run_ns;
         transaction->leases.work += (uint32_t)(run_ns / WORK_UNIT_NS);
@@ -253,23 +253,23 @@ enum run_state transaction_run_resume(struct shard *shard, struct transaction *t
         send_requests(shard, run);
         return RUN_SUSPENDED;
     }
-    if (run->state != RUN_MET_FLUSH && runner->error != NULL && buffer_size(&scripting->refusal) == 0) {
-        buffer_append_view(&scripting->refusal, view_of_string(runner->error));
+    if (run->state != RUN_MET_FLUSH && runner->error != NULL && buffer_size(&execution->refusal) == 0) {
+        buffer_append_view(&execution->refusal, view_of_string(runner->error));
         run->state = RUN_REFUSED;
     }
     if (runner->error != NULL) {
-        scripting->run.reason = runner->reason;
+        execution->run.reason = runner->reason;
     }
     return run->state;
 }
 
-const struct scripting *transaction_run_scripting(const struct transaction *transaction) {
-    return &transaction->run->runner->scripting;
+const struct execution *transaction_run_execution(const struct transaction *transaction) {
+    return &transaction->run->runner->execution;
 }
 
 void transaction_run_take_nodes(struct transaction_key *key, struct view answer) {
     struct transaction_run *run = key->used->run;
-    locked_nodes_take(&key->used->nodes, answer, &run->runner->scripting.memory);
+    locked_nodes_take(&key->used->nodes, answer, &run->runner->execution.memory);
     run->node_bytes += answer.size;
 }
 
@@ -280,7 +280,7 @@ void transaction_run_end(struct transaction *transaction) {
     }
     struct runner *runner = run->runner;
     runner_abandon(runner);
-    for (struct scripting_key *key = runner->scripting.run.first_key; run->has_missed && key != NULL; key = key->next) {
+    for (struct execution_key *key = runner->execution.run.first_key; run->has_missed && key != NULL; key = key->next) {
         locked_nodes_release(&used_key_of(key)->nodes);
     }
     transaction->run = NULL;

@@ -7,7 +7,7 @@
 #ifndef GRAMME_CORE_TRANSACTIONS_TRANSACTION_RUN_H
 #define GRAMME_CORE_TRANSACTIONS_TRANSACTION_RUN_H
 
-#include "transactions/scripting.h"
+#include "transactions/execution.h"
 #include "transactions/transaction_keys.h"
 
 enum run_state {
@@ -22,7 +22,7 @@ bool transaction_run_begin(struct shard *shard, struct transaction *transaction)
 /* Once the run has ended, this only returns its state. */
 enum run_state transaction_run_resume(struct shard *shard, struct transaction *transaction, uint64_t slice_end_ns);
 /* Has the reply or the refusal of a run that has ended. */
-const struct scripting *transaction_run_scripting(const struct transaction *transaction);
+const struct execution *transaction_run_execution(const struct transaction *transaction);
 /* Takes the answer for a key that was KEY_FETCHING. */
 void transaction_run_take_nodes(struct transaction_key *key, struct view answer);
 /* Stops the run if there is one, and frees its copies. The transaction must await no answer for it. */

@@ -17,7 +17,7 @@
 #include "transactions/lock_leases.h"
 #include "transactions/no_op_keys.h"
 #include "transactions/runners.h"
-#include "transactions/script.h"
+#include "transactions/single_key.h"
 #include "transactions/transaction_commit.h"
 #include "transactions/transaction_run.h"
 #include "transactions/transfer.h"
@@ -133,7 +133,7 @@ static void forget_thread_answers(struct shard *shard, struct transaction *trans
          node = list_next(&transaction->questions, node)) {
         struct transaction_key *question = CONTAINER_OF(node, struct transaction_key, link);
         struct operation operation;
-        if (scripting_question_decode(blob_view(&question->name), &operation)) {
+        if (execution_question_decode(blob_view(&question->name), &operation)) {
             transaction_key_keep_read(shard, question, (struct view){0});
             question->state = KEY_FREE;
         }
@@ -194,7 +194,7 @@ static void publish_events(struct shard *shard, const struct transaction *transa
 
 static void end_done(struct shard *shard, struct transaction *transaction) {
     publish_events(shard, transaction);
-    scripting_publish(shard, blob_view(&transaction->published));
+    publish_committed(shard, blob_view(&transaction->published));
     end_with(shard, transaction, OUTCOME_DONE, (struct view){0});
 }
 
@@ -344,28 +344,28 @@ static void begin_transfer(struct shard *shard, struct transaction *transaction,
 }
 
 static void finish_run(struct shard *shard, struct transaction *transaction) {
-    const struct scripting *scripting = transaction_run_scripting(transaction);
-    const size_t bytes = script_large_bytes(shard, scripting, &transaction->operation);
+    const struct execution *execution = transaction_run_execution(transaction);
+    const size_t bytes = execution_large_bytes(shard, execution, &transaction->operation);
     if (large_writes_must_wait(shard, &transaction->operation, &transaction->origin, bytes)) {
         transaction->postponed_bytes = bytes;
         end_with(shard, transaction, OUTCOME_BUSY, (struct view){0});
         return;
     }
     blob_give(&shard->blobs, &transaction->reply);
-    transaction->reply = blob_copy(&shard->blobs, buffer_view(&scripting->reply));
+    transaction->reply = blob_copy(&shard->blobs, buffer_view(&execution->reply));
     if (!no_op_keys_find(shard, transaction)) {
         end_with(shard, transaction, OUTCOME_NOREPLICAS, VIEW(WRITE_SCOPE_REFUSAL));
         return;
     }
     blob_give(&shard->blobs, &transaction->events);
-    transaction->events = blob_copy(&shard->blobs, buffer_view(&scripting->events.records));
-    if (scripting->run.transfer.kind != 0) {
-        begin_transfer(shard, transaction, &scripting->run.transfer);
+    transaction->events = blob_copy(&shard->blobs, buffer_view(&execution->events.records));
+    if (execution->run.transfer.kind != 0) {
+        begin_transfer(shard, transaction, &execution->run.transfer);
         return;
     }
     drop_transfer(transaction); /* of an earlier attempt, when the source was larger */
-    transaction->published = blob_copy(&shard->blobs, buffer_view(&scripting->published));
-    if (scripting->run.logged_bytes == 0) {
+    transaction->published = blob_copy(&shard->blobs, buffer_view(&execution->published));
+    if (execution->run.logged_bytes == 0) {
         end_done(shard, transaction);
     } else {
         transaction_run_end(transaction);
@@ -376,8 +376,8 @@ static void finish_run(struct shard *shard, struct transaction *transaction) {
 /* ---- running ---- */
 
 static bool must_await_backup(const struct shard *shard, struct transaction *transaction) {
-    const struct scripting *scripting = transaction_run_scripting(transaction);
-    return (scripting->run.logged_bytes > 0 || scripting->run.transfer.kind != 0) &&
+    const struct execution *execution = transaction_run_execution(transaction);
+    return (execution->run.logged_bytes > 0 || execution->run.transfer.kind != 0) &&
            commit_pause_holds_back(shard, transaction);
 }
 
@@ -392,7 +392,7 @@ static void run(struct shard *shard, struct transaction *transaction, uint64_t s
     /* A short run waits for a backup without its locks, so that it holds up no other command. */
     const bool awaits_backup = state == RUN_FINISHED && must_await_backup(shard, transaction);
     if (state == RUN_REFUSED) {
-        end_with_result(shard, transaction, scripting_refusal(transaction_run_scripting(transaction)));
+        end_with_result(shard, transaction, execution_refusal(transaction_run_execution(transaction)));
     } else if (state == RUN_MET_FLUSH || (awaits_backup && !transaction->leases.is_long)) {
         rest_and_restart(shard, transaction);
     } else if (state == RUN_FINISHED && (awaits_backup || lock_leases_are_being_renewed(transaction) ||
@@ -486,7 +486,7 @@ static void work_until(struct shard *shard, struct transaction *transaction, uin
         } else if (!go_on_freeing(shard, transaction)) {
             return;
         }
-        if (can_go_on(transaction) && runners_clock(shard) >= slice_end_ns) {
+        if (can_go_on(transaction) && core_work_clock(shard) >= slice_end_ns) {
             list_push_back(&shard->transactions->ready, &transaction->ready);
             schedule_turn(shard);
         }
@@ -496,20 +496,20 @@ static void work_until(struct shard *shard, struct transaction *transaction, uin
 
 static void go_on(struct shard *shard, struct transaction *transaction) {
     if (!transaction->is_advancing && !transaction->is_asking && can_go_on(transaction)) {
-        work_until(shard, transaction, runners_clock(shard) + runners_slice_ns(shard));
+        work_until(shard, transaction, core_work_clock(shard) + runners_slice_ns(shard));
     }
 }
 
 /* All ready transactions share one slice in each turn, so other clients wait no longer if there are many. */
 static void take_turn(struct shard *shard) {
     struct list *ready = &shard->transactions->ready;
-    const uint64_t slice_end_ns = runners_clock(shard) + runners_slice_ns(shard);
+    const uint64_t slice_end_ns = core_work_clock(shard) + runners_slice_ns(shard);
     do {
         struct list_node *node = list_take_first(ready);
         if (node != NULL) {
             work_until(shard, CONTAINER_OF(node, struct transaction, ready), slice_end_ns);
         }
-    } while (!list_empty(ready) && runners_clock(shard) < slice_end_ns);
+    } while (!list_empty(ready) && core_work_clock(shard) < slice_end_ns);
     if (!list_empty(ready)) {
         schedule_turn(shard);
     }

@@ -5,7 +5,7 @@
 #include "front/passwords.h"
 #include "front/scripted.h"
 #include "front/table_change.h"
-#include "front/text.h"
+#include "wire/text.h"
 #include "front/threads.h"
 #include "front/users.h"
 #include "wire/message.h"

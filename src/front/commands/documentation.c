@@ -2,7 +2,7 @@
 #include "base/pattern.h"
 #include "front/categories.h"
 #include "front/commands/commands.h"
-#include "front/text.h"
+#include "wire/text.h"
 
 /* ---- names of flags ---- */
 

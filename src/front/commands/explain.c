@@ -3,7 +3,7 @@
  * ones for each replica, starting with those that some replica lacks. */
 #include "base/sort.h"
 #include "front/commands/commands.h"
-#include "front/text.h"
+#include "wire/text.h"
 #include "orset/part.h"
 #include "ring/database.h"
 #include "ring/membership.h"

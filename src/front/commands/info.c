@@ -4,7 +4,7 @@
 #include "base/redis_version.h"
 #include "front/commands/commands.h"
 #include "front/figures.h"
-#include "front/text.h"
+#include "wire/text.h"
 #include "front/threads.h"
 
 /* In the order in which they are told. */
@@ -187,7 +187,7 @@ static void describe(const struct front *front, enum section section, const stru
     default:
         break;
     }
-    front->port.information(front->port.self, view_of_string(section_names[section]), text);
+    front->node_port->information(front->node_port->self, view_of_string(section_names[section]), text);
 }
 
 /* ---- the command ---- */

@@ -4,7 +4,7 @@
 #include "front/commands/keyspaces.h"
 #include "front/latency.h"
 #include "front/notifications.h"
-#include "front/text.h"
+#include "wire/text.h"
 #include "front/threads.h"
 #include "front/users.h"
 
@@ -309,8 +309,8 @@ void run_cluster(struct call *call) {
     struct front *front = call->front;
     bool is_of_moved_ports = call->session->redirects || front->options.answers_for_cluster;
     uint32_t port_offset = is_of_moved_ports ? front->options.moved_port_offset : 0;
-    if (!front->port.cluster_command(front->port.self, call->arguments, call->count, port_offset, call_protocol(call),
-                                     call->reply)) {
+    if (!front->node_port->cluster_command(front->node_port->self, call->arguments, call->count, port_offset,
+                                           call_protocol(call), call->reply)) {
         call_unknown_subcommand(call);
     }
 }

@@ -2,7 +2,7 @@
  * keys that this one shows (queries/listing.h). Each is a chain of questions, a part of the keys at a time. */
 #include "base/pattern.h"
 #include "front/commands/commands.h"
-#include "front/text.h"
+#include "wire/text.h"
 #include "front/threads.h"
 #include "front/users.h"
 #include "ring/database.h"

@@ -1,5 +1,5 @@
 /* EVAL and its like. A script travels to the first owner in reach of its key, which holds the key, runs it on a copy
- * and writes what became of that (transactions/script.h). */
+ * and writes what became of that (transactions/single_key.h). */
 #include "front/commands/commands.h"
 #include "front/latency.h"
 #include "front/lookup.h"

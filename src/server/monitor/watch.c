@@ -104,7 +104,7 @@ void watch_answer(struct loop *loop) {
         return;
     }
     buffer_clear(&seat->next);
-    shard_tell_snapshot(loop->shard, &seat->next);
+    assembly_write_snapshot(&loop->assembly, &seat->next);
     struct ring *ring = loop->index == 0 ? ring_retain(shard_ring(loop->shard)) : NULL;
     pthread_mutex_lock(&seat->mutex);
     buffer_swap(&seat->text, &seat->next);

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "front/command.h"
-#include "front/text.h"
+#include "wire/text.h"
 #include "types/commands.h"
 #include "wire/resp_reader.h"
 #include "wire/message.h"

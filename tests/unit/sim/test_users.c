@@ -374,7 +374,8 @@ static void a_coordinator_that_is_behind_fetches_the_library(void **state) {
     for (uint32_t node = 0; node < NODES; node++) {
         shard_of(scene, node, 0)->up.answer = own_answer;
     }
-    function_index_build(front_functions(shard_of(scene, 0, 0)->front), 1, buffer_view(&table));
+    function_index_build(front_functions(scene->cluster.nodes[0].shards[0].assembly.redis.front), 1,
+                         buffer_view(&table));
     assert_true(node_session_open(&scene->cluster.nodes[0], 0, &session));
     for (char call[] = "FCALL f 1 a\r\n"; call[10] <= 'l'; call[10]++) {
         node_session_send(&session, view_of_string(call));

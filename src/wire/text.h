@@ -1,6 +1,6 @@
 /* Text for people and for Redis clients: numbers in words, lines of INFO. */
-#ifndef GRAMME_FRONT_TEXT_H
-#define GRAMME_FRONT_TEXT_H
+#ifndef GRAMME_WIRE_TEXT_H
+#define GRAMME_WIRE_TEXT_H
 
 #include "base/buffer.h"
 #include "base/figure.h"

@@ -1,4 +1,5 @@
-#include "core/counters.h"
+/* Counts the keys that a shard coordinates, without a scan. */
+#include "core/api.h"
 
 #include "coordinator/eviction.h"
 #include "links/lane.h"
@@ -6,10 +7,6 @@
 #include "replica/trees.h"
 #include "shared/hash_tree.h"
 #include "shared/shard_state.h"
-
-struct front_statistics *shard_counters(struct shard *shard) {
-    return front_counters(shard->front);
-}
 
 static void add_counts(struct key_counts *counts, const struct shard *shard, struct partition partition) {
     const struct hash_tree *tree = trees_known(shard, partition);
@@ -28,8 +25,7 @@ static void add_counts(struct key_counts *counts, const struct shard *shard, str
     }
 }
 
-void shard_count_keys(void *self, struct key_counts *ret_counts) {
-    const struct shard *shard = self;
+void core_count_keys(const struct shard *shard, struct key_counts *ret_counts) {
     uint32_t partitions = ring_partition_count(shard->ring);
     memset(ret_counts, 0, sizeof(*ret_counts));
     ret_counts->expired = shard->due->expired;

@@ -1,18 +1,11 @@
-/* What a shard tells Redis clients of the ring: CLUSTER's replies. A slot's primary is the first owner in reach; only
- * nodes in reach are listed, and by default no replicas, since clients that fan out over the primaries would skip a
- * node that is listed as both. Source: Redis command reference, CLUSTER SLOTS, SHARDS, NODES, INFO. */
-#include "core/cluster_view.h"
+/* A slot's primary is its coordinator. Only reachable nodes are listed, and no replicas, because clients that fan out
+ * over the primaries would skip a node that is listed as both. Source: Redis' reference for CLUSTER. */
+#include "front/binding/cluster_replies.h"
 
 #include "base/limits.h"
-#include "base/mutant.h"
-#include "coordinator/region_choice.h"
-#include "front/text.h"
-#include "links/addresses.h"
-#include "links/detection.h"
-#include "links/detector.h"
-#include "links/lane.h"
-#include "shared/shard_state.h"
+#include "ring/slot.h"
 #include "wire/resp_writer.h"
+#include "wire/text.h"
 
 struct address {
     struct view host;
@@ -60,18 +53,16 @@ static struct view cluster_name(struct node_id id, char text[NODE_ID_TEXT_SIZE +
 
 /* Cluster clients connect to every node that they hear of, so other regions are left out unless they serve this one. */
 static bool is_listed(const struct shard *shard, struct member_index member) {
-    return ring_is_present(shard->ring, member) &&
-           (ring_is_local(shard->ring, member) ||
-            ring_region_of(shard->ring, member).value == region_serving(shard->ring).value);
+    return core_member(shard, member).is_nearby;
 }
 
 static bool is_listed_and_alive(const struct shard *shard, struct member_index member) {
-    return is_listed(shard, member) && peer_is_alive(shard, member);
+    return is_listed(shard, member) && core_member(shard, member).is_reachable;
 }
 
 static uint32_t count_members(const struct shard *shard, bool (*counts)(const struct shard *, struct member_index)) {
     uint32_t count = 0;
-    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+    for (struct member_index member = {0}; member.value < ring_member_count(core_cluster(shard).ring); member.value++) {
         count += counts(shard, member) ? 1 : 0;
     }
     return count;
@@ -85,16 +76,15 @@ struct slot_range {
 
 /* Neighbouring partitions of one primary as one range; ranges that nobody serves are left out. */
 static size_t slot_ranges(struct shard *shard, struct slot_range **ret_ranges) {
-    uint32_t partitions = ring_partition_count(shard->ring);
-    struct slot_range *ranges = ARENA_ARRAY(&shard->scratch, struct slot_range, partitions);
+    uint32_t partitions = ring_partition_count(core_cluster(shard).ring);
+    struct slot_range *ranges = ARENA_ARRAY(core_scratch(shard), struct slot_range, partitions);
     size_t count = 0;
     for (uint32_t index = 0; index < partitions; index++) {
         struct partition partition = {(uint16_t)index};
-        bool is_served;
-        struct member_index primary = lanes_primary(shard, partition, &is_served);
+        struct member_index primary;
         uint16_t first = partition_first_slot(partition, partitions).value;
         uint16_t last = partition_last_slot(partition, partitions).value;
-        if (!is_served) {
+        if (!core_find_coordinator(shard, partition, &primary)) {
             continue;
         }
         bool extends =
@@ -127,14 +117,14 @@ static void reply_slots(struct shard *shard, uint32_t port_offset, int protocol,
     char name[NODE_ID_TEXT_SIZE + 8];
     resp_write_array(reply, count);
     for (size_t index = 0; index < count; index++) {
-        struct address address = address_parse(addresses_client(shard, ranges[index].primary), port_offset);
+        struct address address = address_parse(core_member(shard, ranges[index].primary).client_address, port_offset);
         resp_write_array(reply, 3);
         resp_write_integer(reply, ranges[index].first);
         resp_write_integer(reply, ranges[index].last);
         resp_write_array(reply, 4);
         resp_write_bulk(reply, address.host);
         resp_write_integer(reply, (int64_t)address.port);
-        resp_write_bulk(reply, cluster_name(ring_member(shard->ring, ranges[index].primary)->id, name));
+        resp_write_bulk(reply, cluster_name(ring_member(core_cluster(shard).ring, ranges[index].primary)->id, name));
         resp_write_map(reply, 0, protocol);
     }
 }
@@ -142,7 +132,7 @@ static void reply_slots(struct shard *shard, uint32_t port_offset, int protocol,
 static void reply_shard(struct shard *shard, struct member_index member, const struct slot_range *ranges, size_t count,
                         uint32_t port_offset, int protocol, struct buffer *reply) {
     char name[NODE_ID_TEXT_SIZE + 8];
-    struct address address = address_parse(addresses_client(shard, member), port_offset);
+    struct address address = address_parse(core_member(shard, member).client_address, port_offset);
     size_t own = 0;
     for (size_t index = 0; index < count; index++) {
         own += member_index_equal(ranges[index].primary, member) ? 1 : 0;
@@ -160,7 +150,7 @@ static void reply_shard(struct shard *shard, struct member_index member, const s
     resp_write_array(reply, 1);
     resp_write_map(reply, 7, protocol);
     resp_write_bulk(reply, VIEW("id"));
-    resp_write_bulk(reply, cluster_name(ring_member(shard->ring, member)->id, name));
+    resp_write_bulk(reply, cluster_name(ring_member(core_cluster(shard).ring, member)->id, name));
     resp_write_bulk(reply, VIEW("port"));
     resp_write_integer(reply, (int64_t)address.port);
     resp_write_bulk(reply, VIEW("ip"));
@@ -179,7 +169,7 @@ static void reply_shards(struct shard *shard, uint32_t port_offset, int protocol
     struct slot_range *ranges;
     size_t count = slot_ranges(shard, &ranges);
     resp_write_array(reply, count_members(shard, is_listed_and_alive));
-    for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
+    for (uint16_t index = 0; index < ring_member_count(core_cluster(shard).ring); index++) {
         struct member_index member = {index};
         if (is_listed_and_alive(shard, member)) {
             reply_shard(shard, member, ranges, count, port_offset, protocol, reply);
@@ -190,24 +180,24 @@ static void reply_shards(struct shard *shard, uint32_t port_offset, int protocol
 static void append_node_line(struct shard *shard, struct member_index member, const struct slot_range *ranges,
                              size_t count, uint32_t port_offset, struct buffer *text) {
     char name[NODE_ID_TEXT_SIZE + 8];
-    bool is_alive = peer_is_alive(shard, member);
-    const struct member *described = ring_member(shard->ring, member);
+    const struct member_view state = core_member(shard, member);
+    const struct member *described = ring_member(core_cluster(shard).ring, member);
     buffer_append_view(text, cluster_name(described->id, name));
     buffer_append_byte(text, ' ');
-    append_address(text, addresses_client(shard, member), port_offset);
+    append_address(text, core_member(shard, member).client_address, port_offset);
     buffer_append_byte(text, '@');
-    text_append_number(text, address_parse(addresses_peer(shard, member), 0).port);
-    buffer_append_view(text, member_index_equal(member, shard->self) ? VIEW(" myself,master") : VIEW(" master"));
-    /* As in Redis: `fail?` is what this node finds out of reach or suspects, `fail` what it holds for dead. */
-    enum verdict verdict = detection_verdict(shard, member).verdict;
-    if (verdict == VERDICT_DEAD) {
+    text_append_number(text, address_parse(core_member(shard, member).peer_address, 0).port);
+    buffer_append_view(text,
+                       member_index_equal(member, core_cluster(shard).self) ? VIEW(" myself,master") : VIEW(" master"));
+    /* As in Redis: a node that is unreachable or suspect is `fail?`, and a dead one is `fail`. */
+    if (state.is_dead) {
         buffer_append_view(text, VIEW(",fail"));
-    } else if (verdict == VERDICT_SUSPECT || !is_alive) {
+    } else if (state.is_suspect || !state.is_reachable) {
         buffer_append_view(text, VIEW(",fail?"));
     }
     buffer_append_view(text, VIEW(" - 0 0 "));
-    text_append_number(text, ring_placement_mark(shard->ring, (struct partition){0}));
-    buffer_append_view(text, is_alive ? VIEW(" connected") : VIEW(" disconnected"));
+    text_append_number(text, ring_placement_mark(core_cluster(shard).ring, (struct partition){0}));
+    buffer_append_view(text, state.is_reachable ? VIEW(" connected") : VIEW(" disconnected"));
     for (size_t index = 0; index < count; index++) {
         if (!member_index_equal(ranges[index].primary, member)) {
             continue;
@@ -225,20 +215,21 @@ static void append_node_line(struct shard *shard, struct member_index member, co
 static void reply_nodes(struct shard *shard, uint32_t port_offset, int protocol, struct buffer *reply) {
     struct slot_range *ranges;
     size_t count = slot_ranges(shard, &ranges);
-    buffer_clear(&shard->encoded);
-    for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
+    struct buffer text = {0};
+    for (uint16_t index = 0; index < ring_member_count(core_cluster(shard).ring); index++) {
         if (is_listed(shard, (struct member_index){index})) {
-            append_node_line(shard, (struct member_index){index}, ranges, count, port_offset, &shard->encoded);
+            append_node_line(shard, (struct member_index){index}, ranges, count, port_offset, &text);
         }
     }
-    resp_write_verbatim(reply, "txt", buffer_view(&shard->encoded), protocol);
+    resp_write_verbatim(reply, "txt", buffer_view(&text), protocol);
+    buffer_release(&text);
 }
 
 static void reply_info(struct shard *shard, int protocol, struct buffer *reply) {
     uint32_t served = served_slots(shard);
     uint64_t members = count_members(shard, is_listed);
-    struct buffer *text = &shard->encoded;
-    buffer_clear(text);
+    struct buffer lines = {0};
+    struct buffer *text = &lines;
     buffer_append_view(text, served == SLOT_COUNT ? VIEW("cluster_state:ok\r\n") : VIEW("cluster_state:fail\r\n"));
     text_append_line(text, VIEW("cluster_slots_assigned"), SLOT_COUNT);
     text_append_line(text, VIEW("cluster_slots_ok"), served);
@@ -246,16 +237,18 @@ static void reply_info(struct shard *shard, int protocol, struct buffer *reply) 
     text_append_line(text, VIEW("cluster_slots_fail"), 0);
     text_append_line(text, VIEW("cluster_known_nodes"), members);
     text_append_line(text, VIEW("cluster_size"), members);
-    text_append_line(text, VIEW("cluster_current_epoch"), ring_placement_mark(shard->ring, (struct partition){0}));
-    text_append_line(text, VIEW("cluster_my_epoch"), ring_placement_mark(shard->ring, (struct partition){0}));
+    text_append_line(text, VIEW("cluster_current_epoch"),
+                     ring_placement_mark(core_cluster(shard).ring, (struct partition){0}));
+    text_append_line(text, VIEW("cluster_my_epoch"),
+                     ring_placement_mark(core_cluster(shard).ring, (struct partition){0}));
     text_append_line(text, VIEW("cluster_stats_messages_sent"), 0);
     text_append_line(text, VIEW("cluster_stats_messages_received"), 0);
     resp_write_verbatim(reply, "txt", buffer_view(text), protocol);
+    buffer_release(text);
 }
 
-bool cluster_view_command(void *self, const struct view *arguments, size_t count, uint32_t port_offset, int protocol,
-                          struct buffer *reply) {
-    struct shard *shard = self;
+bool cluster_reply(struct shard *shard, const struct view *arguments, size_t count, uint32_t port_offset, int protocol,
+                   struct buffer *reply) {
     char name[NODE_ID_TEXT_SIZE + 8];
     struct view subcommand = count >= 2 ? arguments[1] : (struct view){0};
     if (count == 2 && view_equal_ignoring_case(subcommand, VIEW("slots"))) {
@@ -268,7 +261,7 @@ bool cluster_view_command(void *self, const struct view *arguments, size_t count
         reply_info(shard, protocol, reply);
     } else if (count == 2 && (view_equal_ignoring_case(subcommand, VIEW("myid")) ||
                               view_equal_ignoring_case(subcommand, VIEW("myshardid")))) {
-        resp_write_bulk(reply, cluster_name(ring_member(shard->ring, shard->self)->id, name));
+        resp_write_bulk(reply, cluster_name(ring_member(core_cluster(shard).ring, core_cluster(shard).self)->id, name));
     } else if (count == 3 && view_equal_ignoring_case(subcommand, VIEW("keyslot"))) {
         resp_write_integer(reply, slot_of_key(arguments[2]).value);
     } else {
@@ -277,15 +270,15 @@ bool cluster_view_command(void *self, const struct view *arguments, size_t count
     return true;
 }
 
-bool cluster_view_moved(void *self, struct view key, uint32_t port_offset, struct buffer *text) {
-    struct shard *shard = self;
-    struct partition partition = ring_partition_of_key(shard->ring, key);
-    bool is_served;
-    struct member_index primary = lanes_primary(shard, partition, &is_served);
-    if (!is_served || ring_is_owner(shard->ring, partition, shard->self)) {
+bool cluster_find_redirect(const struct shard *shard, struct view key, uint32_t port_offset, struct buffer *text) {
+    struct partition partition = ring_partition_of_key(core_cluster(shard).ring, key);
+    struct member_index primary;
+    if (!core_find_coordinator(shard, partition, &primary) ||
+        ring_is_owner(core_cluster(shard).ring, partition, core_cluster(shard).self)) {
         return false;
     }
-    struct address address = address_parse(addresses_client(shard, primary), port_offset); /* as Redis, no brackets */
+    struct address address =
+        address_parse(core_member(shard, primary).client_address, port_offset); /* as Redis, no brackets */
     text_append_number(text, slot_of_key(key).value);
     buffer_append_byte(text, ' ');
     buffer_append_view(text, address.host);
@@ -296,29 +289,68 @@ bool cluster_view_moved(void *self, struct view key, uint32_t port_offset, struc
 
 /* ---- GRAMME.EXPLAIN ---- */
 
-size_t cluster_view_placement(void *self, struct view key, struct placement *ret_placement) {
-    struct shard *shard = self;
-    struct partition partition = ring_partition_of_key(shard->ring, key);
-    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, key);
-    const struct member_index *list = ring_preference(shard->ring, partition);
-    uint32_t owners = ring_replica_count(shard->ring);
+size_t cluster_find_placement(const struct shard *shard, struct view key, struct placement *ret_placement) {
+    struct partition partition = ring_partition_of_key(core_cluster(shard).ring, key);
+    const struct keyspace *keyspace = keyspace_of_key(core_cluster(shard).keyspaces, key);
+    const struct member_index *list = ring_preference(core_cluster(shard).ring, partition);
+    uint32_t owners = ring_replica_count(core_cluster(shard).ring);
     struct placement placement = {
         .slot = slot_of_key(key),
         .partition = partition,
-        .mark = ring_placement_mark(shard->ring, partition),
+        .mark = ring_placement_mark(core_cluster(shard).ring, partition),
         .read_quorum = keyspace->read_quorum,
         .write_quorum = keyspace->write_quorum,
         .replica_count = owners,
     };
     for (uint32_t place = 0; place < owners; place++) {
-        const struct member *member = ring_member(shard->ring, list[place]);
+        const struct member *member = ring_member(core_cluster(shard).ring, list[place]);
         placement.replicas[place] = (struct placement_replica){
             .node = member->id,
-            .address = view_of_string(addresses_client(shard, list[place])),
+            .address = view_of_string(core_member(shard, list[place]).client_address),
             .is_owner = true,
-            .is_reachable = peer_is_alive(shard, list[place]),
+            .is_reachable = core_member(shard, list[place]).is_reachable,
         };
     }
     *ret_placement = placement;
     return owners;
+}
+
+/* ---- GRAMME.KEYSPACES ---- */
+
+static void describe_number(struct buffer *reply, struct view name, uint64_t number) {
+    resp_write_bulk(reply, name);
+    resp_write_integer(reply, (int64_t)number);
+}
+
+static void describe(const struct keyspace *keyspace, int protocol, struct buffer *reply) {
+    size_t region_options = region_options_are_default(&keyspace->regions) ? 0 : REGION_OPTION_COUNT;
+    resp_write_map(reply, (keyspace_limits_memory(keyspace) ? 9 : 7) + region_options, protocol);
+    resp_write_bulk(reply, VIEW("prefix"));
+    resp_write_bulk(reply, view_of(keyspace->prefix, keyspace->prefix_bytes));
+    describe_number(reply, VIEW("read-quorum"), keyspace->read_quorum);
+    describe_number(reply, VIEW("write-quorum"), keyspace->write_quorum);
+    describe_number(reply, VIEW("primary-read-quorum"), keyspace->primary_read_quorum);
+    describe_number(reply, VIEW("primary-write-quorum"), keyspace->primary_write_quorum);
+    resp_write_bulk(reply, VIEW("conflict"));
+    resp_write_bulk(reply, view_of_string(conflict_names[keyspace->conflict]));
+    resp_write_bulk(reply, VIEW("durability"));
+    resp_write_bulk(reply, view_of_string(durability_names[keyspace->durability]));
+    if (keyspace_limits_memory(keyspace)) {
+        describe_number(reply, VIEW("maxmemory"), keyspace->max_bytes);
+        resp_write_bulk(reply, VIEW("maxmemory-policy"));
+        resp_write_bulk(reply, view_of_string(policy_names[keyspace->policy]));
+    }
+    for (size_t option = 0; option < region_options; option++) {
+        resp_write_bulk(reply, view_of_string(region_option_names[option]));
+        resp_write_bulk(reply, view_of_string(region_option_text(&keyspace->regions, option)));
+    }
+}
+
+void cluster_reply_keyspaces(const struct shard *shard, int protocol, struct buffer *reply) {
+    const struct keyspace_table *table = core_cluster(shard).keyspaces;
+    resp_write_array(reply, table->count + 1);
+    resp_write_integer(reply, (int64_t)table->version);
+    for (size_t index = 0; index < table->count; index++) {
+        describe(&table->keyspaces[index], protocol, reply);
+    }
 }

@@ -1,4 +1,4 @@
-#include "front/text.h"
+#include "wire/text.h"
 
 #include "wire/resp_writer.h"
 

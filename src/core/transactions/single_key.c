@@ -1,4 +1,4 @@
-#include "transactions/script.h"
+#include "transactions/single_key.h"
 
 #include "coordinator/commit.h"
 #include "coordinator/large_writes.h"
@@ -12,16 +12,16 @@
 /* A script that has run this many operations waits for the disk as a transaction, which does not start again. */
 enum { REPEATED_OPERATIONS_MAX = 16 };
 
-/* The host of a run on one key (scripting.h). */
+/* The host of a run on one key (execution.h). */
 struct lone_host {
     struct shard *shard;
-    struct scripting_key key;
-    uint64_t until_ns;   /* by runners_clock() */
+    struct execution_key key;
+    uint64_t until_ns;   /* by core_work_clock() */
     struct view *lacked; /* other keys, in scratch memory */
     size_t lacked_count;
 };
 
-static struct scripting_key *find_key(void *self, struct view key) {
+static struct execution_key *find_key(void *self, struct view key) {
     struct lone_host *host = self;
     struct arena *scratch = &host->shard->scratch;
     if (view_equal(key, host->key.key)) {
@@ -40,7 +40,7 @@ static bool find_answer(void *self, struct view question, struct view *ret_answe
 }
 
 /* The batch waits for the disk if `failed` stays set. */
-static void want_nodes(void *self, struct scripting_key *key, uint32_t attempts) {
+static void want_nodes(void *self, struct execution_key *key, uint32_t attempts) {
     const struct lone_host *host = self;
     (void)attempts;
     if (host->shard->runners->lone.run.operations > REPEATED_OPERATIONS_MAX) {
@@ -56,7 +56,7 @@ static bool cannot_wait(void *self) {
 static bool has_time(void *self, const char **ret_error) {
     const struct lone_host *host = self;
     (void)ret_error;
-    return runners_clock(host->shard) < host->until_ns;
+    return core_work_clock(host->shard) < host->until_ns;
 }
 
 static void restart_as_transaction(struct shard *shard, struct request *request, const struct lone_host *host) {
@@ -70,64 +70,64 @@ static void restart_as_transaction(struct shard *shard, struct request *request,
 }
 
 /* Keeps the reply in the request. Unless the run is DONE, the key's copy is as before. */
-static enum scripting_end run(struct shard *shard, struct request *request, const struct script_message *message,
+static enum execution_end run(struct shard *shard, struct request *request, const struct script_message *message,
                               struct lone_host *host) {
-    const struct scripting_host functions = {find_key, find_answer, want_nodes, cannot_wait, has_time};
-    struct scripting *scripting = &shard->runners->lone;
-    const struct scripting_job job = {.operation = &request->operation,
+    const struct execution_host functions = {find_key, find_answer, want_nodes, cannot_wait, has_time};
+    struct execution *execution = &shard->runners->lone;
+    const struct execution_job job = {.operation = &request->operation,
                                       .message = message,
                                       .wall = shard_wall(shard),
                                       .seed = rng_next(&shard->rng),
                                       .host = &functions,
                                       .self = host};
-    scripting_begin(shard, scripting, &job);
-    scripting_add_key(scripting, &host->key);
-    host->until_ns = runners_clock(shard) + 2 * runners_slice_ns(shard);
-    enum scripting_end end = scripting_run(scripting);
-    if (end == SCRIPTING_DONE) {
-        request_keep(shard, &request->reply.object, buffer_view(&scripting->reply));
+    execution_begin(shard, execution, &job);
+    execution_add_key(execution, &host->key);
+    host->until_ns = core_work_clock(shard) + 2 * runners_slice_ns(shard);
+    enum execution_end end = execution_run_program(execution);
+    if (end == EXECUTION_DONE) {
+        request_keep(shard, &request->reply.object, buffer_view(&execution->reply));
     } else {
         host->key.copy = host->key.before;
     }
     return end;
 }
 
-size_t script_large_bytes(const struct shard *shard, const struct scripting *scripting,
-                          const struct operation *operation) {
-    size_t bytes = buffer_size(&scripting->reply);
-    for (const struct scripting_key *key = scripting->run.first_key; key != NULL; key = key->next) {
+size_t execution_large_bytes(const struct shard *shard, const struct execution *execution,
+                             const struct operation *operation) {
+    size_t bytes = buffer_size(&execution->reply);
+    for (const struct execution_key *key = execution->run.first_key; key != NULL; key = key->next) {
         const size_t value_bytes = key->copy.is_changed ? object_value_bytes(&key->copy.object) : 0;
         bytes += large_writes_is_large(shard, value_bytes) ? value_bytes : 0;
     }
     return bytes > operation->value.size ? bytes : 0;
 }
 
-void script_end_batch(struct shard *shard) {
-    scripting_forget(&shard->runners->lone);
+void single_key_end_batch(struct shard *shard) {
+    execution_forget(&shard->runners->lone);
 }
 
-bool script_apply(struct shard *shard, struct request *request, const struct copy *copy, struct draft *draft,
-                  struct result *ret_result) {
+bool single_key_apply(struct shard *shard, struct request *request, const struct copy *copy, struct draft *draft,
+                      struct result *ret_result) {
     struct script_message message;
     *ret_result = (struct result){.outcome = OUTCOME_REFUSED};
     if (!script_message_decode(request->operation.value, &shard->scratch, &message)) {
         ret_result->detail = VIEW("ERR internal error: the script or transaction request is malformed");
         return true;
     }
-    const struct scripting *scripting = &shard->runners->lone;
+    const struct execution *execution = &shard->runners->lone;
     struct lone_host host = {.shard = shard, .key = {.key = request->operation.key, .copy = *draft}};
-    struct scripting_key *key = &host.key;
+    struct execution_key *key = &host.key;
     key->absent_since = absences_since(shard, key->key);
     key->reserved_count = item_leases_of(shard, key->key, &key->reserved);
-    enum scripting_end end = run(shard, request, &message, &host);
+    enum execution_end end = run(shard, request, &message, &host);
     bool is_follower = request->state == REQUEST_QUEUED;
-    if (end == SCRIPTING_INTERRUPTED && !is_follower && draft->trees->failed == NULL) {
+    if (end == EXECUTION_INTERRUPTED && !is_follower && draft->trees->failed == NULL) {
         restart_as_transaction(shard, request, &host);
         return false;
     }
-    if (end != SCRIPTING_DONE) {
+    if (end != EXECUTION_DONE) {
         *draft = key->copy; /* the same object as before, but the workspace may have moved it */
-        *ret_result = scripting_refusal(scripting);
+        *ret_result = execution_refusal(execution);
         return true;
     }
     if ((key->copy.is_changed && !draft->is_changed && !participants_suffice_to_write(shard, request)) ||
@@ -138,7 +138,7 @@ bool script_apply(struct shard *shard, struct request *request, const struct cop
         request_fail(shard, request);
         return false;
     }
-    const size_t bytes = script_large_bytes(shard, scripting, &request->operation);
+    const size_t bytes = execution_large_bytes(shard, execution, &request->operation);
     if (large_writes_must_wait(shard, &request->operation, &request->origin, bytes)) {
         *draft = key->before;
         if (!is_follower) {
@@ -152,8 +152,8 @@ bool script_apply(struct shard *shard, struct request *request, const struct cop
         ret_result->detail = view_of_string(error);
         return true;
     }
-    scripting_publish(shard, buffer_view(&scripting->published));
-    request_keep(shard, &request->events.records, buffer_view(&scripting->events.records));
+    publish_committed(shard, buffer_view(&execution->published));
+    request_keep(shard, &request->events.records, buffer_view(&execution->events.records));
     *draft = key->copy;
     request->write.has_no_op = key->has_no_op;
     ret_result->outcome = OUTCOME_DONE;

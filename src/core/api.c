@@ -1,0 +1,127 @@
+/* Those functions of core/api.h that belong to no single module. */
+#include "core/api.h"
+
+#include "coordinator/coordinator.h"
+#include "coordinator/expiry_announcer.h"
+#include "coordinator/region_choice.h"
+#include "coordinator/router.h"
+#include "links/addresses.h"
+#include "links/detection.h"
+#include "links/detector.h"
+#include "links/lane.h"
+#include "members/cluster_table.h"
+#include "queues/item_leases.h"
+#include "replica/replica.h"
+#include "shared/shard_state.h"
+#include "tracking/transport.h"
+
+/* ---- the shard ---- */
+
+struct core_facts core_facts(const struct shard *shard) {
+    const struct budget *budget = &shard->load.budget;
+    return (struct core_facts){
+        .shard_index = shard->options.shard_index,
+        .shard_count = shard->options.shard_count,
+        .address = transport_own_address(shard),
+        .deadline_ms = shard->options.deadline_ms,
+        .memory = budget->shared,
+        .reply_bytes = budget->reply_bytes,
+        .command_bytes = budget->command_bytes,
+        .tracking_bytes = budget->tracking_bytes,
+        .prefetches = shard->options.storage.expect != NULL,
+    };
+}
+
+struct moment core_moment(const struct shard *shard) {
+    return shard->moment;
+}
+
+struct arena *core_scratch(struct shard *shard) {
+    return &shard->scratch;
+}
+
+uint64_t core_random(struct shard *shard) {
+    return rng_next(&shard->rng);
+}
+
+void core_set_time_limits(struct shard *shard, uint64_t slow_us, uint32_t program_ms) {
+    shard->slow_us = slow_us;
+    shard->program_ms = program_ms;
+}
+
+void core_set_notify_flags(struct shard *shard, uint32_t flags) {
+    const uint32_t channels = flags & NOTIFY_CHANNELS;
+    shard->notify_flags = channels != 0 && flags != channels ? flags : 0;
+    expiry_announcer_update(shard);
+}
+
+uint32_t core_notify_flags(const struct shard *shard) {
+    return shard->notify_flags;
+}
+
+/* ---- operations ---- */
+
+void core_submit(struct shard *shard, const struct core_client *client, const struct operation *operation,
+                 uint64_t token) {
+    struct origin origin = {.kind = ORIGIN_CLIENT, .client = client, .token = token};
+    item_leases_watch(shard, operation, &origin);
+    router_route(shard, operation, &origin);
+}
+
+void core_prefetch(struct shard *shard, struct view key) {
+    const struct storage *storage = &shard->options.storage;
+    const struct partition partition = ring_partition_of_key(shard->ring, key);
+    if (storage->expect != NULL && shard_of_partition(shard, partition) == shard->options.shard_index) {
+        storage->expect(storage->self, replica_family(shard, partition), partition, key);
+    }
+}
+
+/* Slowing down the clients that pipeline lets the requests in progress end in time, so few others are refused. */
+bool core_is_crowded(struct shard *shard) {
+    return load_is_crowded(shard) || coordinator_is_behind(shard);
+}
+
+/* ---- events ---- */
+
+void core_add_listener(struct shard *shard, const struct core_listener *listener) {
+    ENSURE(shard->listeners.count < FRONT_ENDS_MAX);
+    shard->listeners.all[shard->listeners.count++] = *listener;
+    for (enum table_id id = 0; id < TABLE_COUNT && listener->on_table != NULL; id++) {
+        const struct cluster_table *table = &shard->tables->of[id];
+        listener->on_table(listener->self, id, table->version, cluster_table_contents(table));
+    }
+}
+
+/* ---- the cluster ---- */
+
+struct cluster_view core_cluster(const struct shard *shard) {
+    return (struct cluster_view){.ring = shard->ring, .self = shard->self, .keyspaces = shard->options.keyspaces};
+}
+
+struct member_view core_member(const struct shard *shard, struct member_index member) {
+    const struct ring *ring = shard->ring;
+    const enum verdict verdict = detection_verdict(shard, member).verdict;
+    return (struct member_view){
+        .client_address = addresses_client(shard, member),
+        .peer_address = addresses_peer(shard, member),
+        .is_nearby = ring_is_present(ring, member) &&
+                     (ring_is_local(ring, member) || ring_region_of(ring, member).value == region_serving(ring).value),
+        .is_reachable = peer_is_alive(shard, member),
+        .is_suspect = verdict == VERDICT_SUSPECT,
+        .is_dead = verdict == VERDICT_DEAD,
+    };
+}
+
+bool core_find_coordinator(const struct shard *shard, struct partition partition, struct member_index *ret_member) {
+    bool is_served;
+    *ret_member = lanes_primary(shard, partition, &is_served);
+    return is_served;
+}
+
+bool core_coordinates(const struct shard *shard, struct partition partition) {
+    return lanes_is_primary(shard, partition);
+}
+
+bool core_all_support(const struct shard *shard, uint16_t protocol) {
+    return lanes_all_speak(shard, protocol);
+}

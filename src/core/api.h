@@ -1,0 +1,301 @@
+/* All that a front end may use of the core. A front end serves one client protocol, and has one instance in each shard.
+ *
+ *     operations   it submits an operation on a key, and gets exactly one result
+ *     programs     it registers functions that run inside transactions
+ *     events       it hears of changed keys, published messages and changed cluster tables
+ *     cluster      it reads the ring and the state of the members
+ *
+ * A front end calls these functions only within a step of the shard (core/shard.h). The core may call back before they
+ * return. Views that either side passes are borrowed for the call, unless a comment says otherwise.
+ *
+ * This header is a layer of its own, below all folders of the core. The build gives a front end no other. */
+#ifndef GRAMME_CORE_API_H
+#define GRAMME_CORE_API_H
+
+#include "base/arena.h"
+#include "base/figure.h"
+#include "base/prefix_table.h"
+#include "base/rng.h"
+#include "ring/database.h"
+#include "ring/keyspace.h"
+#include "ring/ring.h"
+#include "wire/event_message.h"
+#include "wire/operation.h"
+#include "wire/script_message.h"
+#include "wire/table_id.h"
+#include "wire/tracking_message.h"
+
+struct execution;
+struct memory_budget;
+struct shard;
+
+struct moment {
+    struct instant now;
+    struct wall_time wall;
+};
+
+/* ---- the shard ---- */
+
+/* These do not change while the shard lives. */
+struct core_facts {
+    uint32_t shard_index;
+    uint32_t shard_count;
+    struct shard_address address; /* unique in the cluster */
+    uint32_t deadline_ms;
+    struct memory_budget *memory; /* of the node; NULL: no limit */
+    size_t reply_bytes;           /* these three are described in shared/budget.h */
+    size_t command_bytes;
+    size_t tracking_bytes;
+    bool prefetches; /* core_prefetch() has an effect */
+};
+
+struct core_facts core_facts(const struct shard *shard);
+/* The time of this step, and memory that lasts until its end. */
+struct moment core_moment(const struct shard *shard);
+struct arena *core_scratch(struct shard *shard);
+/* Nanoseconds that advance within a step. In virtual time, each reading stands for a few microseconds of work. */
+uint64_t core_work_clock(struct shard *shard);
+/* Repeatable from the shard's seed. */
+uint64_t core_random(struct shard *shard);
+
+/* A result reports its timings if the operation took `slow_us` or longer. A program is stopped once it has run for
+ * `program_ms`; 0: never. */
+void core_set_time_limits(struct shard *shard, uint64_t slow_us, uint32_t program_ms);
+/* Takes the flags of `notify-keyspace-events`. They count as 0 if they select no event or no channel. */
+void core_set_notify_flags(struct shard *shard, uint32_t flags);
+uint32_t core_notify_flags(const struct shard *shard);
+
+/* ---- operations ---- */
+
+#define CLIENT_MEMORY_FULL_ERROR                                                                                       \
+    "BUSY other clients' unread replies and queued commands use too much of memory-limit; nothing was done. Retry "    \
+    "shortly"
+
+/* An operation's size is known only once its key has been read (docs/internals/memory.md). */
+struct client_memory {
+    /* These two reserve memory until the operation completes, and return false if there is none. */
+    bool (*reserve_read)(void *self, uint64_t token, size_t bytes);
+    bool (*reserve_write)(void *self, uint64_t token, size_t bytes);
+    bool (*lacks_reservation)(void *self, uint64_t token);
+    /* The operation has had no effect. Returns true if the client takes it back, to submit it again later. */
+    bool (*postpone)(void *self, uint64_t token, const struct operation *operation, size_t bytes);
+};
+
+/* The receiver of results. It must outlive its operations. */
+struct core_client {
+    void *self;
+    void (*complete)(void *self, uint64_t token, const struct result *result);
+    const struct client_memory *memory; /* NULL: its operations are never postponed */
+};
+
+/* Exactly one call of `complete` or one accepted `postpone` follows, at the latest at the operation's deadline. */
+void core_submit(struct shard *shard, const struct core_client *client, const struct operation *operation,
+                 uint64_t token);
+/* An operation on this key will probably come soon. */
+void core_prefetch(struct shard *shard, struct view key);
+/* Whether clients that have operations in flight should wait for them before they submit more. */
+bool core_is_crowded(struct shard *shard);
+/* Asks for a call of the listeners' `on_memory_poll` soon. */
+void core_poll_memory(struct shard *shard);
+
+/* ---- programs ---- */
+
+/* A transaction is an operation whose value is a `struct script_message`. The core reads its keys, its watched keys and
+ * its `kind`, which is the number of a program. The text, the arguments and the reply are the program's business.
+ *
+ * The program runs on copies of the keys, at whichever node coordinates the transaction, and may be run again from its
+ * start. It must therefore have no effect except through its `execution`. Each function below that takes an execution
+ * may suspend the program and let other steps run, so the program must keep nothing in the shard's scratch memory. */
+struct program_call {
+    struct execution *execution;
+    const struct operation *operation;
+    const struct script_message *message;
+    struct wall_time wall; /* the time of all its operations */
+    struct rng *rng;
+    struct arena *memory; /* lasts until the transaction ends */
+    struct buffer *reply; /* becomes the `object` of the transaction's result */
+};
+
+struct program {
+    uint32_t numbers; /* a bit for each number that it serves */
+    void *self;
+    void (*run)(void *state, const struct program_call *call);
+    /* Optional. A state serves one run at a time, and is kept for later ones. Without these, the state is `self`. */
+    void *(*new_state)(void *self);
+    void (*free_state)(void *state);
+    /* Optional. The memory that the present run has taken, and that which an idle state keeps. */
+    size_t (*running_bytes)(const void *state);
+    size_t (*idle_bytes)(const void *state);
+    /* Optional. The run is about to wait for a lock, so it should name any other keys that it will need. */
+    void (*before_locking)(void *state);
+};
+
+/* Every node must register a program under the same numbers. The shard borrows it until shard_stop(). */
+void core_add_program(struct shard *shard, const struct program *program);
+
+/* Locks the operation's key, and applies the operation to the transaction's copy. The result is valid until the next
+ * execution_begin_command(). Once the run has ended, it is a refusal that nobody will see. */
+struct result execution_apply(struct execution *execution, const struct operation *operation);
+/* Has the keys locked together with the next one that the run waits for. */
+void execution_expect(struct execution *execution, const struct view *keys, size_t count);
+/* Locks the watched keys, and returns false if one has changed. */
+bool execution_watches_hold(struct execution *execution);
+/* The message is published if the transaction commits. */
+void execution_publish(struct execution *execution, bool is_sharded, struct view channel, struct view payload);
+/* Lets a write by a recipe that is too large for one step become a transfer. It must be the run's only large write. */
+void execution_allow_transfer(struct execution *execution);
+/* If the run has read anything, a tracking client's cached reply also depends on the keys that the message names. */
+void execution_depend_on_named_keys(struct execution *execution);
+
+/* A long program divides its work into commands, between which memory is reclaimed. Both return execution_goes_on(). */
+bool execution_begin_command(struct execution *execution);
+bool execution_end_command(struct execution *execution, bool keeps_events);
+/* Memory that lasts until the next command begins. */
+struct arena *execution_arena(struct execution *execution);
+/* What is left of the transaction's memory limit. */
+size_t execution_free_bytes(const struct execution *execution);
+
+/* False once the run has ended. The program should then return, and nothing is written. */
+bool execution_goes_on(const struct execution *execution);
+/* Lets other clients have a turn if the time slice is over. Returns execution_goes_on(). */
+bool execution_yield(struct execution *execution);
+/* Like execution_yield(), but does not end the run. If it returns false, the program must refuse with the error, or
+ * interrupt the run if the error is NULL. */
+bool execution_check(struct execution *execution, const char **ret_error);
+/* These end the run, unless it has ended already, and return false. A refusal becomes the transaction's result. */
+bool execution_refuse(struct execution *execution, enum reason reason, struct view error);
+bool execution_interrupt(struct execution *execution);
+
+/* Calls `visit` for each suspended run of the program that has worked for more than a moment. If `visit` returns an
+ * error, which must be a constant, the run ends with it. */
+void core_visit_long_runs(struct shard *shard, const struct program *program,
+                          const char *(*visit)(void *context, void *state, uint64_t ran_ms), void *context);
+
+/* ---- events ---- */
+
+/* Every function is optional. */
+struct core_listener {
+    void *self;
+    void (*on_tick)(void *self);
+    /* Takes the garbage-collection epoch at each tick. Returns the oldest one whose tombstones must be kept. */
+    uint64_t (*oldest_epoch)(void *self, uint64_t epoch);
+    void (*on_memory_poll)(void *self);
+    /* The contents stay valid until the next call for that table. */
+    void (*on_table)(void *self, enum table_id id, uint64_t version, struct view contents);
+    /* The users that this node knew were never those of the cluster, so their clients must be disconnected. */
+    void (*on_users_revoked)(void *self);
+    /* Records of keyspace events, and the flags of the channels on which they are published. */
+    void (*on_key_events)(void *self, struct view records, uint32_t channels);
+    void (*on_published)(void *self, bool is_sharded, struct view channel, struct view payload);
+    void (*on_note)(void *self, uint32_t from_shard, struct view note);
+    /* Appends the answer to one of wire/thread_question.h, or returns false if the question is not for it. */
+    bool (*on_question)(void *self, struct view question, struct buffer *answer);
+};
+
+/* The listener is told the present version of every table before this returns. */
+void core_add_listener(struct shard *shard, const struct core_listener *listener);
+/* Sends the message to the listeners of all other shards and nodes. */
+void core_publish(struct shard *shard, bool is_sharded, struct view channel, struct view payload);
+/* Sends the note to the listeners of another shard of this node. */
+void core_send_note(struct shard *shard, uint32_t to_shard, struct view note);
+
+/* Appends the table that results from a change; or returns false, and appends the text of an error. */
+typedef bool table_editor(struct view table, struct view change, struct buffer *ret_table, struct buffer *ret_problem);
+/* The core replicates every table, but can itself edit only that of the users. */
+void core_set_table_editor(struct shard *shard, enum table_id id, table_editor *edit);
+/* The latest version that this shard has, or has heard of. */
+uint64_t core_latest_table_version(const struct shard *shard, enum table_id id);
+
+/* ---- client-side caches (docs/internals/tracking.md) ---- */
+
+enum flush_scope {
+    FLUSH_READERS = 1 << 0, /* clients that have tracked keys */
+    FLUSH_SUBSCRIBERS = 1 << 1,
+    FLUSH_ALL_TRACKING = 1 << 2,
+    FLUSH_REDIRECT_TARGETS = 1 << 3,
+};
+
+/* The front end knows which client caches what, and the core finds out when that changes. */
+struct cache_listener {
+    void *self;
+    /* Ends the watch. Returns false if the front end had cancelled it already. */
+    bool (*key_changed)(void *self, uint64_t key_hash, uint64_t watch);
+    /* A key with a subscribed prefix has changed. `writer` is the only client that changed it, or 0. */
+    void (*broadcast)(void *self, struct view key, uint64_t writer);
+    /* The clients in these scopes must empty their caches. */
+    void (*flush)(void *self, unsigned scopes);
+    /* These two return false if there is no such client. `keys` are sized; none stands for all. */
+    bool (*accept_redirect)(void *self, uint64_t client);
+    bool (*deliver)(void *self, uint64_t client, struct view keys);
+    /* That client of the shard cannot get invalidations any more; 0: none of its clients can. */
+    void (*redirect_lost)(void *self, struct shard_address shard, uint64_t client);
+    bool (*has_redirects)(void *self);
+    /* NULL if there are none. */
+    const struct prefix_table *(*prefixes)(void *self);
+    void (*synced)(void *self, uint64_t token);
+    void (*tick)(void *self);
+    /* The functions above only queue invalidations. This one may send them. */
+    void (*send)(void *self);
+};
+
+static inline uint64_t tracked_key_hash(struct view key) {
+    return hash64(key, 0);
+}
+
+/* A shard has at most one. None of the functions below changes it before it returns. */
+void core_set_cache_listener(struct shard *shard, const struct cache_listener *listener);
+/* Asks for `key_changed` once the key has another version. Returns a stream, or 0 if no replica can watch. */
+uint64_t core_watch(struct shard *shard, struct view key, uint64_t watch, uint64_t version);
+void core_unwatch(struct shard *shard, uint64_t stream, uint64_t key_hash, uint64_t watch);
+/* The prefix has just been added to the listener's `prefixes`, or is about to be removed. */
+void core_subscribe(struct shard *shard, struct view prefix);
+void core_unsubscribe(struct shard *shard, struct view prefix);
+/* Asks for `redirect_lost` if there is no such client. Returns false if its shard is unreachable. */
+bool core_find_client(struct shard *shard, uint64_t client);
+/* Leads to `deliver` at the client's shard. */
+void core_redirect(struct shard *shard, uint64_t client, struct view keys);
+/* `synced` follows when earlier calls of core_subscribe() and core_find_client() have taken effect, and all writes that
+ * the shard has heard of have been passed to `broadcast`. */
+void core_sync_caches(struct shard *shard, uint64_t token);
+
+/* ---- the cluster, as this shard sees it ---- */
+
+/* The pointers here and below are valid during the step. */
+struct cluster_view {
+    const struct ring *ring;
+    struct member_index self;
+    const struct keyspace_table *keyspaces;
+};
+
+struct member_view {
+    const char *client_address;
+    const char *peer_address;
+    bool is_nearby; /* it is present, and in this node's region or in the one that serves this node's reads */
+    bool is_reachable;
+    bool is_suspect;
+    bool is_dead;
+};
+
+/* Of the keys that this shard coordinates. A partition is left out while its Merkle tree is being built. */
+struct key_counts {
+    uint64_t keys[DATABASE_COUNT];
+    uint64_t expiring[DATABASE_COUNT]; /* of those, the ones with a TTL */
+    uint64_t left_ms[DATABASE_COUNT];  /* the sum of those TTLs */
+    uint64_t expired;                  /* since the node started */
+    uint64_t evicted;                  /* since the node started */
+    uint64_t budgeted_bytes;           /* that count against the default keyspace's maxmemory */
+};
+
+struct cluster_view core_cluster(const struct shard *shard);
+struct member_view core_member(const struct shard *shard, struct member_index member);
+/* Finds the partition's first reachable replica, and returns false if there is none. */
+bool core_find_coordinator(const struct shard *shard, struct partition partition, struct member_index *ret_member);
+bool core_coordinates(const struct shard *shard, struct partition partition);
+/* Whether every member is known to support that version of the protocol between nodes. */
+bool core_all_support(const struct shard *shard, uint16_t protocol);
+void core_count_keys(const struct shard *shard, struct key_counts *ret_counts);
+void core_list_metrics(const struct shard *shard, const struct figure_list *list);
+/* Appends "name:value\r\n" lines about the `cluster`, its `members` or its `health`, and nothing for other sections. */
+void core_describe(struct shard *shard, struct view section, struct buffer *text);
+
+#endif

@@ -1,0 +1,32 @@
+/* What the front ends have registered with a shard (core/api.h), and the functions that notify them. */
+#ifndef GRAMME_CORE_SHARED_LISTENERS_H
+#define GRAMME_CORE_SHARED_LISTENERS_H
+
+#include "core/api.h"
+
+enum { FRONT_ENDS_MAX = 4 };
+
+struct listeners {
+    struct core_listener all[FRONT_ENDS_MAX];
+    uint32_t count;
+    const struct cache_listener *cache; /* or NULL */
+};
+
+/* Calls one function of every listener that has it. */
+#define NOTIFY_LISTENERS(shard, function, ...)                                                                         \
+    for (uint32_t nth = 0; nth < (shard)->listeners.count; nth++) {                                                    \
+        const struct core_listener *listener = &(shard)->listeners.all[nth];                                           \
+        if (listener->function != NULL) {                                                                              \
+            listener->function(listener->self, __VA_ARGS__);                                                           \
+        }                                                                                                              \
+    }
+
+void listeners_tick(struct shard *shard);
+void listeners_poll_memory(struct shard *shard);
+void listeners_revoke_users(struct shard *shard);
+/* UINT64_MAX if no listener holds an epoch back. */
+uint64_t listeners_oldest_epoch(struct shard *shard, uint64_t epoch);
+/* Returns false if no listener knows the question. */
+bool listeners_ask(struct shard *shard, struct view question, struct buffer *answer);
+
+#endif

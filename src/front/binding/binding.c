@@ -1,0 +1,209 @@
+/* The calls from the core to the front. Those in the other direction are in port.c. */
+#include "front/binding/binding.h"
+
+#include "front/binding/program.h"
+#include "front/notifications.h"
+#include "front/postponed.h"
+#include "front/reservations.h"
+#include "front/shared_settings.h"
+#include "front/tracking/port.h"
+#include "ring/page.h"
+#include "script/function_table.h"
+
+static struct front *front_of(void *self) {
+    return ((struct binding *)self)->front;
+}
+
+static struct moment moment_of(void *self) {
+    return core_moment(((struct binding *)self)->core);
+}
+
+static struct arena *scratch_of(void *self) {
+    return core_scratch(((struct binding *)self)->core);
+}
+
+/* ---- operations ---- */
+
+void binding_complete(void *self, uint64_t token, const struct result *result) {
+    const struct moment moment = moment_of(self);
+    front_complete(front_of(self), token, result, moment.now, moment.wall, scratch_of(self));
+}
+
+static bool reserve_read(void *self, uint64_t token, size_t bytes) {
+    return postponed_reserve_read(front_of(self), token, bytes, moment_of(self).now);
+}
+
+static bool reserve_write(void *self, uint64_t token, size_t bytes) {
+    return postponed_reserve_write(front_of(self), token, bytes, moment_of(self).now);
+}
+
+static bool lacks_reservation(void *self, uint64_t token) {
+    return postponed_lacks_reservation(front_of(self), token);
+}
+
+static bool postpone(void *self, uint64_t token, const struct operation *operation, size_t bytes) {
+    return postponed_add(front_of(self), token, operation, bytes, moment_of(self).now);
+}
+
+static const struct client_memory client_memory = {reserve_read, reserve_write, lacks_reservation, postpone};
+
+/* ---- events ---- */
+
+static void on_tick(void *self) {
+    front_beat(front_of(self), moment_of(self).now);
+}
+
+static uint64_t oldest_epoch(void *self, uint64_t epoch) {
+    return front_oldest_watched_epoch(front_of(self), epoch, moment_of(self).now);
+}
+
+static void on_memory_poll(void *self) {
+    reservations_poll(front_of(self), moment_of(self).now);
+    postponed_poll(front_of(self), moment_of(self).wall, scratch_of(self));
+}
+
+static void on_table(void *self, enum table_id id, uint64_t version, struct view contents) {
+    const struct binding *binding = self;
+    if (id == TABLE_USERS) {
+        front_take_users(binding->front, version, contents);
+    } else if (id == TABLE_FUNCTIONS) {
+        function_index_build(front_functions(binding->front), version, contents);
+    } else if (id == TABLE_SETTINGS) {
+        front_take_settings(binding->front, contents);
+        core_set_notify_flags(binding->core, front_notify_setting(binding->front));
+        front_set_notify_flags(binding->front, core_notify_flags(binding->core));
+    }
+}
+
+static void on_users_revoked(void *self) {
+    front_send_away(front_of(self));
+}
+
+/* The pages in which release 0.2.0 stored large collections are no keys for clients. */
+static void on_key_events(void *self, struct view records, uint32_t channels) {
+    const struct binding *binding = self;
+    struct reader reader = reader_of(records);
+    struct event_record record;
+    while (front_has_subscribers(binding->front) && event_records_next(&reader, &record)) {
+        if (key_event_class(record.event) != 0 && !page_is(record.key)) {
+            const struct partition partition = ring_partition_of_key(core_cluster(binding->core).ring, record.key);
+            front_notify(binding->front, channels, record, core_coordinates(binding->core, partition),
+                         scratch_of(self));
+        }
+    }
+}
+
+static void on_published(void *self, bool is_sharded, struct view channel, struct view payload) {
+    (void)front_deliver(front_of(self), is_sharded, channel, payload);
+}
+
+static void on_note(void *self, uint32_t from_shard, struct view note) {
+    front_shown(front_of(self), from_shard, note);
+}
+
+static bool on_question(void *self, struct view question, struct buffer *answer) {
+    const struct moment moment = moment_of(self);
+    return front_asked(front_of(self), question, moment.now, moment.wall, scratch_of(self), answer);
+}
+
+/* ---- client-side caches ---- */
+
+static bool key_changed(void *self, uint64_t key_hash, uint64_t watch) {
+    return front_key_changed(front_of(self), key_hash, watch);
+}
+
+static void broadcast(void *self, struct view key, uint64_t writer) {
+    front_broadcast(front_of(self), key, writer);
+}
+
+static void flush_caches(void *self, unsigned scopes) {
+    front_flush_caches(front_of(self), scopes);
+}
+
+static bool accept_redirect(void *self, uint64_t client) {
+    return front_accept_redirect(front_of(self), client);
+}
+
+static bool deliver_invalidation(void *self, uint64_t client, struct view keys) {
+    return front_deliver_invalidation(front_of(self), client, keys);
+}
+
+static void redirect_lost(void *self, struct shard_address shard, uint64_t client) {
+    front_redirect_lost(front_of(self), shard, client);
+}
+
+static bool has_redirects(void *self) {
+    return front_has_redirects(front_of(self));
+}
+
+static const struct prefix_table *prefixes(void *self) {
+    return front_prefixes(front_of(self));
+}
+
+static void caches_synced(void *self, uint64_t token) {
+    binding_complete(self, token, &(struct result){.outcome = OUTCOME_DONE});
+}
+
+static void caches_tick(void *self) {
+    front_tracking_tick(front_of(self), moment_of(self).wall);
+}
+
+static void send_invalidations(void *self) {
+    front_send_invalidations(front_of(self));
+}
+
+/* ---- life ---- */
+
+static void add_listeners(struct binding *binding) {
+    binding->caches = (struct cache_listener){.self = binding,
+                                              .key_changed = key_changed,
+                                              .broadcast = broadcast,
+                                              .flush = flush_caches,
+                                              .accept_redirect = accept_redirect,
+                                              .deliver = deliver_invalidation,
+                                              .redirect_lost = redirect_lost,
+                                              .has_redirects = has_redirects,
+                                              .prefixes = prefixes,
+                                              .synced = caches_synced,
+                                              .tick = caches_tick,
+                                              .send = send_invalidations};
+    core_set_cache_listener(binding->core, &binding->caches);
+    core_add_listener(binding->core, &(struct core_listener){.self = binding,
+                                                             .on_tick = on_tick,
+                                                             .oldest_epoch = oldest_epoch,
+                                                             .on_memory_poll = on_memory_poll,
+                                                             .on_table = on_table,
+                                                             .on_users_revoked = on_users_revoked,
+                                                             .on_key_events = on_key_events,
+                                                             .on_published = on_published,
+                                                             .on_note = on_note,
+                                                             .on_question = on_question});
+}
+
+void binding_init(struct binding *binding, struct shard *core, struct front_options options,
+                  const struct front_driver *driver) {
+    const struct core_facts facts = core_facts(core);
+    options.deadline_ms = facts.deadline_ms;
+    options.shard_index = facts.shard_index;
+    options.shard_count = facts.shard_count;
+    options.client_id_base = (uint64_t)facts.address.value << CLIENT_COUNTER_BITS;
+    options.memory = facts.memory;
+    options.reply_bytes = facts.reply_bytes;
+    options.command_bytes = facts.command_bytes;
+    options.tracking_bytes = facts.tracking_bytes;
+    *binding = (struct binding){.core = core,
+                                .driver = *driver,
+                                .client = {.self = binding, .complete = binding_complete, .memory = &client_memory}};
+    const struct front_port port = binding_port(binding);
+    binding->front = front_new(options, port);
+    port.time_limits_changed(binding);
+    redis_program_init(binding);
+    core_set_table_editor(core, TABLE_SETTINGS, shared_settings_apply);
+    core_set_table_editor(core, TABLE_FUNCTIONS, function_table_apply);
+    add_listeners(binding);
+}
+
+void binding_release(struct binding *binding) {
+    front_free(binding->front);
+    pool_release(&binding->program_states);
+}
