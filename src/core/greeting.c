@@ -352,7 +352,7 @@ static bool link_take_keyspaces(struct shard *shard, struct link *link, const st
         link_abandon(shard, link, "the peer did not send the keyspace table that it announced");
         return false;
     }
-    keyspaces_receive(shard, frame->body);
+    keyspaces_receive(shard, &(struct source){0}, frame->body);
     link->awaits_keyspaces = false;
     link_go_on(shard, link);
     return true;

@@ -5,7 +5,6 @@
 #include "coordinator/delegation.h"
 #include "coordinator/eviction.h"
 #include "coordinator/expiry_announcer.h"
-#include "coordinator/large_reads.h"
 #include "coordinator/old_formats.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/router.h"
@@ -32,6 +31,7 @@
 #include "members/witness.h"
 #include "regions/shipping.h"
 #include "replica/absences.h"
+#include "replica/collection_steps.h"
 #include "replica/expiry_queue.h"
 #include "replica/redo_log.h"
 #include "replica/staging.h"
@@ -265,69 +265,6 @@ static struct shard *take_whole(struct arena *permanent) {
     return shard;
 }
 
-/* A session tracks its writes for WAIT only if their results name a region. */
-static void answer_client(struct shard *shard, const struct origin *origin, const struct result *result) {
-    struct result local;
-    if (shipping_is_on(shard) && result->regions == 0) {
-        local = *result;
-        local.regions = (uint8_t)(1U << ring_home(shard->ring).value);
-        result = &local;
-    }
-    origin->client->complete(origin->client->self, origin->token, result);
-}
-
-static void answer(struct shard *shard, const struct origin *origin, const struct result *result) {
-    switch (origin->kind) {
-    case ORIGIN_MESSAGE:
-        router_send_result(shard, origin, result);
-        break;
-    case ORIGIN_NOBODY:
-        break;
-    case ORIGIN_CLIENT:
-        answer_client(shard, origin, result);
-        break;
-    case ORIGIN_RELAY:
-        write_lines_on_result(shard, shard->self, origin->token, result);
-        break;
-    case ORIGIN_CENSUS:
-        census_answered(shard, origin->token, result);
-        break;
-    case ORIGIN_TRANSACTION:
-        transactions_answered(shard, origin->token, result);
-        break;
-    case ORIGIN_TRANSFER:
-        transactions_transfer_answered(shard, origin->token, result);
-        break;
-    case ORIGIN_ATOMIC_BATCH:
-        atomic_batch_answered(shard, origin->token, result);
-        break;
-    case ORIGIN_REDO:
-        redos_answered(shard, origin->token, result);
-        break;
-    case ORIGIN_ITEM_REMOVAL:
-        item_leases_answered(shard, origin->token, result);
-        break;
-    case ORIGIN_DELEGATION:
-        delegation_answered(shard, origin->token, result);
-        break;
-    case ORIGIN_REMOTE_COPIES:
-        remote_copies_on_poll(shard, origin->token, result);
-        break;
-    case ORIGIN_EVICTION:
-        eviction_answered(shard, origin->token, result);
-        break;
-    case ORIGIN_VICTIM_CHECK:
-        victim_checks_answered(shard, origin->token, result);
-        break;
-    case ORIGIN_EXPIRY:
-        expiry_announcer_answered(shard, origin->token, result);
-        break;
-    case ORIGIN_CONVERSION:
-        conversions_answered(shard, origin->token, result);
-        break;
-    }
-}
-
 static void absorbed(struct shard *shard, uint64_t request, enum answer_status status) {
     if ((request & SHIPPING_WIRE_ID_BIT) != 0) {
         shipping_on_put_answer(shard, shard->self, request, status);
@@ -337,16 +274,14 @@ static void absorbed(struct shard *shard, uint64_t request, enum answer_status s
 }
 
 static struct shard_calls calls_up(void) {
-    return (struct shard_calls){.answer = answer,
+    return (struct shard_calls){.send_result = router_send_result,
                                 .still_working = router_send_still_working,
                                 .stamp_again = coordinator_retry_versions,
                                 .absorbed = absorbed,
-                                .wake = shard_wake,
                                 .partition_lost = partition_lost,
                                 .peer_lost = peer_lost,
                                 .transact = transactions_begin,
                                 .settle = atomic_batch_begin,
-                                .atomic_batch_continues = atomic_batch_continue,
                                 .apply_script = single_key_apply,
                                 .scripts_ended = single_key_end_batch,
                                 .poll_commits = commit_pause_poll,
@@ -388,6 +323,7 @@ static void stored_data_init(struct shard *shard) {
     tree_nodes_init(shard);
     catch_ups_init(shard);
     collection_work_init(shard);
+    shard->collection_work->alarm.ring = collection_steps_on_alarm;
     long_tasks_init(shard);
     unsynced_batches_init(shard);
     absences_init(shard->absences);
@@ -397,6 +333,7 @@ static void stored_data_init(struct shard *shard) {
     trees_init(shard);
     horizons_init(shard);
     cache_index_init(shard);
+    eviction_init(shard);
 }
 
 static void catch_up_init(struct shard *shard) {
@@ -466,8 +403,7 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     catch_up_init(shard);
     shard->options.summaries = NULL;
     cluster_tables_init_opaque(shard);
-    shard->heartbeat.kind = ALARM_HEARTBEAT;
-    shard->later.kind = ALARM_LATER;
+    shard->heartbeat.ring = shard_beat;
     timers_schedule(&shard->timers, &shard->heartbeat.timer, moment.now);
     return shard;
 }

@@ -1,11 +1,13 @@
-/* Between the files of the door: a message of a link or a mailbox, its frame checked, on its way to its module. */
+/* Between the entry points of the core. */
 #ifndef GRAMME_CORE_STEPS_H
 #define GRAMME_CORE_STEPS_H
 
+#include "shared/alarm.h"
 #include "shared/origin.h"
 
+/* The periodic work of all modules. */
+void shard_beat(struct shard *shard, struct alarm *alarm);
+/* Passes a message of a link or a mailbox to its module (messages.c). Its frame has been checked. */
 void shard_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
-/* Runs whatever is parked on the key. Returns whether anything is parked there again. */
-bool shard_wake(struct shard *shard, struct view key);
 
 #endif

@@ -62,8 +62,8 @@ static enum step_outcome refuse(const char *error, struct result *ret_result) {
 /* A write must not take effect after its client was told that it failed. A client of this node is told by this request
  * itself, so its second round may be late. */
 static bool is_too_late(const struct shard *shard, const struct request *request) {
-    bool has_no_limit =
-        request->write.round > 0 && (request->origin.kind == ORIGIN_CLIENT || request->origin.kind == ORIGIN_RELAY);
+    bool has_no_limit = request->write.round > 0 && (request->origin.kind == ORIGIN_CLIENT ||
+                                                     origin_has(&request->origin, REQUESTER_SERVES_CLIENT));
     return !has_no_limit && shard_now(shard).ns >= request->version_until.ns;
 }
 

@@ -21,6 +21,9 @@
 /* A write is slow once it has taken this fraction of its deadline. */
 enum { SLOW_DEADLINE_DIVISOR = 4 };
 
+static alarm_handler on_deadline, on_hedge, on_next_step;
+static parked_handler on_loaded;
+
 void coordinator_init(struct shard *shard) {
     struct coordinator *coordinator = shard->coordinator;
     map_init(&coordinator->requests, 1024);
@@ -36,7 +39,8 @@ void coordinator_init(struct shard *shard) {
     list_init(&coordinator->unversioned);
     list_init(&coordinator->behind_puts);
     read_batches_init(shard);
-    coordinator->next_step.kind = ALARM_DEFERRED_REQUESTS;
+    coordinator->next_step.ring = on_next_step;
+    coordinator->handlers = (struct request_handlers){on_deadline, on_hedge, on_loaded};
     coordinator->hedge_credit = HEDGE_CREDIT_MAX;
 }
 
@@ -189,15 +193,15 @@ static void request_continue(struct shard *shard, struct request *request) {
         request_inspect(shard, request);
     } else if (request->operation.kind == OPERATION_MERGE) {
         merge_write_begin(shard, request);
-    } else if (request->origin.kind == ORIGIN_ATOMIC_BATCH) {
-        shard->up.atomic_batch_continues(shard, request->origin.token, false);
+    } else if (origin_has(&request->origin, REQUESTER_COMMITS_LOCKS)) {
+        request->origin.requester->resume(shard, request->origin.token, false);
     } else {
         batch_begin(shard, request);
     }
 }
 
-void coordinator_on_loaded(struct shard *shard, uint64_t id) {
-    struct request *request = request_find(shard, id);
+static void on_loaded(struct shard *shard, const struct parked *parked) {
+    struct request *request = request_find(shard, parked->id);
     if (request != NULL) {
         request_continue(shard, request);
     }
@@ -321,13 +325,14 @@ static bool may_outlive_deadline(struct shard *shard, const struct request *requ
     return false;
 }
 
-static void on_deadline(struct shard *shard, struct request *request) {
+static void on_deadline(struct shard *shard, struct alarm *alarm) {
+    struct request *request = CONTAINER_OF(alarm, struct request, deadline);
     if (long_locks_outlast_deadline(shard, request)) {
         return;
     }
-    if (request->origin.kind == ORIGIN_ATOMIC_BATCH && request->write.round == 0) {
-        shard->up.atomic_batch_continues(shard, request->origin.token, true);
-    } else if (request->state == REQUEST_LOCKED || request->origin.kind == ORIGIN_DELEGATION) {
+    if (origin_has(&request->origin, REQUESTER_COMMITS_LOCKS) && request->write.round == 0) {
+        request->origin.requester->resume(shard, request->origin.token, true);
+    } else if (request->state == REQUEST_LOCKED || origin_has(&request->origin, REQUESTER_IS_BARRIER)) {
         request_leave(shard, request);
     } else if (may_outlive_deadline(shard, request)) {
         /* It may still need a version, for its first round or a second one. */
@@ -355,25 +360,18 @@ void coordinator_tick(struct shard *shard) {
     long_locks_attend_queues(shard);
 }
 
-void coordinator_on_alarm(struct shard *shard, struct alarm *alarm) {
-    if (alarm->kind == ALARM_DEFERRED_REQUESTS) {
-        request_start_deferred(shard);
-    } else if (alarm->kind == ALARM_HANDOVER) {
-        handover_on_alarm(shard);
-    } else if (alarm->kind == ALARM_READ_BATCH) {
-        read_batches_on_alarm(shard, alarm);
-    } else if (alarm->kind == ALARM_SCOPED_REPLY) {
-        write_scope_on_alarm(shard, alarm);
-    } else if (alarm->kind == ALARM_REQUEST_DEADLINE) {
-        on_deadline(shard, CONTAINER_OF(alarm, struct request, deadline));
-    } else {
-        struct request *request = CONTAINER_OF(alarm, struct request, hedge);
-        if (request->state == REQUEST_READING) {
-            read_on_hedge(shard, request);
-        } else if (request->state == REQUEST_PROPOSED) {
-            optimistic_on_hedge(shard, request);
-        }
+static void on_hedge(struct shard *shard, struct alarm *alarm) {
+    struct request *request = CONTAINER_OF(alarm, struct request, hedge);
+    if (request->state == REQUEST_READING) {
+        read_on_hedge(shard, request);
+    } else if (request->state == REQUEST_PROPOSED) {
+        optimistic_on_hedge(shard, request);
     }
+}
+
+static void on_next_step(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
+    request_start_deferred(shard);
 }
 
 /* ---- questions ---- */

@@ -44,12 +44,9 @@ void coordinator_on_lease_renewed(struct shard *shard, const struct source *sour
 void coordinator_on_handed_over(struct shard *shard, const struct source *source, struct view body);
 /* The shard's ring has replaced `before`. */
 void coordinator_adopt(struct shard *shard, const struct ring *before);
-/* The disk has read the key that the request was waiting for. */
-void coordinator_on_loaded(struct shard *shard, uint64_t id);
 /* This node's own write in that round is as durable as the keyspace asks, or has failed. */
 void coordinator_on_stored(struct shard *shard, uint64_t id, uint32_t round, bool is_durable);
 void coordinator_tick(struct shard *shard);
-void coordinator_on_alarm(struct shard *shard, struct alarm *alarm);
 /* A connection to the member has ended or fallen silent. */
 void coordinator_peer_lost(struct shard *shard, struct member_index member);
 /* Continues the requests that wait for a timestamp. Those that still cannot get one wait again. */

@@ -6,6 +6,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
+#include "replica/parking.h"
 #include "shared/alarm.h"
 
 enum { CACHE_WRITE_BUCKETS = 4096, UNLOCKED_WRITE_BUCKETS = 1024 };
@@ -19,7 +20,15 @@ struct read_batches {
     uint64_t answered;
 };
 
+/* What continues a request after a wait. These depend on all of its phases, so request.c cannot name them. */
+struct request_handlers {
+    alarm_handler *on_deadline;
+    alarm_handler *on_hedge;
+    parked_handler *on_loaded;
+};
+
 struct coordinator {
+    struct request_handlers handlers;
     struct map requests; /* by id */
     struct pool request_pool;
 

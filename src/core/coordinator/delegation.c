@@ -25,6 +25,10 @@ struct delegation {
     struct instant next_barrier;
 };
 
+static void on_answer(struct shard *shard, uint64_t token, const struct result *result);
+
+static const struct requester requester = {.answer = on_answer, .traits = REQUESTER_IS_BARRIER};
+
 /* ---- the table ---- */
 
 void delegation_init(struct shard *shard) {
@@ -94,7 +98,7 @@ static bool is_usable(const struct shard *shard, const struct delegation *delega
 /* ---- forwarding ---- */
 
 static bool may_forward(const struct request *request) {
-    return !request_has(request, OPERATION_DELEGATED) && request->origin.kind != ORIGIN_CONVERSION &&
+    return !request_has(request, OPERATION_DELEGATED) && !origin_has(&request->origin, REQUESTER_TAKES_PAGES) &&
            request->operation.kind != OPERATION_RESTORE && request->write.round == 0 &&
            list_empty(&request->write.followers);
 }
@@ -171,12 +175,13 @@ static void start_barrier(struct shard *shard, const struct delegation *delegati
     }
     barrier->state = REQUEST_BARRIER;
     const struct operation operation = barrier_of(barrier->operation.key, 2 * barrier->operation.deadline_ms);
-    router_forward_to(shard, &operation, &(struct origin){.kind = ORIGIN_DELEGATION, .token = barrier->id},
+    router_forward_to(shard, &operation,
+                      &(struct origin){.kind = ORIGIN_MODULE, .requester = &requester, .token = barrier->id},
                       barrier->partition, delegation->delegate);
 }
 
 bool delegation_intercepts(struct shard *shard, struct request *request) {
-    bool is_barrier = request->origin.kind == ORIGIN_DELEGATION;
+    bool is_barrier = origin_has(&request->origin, REQUESTER_IS_BARRIER);
     if (shard->coordinator->delegations.size == 0 && !is_barrier) {
         return false;
     }
@@ -206,7 +211,7 @@ static void take_over_leases(struct shard *shard, struct view key, const struct 
 
 /* NOREPLICAS and REFUSED mean that the delegate can no longer coordinate, which ends the delegation like its failure.
  * After any other error a later barrier tries again. */
-void delegation_answered(struct shard *shard, uint64_t token, const struct result *result) {
+static void on_answer(struct shard *shard, uint64_t token, const struct result *result) {
     struct request *barrier = request_find(shard, token);
     if (barrier == NULL) {
         return;
@@ -232,7 +237,8 @@ static void check(struct shard *shard, struct delegation *delegation) {
     } else if (shard_now(shard).ns >= delegation->next_barrier.ns) {
         const struct operation barrier = barrier_of(key, shard->options.deadline_ms);
         delegation->next_barrier = instant_after_ms(shard_now(shard), barrier.deadline_ms);
-        coordinator_begin(shard, &barrier, &(struct origin){.kind = ORIGIN_DELEGATION}, delegation->partition);
+        coordinator_begin(shard, &barrier, &(struct origin){.kind = ORIGIN_MODULE, .requester = &requester},
+                          delegation->partition);
     }
 }
 

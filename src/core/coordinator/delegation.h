@@ -36,7 +36,5 @@ bool delegation_begin(struct shard *shard, struct request *request, struct membe
 bool delegation_intercepts(struct shard *shard, struct request *request);
 /* Takes back the keys whose catch-ups have ended. */
 void delegation_tick(struct shard *shard);
-/* Answers an ORIGIN_DELEGATION. */
-void delegation_answered(struct shard *shard, uint64_t token, const struct result *result);
 
 #endif

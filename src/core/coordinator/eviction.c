@@ -9,6 +9,11 @@
 
 enum { VICTIMS_PER_STEP = 512, PENDING_MAX = 256, BUSY_VICTIMS_MAX = 16 };
 
+static parked_handler on_loaded;
+static void on_answer(struct shard *shard, uint64_t key_hash, const struct result *result);
+
+static const struct requester requester = {.answer = on_answer};
+
 /* Evicting such a key would be safe, but its write would fail or be lost. A lock holder that is reading, or that waits
  * for a version, will load the copy again. */
 static bool is_busy(const struct shard *shard, struct view key) {
@@ -40,7 +45,8 @@ bool eviction_delete(struct shard *shard, struct cache_entry *entry) {
         return false;
     }
     await_victim(shard, entry);
-    router_route(shard, &operation, &(struct origin){.kind = ORIGIN_EVICTION, .token = entry->node.hash});
+    router_route(shard, &operation,
+                 &(struct origin){.kind = ORIGIN_MODULE, .requester = &requester, .token = entry->node.hash});
     return true;
 }
 
@@ -65,7 +71,7 @@ static bool evict(struct shard *shard, struct cache_entry *entry) {
     }
     if (status == STORAGE_PENDING) {
         await_victim(shard, entry);
-        replica_park(shard, PARKED_VICTIM, key, 0);
+        replica_park(shard, key, on_loaded, 0);
         return true;
     }
     if (status != STORAGE_FOUND || is_busy(shard, key)) {
@@ -91,14 +97,15 @@ static bool end_wait(struct shard *shard, struct cache_entry *entry) {
     return is_victim;
 }
 
-void eviction_on_loaded(struct shard *shard, struct view key) {
+static void on_loaded(struct shard *shard, const struct parked *parked) {
+    const struct view key = blob_view(&parked->key);
     struct cache_entry *entry = cache_index_find(shard, key);
     if (end_wait(shard, entry)) {
         (void)evict(shard, entry);
     }
 }
 
-void eviction_answered(struct shard *shard, uint64_t key_hash, const struct result *result) {
+static void on_answer(struct shard *shard, uint64_t key_hash, const struct result *result) {
     struct eviction *eviction = shard->eviction;
     (void)end_wait(shard, cache_index_find_hash(shard, key_hash));
     eviction->evicted += result->outcome == OUTCOME_DONE ? 1 : 0;
@@ -107,7 +114,7 @@ void eviction_answered(struct shard *shard, uint64_t key_hash, const struct resu
 }
 
 /* A replica that lacks the key keeps its horizon, because it may still be fetching older keys. */
-void eviction_on_notice(struct shard *shard, struct view body) {
+void eviction_on_notice(struct shard *shard, const struct source *source, struct view body) {
     struct message_evicted notice;
     struct copy copy;
     if (!message_decode_evicted(body, &notice)) {
@@ -119,7 +126,7 @@ void eviction_on_notice(struct shard *shard, struct view body) {
     }
     enum storage_status status = replica_load(shard, partition, notice.key, &copy);
     if (status == STORAGE_PENDING) {
-        replica_park_message(shard, PARKED_EVICTION_NOTICE, notice.key, &(struct source){0}, body);
+        replica_park_message(shard, notice.key, eviction_on_notice, source, body);
     } else if (status == STORAGE_FOUND && lifetime_is_over(lifetime_of(shard, notice.key, &copy, notice.horizon))) {
         (void)replica_evict(shard, partition, notice.key, &copy, notice.horizon, DURABILITY_NONE, NULL);
     }
@@ -143,7 +150,8 @@ static bool make_room(struct shard *shard, const struct key_budget *budget) {
     return true;
 }
 
-void eviction_on_alarm(struct shard *shard) {
+static void on_pressure(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
     bool has_opened = false;
     for (size_t i = 0; i < LIMIT_KEYSPACES; i++) {
         struct key_budget *budget = &shard->cache_index->budgets[i];
@@ -167,7 +175,7 @@ void eviction_tick(struct shard *shard) {
     shard->eviction->has_failure = false;
     if (shard->cache_index->has_budgets) {
         cache_index_share_memory(shard);
-        eviction_on_alarm(shard);
+        on_pressure(shard, &shard->cache_index->pressure);
     }
 }
 
@@ -196,4 +204,8 @@ void eviction_figures(const struct shard *shard, const struct figure_list *list)
     figure_most(list, VIEW("gramme_cache_full"), is_full ? 1 : 0);
     figure_most(list, VIEW("gramme_cache_scanning"), index->scan.state != CACHE_SCAN_DONE ? 1 : 0);
     figure_count(list, VIEW("gramme_cache_delayed_writes"), index->delayed_writes);
+}
+
+void eviction_init(struct shard *shard) {
+    shard->cache_index->pressure.ring = on_pressure;
 }

@@ -17,6 +17,7 @@
 #include "base/figure.h"
 #include "coordinator/victim_checks.h"
 #include "replica/cache_index.h"
+#include "shared/origin.h"
 #include "wire/operation.h"
 
 struct eviction {
@@ -28,15 +29,11 @@ struct eviction {
 
 void eviction_tick(struct shard *shard);
 void eviction_follow_table(struct shard *shard);
-void eviction_on_alarm(struct shard *shard);
-/* The disk has read a victim. */
-void eviction_on_loaded(struct shard *shard, struct view key);
+void eviction_init(struct shard *shard);
 /* Starts the delete of a pinned victim. Returns false if it cannot start now. */
 bool eviction_delete(struct shard *shard, struct cache_entry *entry);
-/* The delete of a pinned victim has ended. */
-void eviction_answered(struct shard *shard, uint64_t key_hash, const struct result *result);
 /* MESSAGE_EVICTED. */
-void eviction_on_notice(struct shard *shard, struct view body);
+void eviction_on_notice(struct shard *shard, const struct source *source, struct view body);
 
 void eviction_figures(const struct shard *shard, const struct figure_list *list);
 

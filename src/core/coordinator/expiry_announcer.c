@@ -44,6 +44,12 @@ struct expiry_announcer {
     struct partition_progress partitions[];
 };
 
+static parked_handler on_loaded;
+static scan_handler on_scanned;
+static void on_answer(struct shard *shard, uint64_t token, const struct result *result);
+
+static const struct requester requester = {.answer = on_answer, .traits = REQUESTER_BATCHES_READS};
+
 static struct expiry_partition *state_of(const struct shard *shard, struct partition partition) {
     return &shard->expiry_queue->partitions[partition.value];
 }
@@ -116,7 +122,8 @@ static bool is_far_ahead(const struct shard *shard, uint64_t position) {
     return expiry_position_ms(position) > shard_wall(shard).ms + CLOCK_SKEW_LIMIT_MS;
 }
 
-void expiry_announcer_on_progress(struct shard *shard, struct view body) {
+void expiry_announcer_on_progress(struct shard *shard, const struct source *source, struct view body) {
+    (void)source;
     struct message_expiry_progress message;
     if (shard->expiry_announcer == NULL || !message_decode_expiry_progress(body, &message) ||
         message.partition.value >= ring_partition_count(shard->ring) || expiry_position_ms(message.position) == 0 ||
@@ -159,7 +166,7 @@ static void begin_check(struct shard *shard, size_t slot) {
     check->partition = check->entry->partition;
     announcer->check_count++;
     announcer->checked_bytes += check->bytes;
-    router_route(shard, &read, &(struct origin){.kind = ORIGIN_EXPIRY, .token = check->token});
+    router_route(shard, &read, &(struct origin){.kind = ORIGIN_MODULE, .requester = &requester, .token = check->token});
 }
 
 /* Returns false if more may be due. A step uses each slot once, even if its read is answered at once. */
@@ -181,7 +188,8 @@ static bool check_partition(struct shard *shard, struct partition partition, siz
 }
 
 /* A scan waits while keys are due, or it would push the next ones out of the queue. */
-void expiry_announcer_on_alarm(struct shard *shard) {
+static void on_alarm(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
     struct expiry_announcer *announcer = shard->expiry_announcer;
     const uint32_t partitions = ring_partition_count(shard->ring);
     bool is_up_to_date = true;
@@ -197,7 +205,7 @@ void expiry_announcer_on_alarm(struct shard *shard) {
     }
     read_batches_start(shard);
     if (is_up_to_date) {
-        expiry_queue_scan(shard);
+        expiry_queue_scan(shard, on_scanned);
     }
 }
 
@@ -238,7 +246,7 @@ static void continue_check(struct shard *shard, uint64_t token, enum outcome out
         return;
     }
     if (check->entry != NULL && !end_check(shard, check->entry, outcome, object)) {
-        replica_park(shard, PARKED_EXPIRY_CHECK, expiry_entry_key(check->entry), token);
+        replica_park(shard, expiry_entry_key(check->entry), on_loaded, token);
         return;
     }
     check->token = 0;
@@ -250,24 +258,22 @@ static void continue_check(struct shard *shard, uint64_t token, enum outcome out
     }
 }
 
-void expiry_announcer_answered(struct shard *shard, uint64_t token, const struct result *result) {
+static void on_answer(struct shard *shard, uint64_t token, const struct result *result) {
     struct object object = object_empty();
     const bool is_malformed = result->outcome == OUTCOME_DONE && result->object.size > 0 &&
                               !object_decode(result->object, &shard->scratch, &object);
     continue_check(shard, token, is_malformed ? OUTCOME_REFUSED : result->outcome, &object);
 }
 
-void expiry_announcer_on_loaded(struct shard *shard, uint64_t token) {
-    continue_check(shard, token, OUTCOME_DONE, NULL);
+static void on_loaded(struct shard *shard, const struct parked *parked) {
+    continue_check(shard, parked->id, OUTCOME_DONE, NULL);
 }
 
-void expiry_announcer_on_scanned(struct shard *shard, uint64_t token, enum storage_status status,
-                                 const struct storage_scanned *records, uint32_t count, bool is_end,
-                                 uint64_t next_hash) {
+static void on_scanned(struct shard *shard, const struct scan_page *page) {
     if (shard->expiry_announcer != NULL) {
-        expiry_queue_on_scanned(shard, token, status, records, count, is_end, next_hash);
+        expiry_queue_on_scanned(shard, page);
         if (shard->expiry_queue->scan.state == EXPIRY_SCAN_READY) {
-            expiry_queue_scan(shard);
+            expiry_queue_scan(shard, on_scanned);
         } else {
             wake(shard);
         }
@@ -351,7 +357,7 @@ static void start(struct shard *shard) {
     const uint32_t partitions = ring_partition_count(shard->ring);
     struct expiry_announcer *announcer =
         heap_take_zeroed(sizeof(*announcer) + partitions * sizeof(*announcer->partitions));
-    announcer->alarm.kind = ALARM_EXPIRY;
+    announcer->alarm.ring = on_alarm;
     announcer->reachable_members = lanes_reachable_members(shard);
     announcer->last_tick = shard_now(shard);
     shard->expiry_announcer = announcer;

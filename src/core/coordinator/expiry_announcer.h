@@ -22,16 +22,8 @@ void expiry_announcer_update(struct shard *shard);
 void expiry_announcer_release(struct shard *shard);
 
 void expiry_announcer_tick(struct shard *shard);
-void expiry_announcer_on_alarm(struct shard *shard);
-/* Answers an ORIGIN_EXPIRY. */
-void expiry_announcer_answered(struct shard *shard, uint64_t token, const struct result *result);
-/* The disk has read what a PARKED_EXPIRY_CHECK waited for. */
-void expiry_announcer_on_loaded(struct shard *shard, uint64_t token);
 /* MESSAGE_EXPIRY_PROGRESS. */
-void expiry_announcer_on_progress(struct shard *shard, struct view body);
-void expiry_announcer_on_scanned(struct shard *shard, uint64_t token, enum storage_status status,
-                                 const struct storage_scanned *records, uint32_t count, bool is_end,
-                                 uint64_t next_hash);
+void expiry_announcer_on_progress(struct shard *shard, const struct source *source, struct view body);
 
 void expiry_announcer_figures(const struct shard *shard, const struct figure_list *list);
 

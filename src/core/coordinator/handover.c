@@ -9,9 +9,11 @@
 
 enum { CHECK_MS = 2 };
 
+static alarm_handler on_alarm;
+
 static void schedule_check(struct shard *shard) {
     struct alarm *alarm = &shard->coordinator->handover_check;
-    alarm->kind = ALARM_HANDOVER;
+    alarm->ring = on_alarm;
     timers_schedule(&shard->timers, &alarm->timer, instant_after_ms(shard_now(shard), CHECK_MS));
 }
 
@@ -112,7 +114,8 @@ static void check(struct shard *shard, struct handover *handover, struct partiti
     }
 }
 
-void handover_on_alarm(struct shard *shard) {
+static void on_alarm(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
     bool has_any = false;
     note_writes(shard, &shard->coordinator->active);
     note_writes(shard, &shard->coordinator->locked);

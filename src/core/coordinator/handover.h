@@ -23,6 +23,5 @@ bool handover_refuses(const struct shard *shard, const struct operation *operati
 struct list *handover_queue(const struct shard *shard, const struct operation *operation, struct partition partition);
 
 void handover_receive(struct shard *shard, const struct source *source, struct view body);
-void handover_on_alarm(struct shard *shard);
 
 #endif

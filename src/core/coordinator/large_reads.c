@@ -6,6 +6,8 @@
 
 enum { POLL_MS = 1 };
 
+static alarm_handler on_memory_poll;
+
 bool large_reads_may_postpone(const struct shard *shard, const struct operation *operation,
                               const struct origin *origin) {
     return operation->kind == OPERATION_READ && (operation->flags & OPERATION_WAITS) == 0 &&
@@ -124,13 +126,14 @@ bool large_reads_take_permit(struct shard *shard, const struct operation *operat
 void core_poll_memory(struct shard *shard) {
     struct alarm *alarm = &shard->load.memory_poll;
     if (!timer_is_scheduled(&alarm->timer)) {
-        alarm->kind = ALARM_MEMORY;
+        alarm->ring = on_memory_poll;
         timers_schedule(&shard->timers, &alarm->timer, instant_after_ms(shard_now(shard), POLL_MS));
     }
 }
 
 /* A deferred read may have filled this very step. */
-void large_reads_on_alarm(struct shard *shard) {
+static void on_memory_poll(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
     if (load_step_is_full(shard)) {
         core_poll_memory(shard);
     } else {

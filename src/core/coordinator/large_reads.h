@@ -33,6 +33,4 @@ size_t large_reads_decode_bytes(const struct shard *shard, const struct operatio
 bool large_reads_take_permit(struct shard *shard, const struct operation *operation, const struct origin *origin,
                              struct result *result);
 
-void large_reads_on_alarm(struct shard *shard);
-
 #endif

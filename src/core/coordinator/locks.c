@@ -166,7 +166,7 @@ static bool is_about_to_time_out(const struct shard *shard, const struct request
  * other keys locked, and must not. */
 static bool may_wait_longer(const struct request *queued) {
     bool is_of_client = queued->origin.kind == ORIGIN_CLIENT || queued->origin.kind == ORIGIN_MESSAGE ||
-                        queued->origin.kind == ORIGIN_RELAY;
+                        origin_has(&queued->origin, REQUESTER_SERVES_CLIENT);
     return is_of_client && request_is_local(queued) && !request_has(queued, OPERATION_WAITS | OPERATION_HOLD);
 }
 

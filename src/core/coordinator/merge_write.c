@@ -30,7 +30,7 @@ static enum storage_status merge_with_copy(struct shard *shard, const struct req
 /* A lock that has joined an atomic batch is left to that batch, which may be waiting for another key. */
 static void unlock(struct shard *shard, struct view key, struct hybrid_time locked_at) {
     struct request *holder = key_lock_holder(shard, key);
-    if (holder != NULL && holder->state == REQUEST_LOCKED && holder->origin.kind != ORIGIN_ATOMIC_BATCH &&
+    if (holder != NULL && holder->state == REQUEST_LOCKED && !origin_has(&holder->origin, REQUESTER_COMMITS_LOCKS) &&
         holder->write.version.stamp.time.value == locked_at.value) {
         request_leave(shard, holder);
     }

@@ -34,11 +34,21 @@ static enum storage_status write_nodes(struct collection_access *access, struct 
     return status;
 }
 
+static void on_loaded(struct shard *shard, const struct parked *parked) {
+    struct reader reader = reader_of(blob_view(&parked->body));
+    struct origin origin;
+    struct operation operation;
+    read_into(&reader, &origin, sizeof(origin));
+    bool is_valid = operation_decode(&reader, &operation);
+    ENSURE(is_valid);
+    node_reads_answer(shard, &operation, &origin);
+}
+
 static void park(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     buffer_clear(&shard->encoded);
     buffer_append(&shard->encoded, origin, sizeof(*origin));
     operation_encode(&shard->encoded, operation);
-    replica_park_message(shard, PARKED_NODE_READ, operation->key, &origin->source, buffer_view(&shard->encoded));
+    replica_park(shard, operation->key, on_loaded, 0)->body = blob_copy(&shard->blobs, buffer_view(&shard->encoded));
 }
 
 static void answer_with_nodes(struct shard *shard, const struct operation *operation, const struct origin *origin) {
@@ -96,14 +106,4 @@ void node_reads_answer(struct shard *shard, const struct operation *operation, c
     } else if (!transfer_steps_answer(shard, operation, origin)) {
         park(shard, operation, origin);
     }
-}
-
-void node_reads_resume(struct shard *shard, struct view parked) {
-    struct reader reader = reader_of(parked);
-    struct origin origin;
-    struct operation operation;
-    read_into(&reader, &origin, sizeof(origin));
-    bool is_valid = operation_decode(&reader, &operation);
-    ENSURE(is_valid);
-    node_reads_answer(shard, &operation, &origin);
 }

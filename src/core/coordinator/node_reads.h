@@ -18,7 +18,5 @@ static inline bool node_reads_are_needed(const struct operation *inspect) {
 }
 
 void node_reads_answer(struct shard *shard, const struct operation *operation, const struct origin *origin);
-/* The disk has read what the request was parked for. */
-void node_reads_resume(struct shard *shard, struct view parked);
 
 #endif

@@ -36,7 +36,7 @@ static void await_conversion(struct shard *shard, struct request *request) {
 
 bool old_formats_intercept(struct shard *shard, struct request *request, const struct copy *copy) {
     bool is_paged = object_awaits_pages(&copy->object) || page_is(request->operation.key);
-    if (!is_paged || request->origin.kind == ORIGIN_CONVERSION || needs_only_record(request) ||
+    if (!is_paged || origin_has(&request->origin, REQUESTER_TAKES_PAGES) || needs_only_record(request) ||
         MUTANT(PAGED_KEY_IS_SERVED)) {
         return false;
     }

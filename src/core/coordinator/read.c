@@ -709,7 +709,7 @@ void read_on_answer(struct shard *shard, const struct source *source, struct vie
     if (stays_behind) {
         participant->state = PARTICIPANT_FAILED;
     } else if (is_postponed(outcome)) {
-        replica_park_answer(shard, request->operation.key, source, body);
+        replica_park_message(shard, request->operation.key, read_on_answer, source, body);
         return;
     }
     peer_observe_latency(peer, latency_ns);

@@ -49,6 +49,8 @@ struct read_batch {
     struct batched_read reads[];
 };
 
+static alarm_handler on_alarm;
+
 void read_batches_init(struct shard *shard) {
     struct read_batches *batches = &shard->coordinator->read_batches;
     map_init(&batches->by_id, 64);
@@ -285,7 +287,7 @@ static struct read_batch *batch_new(struct shard *shard, const struct batched_re
     struct blob memory = blob_take(&shard->blobs, sizeof(struct read_batch) + count * sizeof(*reads));
     struct read_batch *batch = (void *)memory.data;
     *batch = (struct read_batch){
-        .alarm = {.kind = ALARM_READ_BATCH},
+        .alarm = {.ring = on_alarm},
         .id = shard->next_request++,
         .ring_version = ring_version(shard->ring),
         .shuffle = (uint32_t)rng_next(&shard->rng),
@@ -334,7 +336,8 @@ bool read_batches_take(struct shard *shard, const struct operation *operation, c
                          operation->read_quorum == 0 && operation->primary_read_quorum == 0 && operation->client == 0 &&
                          operation->event == KEY_EVENT_NONE;
     if (!is_plain_read || !batches->is_gathering || operation->key.size > READ_BATCH_KEY_BYTES_MAX ||
-        (origin->kind != ORIGIN_CLIENT && origin->kind != ORIGIN_MESSAGE && origin->kind != ORIGIN_EXPIRY) ||
+        (origin->kind != ORIGIN_CLIENT && origin->kind != ORIGIN_MESSAGE &&
+         !origin_has(origin, REQUESTER_BATCHES_READS)) ||
         replica_role(shard, partition) != ROLE_HOLDER) {
         return false;
     }
@@ -462,7 +465,7 @@ static void hedge(struct shard *shard, struct read_batch *batch) {
     (void)send_questions(shard, batch, &questions);
 }
 
-void read_batches_on_alarm(struct shard *shard, struct alarm *alarm) {
+static void on_alarm(struct shard *shard, struct alarm *alarm) {
     struct read_batch *batch = CONTAINER_OF(alarm, struct read_batch, alarm);
     if (shard_now(shard).ns >= batch->ends_at.ns || !has_current_ring(shard, batch)) {
         end_batch(shard, batch);

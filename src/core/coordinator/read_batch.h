@@ -34,7 +34,6 @@ bool read_batches_take(struct shard *shard, const struct operation *operation, c
                        struct partition partition, bool is_forwarded);
 
 void read_batches_on_answer(struct shard *shard, const struct source *source, struct view body);
-void read_batches_on_alarm(struct shard *shard, struct alarm *alarm);
 /* Ends all batches at the next tick, because only an ordinary read can replace a replica with a fallback. */
 void read_batches_peer_lost(struct shard *shard);
 

@@ -47,6 +47,8 @@ struct relay {
     bool met_full_disk; /* of an owner, that turned it away */
 };
 
+static alarm_handler on_alarm;
+
 void router_init(struct shard *shard) {
     struct router *router = shard->router;
     map_init(&router->relays, 256);
@@ -78,7 +80,7 @@ static struct relay *relay_new(struct shard *shard, const struct operation *oper
     relay->origin = *origin;
     relay->partition = partition;
     relay->ring = ring_retain(shard->ring);
-    relay->alarm.kind = ALARM_RELAY;
+    relay->alarm.ring = on_alarm;
     relay->counts = (operation->flags & OPERATION_WAITS) == 0;
     list_init(&relay->waiting);
     relay->deadline = instant_after_ms(shard_now(shard), operation->deadline_ms);
@@ -528,7 +530,7 @@ static void relay_take_result(struct shard *shard, struct relay *relay, uint64_t
     struct operation operation = relay->operation;
     bool is_write = operation_is_write(&operation);
     relay_close(shard, relay, try);
-    bool needs_no_lock = is_disowned(relay) || relay->origin.kind == ORIGIN_DELEGATION;
+    bool needs_no_lock = is_disowned(relay) || origin_has(&relay->origin, REQUESTER_IS_BARRIER);
     if (needs_no_lock && (operation.flags & OPERATION_HOLD) != 0) {
         let_go(shard, relay, result);
         relay_finish(shard, relay, result);
@@ -666,7 +668,7 @@ static bool relay_is_being_done(const struct shard *shard, const struct relay *r
     return relay->by_mail && shard_now(shard).ns < instant_after_ms(relay->deadline, most_ms).ns;
 }
 
-void router_on_alarm(struct shard *shard, struct alarm *alarm) {
+static void on_alarm(struct shard *shard, struct alarm *alarm) {
     struct relay *relay = CONTAINER_OF(alarm, struct relay, alarm);
     struct operation operation = relay->operation;
     if (relay_is_being_done(shard, relay, &operation)) {

@@ -74,8 +74,8 @@ struct request *request_new(struct shard *shard, const struct operation *operati
     request->epoch = shard->label->now;
     request->losses = shard->replica->losses[partition.value];
     request->keyspace = keyspace_of_key(shard->options.keyspaces, operation->key);
-    request->deadline.kind = ALARM_REQUEST_DEADLINE;
-    request->hedge.kind = ALARM_REQUEST_HEDGE;
+    request->deadline.ring = shard->coordinator->handlers.on_deadline;
+    request->hedge.ring = shard->coordinator->handlers.on_hedge;
     list_init(&request->write.followers);
     request->bytes = operation_keep(shard, operation, &request->operation);
     use_ring(request, shard->ring);
@@ -84,7 +84,8 @@ struct request *request_new(struct shard *shard, const struct operation *operati
     }
     if (keyspace_is_cache(request->keyspace)) {
         *cache_writes_near(shard, operation->key) += writes_unlocked(request) ? 1 : 0;
-        if (origin->kind != ORIGIN_NOBODY && origin->kind != ORIGIN_VICTIM_CHECK && !operation_evicts(operation)) {
+        if (origin->kind != ORIGIN_NOBODY && !origin_has(origin, REQUESTER_IS_UNCOUNTED) &&
+            !operation_evicts(operation)) {
             cache_usage_note(shard, operation->key);
         }
     }
@@ -145,7 +146,7 @@ struct request *request_find_by_wire_id(const struct shard *shard, uint64_t wire
 void request_await_disk(struct shard *shard, struct request *request, enum request_wait wait) {
     ENSURE(request->wait == WAIT_NONE);
     request->wait = wait;
-    replica_park_request(shard, request->operation.key, request->id);
+    replica_park(shard, request->operation.key, shard->coordinator->handlers.on_loaded, request->id);
 }
 
 void request_await_timestamp(struct shard *shard, struct request *request) {

@@ -68,7 +68,6 @@ void router_ask_for_time(struct shard *shard, const struct origin *origin, uint3
 void router_on_still_working(struct shard *shard, const struct source *source, struct view body);
 void router_on_result(struct shard *shard, const struct source *source, struct view body);
 void router_peer_lost(struct shard *shard, struct member_index member);
-void router_on_alarm(struct shard *shard, struct alarm *alarm);
 
 /* For people and for monitoring. */
 void router_figures(const struct shard *shard, const struct figure_list *list);

@@ -11,6 +11,10 @@
 
 enum { UNREACHABLE_PER_STEP = 16, REQUESTS_DIVISOR = 4 };
 
+static void on_answer(struct shard *shard, uint64_t slot, const struct result *result);
+
+static const struct requester requester = {.answer = on_answer, .traits = REQUESTER_IS_UNCOUNTED};
+
 /* Reads in a region that does not serve go to another one, so such a region has no writes of its own. */
 static bool must_ask(const struct shard *shard, struct region region) {
     return region.value != ring_home(shard->ring).value && ring_region_state(shard->ring, region) == REGION_SERVING;
@@ -57,7 +61,7 @@ static bool start_check(struct shard *shard, struct cache_entry *entry) {
     while (checks->slots[checks->next_slot].awaited > 0) {
         checks->next_slot = (checks->next_slot + 1) % VICTIM_CHECKS_MAX;
     }
-    const struct origin origin = {.kind = ORIGIN_VICTIM_CHECK, .token = checks->next_slot};
+    const struct origin origin = origin_of(&requester, checks->next_slot);
     struct victim_check *check = &checks->slots[checks->next_slot];
     *check = (struct victim_check){.key_hash = entry->node.hash, .awaited = 1, .bytes = entry->record_bytes};
     checks->count++;
@@ -69,7 +73,7 @@ static bool start_check(struct shard *shard, struct cache_entry *entry) {
 
 static void ask_other_regions(struct shard *shard, const struct cache_entry *entry, uint64_t slot) {
     const struct operation read = read_of(shard, entry);
-    const struct origin origin = {.kind = ORIGIN_VICTIM_CHECK, .token = slot};
+    const struct origin origin = origin_of(&requester, slot);
     for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
         if (must_ask(shard, region)) {
             shard->eviction->checks.slots[slot].awaited++;
@@ -131,7 +135,7 @@ static bool allows_eviction(struct shard *shard, const struct victim_check *chec
     return !life.is_key || (life.expires_at_ms != 0 && has_seen(shard, check, &object));
 }
 
-void victim_checks_answered(struct shard *shard, uint64_t slot, const struct result *result) {
+static void on_answer(struct shard *shard, uint64_t slot, const struct result *result) {
     ENSURE(slot < VICTIM_CHECKS_MAX);
     struct victim_check *check = &shard->eviction->checks.slots[slot];
     const struct cache_entry *entry = cache_index_find_hash(shard, check->key_hash);

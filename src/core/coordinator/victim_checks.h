@@ -32,6 +32,5 @@ struct victim_checks {
 
 /* Starts checks of the budget's queued keys. */
 void victim_checks_start(struct shard *shard, const struct key_budget *budget);
-void victim_checks_answered(struct shard *shard, uint64_t slot, const struct result *result);
 
 #endif

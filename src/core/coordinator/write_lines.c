@@ -69,6 +69,14 @@ struct line {
     bool is_advancing;       /* further up the stack */
 };
 
+static alarm_handler on_alarm;
+/* A try that this node coordinates itself. */
+static void on_answer(struct shard *shard, uint64_t id, const struct result *result) {
+    write_lines_on_result(shard, shard->self, id, result);
+}
+
+static const struct requester requester = {.answer = on_answer, .traits = REQUESTER_SERVES_CLIENT};
+
 static struct write_lines *lines_of(const struct shard *shard) {
     return &shard->router->lines;
 }
@@ -209,7 +217,8 @@ static void try_here(struct shard *shard, struct line_write *write) {
     operation.deadline_ms = operation.deadline_ms < within_limit ? operation.deadline_ms : within_limit;
     write->state = WRITE_LOCAL;
     load_ended(shard, write->bytes.size); /* the request counts instead */
-    coordinator_begin(shard, &operation, &(struct origin){.kind = ORIGIN_RELAY, .token = write->node.hash},
+    coordinator_begin(shard, &operation,
+                      &(struct origin){.kind = ORIGIN_MODULE, .requester = &requester, .token = write->node.hash},
                       write->line->partition);
 }
 
@@ -395,7 +404,7 @@ static struct line *line_for(struct shard *shard, struct view key, struct partit
     if (line == NULL) {
         line = pool_take(&lines_of(shard)->line_pool);
         line->partition = partition;
-        line->alarm.kind = ALARM_WRITE_LINE;
+        line->alarm.ring = on_alarm;
         list_init(&line->sent);
         list_init(&line->unsent);
         map_insert(&lines_of(shard)->by_key, &line->node, hash);
@@ -544,6 +553,6 @@ void write_lines_peer_lost(struct shard *shard, struct member_index member) {
     }
 }
 
-void write_lines_on_alarm(struct shard *shard, struct alarm *alarm) {
+static void on_alarm(struct shard *shard, struct alarm *alarm) {
     advance(shard, CONTAINER_OF(alarm, struct line, alarm));
 }

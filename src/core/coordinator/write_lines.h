@@ -42,10 +42,9 @@ bool write_lines_have(const struct shard *shard, struct view key);
 void write_lines_add(struct shard *shard, const struct operation *operation, const struct origin *origin,
                      struct partition partition, struct ring *ring);
 
-/* Takes the result of a try at that node, which is this one for an ORIGIN_RELAY. Ignores an unknown id. */
+/* Takes the result of a try at that node, which may be this one. Ignores an unknown id. */
 void write_lines_on_result(struct shard *shard, struct member_index from, uint64_t id, const struct result *result);
 void write_lines_on_renewal(struct shard *shard, const struct source *source, struct view body);
 void write_lines_peer_lost(struct shard *shard, struct member_index member);
-void write_lines_on_alarm(struct shard *shard, struct alarm *alarm);
 
 #endif

@@ -21,6 +21,8 @@ struct scoped_reply {
     struct request_reply reply;
 };
 
+static alarm_handler on_alarm;
+
 void write_scope_init(struct shard *shard) {
     map_init(&shard->scoped_replies->by_put, 0);
     pool_init(&shard->scoped_replies->pool, sizeof(struct scoped_reply), 64);
@@ -135,7 +137,7 @@ void write_scope_hold(struct shard *shard, const struct request *request, const 
     const struct operation *operation = &request->operation;
     struct scoped_reply *held = pool_take(&shard->scoped_replies->pool);
     *held = (struct scoped_reply){
-        .alarm.kind = ALARM_SCOPED_REPLY,
+        .alarm.ring = on_alarm,
         .origin = request->origin,
         .partition = request->partition,
         .write_quorum = write_quorum_of(shard, operation),
@@ -169,7 +171,7 @@ void write_scope_on_receipt(struct shard *shard, uint64_t put, struct region reg
     }
 }
 
-void write_scope_on_alarm(struct shard *shard, struct alarm *alarm) {
+static void on_alarm(struct shard *shard, struct alarm *alarm) {
     struct scoped_reply *held = CONTAINER_OF(alarm, struct scoped_reply, alarm);
     struct request_reply *reply = &held->reply;
     map_remove(&shard->scoped_replies->by_put, &held->node);

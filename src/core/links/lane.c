@@ -14,6 +14,9 @@ enum { PAUSE_FADES = 128 };
 
 static void lane_schedule_dial(struct shard *shard, struct lane *lane);
 
+static alarm_handler on_redial;
+static alarm_handler on_later;
+
 struct peer *peer_of(struct shard *shard, struct member_index member) {
     return &shard->peers[member.value];
 }
@@ -332,7 +335,7 @@ struct lane *lane_get(struct shard *shard, struct peer *peer, bool is_bulk, uint
         lane->is_bulk = is_bulk;
         lane->peer_shard = peer_shard;
         lane->backoff_ms = REDIAL_LEAST_MS;
-        lane->redial.kind = ALARM_REDIAL;
+        lane->redial.ring = on_redial;
         list_push_back(&shard->lanes, &lane->all);
         *place = lane;
     }
@@ -419,6 +422,7 @@ uint16_t lanes_run_tag(uint64_t run) {
 }
 
 void lanes_init(struct shard *shard) {
+    shard->later.ring = on_later;
     size_t members = shard_member_capacity(shard);
     pool_init(&shard->lane_pool, sizeof(struct lane), 16);
     pool_init(&shard->link_pool, sizeof(struct link), 16);
@@ -600,7 +604,8 @@ struct buffer *lane_output_later(struct shard *shard, struct member_index member
     return lane == NULL ? NULL : lane_open_output_later(shard, lane, bytes);
 }
 
-void lanes_on_later(struct shard *shard) {
+static void on_later(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
     for (struct list_node *node = list_first(&shard->links); node != NULL; node = list_next(&shard->links, node)) {
         struct link *link = CONTAINER_OF(node, struct link, all);
         if (link->has_later) {
@@ -743,4 +748,8 @@ void lanes_heartbeat(struct shard *shard) {
 void lanes_figures(const struct shard *shard, const struct figure_list *list) {
     figure_least(list, VIEW("gramme_members_reachable"), lanes_reachable_members(shard));
     figure_most(list, VIEW("gramme_clock_off"), lanes_clock_is_off(shard) ? 1 : 0);
+}
+
+static void on_redial(struct shard *shard, struct alarm *alarm) {
+    lane_dial(shard, CONTAINER_OF(alarm, struct lane, redial));
 }

@@ -192,7 +192,6 @@ struct buffer *lane_output_later(struct shard *shard, struct member_index member
 struct buffer *lane_output_even_silent(struct shard *shard, struct member_index member, struct partition partition);
 /* Something is sent there in this turn anyway. */
 bool lane_is_awake(const struct shard *shard, struct member_index member, struct partition partition);
-void lanes_on_later(struct shard *shard);
 /* The same by that lane, or the bulk one beside it. */
 struct buffer *lane_open_output(struct shard *shard, struct lane *lane, size_t bytes);
 /* The same to shard 0 of the peer. Shards 0 always have a lane: theirs are the first partitions, however many shards.

@@ -62,7 +62,8 @@ static void spread(struct shard *shard, const struct message_events *message) {
     NOTIFY_LISTENERS(shard, on_key_events, message->records, message->channels)
 }
 
-void notifications_receive(struct shard *shard, struct view body) {
+void notifications_receive(struct shard *shard, const struct source *source, struct view body) {
+    (void)source;
     struct message_events message;
     if (message_decode_events(body, &message)) {
         spread(shard, &message);

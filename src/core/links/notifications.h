@@ -11,6 +11,7 @@
 #define GRAMME_CORE_LINKS_NOTIFICATIONS_H
 
 #include "base/figure.h"
+#include "shared/origin.h"
 #include "wire/event_message.h"
 
 struct shard;
@@ -26,7 +27,7 @@ void notifications_publish_at_coordinator(struct shard *shard, struct partition 
 /* For what happens in each region by itself: expiry and eviction. */
 void notifications_publish_in_region(struct shard *shard, enum key_event event, struct view key);
 /* MESSAGE_EVENTS. */
-void notifications_receive(struct shard *shard, struct view body);
+void notifications_receive(struct shard *shard, const struct source *source, struct view body);
 
 void notifications_figures(const struct shard *shard, const struct figure_list *list);
 

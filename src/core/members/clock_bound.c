@@ -3,10 +3,11 @@
 #include "members/flush.h"
 #include "members/witness.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
 
 /* A restart begins at the bound, so a lease is also how far a crash may move a clock ahead. */
 enum { CLOCK_LEASE_MS = 10000 };
+
+static write_handler on_durable;
 
 static void bound_is_kept(struct shard *shard, struct hybrid_time bound) {
     clock_extend(&shard->clock, bound);
@@ -21,7 +22,7 @@ void clock_bound_keep(struct shard *shard) {
         return;
     }
     shard->bound_wanted = bound;
-    switch (storage->remember_clock(storage->self, bound, write_token(WRITE_CLOCK_BOUND, 0))) {
+    switch (storage->remember_clock(storage->self, bound, write_token(shard, on_durable, 0))) {
     case STORAGE_FOUND:
         bound_is_kept(shard, bound);
         break;
@@ -41,9 +42,11 @@ bool clock_bound_pass(struct shard *shard, struct hybrid_time time) {
     return shard->clock.last.value >= time.value && shard->clock.bound.value > time.value;
 }
 
-void clock_bound_on_durable(struct shard *shard, bool is_durable) {
+static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
+    (void)id;
     shard->bound_pending = false;
     if (is_durable) {
         bound_is_kept(shard, shard->bound_wanted);
+        shard->up.stamp_again(shard);
     }
 }

@@ -11,6 +11,5 @@ struct shard;
 void clock_bound_keep(struct shard *shard);
 /* Nothing is stamped at or below that time from now on. False: not yet after a restart, or it is too far ahead. */
 bool clock_bound_pass(struct shard *shard, struct hybrid_time time);
-void clock_bound_on_durable(struct shard *shard, bool is_durable);
 
 #endif

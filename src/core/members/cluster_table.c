@@ -6,6 +6,8 @@
 
 enum { STORED_FORMAT = 1 };
 
+static write_handler on_durable;
+
 /* ---- storing ---- */
 
 bool stored_table_decode(struct view bytes, struct stored_table *ret_stored) {
@@ -43,7 +45,7 @@ static void store(struct cluster_table *table) {
     enum storage_status status = STORAGE_FOUND;
     if (!MUTANT(USERS_UNKEPT) || table->version == 1) {
         status = storage->remember_membership(storage->self, storage_table_record(table->kind->id), buffer_view(&bytes),
-                                              write_token(WRITE_TABLE, table->kind->id));
+                                              write_token(table->shard, on_durable, table->kind->id));
     }
     buffer_release(&bytes);
     if (status != STORAGE_PENDING) {
@@ -314,8 +316,8 @@ void cluster_tables_tick(struct shard *shard) {
     }
 }
 
-void cluster_tables_on_durable(struct shard *shard, uint64_t token, bool is_durable) {
-    struct cluster_table *table = &shard->tables->of[token_number(token)];
+static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
+    struct cluster_table *table = &shard->tables->of[id];
     end_write(table, is_durable);
     if (is_durable) {
         store(table); /* a later version may have come meanwhile */

@@ -91,7 +91,6 @@ void cluster_tables_release(struct shard *shard);
 void cluster_tables_tick(struct shard *shard);
 void cluster_tables_adopt_ring(struct shard *shard);
 void cluster_tables_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
-void cluster_tables_on_durable(struct shard *shard, uint64_t token, bool is_durable);
 void cluster_tables_on_handshake(struct shard *shard, const uint64_t versions[TABLE_COUNT], bool is_new_run);
 void cluster_tables_on_link_up(struct shard *shard, const struct link *link);
 /* A member has a table that this node has not stored yet. A wiped node must go on counting as wiped until then. */

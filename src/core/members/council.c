@@ -13,6 +13,8 @@ enum { OUTCOME_MS = 2000, OUTCOME_MS_PER_RANK = 500 };
 
 static void finish_open_vote(struct shard *shard);
 
+static write_handler on_durable;
+
 /* ---- what Paxos reports ---- */
 
 static void on_chosen(struct paxos_host *host, uint64_t version, struct view entry) {
@@ -75,7 +77,7 @@ static void encode(const struct paxos_host *host, struct buffer *output, const s
 
 static const struct paxos_subject membership_log = {
     .promise_record = STORAGE_MEMBERSHIP_PROMISE,
-    .first_token = (uint64_t)WRITE_COUNCIL << TOKEN_NUMBER_BITS,
+    .on_durable = on_durable,
     .seed = UINT64_C(0x636f756e63696c),
     .encode = encode,
     .on_chosen = on_chosen,
@@ -205,8 +207,8 @@ void council_receive(struct shard *shard, const struct source *source, uint8_t k
     }
 }
 
-void council_on_durable(struct shard *shard, uint64_t token, bool is_durable) {
-    paxos_host_on_durable(&shard->council->paxos, token, is_durable);
+static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
+    paxos_host_on_durable(&shard->council->paxos, id, is_durable);
 }
 
 /* ---- proposals ---- */

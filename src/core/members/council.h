@@ -47,7 +47,6 @@ void council_adopt(struct shard *shard);
 void council_greeted(struct shard *shard, struct member_index member, const struct message_hello *hello,
                      bool is_new_run);
 void council_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
-void council_on_durable(struct shard *shard, uint64_t token, bool is_durable);
 
 /* This store may have forgotten a vote, and has not heard from everybody yet. */
 bool council_has_forgotten(const struct shard_options *options);

@@ -5,9 +5,11 @@
 #include "members/keyspaces.h"
 #include "shared/shard_state.h"
 
+static alarm_handler on_deadline;
+
 void everyone_init(struct shard *shard) {
     struct everyone *everyone = shard->everyone;
-    everyone->deadline.kind = ALARM_EVERYONE;
+    everyone->deadline.ring = on_deadline;
     everyone->has_answered = ARENA_ARRAY(&shard->permanent, bool, shard_member_capacity(shard));
 }
 
@@ -52,7 +54,8 @@ void everyone_finish(struct shard *shard, enum outcome outcome, const char *deta
 }
 
 /* A member that was asked for the last thing may have done it, and then it is done everywhere by and by. */
-void everyone_on_deadline(struct shard *shard) {
+static void on_deadline(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
     enum question asking = shard->everyone->asking;
     bool is_begun = asking == QUESTION_FLUSH_DO || asking == QUESTION_FLUSH_SOME || asking == QUESTION_KEYSPACES;
     everyone_finish(shard, is_begun ? OUTCOME_INDOUBT : OUTCOME_REFUSED, is_begun ? "" : unreached);
@@ -87,7 +90,7 @@ void everyone_ask(struct shard *shard, enum question question, struct hybrid_tim
 static void all_answered(struct shard *shard) {
     struct everyone *everyone = shard->everyone;
     if (shard_now(shard).ns >= everyone->ends.ns) {
-        everyone_on_deadline(shard);
+        on_deadline(shard, &everyone->deadline);
     } else if (everyone->asking == QUESTION_KEYSPACES) {
         everyone_finish(shard, OUTCOME_DONE, "");
     } else {

@@ -64,7 +64,6 @@ void everyone_owe(struct everyone_debt debts[EVERYONE_PARTS_MOST], uint64_t id, 
 /* Answers those that are. */
 void everyone_settle(struct shard *shard, enum question question, struct everyone_debt debts[EVERYONE_PARTS_MOST],
                      struct hybrid_time time);
-void everyone_on_deadline(struct shard *shard);
 /* QUESTION and REPLY. */
 void everyone_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
 

@@ -4,7 +4,8 @@
 #include "links/lane.h"
 #include "members/clock_bound.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
+
+static write_handler on_durable;
 
 static enum question question_of(uint16_t databases) {
     return databases == DATABASES_ALL ? QUESTION_FLUSH_DO : QUESTION_FLUSH_SOME;
@@ -38,13 +39,15 @@ static void keep_floor(struct shard *shard) {
     }
     flush->wanted = shard->floor.of;
     flush->is_wanted = true;
-    enum storage_status status = storage->remember_flush(storage->self, &flush->wanted, write_token(WRITE_FLUSH, 0));
+    enum storage_status status =
+        storage->remember_flush(storage->self, &flush->wanted, write_token(shard, on_durable, 0));
     if (status != STORAGE_PENDING) {
-        flush_on_durable(shard, status == STORAGE_FOUND);
+        on_durable(shard, 0, status == STORAGE_FOUND);
     }
 }
 
-void flush_on_durable(struct shard *shard, bool is_durable) {
+static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
+    (void)id;
     struct flush *flush = shard->flush;
     flush->is_wanted = false; /* a store that failed says so itself; the next beat asks again */
     if (!is_durable) {

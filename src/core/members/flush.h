@@ -92,7 +92,6 @@ void flush_all_answered(struct shard *shard, enum question question, struct hybr
 void flush_beat(struct shard *shard);
 /* Somebody keeps these floors, so all members held them. */
 void flush_hear(struct shard *shard, struct floors floors);
-void flush_on_durable(struct shard *shard, bool is_durable);
 /* The clock's bound was extended. */
 void flush_clock_extended(struct shard *shard);
 

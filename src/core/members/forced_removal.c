@@ -5,7 +5,6 @@
 #include "members/data_loss.h"
 #include "members/roster.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
 #include "wire/removal_message.h"
 
 enum { RECORD_FORMAT = 1 };
@@ -129,9 +128,9 @@ bool forced_removal_excludes(const struct shard *shard, struct node_id node) {
                                                 !survives(shard->ring, &shard->forced_removal->excluded, member));
 }
 
-void forced_removal_on_durable(struct shard *shard, uint64_t token, bool is_durable) {
+static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
     struct forced_removal *removal = shard->forced_removal;
-    if (removal->is_writing && token_number(token) == removal->write_number) {
+    if (removal->is_writing && id == removal->write_number) {
         removal->is_writing = false;
         removal->durable_count = is_durable ? removal->count : 0;
     }
@@ -139,7 +138,7 @@ void forced_removal_on_durable(struct shard *shard, uint64_t token, bool is_dura
 
 static void store_exclusion(struct shard *shard) {
     struct storage *storage = &shard->options.storage;
-    const uint64_t token = write_token(WRITE_EXCLUSION, ++shard->forced_removal->write_number);
+    const uint64_t token = write_token(shard, on_durable, ++shard->forced_removal->write_number);
     shard->forced_removal->is_writing = true;
     buffer_clear(&shard->encoded);
     write_u8(&shard->encoded, RECORD_FORMAT);
@@ -147,7 +146,7 @@ static void store_exclusion(struct shard *shard) {
     enum storage_status status =
         storage->remember_membership(storage->self, STORAGE_MEMBERSHIP_EXCLUSION, buffer_view(&shard->encoded), token);
     if (status != STORAGE_PENDING) {
-        forced_removal_on_durable(shard, token, status == STORAGE_FOUND);
+        on_durable(shard, shard->forced_removal->write_number, status == STORAGE_FOUND);
     }
 }
 

@@ -41,7 +41,6 @@ void forced_removal_init(struct shard *shard);
 void forced_removal_tick(struct shard *shard);
 /* The log has advanced, which ends the exclusion. */
 void forced_removal_adopt(struct shard *shard);
-void forced_removal_on_durable(struct shard *shard, uint64_t token, bool is_durable);
 /* MESSAGE_EXCLUSION, from a survivor or from another shard. */
 void forced_removal_receive(struct shard *shard, const struct source *source, struct view body);
 

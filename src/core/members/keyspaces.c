@@ -1,9 +1,8 @@
 #include "members/keyspaces.h"
 
-#include "links/lane.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
-#include "wire/resp_writer.h"
+
+static write_handler on_durable;
 
 void keyspaces_init(struct shard *shard) {
     shard->keyspaces->durable = shard->options.keyspaces->version;
@@ -26,13 +25,14 @@ static void keep(struct shard *shard) {
     keyspaces->wanted = shard->options.keyspaces->version;
     keyspaces->is_replaced = false;
     enum storage_status status =
-        storage->remember_keyspaces(storage->self, encode(shard), write_token(WRITE_KEYSPACES, 0));
+        storage->remember_keyspaces(storage->self, encode(shard), write_token(shard, on_durable, 0));
     if (status != STORAGE_PENDING) {
-        keyspaces_on_durable(shard, status == STORAGE_FOUND);
+        on_durable(shard, 0, status == STORAGE_FOUND);
     }
 }
 
-void keyspaces_on_durable(struct shard *shard, bool is_durable) {
+static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
+    (void)id;
     struct keyspaces *keyspaces = shard->keyspaces;
     uint64_t kept = keyspaces->wanted;
     keyspaces->wanted = 0; /* a store that failed says so itself; the next beat asks again */
@@ -76,7 +76,8 @@ static void adopt(struct shard *shard, const struct keyspace_table *table) {
 
 /* ---- words ---- */
 
-void keyspaces_receive(struct shard *shard, struct view body) {
+void keyspaces_receive(struct shard *shard, const struct source *source, struct view body) {
+    (void)source;
     struct message_question message;
     struct keyspace_table table;
     if (message_decode_question(body, &message) && keyspace_table_decode(message.payload, &table)) {

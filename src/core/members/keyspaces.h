@@ -19,6 +19,7 @@
 #include "base/figure.h"
 #include "members/everyone.h"
 #include "ring/keyspace.h"
+#include "shared/origin.h"
 
 struct link;
 struct shard;
@@ -35,13 +36,12 @@ void keyspaces_init(struct shard *shard);
 /* OPERATION_KEYSPACES, at the first member's first shard: its value is a change (ring/keyspace.h). */
 void keyspaces_begin(struct shard *shard, const struct operation *operation, const struct origin *origin);
 void keyspaces_asked(struct shard *shard, uint64_t id, struct view table);
-void keyspaces_on_durable(struct shard *shard, bool is_durable);
 void keyspaces_beat(struct shard *shard);
 /* Later than this shard's: a greater version, or of the same one by its digest. (No two are made with one version; but
  * should it happen, all come to go by one.) */
 bool keyspaces_are_later(const struct shard *shard, uint64_t version, struct digest digest);
 /* KEYSPACES: from one that has a later version. */
-void keyspaces_receive(struct shard *shard, struct view body);
+void keyspaces_receive(struct shard *shard, const struct source *source, struct view body);
 /* Adds this table's message for one that has an earlier version. */
 void keyspaces_tell(struct shard *shard, struct buffer *output);
 

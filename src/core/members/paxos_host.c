@@ -30,8 +30,9 @@ static void store_promise(void *self, uint64_t number, const struct consensus_st
     struct buffer bytes;
     buffer_init(&bytes);
     consensus_state_write(&bytes, state);
-    enum storage_status status = storage->remember_membership(storage->self, host->subject->promise_record,
-                                                              buffer_view(&bytes), host->subject->first_token + number);
+    const uint64_t token = write_token(host->shard, host->subject->on_durable, host->subject->first_write_id + number);
+    enum storage_status status =
+        storage->remember_membership(storage->self, host->subject->promise_record, buffer_view(&bytes), token);
     buffer_release(&bytes);
     if (ballot_compare(state->accepted, host->machine.proposer.ballot) == 0) {
         note_offer(host); /* this node has accepted it, and may be the only voter */
@@ -116,8 +117,8 @@ void paxos_host_receive(struct paxos_host *host, const struct source *source, co
     }
 }
 
-void paxos_host_on_durable(struct paxos_host *host, uint64_t token, bool is_durable) {
-    consensus_kept(&host->machine, token - host->subject->first_token, is_durable);
+void paxos_host_on_durable(struct paxos_host *host, uint64_t id, bool is_durable) {
+    consensus_kept(&host->machine, id - host->subject->first_write_id, is_durable);
     paxos_host_finish_writes(host);
 }
 

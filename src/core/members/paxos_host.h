@@ -17,8 +17,8 @@
 #define GRAMME_CORE_MEMBERS_PAXOS_HOST_H
 
 #include "members/consensus.h"
+#include "shared/completions.h"
 #include "shared/storage.h"
-#include "shared/token.h"
 
 struct paxos_host;
 struct shard;
@@ -27,8 +27,9 @@ struct source;
 /* What differs between the things that the members agree on. */
 struct paxos_subject {
     enum storage_membership promise_record;
-    uint64_t first_token; /* of its writes, whose completions go to paxos_host_on_durable() */
-    uint64_t seed;        /* mixed into the shard's seed */
+    write_handler *on_durable; /* of its promises; it must call paxos_host_on_durable() */
+    uint64_t first_write_id;
+    uint64_t seed; /* mixed into the shard's seed */
     void (*encode)(const struct paxos_host *host, struct buffer *output, const struct consensus_word *word);
     /* This node has counted the votes for the next entry. The other members do not know the result yet. */
     void (*on_chosen)(struct paxos_host *host, uint64_t version, struct view entry);
@@ -60,7 +61,7 @@ void paxos_host_release(struct paxos_host *host);
 void paxos_host_advance(struct paxos_host *host, uint64_t version, const struct member_index *voters,
                         uint32_t voter_count);
 void paxos_host_receive(struct paxos_host *host, const struct source *source, const struct consensus_word *word);
-void paxos_host_on_durable(struct paxos_host *host, uint64_t token, bool is_durable);
+void paxos_host_on_durable(struct paxos_host *host, uint64_t id, bool is_durable);
 /* Reports to the machine the writes that ended at once. The machine cannot be told from within its own call. */
 void paxos_host_finish_writes(struct paxos_host *host);
 

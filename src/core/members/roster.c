@@ -5,9 +5,10 @@
 #include "members/advance.h"
 #include "members/council.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
 
 enum { KEPT_FORMAT = 1 };
+
+static write_handler on_durable;
 
 void roster_init(struct shard *shard) {
     struct roster *roster = shard->roster;
@@ -81,14 +82,15 @@ static void keep(struct shard *shard) {
     roster->addresses_wanted = shard->addresses->changes;
     roster->wanted = roster_version(shard);
     enum storage_status status = storage->remember_membership(storage->self, STORAGE_MEMBERSHIP_LOG,
-                                                              buffer_view(&bytes), write_token(WRITE_ROSTER, 0));
+                                                              buffer_view(&bytes), write_token(shard, on_durable, 0));
     buffer_release(&bytes);
     if (status != STORAGE_PENDING) {
-        roster_on_durable(shard, status == STORAGE_FOUND);
+        on_durable(shard, 0, status == STORAGE_FOUND);
     }
 }
 
-void roster_on_durable(struct shard *shard, bool is_durable) {
+static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
+    (void)id;
     struct roster *roster = shard->roster;
     uint64_t version = roster->wanted;
     roster->wanted = 0; /* a store that failed says so itself; the next beat asks again */

@@ -43,7 +43,6 @@ enum roster_news {
 void roster_init(struct shard *shard);
 void roster_release(struct shard *shard);
 void roster_beat(struct shard *shard);
-void roster_on_durable(struct shard *shard, bool is_durable);
 
 /* What a first shard wrote down: the version at which its node held nothing that it was not to hold, the shape of the
  * cluster, which never changes, the addresses that members told last, where they are not the log's (a list, see

@@ -8,7 +8,7 @@
 enum {
     RENEWAL_MS_PER_RANK = 500, /* members propose new voters one after another, in case the first ones fail */
     CHECK_MS = 300,
-    TOKEN_TABLE_SHIFT = 48,
+    WRITE_ID_TABLE_SHIFT = 48,
 };
 
 static const char needs_all[] =
@@ -17,14 +17,16 @@ static const char needs_all[] =
 static const char too_many[] =
     "BUSY too many changes of this kind are in progress on this node; nothing was done. Retry shortly";
 
+static write_handler on_durable;
+
 /* ---- what Paxos reports ---- */
 
-static struct cluster_table *table_of(const struct shard *shard, uint64_t token) {
-    return &shard->tables->of[token_number(token) >> TOKEN_TABLE_SHIFT];
+static struct cluster_table *table_of(const struct shard *shard, uint64_t id) {
+    return &shard->tables->of[id >> WRITE_ID_TABLE_SHIFT];
 }
 
 static struct cluster_table *hosted_by(const struct paxos_host *host) {
-    return table_of(host->shard, host->subject->first_token);
+    return table_of(host->shard, host->subject->first_write_id);
 }
 
 static void encode(const struct paxos_host *host, struct buffer *output, const struct consensus_word *word) {
@@ -62,7 +64,8 @@ static bool has_reported(const struct paxos_host *host, struct member_index memb
 static struct paxos_subject subject_of(enum table_id id) {
     return (struct paxos_subject){
         .promise_record = storage_table_promise(id),
-        .first_token = write_token(WRITE_TABLE_PROMISE, (uint64_t)id << TOKEN_TABLE_SHIFT),
+        .on_durable = on_durable,
+        .first_write_id = (uint64_t)id << WRITE_ID_TABLE_SHIFT,
         .seed = UINT64_C(0x7573657273) + id,
         .encode = encode,
         .on_chosen = on_chosen,
@@ -477,9 +480,9 @@ void table_changes_continue(struct cluster_table *table) {
 
 /* ---- events ---- */
 
-void table_changes_on_durable(struct shard *shard, uint64_t token, bool is_durable) {
-    struct cluster_table *table = table_of(shard, token);
-    paxos_host_on_durable(&table->changes.paxos, token, is_durable);
+static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
+    struct cluster_table *table = table_of(shard, id);
+    paxos_host_on_durable(&table->changes.paxos, id, is_durable);
     table_changes_continue(table);
 }
 

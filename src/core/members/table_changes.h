@@ -63,7 +63,6 @@ void table_changes_begin(struct shard *shard, const struct operation *operation,
 void table_changes_receive(struct cluster_table *table, const struct source *source, const struct consensus_word *word);
 void table_changes_receive_check(struct cluster_table *table, struct member_index from,
                                  const struct table_check *check);
-void table_changes_on_durable(struct shard *shard, uint64_t token, bool is_durable);
 void table_changes_tick(struct cluster_table *table);
 /* The table has a later version. */
 void table_changes_advance(struct cluster_table *table, uint64_t version_before);

@@ -34,6 +34,10 @@ struct census {
     bool is_answered;      /* by that one: what the others say is only waited for */
 };
 
+static void on_answer(struct shard *shard, uint64_t id, const struct result *result);
+
+static const struct requester requester = {.answer = on_answer};
+
 void census_init(struct shard *shard) {
     list_init(&shard->listing->censuses);
     pool_init(&shard->listing->census_pool, sizeof(struct census), 16);
@@ -247,7 +251,7 @@ static void ask_shards(struct shard *shard, struct census *census, const struct 
             is_wanted[shard_of_partition(shard, (struct partition){(uint16_t)(ask->first + index)})] = true;
         }
     }
-    struct origin origin = {.kind = ORIGIN_CENSUS, .token = census->id};
+    struct origin origin = origin_of(&requester, census->id);
     for (uint32_t index = 0; index < shard->options.shard_count; index++) {
         if (!is_wanted[index] && ask->question != SHARE_THREADS) {
             continue;
@@ -268,7 +272,7 @@ static void ask_member(struct shard *shard, struct census *census, struct member
         ask_shards(shard, census, ask);
         return;
     }
-    struct origin origin = {.kind = ORIGIN_CENSUS, .token = census->id};
+    struct origin origin = origin_of(&requester, census->id);
     struct operation operation = operation_of(shard, census, ask);
     census->waiting++;
     router_ask_member(shard, &operation, &origin, member);
@@ -500,7 +504,7 @@ static void go_on(struct shard *shard, struct census *census) {
             ask_member(shard, census, (struct member_index){(uint16_t)index}, &ask);
         }
     }
-    census_answered(shard, id, NULL);
+    on_answer(shard, id, NULL);
 }
 
 static void conclude(struct shard *shard, struct census *census) {
@@ -539,7 +543,7 @@ static bool tells_anything(struct view answers) {
     return false;
 }
 
-void census_answered(struct shard *shard, uint64_t id, const struct result *result) {
+static void on_answer(struct shard *shard, uint64_t id, const struct result *result) {
     struct census *census = find(shard, id);
     ENSURE(census != NULL && census->waiting > 0);
     bool is_good = result != NULL && result->outcome == OUTCOME_DONE;
@@ -598,7 +602,7 @@ static void begin_for_other(struct shard *shard, const struct operation *operati
     census->takes_first = takes_first(ask);
     census->waiting = 1;
     ask_shards(shard, census, ask);
-    census_answered(shard, id, NULL);
+    on_answer(shard, id, NULL);
 }
 
 /* So many partitions that what is wanted should be in them, as far as this shard's own tell. */
@@ -635,7 +639,7 @@ static void ask_all_threads(struct shard *shard, struct census *census, struct r
             ask_member(shard, census, member, &ask);
         }
     }
-    census_answered(shard, id, NULL);
+    on_answer(shard, id, NULL);
 }
 
 void census_ask_region(struct shard *shard, struct region region, struct view question, const struct origin *origin) {

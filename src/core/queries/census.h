@@ -31,7 +31,5 @@ void census_release(struct shard *shard);
 void census_asked(struct shard *shard, const struct operation *operation, const struct origin *origin);
 /* Asks the threads of the region's reachable nodes. The result's object has their sized answers. */
 void census_ask_region(struct shard *shard, struct region region, struct view question, const struct origin *origin);
-/* One of those who were asked has answered, or will not. */
-void census_answered(struct shard *shard, uint64_t id, const struct result *result);
 
 #endif

@@ -9,7 +9,6 @@
 #include "shared/hash_tree.h"
 #include "shared/cleanup.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
 #include "version/shown.h"
 #include "wire/listing_message.h"
 #include "wire/share_message.h"
@@ -39,6 +38,8 @@ struct listing_request {
     struct blob told;   /* the same */
     struct blob unsure; /* the same: this owner may lack some of it */
 };
+
+static scan_handler on_scanned;
 
 void listing_init(struct shard *shard) {
     list_init(&shard->listing->requests);
@@ -253,7 +254,6 @@ static bool is_between_cursors(const struct shard *shard, const struct listing_r
 }
 
 static void scan(struct shard *shard, struct listing_request *request, struct partition partition) {
-    struct storage *storage = &shard->options.storage;
     uint32_t records = request->most < LISTING_SCAN_RECORDS        ? LISTING_SCAN_RECORDS
                        : request->most < LISTING_SCAN_RECORDS_MOST ? request->most
                                                                    : LISTING_SCAN_RECORDS_MOST;
@@ -263,10 +263,9 @@ static void scan(struct shard *shard, struct listing_request *request, struct pa
     /* Up to the next place that a cursor can name: that is hardly ever more than nothing. */
     request->last_place = is_enough(request) ? request->place | lower_bits(shard) : UINT64_MAX;
     request->scans_left -= request->scans_left > 0 ? 1 : 0;
-    enum storage_status status =
-        storage->scan(storage->self, STORAGE_OBJECTS, partition, request->place, request->last_place, records,
-                      LISTING_SCAN_BYTES, scan_token(SCAN_LISTING, request->id));
-    if (status != STORAGE_PENDING) {
+    const struct scan_range range = {STORAGE_OBJECTS,     partition, request->place,
+                                     request->last_place, records,   LISTING_SCAN_BYTES};
+    if (!scan_begin(shard, &range, on_scanned, request->id)) {
         refuse(shard, request, STORE_FAILED_DETAIL);
     }
 }
@@ -367,24 +366,23 @@ static void take_part(struct shard *shard, struct listing_request *request, stru
     }
 }
 
-void listing_on_scanned(struct shard *shard, uint64_t id, enum storage_status status,
-                        const struct storage_scanned *records, uint32_t count, bool is_end, uint64_t next_place) {
-    struct listing_request *request = find(shard, id);
+static void on_scanned(struct shard *shard, const struct scan_page *page) {
+    struct listing_request *request = find(shard, page->id);
     ENSURE(request != NULL);
     if (request->is_answered) {
         forget(shard, request);
         return;
     }
-    if (status != STORAGE_FOUND) {
+    if (page->status != STORAGE_FOUND) {
         refuse(shard, request, "IOERR this node cannot read its keys");
         return;
     }
     /* It may have ceased to show them while the disk was asked; then another does. */
     struct partition partition = {(uint16_t)request->partition};
-    bool is_partition_end = is_end && request->last_place == UINT64_MAX;
+    bool is_partition_end = page->is_end && request->last_place == UINT64_MAX;
     if (is_shown(shard, request, partition)) {
-        for (uint32_t index = 0; index < count; index++) {
-            take(shard, request, &records[index]);
+        for (uint32_t index = 0; index < page->count; index++) {
+            take(shard, request, &page->records[index]);
         }
         take_part(shard, request, partition, is_partition_end);
     }
@@ -393,7 +391,7 @@ void listing_on_scanned(struct shard *shard, uint64_t id, enum storage_status st
     }
     request->has_scanned = true;
     request->partition += is_partition_end ? 1 : 0;
-    request->place = is_partition_end ? 0 : is_end ? request->last_place + 1 : next_place;
+    request->place = is_partition_end ? 0 : page->is_end ? request->last_place + 1 : page->next_hash;
     walk(shard, request);
 }
 
@@ -403,7 +401,7 @@ static void arm(struct shard *shard, struct listing_request *request) {
 
 /* The disk is slow: what is there is told, and where to go on. Whoever has nothing is not asked again at once: each
  * time one more scan would wait for the disk. */
-void listing_on_late(struct shard *shard, struct alarm *alarm) {
+static void on_late(struct shard *shard, struct alarm *alarm) {
     struct listing_request *request = CONTAINER_OF(alarm, struct listing_request, late);
     bool counts_parts = request->is_share && request->question == LISTING_COUNT;
     if (counts_parts && request->has_scanned && buffer_size(&request->keys) == 0) {
@@ -427,10 +425,8 @@ void listing_on_late(struct shard *shard, struct alarm *alarm) {
 
 static struct listing_request *request_new(struct shard *shard, const struct origin *origin) {
     struct listing_request *request = pool_take(&shard->listing->request_pool);
-    *request = (struct listing_request){.late.kind = ALARM_LISTING,
-                                        .id = ++shard->listing->next_id,
-                                        .origin = *origin,
-                                        .scans_left = LISTING_SCANS_MOST};
+    *request = (struct listing_request){
+        .late.ring = on_late, .id = ++shard->listing->next_id, .origin = *origin, .scans_left = LISTING_SCANS_MOST};
     buffer_init(&request->keys);
     list_push_back(&shard->listing->requests, &request->link);
     arm(shard, request);

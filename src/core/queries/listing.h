@@ -61,8 +61,5 @@ uint32_t listing_shard(const struct shard *shard, const struct listing_ask *ask)
 void listing_begin(struct shard *shard, const struct listing_ask *ask, const struct origin *origin);
 /* KEYS or COUNT. The result's object is a sized share. */
 void listing_begin_share(struct shard *shard, const struct share_ask *ask, const struct origin *origin);
-void listing_on_scanned(struct shard *shard, uint64_t id, enum storage_status status,
-                        const struct storage_scanned *records, uint32_t count, bool is_end, uint64_t next_place);
-void listing_on_late(struct shard *shard, struct alarm *alarm);
 
 #endif

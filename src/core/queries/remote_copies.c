@@ -30,6 +30,12 @@ struct waiter {
     size_t barrier_count;
 };
 
+static alarm_handler on_next_poll;
+static alarm_handler answer_waiter;
+static void on_answer(struct shard *shard, uint64_t token, const struct result *result);
+
+static const struct requester requester = {.answer = on_answer};
+
 static struct waiter *next_waiter(const struct shard *shard, const struct waiter *previous) {
     const struct list *waiters = &shard->remote_copies->waiters;
     struct list_node *node = previous == NULL ? list_first(waiters) : list_next(waiters, &previous->node);
@@ -56,7 +62,7 @@ static uint8_t copies_of(const struct waiter *waiter) {
 void remote_copies_init(struct shard *shard) {
     list_init(&shard->remote_copies->waiters);
     pool_init(&shard->remote_copies->pool, sizeof(struct waiter), 32);
-    shard->remote_copies->next_poll.kind = ALARM_REMOTE_COPIES;
+    shard->remote_copies->next_poll.ring = on_next_poll;
 }
 
 void remote_copies_release(struct shard *shard) {
@@ -225,7 +231,7 @@ static void count_copies(const struct shard *shard, const struct poll *poll, con
     }
 }
 
-void remote_copies_on_poll(struct shard *shard, uint64_t token, const struct result *result) {
+static void on_answer(struct shard *shard, uint64_t token, const struct result *result) {
     struct poll poll = {.region = {(uint8_t)token}};
     const uint64_t number = shard->remote_copies->open_poll[token];
     shard->remote_copies->open_poll[token] = 0;
@@ -335,7 +341,7 @@ static void begin_poll(struct shard *shard, struct region region) {
     write_u8(&question, THREAD_SHIPPING);
     shipping_poll_encode(&question, &poll);
     census_ask_region(shard, region, buffer_view(&question),
-                      &(struct origin){.kind = ORIGIN_REMOTE_COPIES, .token = region.value});
+                      &(struct origin){.kind = ORIGIN_MODULE, .requester = &requester, .token = region.value});
     buffer_release(&question);
 }
 
@@ -356,7 +362,7 @@ static void begin_polls(struct shard *shard) {
 void remote_copies_await(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     struct waiter *waiter = pool_take(&shard->remote_copies->pool);
     *waiter = (struct waiter){
-        .alarm.kind = ALARM_REMOTE_COPIES, .origin = *origin, .barrier_count = ring_member_count(shard->ring)};
+        .alarm.ring = answer_waiter, .origin = *origin, .barrier_count = ring_member_count(shard->ring)};
     waiter->progress =
         blob_take(&shard->blobs, sizeof(struct wait_progress) + waiter->barrier_count * sizeof(struct instant));
     ENSURE(operation->value.size == sizeof(waiter->question) && operation->context.size <= waiter->progress.size);
@@ -374,11 +380,7 @@ void remote_copies_await(struct shard *shard, const struct operation *operation,
     schedule_poll(shard, waiter);
 }
 
-void remote_copies_on_alarm(struct shard *shard, struct alarm *alarm) {
-    if (alarm == &shard->remote_copies->next_poll) {
-        begin_polls(shard);
-        return;
-    }
+static void answer_waiter(struct shard *shard, struct alarm *alarm) {
     struct waiter *waiter = CONTAINER_OF(alarm, struct waiter, alarm);
     const struct wait_answer answer = {copies_of(waiter), waiter->lost_regions};
     const struct result result = {.outcome = shard->is_leaving ? OUTCOME_UNCHANGED : OUTCOME_DONE,
@@ -388,4 +390,9 @@ void remote_copies_on_alarm(struct shard *shard, struct alarm *alarm) {
     origin_answer(shard, &waiter->origin, &result);
     blob_give(&shard->blobs, &waiter->progress);
     pool_give(&shard->remote_copies->pool, waiter);
+}
+
+static void on_next_poll(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
+    begin_polls(shard);
 }

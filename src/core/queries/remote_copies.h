@@ -38,7 +38,5 @@ void remote_copies_release(struct shard *shard);
 void remote_copies_adopt(struct shard *shard, const struct ring *before);
 /* Serves an OPERATION_WAIT (wire/wait_message.h). */
 void remote_copies_await(struct shard *shard, const struct operation *operation, const struct origin *origin);
-void remote_copies_on_poll(struct shard *shard, uint64_t token, const struct result *result);
-void remote_copies_on_alarm(struct shard *shard, struct alarm *alarm);
 
 #endif

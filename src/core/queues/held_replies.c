@@ -20,6 +20,8 @@ struct mover {
     int64_t waiter;
 };
 
+static alarm_handler on_alarm;
+
 void held_replies_init(struct held_replies *held) {
     map_init(&held->groups, 16);
     pool_init(&held->pool, sizeof(struct reply_group), 16);
@@ -70,7 +72,7 @@ static struct reply_group *new_group(struct shard *shard, struct view key, enum 
     struct reply_group *group = pool_take(&shard->held_replies->pool);
     group->state = state;
     group->until = instant_after_ms(shard_now(shard), HELD_REPLY_MS_MAX);
-    group->alarm.kind = ALARM_HELD_REPLIES;
+    group->alarm.ring = on_alarm;
     buffer_init(&group->replies);
     buffer_init(&group->movers);
     map_insert(&shard->held_replies->groups, &group->node, hash64(key, 0));
@@ -160,7 +162,7 @@ void held_replies_mover_done(struct shard *shard, struct view key, int64_t waite
 
 /* ---- answering ---- */
 
-void held_replies_on_alarm(struct shard *shard, struct alarm *alarm) {
+static void on_alarm(struct shard *shard, struct alarm *alarm) {
     struct reply_group *group = CONTAINER_OF(alarm, struct reply_group, alarm);
     if (buffer_size(&group->movers) > 0 && shard_now(shard).ns < group->until.ns) {
         group->state = GROUP_WAITING;

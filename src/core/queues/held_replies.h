@@ -34,6 +34,5 @@ bool held_replies_mover_woken(struct shard *shard, struct view key, int64_t wait
 /* The mover's wait has timed out, so it tries the key and then waits again. A push in between waits for it too. */
 void held_replies_mover_retries(struct shard *shard, struct view key, int64_t waiter, const struct origin *origin);
 void held_replies_mover_done(struct shard *shard, struct view key, int64_t waiter, const struct origin *origin);
-void held_replies_on_alarm(struct shard *shard, struct alarm *alarm);
 
 #endif

@@ -29,6 +29,10 @@ struct removal {
     struct instant until;
 };
 
+static void on_answer(struct shard *shard, uint64_t token, const struct result *result);
+
+static const struct requester requester = {.answer = on_answer};
+
 void item_leases_init(struct shard *shard) {
     struct item_leases *leases = shard->item_leases;
     map_init(&leases->granted, 16);
@@ -146,7 +150,7 @@ static struct removal *find_in_doubt(const struct shard *shard, struct view key,
 
 /* Returns the origin to send the removal with. */
 static struct origin await_answer(struct shard *shard, struct removal *removal, enum removal_state state) {
-    struct origin origin = {.kind = ORIGIN_ITEM_REMOVAL, .token = shard->next_request++};
+    struct origin origin = origin_of(&requester, shard->next_request++);
     removal->state = state;
     map_insert(&shard->item_leases->removals, &removal->node, origin.token);
     return origin;
@@ -172,7 +176,7 @@ void item_leases_watch(struct shard *shard, const struct operation *operation, s
     }
 }
 
-void item_leases_answered(struct shard *shard, uint64_t token, const struct result *result) {
+static void on_answer(struct shard *shard, uint64_t token, const struct result *result) {
     struct map_node *node = map_first(&shard->item_leases->removals, token);
     ENSURE(node != NULL);
     struct removal *removal = CONTAINER_OF(node, struct removal, node);

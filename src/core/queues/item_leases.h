@@ -49,8 +49,7 @@ size_t item_leases_of(struct shard *shard, struct view key, const struct view **
 /* ---- at the client's node ---- */
 
 /* Sees each operation of a client before it is routed. For a removal it changes the origin, so that the result comes to
- * item_leases_answered(), which passes it on. */
+ * this module, which passes it on. */
 void item_leases_watch(struct shard *shard, const struct operation *operation, struct origin *origin);
-void item_leases_answered(struct shard *shard, uint64_t token, const struct result *result);
 
 #endif

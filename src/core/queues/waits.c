@@ -27,6 +27,8 @@ struct wait {
     bool is_for_move;
 };
 
+static alarm_handler on_alarm;
+
 void waits_init(struct shard *shard) {
     map_init(&shard->waits->crowds, 64);
     list_init(&shard->waits->woken);
@@ -127,7 +129,7 @@ void waits_begin(struct shard *shard, const struct operation *operation, const s
     wait->waiter = operation->addend;
     wait->is_for_move = (operation->flags & OPERATION_FOR_MOVE) != 0;
     crowd->mover_count += wait->is_for_move ? 1 : 0;
-    wait->alarm.kind = ALARM_WAIT;
+    wait->alarm.ring = on_alarm;
     list_push_back(&crowd->waits, &wait->link);
     timers_schedule(&shard->timers, &wait->alarm.timer, instant_after_ms(shard_now(shard), operation->offset));
     struct wait *earlier = find_earlier(crowd, wait);
@@ -172,7 +174,7 @@ void waits_wake(struct shard *shard, struct view key, uint32_t count) {
     }
 }
 
-void waits_on_alarm(struct shard *shard, struct alarm *alarm) {
+static void on_alarm(struct shard *shard, struct alarm *alarm) {
     struct wait *wait = CONTAINER_OF(alarm, struct wait, alarm);
     if (wait->is_for_move) {
         held_replies_mover_retries(shard, blob_view(&wait->crowd->key), wait->waiter, &wait->origin);

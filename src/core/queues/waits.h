@@ -32,6 +32,5 @@ bool waits_has_mover(const struct shard *shard, struct view key);
 bool waits_has_any(const struct shard *shard, struct view key);
 /* Wakes up to `count` clients for each question that the key was asked, and all clients of XREAD. */
 void waits_wake(struct shard *shard, struct view key, uint32_t count);
-void waits_on_alarm(struct shard *shard, struct alarm *alarm);
 
 #endif

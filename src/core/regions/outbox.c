@@ -44,6 +44,8 @@ struct shipment {
     struct instant sent_at;
 };
 
+static alarm_handler on_alarm;
+
 static struct entry *entry_of(struct list_node *node) {
     return node == NULL ? NULL : CONTAINER_OF(node, struct entry, node);
 }
@@ -73,7 +75,7 @@ void outbox_init(struct outbox *outbox) {
     list_init(&outbox->delayed);
     pool_init(&outbox->entries, sizeof(struct entry), 256);
     pool_init(&outbox->shipments, sizeof(struct shipment), 32);
-    outbox->alarm.kind = ALARM_SHIPPING;
+    outbox->alarm.ring = on_alarm;
 }
 
 void outbox_release(struct outbox *outbox) {
@@ -403,4 +405,8 @@ void outbox_clear(struct shard *shard, struct destination *to) {
         }
     }
     give_up(shard, to, &to->outbox.delayed);
+}
+
+static void on_alarm(struct shard *shard, struct alarm *alarm) {
+    outbox_send(shard, CONTAINER_OF(alarm, struct destination, outbox.alarm));
 }

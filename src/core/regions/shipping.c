@@ -103,14 +103,6 @@ void shipping_tick(struct shard *shard, struct instant oldest_proposal, bool all
     unshipped_report(shard, oldest_proposal);
 }
 
-void shipping_on_alarm(struct shard *shard, struct alarm *alarm) {
-    if (alarm == &shard->shipping->syncs.alarm) {
-        syncs_continue(shard);
-    } else {
-        outbox_send(shard, CONTAINER_OF(alarm, struct destination, outbox.alarm));
-    }
-}
-
 void shipping_peer_lost(struct shard *shard, struct member_index member) {
     if (!shipping_is_on(shard)) {
         return;
@@ -161,16 +153,6 @@ void shipping_receive(struct shard *shard, const struct source *source, uint8_t 
     default:
         unshipped_receive(shard, source->lane, body);
         break;
-    }
-}
-
-void shipping_on_scanned(struct shard *shard, uint64_t token, enum storage_status status,
-                         const struct storage_scanned *records, uint32_t count, bool is_end, uint64_t next_hash) {
-    const struct scan_result result = {status == STORAGE_FOUND, records, count, is_end, next_hash};
-    if (token_number(token) == SYNC_TARGET_SCAN) {
-        sync_target_on_scanned(shard, &result);
-    } else {
-        syncs_on_scanned(shard, token_number(token), &result);
     }
 }
 

@@ -6,7 +6,6 @@
 #include "regions/sync.h"
 #include "regions/sync_target.h"
 #include "regions/unshipped.h"
-#include "shared/token.h"
 
 /* Another region, to which this shard ships. */
 struct destination {

@@ -48,6 +48,8 @@ struct sync {
 
 enum { QUESTION_BITS = 16 };
 
+static alarm_handler on_alarm;
+
 static struct sync *sync_of(struct list_node *node) {
     return node == NULL ? NULL : CONTAINER_OF(node, struct sync, node);
 }
@@ -68,7 +70,7 @@ void syncs_init(struct syncs *syncs) {
     map_init(&syncs->by_id, 0);
     list_init(&syncs->all);
     pool_init(&syncs->pool, sizeof(struct sync), 32);
-    syncs->alarm.kind = ALARM_SHIPPING;
+    syncs->alarm.ring = on_alarm;
 }
 
 void syncs_release(struct syncs *syncs) {
@@ -411,7 +413,8 @@ static void ship_evictions_before(struct shard *shard, struct sync *sync, const 
     }
 }
 
-void syncs_on_scanned(struct shard *shard, uint64_t id, const struct scan_result *result) {
+static void on_scanned(struct shard *shard, const struct scan_page *result) {
+    const uint64_t id = result->id;
     struct syncs *syncs = &shard->shipping->syncs;
     struct sync *sync = find(shard, id);
     timers_cancel(&shard->timers, &syncs->alarm.timer);
@@ -430,7 +433,7 @@ void syncs_on_scanned(struct shard *shard, uint64_t id, const struct scan_result
             ship_if_missing(shard, sync, &result->records[i]);
         }
     }
-    if (!result->has_succeeded || !sync_can_scan(shard, &sync->plan)) {
+    if (result->status != STORAGE_FOUND || !sync_can_scan(shard, &sync->plan)) {
         fail(shard, sync);
     } else if (result->is_end) {
         ship_evictions_before(shard, sync, NULL);
@@ -438,7 +441,7 @@ void syncs_on_scanned(struct shard *shard, uint64_t id, const struct scan_result
         sync->place = is_at_end ? UINT64_MAX : sync->last_place + 1;
         begin_range(shard, sync, is_at_end);
     } else {
-        sync->place = result->next_place;
+        sync->place = result->next_hash;
         await_scan(shard, sync);
     }
 }
@@ -473,7 +476,6 @@ void sync_start(struct shard *shard, struct destination *to, const struct sync_p
 
 void syncs_continue(struct shard *shard) {
     struct syncs *syncs = &shard->shipping->syncs;
-    struct storage *storage = &shard->options.storage;
     struct sync *sync = syncs->scan_began.ns == 0 ? sync_of(list_first(&syncs->all)) : NULL;
     while (sync != NULL && (sync->state != AWAITING_SCAN || !outbox_wants_objects(&sync->to->outbox))) {
         sync = sync_of(list_next(&syncs->all, &sync->node));
@@ -481,9 +483,9 @@ void syncs_continue(struct shard *shard) {
     if (sync == NULL) {
         return;
     }
-    if (storage->scan(storage->self, sync->plan.family, sync->plan.partition, sync->place, sync->last_place,
-                      shard->options.scan_records, SYNC_SCAN_BYTES,
-                      scan_token(SCAN_SHIPPING, sync->by_id.hash)) == STORAGE_PENDING) {
+    const struct scan_range range = {sync->plan.family, sync->plan.partition,        sync->place,
+                                     sync->last_place,  shard->options.scan_records, SYNC_SCAN_BYTES};
+    if (scan_begin(shard, &range, on_scanned, sync->by_id.hash)) {
         sync->state = SCANNING;
         syncs->scan_began = shard_now(shard);
     } else {
@@ -524,4 +526,9 @@ void syncs_fail(struct shard *shard, const struct destination *to, const struct 
             fail(shard, sync);
         }
     }
+}
+
+static void on_alarm(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
+    syncs_continue(shard);
 }

@@ -27,14 +27,6 @@
 struct destination;
 struct hash_tree;
 
-struct scan_result {
-    bool has_succeeded;
-    const struct storage_scanned *records;
-    uint32_t count;
-    bool is_end;
-    uint64_t next_place;
-};
-
 enum { SYNC_RETRY_MS = 500 };
 
 enum sync_purpose { SYNC_FOR_MARK, SYNC_FOR_ROUTINE, SYNC_FOR_HANDOFF, SYNC_FOR_REFILL };
@@ -98,7 +90,6 @@ void syncs_fail(struct shard *shard, const struct destination *to, const struct 
 void syncs_tick(struct shard *shard);
 void syncs_continue(struct shard *shard);
 void syncs_on_answer(struct shard *shard, struct member_index from, struct view body);
-void syncs_on_scanned(struct shard *shard, uint64_t id, const struct scan_result *result);
 /* One object has reached that many replicas. */
 void syncs_on_shipped(struct shard *shard, uint64_t id, uint32_t copies);
 

@@ -18,6 +18,8 @@ struct range_listing {
     struct message_sync question;
 };
 
+static scan_handler on_scanned;
+
 void sync_target_init(struct shard *shard) {
     struct sync_target *target = &shard->shipping->target;
     uint32_t count = ring_partition_count(shard->ring);
@@ -149,13 +151,12 @@ static void end_listing(struct sync_target *target, struct range_listing *listin
 
 static void scan_next(struct shard *shard) {
     struct sync_target *target = &shard->shipping->target;
-    struct storage *storage = &shard->options.storage;
     while (target->listing_count > 0) {
         struct range_listing *listing = first_listing(target);
         const struct message_sync *question = &listing->question;
-        if (storage->scan(storage->self, STORAGE_OBJECTS, question->partition, question->first_place,
-                          question->last_place, shard->options.scan_records, SYNC_SCAN_BYTES,
-                          scan_token(SCAN_SHIPPING, SYNC_TARGET_SCAN)) == STORAGE_PENDING) {
+        const struct scan_range range = {STORAGE_OBJECTS,      question->partition,         question->first_place,
+                                         question->last_place, shard->options.scan_records, SYNC_SCAN_BYTES};
+        if (scan_begin(shard, &range, on_scanned, 0)) {
             return;
         }
         turn_down(shard, &listing->asker, question->id, SYNC_DECLINED);
@@ -163,7 +164,7 @@ static void scan_next(struct shard *shard) {
     }
 }
 
-static void answer_listing(struct shard *shard, const struct range_listing *listing, const struct scan_result *result) {
+static void answer_listing(struct shard *shard, const struct range_listing *listing, const struct scan_page *result) {
     uint64_t *entries = ARENA_ARRAY(&shard->scratch, uint64_t, result->count + 1);
     struct buffer evictable = {0};
     size_t count = 0;
@@ -176,17 +177,17 @@ static void answer_listing(struct shard *shard, const struct range_listing *list
     }
     /* After a failed scan, an empty list makes the asker ship the whole range. */
     uint64_t last_place =
-        result->is_end || !result->has_succeeded ? listing->question.last_place : result->next_place - 1;
+        result->is_end || result->status != STORAGE_FOUND ? listing->question.last_place : result->next_hash - 1;
     answer_durably(shard, &listing->asker,
                    &(struct message_sync_answer){listing->question.id, SYNC_ENTRIES, last_place,
                                                  view_of(entries, count * sizeof(*entries)), buffer_view(&evictable)});
     buffer_release(&evictable);
 }
 
-void sync_target_on_scanned(struct shard *shard, const struct scan_result *result) {
+static void on_scanned(struct shard *shard, const struct scan_page *result) {
     struct sync_target *target = &shard->shipping->target;
     struct range_listing *listing = first_listing(target);
-    if (result->has_succeeded || listing->question.horizon.value == 0) {
+    if (result->status == STORAGE_FOUND || listing->question.horizon.value == 0) {
         answer_listing(shard, listing, result);
     } else {
         turn_down(shard, &listing->asker, listing->question.id,

@@ -13,7 +13,6 @@
 enum {
     SYNC_LEASE_MS = 3000,
     SYNC_SCAN_BYTES = 1024 * 1024,
-    SYNC_TARGET_SCAN = 0, /* the number in a scan's token; no sync has this id */
 };
 
 struct sync_lease {
@@ -33,6 +32,5 @@ struct sync_target {
 void sync_target_init(struct shard *shard);
 void sync_target_release(struct sync_target *target);
 void sync_target_receive(struct shard *shard, const struct source *source, struct view body);
-void sync_target_on_scanned(struct shard *shard, const struct scan_result *result);
 
 #endif

@@ -6,7 +6,6 @@
 #include "replica/replica.h"
 #include "replica/unsynced_batches.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
 
 enum job_kind {
     JOB_KEYS,    /* scan the range and send its keys */
@@ -23,6 +22,8 @@ struct exchange_job {
     uint64_t place_last;
     struct blob list; /* COMPARE, REPAIR: exchange_keys */
 };
+
+static scan_handler on_scanned;
 
 void exchange_init(struct shard *shard) {
     struct exchange *exchange = shard->exchange;
@@ -77,7 +78,6 @@ static void job_end(struct shard *shard, struct exchange_job *job) {
 
 static void work_on(struct shard *shard) {
     struct exchange *exchange = shard->exchange;
-    struct storage *storage = &shard->options.storage;
     struct exchange_job *job = first_job(shard);
     while (job != NULL && !peer_is_reachable(shard, job->peer, job->partition) && !exchange->is_scanning) {
         job_end(shard, job);
@@ -86,10 +86,10 @@ static void work_on(struct shard *shard) {
     if (job == NULL || exchange->is_scanning || exchange->bytes_left == 0) {
         return;
     }
-    enum storage_status status =
-        storage->scan(storage->self, STORAGE_OBJECTS, job->partition, job->place_from, job->place_last,
-                      shard->options.scan_records, EXCHANGE_SCAN_BYTES, scan_token(SCAN_EXCHANGE, 0));
-    exchange->is_scanning = status == STORAGE_PENDING;
+    const struct scan_range range = {
+        STORAGE_OBJECTS,    job->partition, job->place_from, job->place_last, shard->options.scan_records,
+        EXCHANGE_SCAN_BYTES};
+    exchange->is_scanning = scan_begin(shard, &range, on_scanned, 0);
 }
 
 /* What this shard has to meet about may have become possible just now: then the next round is due. */
@@ -256,27 +256,26 @@ static void repair_wanted(struct shard *shard, const struct exchange_job *job, c
     }
 }
 
-void exchange_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                         uint32_t count, bool is_end, uint64_t next_hash) {
+static void on_scanned(struct shard *shard, const struct scan_page *page) {
     struct exchange_job *job = first_job(shard);
     ENSURE(job != NULL && shard->exchange->is_scanning);
     shard->exchange->is_scanning = false;
-    uint64_t place_last = is_end ? job->place_last : next_hash - 1;
-    if (status == STORAGE_FOUND) {
+    uint64_t place_last = page->is_end ? job->place_last : page->next_hash - 1;
+    if (page->status == STORAGE_FOUND) {
         switch (job->kind) {
         case JOB_KEYS:
-            send_keys(shard, job, records, count, place_last);
+            send_keys(shard, job, page->records, page->count, place_last);
             break;
         case JOB_COMPARE:
-            compare(shard, job, records, count, place_last);
+            compare(shard, job, page->records, page->count, place_last);
             break;
         case JOB_REPAIR:
-            repair_wanted(shard, job, records, count);
+            repair_wanted(shard, job, page->records, page->count);
             break;
         }
     }
-    if (status == STORAGE_FOUND && !is_end) {
-        job->place_from = next_hash;
+    if (page->status == STORAGE_FOUND && !page->is_end) {
+        job->place_from = page->next_hash;
     } else {
         job_end(shard, job);
     }

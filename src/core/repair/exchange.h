@@ -78,8 +78,6 @@ void exchange_hurry(struct shard *shard);
 void exchange_beat(struct shard *shard);
 /* All of wire/exchange_message.h. */
 void exchange_on_message(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
-void exchange_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                         uint32_t count, bool is_end, uint64_t next_hash);
 
 /* For people and for monitoring. */
 void exchange_figures(const struct shard *shard, const struct figure_list *list);

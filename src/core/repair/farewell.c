@@ -11,7 +11,6 @@
 #include "replica/trees.h"
 #include "replica/unsynced_batches.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
 #include "regions/shipping.h"
 #include "replica/horizons.h"
 
@@ -19,8 +18,11 @@ _Static_assert(HASH_TREE_SEGMENTS == (int)EXCHANGE_SEGMENTS, "a tree goes into a
 
 static void go_on(struct shard *shard);
 
+static alarm_handler on_rested;
+static scan_handler on_scanned;
+
 void farewell_init(struct shard *shard) {
-    shard->farewell->rest.kind = ALARM_FAREWELL;
+    shard->farewell->rest.ring = on_rested;
     shard->farewell->under_way = ARENA_ARRAY(&shard->permanent, struct farewell_object, FAREWELL_OBJECTS_MOST);
     farewell_adopt(shard);
 }
@@ -78,20 +80,20 @@ static bool tree_is_empty(const struct hash_tree *tree) {
 
 static void scan(struct shard *shard) {
     struct farewell *farewell = shard->farewell;
-    struct storage *storage = &shard->options.storage;
     farewell->step_began = shard_now(shard);
     if (farewell->is_scanning) {
         return; /* one of before an adoption; its answer comes first */
     }
     uint32_t most = FAREWELL_OBJECTS_MOST / LIMIT_REPLICAS;
     uint32_t records = shard->options.scan_records < most ? shard->options.scan_records : most;
-    enum storage_status status = storage->scan(storage->self, STORAGE_OBJECTS, farewell->partition, farewell->next_hash,
-                                               UINT64_MAX, records, FAREWELL_SCAN_BYTES, scan_token(SCAN_FAREWELL, 0));
-    farewell->is_scanning = status == STORAGE_PENDING;
+    const struct scan_range range = {STORAGE_OBJECTS, farewell->partition, farewell->next_hash, UINT64_MAX,
+                                     records,         FAREWELL_SCAN_BYTES};
+    farewell->is_scanning = scan_begin(shard, &range, on_scanned, 0);
     farewell->until = instant_after_ms(shard_now(shard), FAREWELL_PATIENCE_MS);
 }
 
-void farewell_on_rest(struct shard *shard) {
+static void on_rested(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
     if (shard->farewell->state == FAREWELL_IDLE) {
         go_on(shard);
     } else {
@@ -104,7 +106,7 @@ static void rest(struct shard *shard) {
     uint64_t rest_ns = load_rest_ns(shard, LOAD_FAREWELL, shard_now(shard).ns - farewell->step_began.ns);
     farewell->until = instant_after_ns(shard_now(shard), rest_ns);
     if (rest_ns == 0) {
-        farewell_on_rest(shard);
+        on_rested(shard, &shard->farewell->rest);
         return;
     }
     timers_schedule(&shard->timers, &farewell->rest.timer, farewell->until);
@@ -377,28 +379,27 @@ static void go_on(struct shard *shard) {
     }
 }
 
-void farewell_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                         uint32_t count, bool is_end, uint64_t next_hash) {
+static void on_scanned(struct shard *shard, const struct scan_page *page) {
     struct farewell *farewell = shard->farewell;
     farewell->is_scanning = false;
     if (farewell->state == FAREWELL_IDLE || farewell->state == FAREWELL_ASKING) {
         return;
     }
-    if (status == STORAGE_ERROR) {
+    if (page->status == STORAGE_ERROR) {
         begin_anew(shard);
         return;
     }
-    farewell->next_hash = is_end ? UINT64_MAX : next_hash;
+    farewell->next_hash = page->is_end ? UINT64_MAX : page->next_hash;
     if (farewell->state == FAREWELL_BRINGING) {
-        bring_scanned(shard, records, count);
+        bring_scanned(shard, page->records, page->count);
         bringing_check(shard);
         return;
     }
-    delete_scanned(shard, records, count);
+    delete_scanned(shard, page->records, page->count);
     if (farewell->has_failed) {
         begin_anew(shard);
     } else {
-        if (is_end) {
+        if (page->is_end) {
             farewell->state = FAREWELL_IDLE;
             replica_leave(shard, farewell->partition);
         }

@@ -68,12 +68,9 @@ struct farewell {
 void farewell_init(struct shard *shard);
 void farewell_adopt(struct shard *shard);
 void farewell_beat(struct shard *shard);
-void farewell_on_rest(struct shard *shard); /* it is over */
 void farewell_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
 /* An owner's answer to an object that was brought. */
 void farewell_on_answer(struct shard *shard, struct member_index from, uint64_t id, enum answer_status status);
-void farewell_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                         uint32_t count, bool is_end, uint64_t next_hash);
 
 /* For people and for monitoring. */
 void farewell_figures(const struct shard *shard, const struct figure_list *list);

@@ -9,8 +9,9 @@
 #include "replica/label.h"
 #include "replica/redo_log.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
 #include "wire/fence_message.h"
+
+static write_handler on_drain_durable;
 
 static bool all_neighbours_have_greeted(const struct shard *shard) {
     size_t neighbours = 0;
@@ -100,13 +101,15 @@ static void drain(struct shard *shard, uint64_t oldest) {
     }
     fence->draining = number;
     /* Hints that are gone must not come back with a crash. */
-    enum storage_status status = storage->barrier(storage->self, DURABILITY_SYNC, write_token(WRITE_FENCE, 0));
+    enum storage_status status =
+        storage->barrier(storage->self, DURABILITY_SYNC, write_token(shard, on_drain_durable, 0));
     if (status != STORAGE_PENDING) {
-        fence_on_drain_durable(shard, status == STORAGE_FOUND);
+        on_drain_durable(shard, 0, status == STORAGE_FOUND);
     }
 }
 
-void fence_on_drain_durable(struct shard *shard, bool is_durable) {
+static void on_drain_durable(struct shard *shard, uint64_t id, bool is_durable) {
+    (void)id;
     struct fence *fence = shard->fence;
     if (is_durable) {
         fence->drained = fence->draining;

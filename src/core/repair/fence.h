@@ -77,7 +77,6 @@ void fence_adopt(struct shard *shard);
 /* `oldest`: no request under way began under an earlier label. */
 void fence_beat(struct shard *shard, uint64_t oldest);
 void fence_receive(struct shard *shard, const struct source *source, struct view body);
-void fence_on_drain_durable(struct shard *shard, bool is_durable);
 
 /* A member's greeting, with the number that it knows of. */
 void fence_greeted(struct shard *shard, struct member_index member, uint64_t number, bool is_new_run);

@@ -7,7 +7,9 @@
 #include "replica/trees.h"
 #include "shared/hash_tree.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
+
+static alarm_handler on_rested;
+static write_handler on_durable;
 
 /* ---- what is wanted ---- */
 
@@ -18,7 +20,7 @@ void filling_init(struct shard *shard) {
     filling->sources = ARENA_ARRAY(&shard->permanent, struct member_index, partitions);
     memset(filling->states, FILLING_NOTHING, partitions);
     for (uint32_t index = 0; index < FILLING_PULLS; index++) {
-        filling->pulls[index].rest.kind = ALARM_FILLING;
+        filling->pulls[index].rest.ring = on_rested;
     }
     buffer_init(&filling->unpacked);
     compressor_init(&filling->compressor);
@@ -219,7 +221,7 @@ static void go_on(struct shard *shard, struct pull *pull) {
     }
 }
 
-void filling_on_rest(struct shard *shard, struct alarm *rest) {
+static void on_rested(struct shard *shard, struct alarm *rest) {
     go_on(shard, CONTAINER_OF(rest, struct pull, rest));
 }
 
@@ -243,10 +245,10 @@ static void store(struct shard *shard, struct pull *pull, size_t bytes) {
     }
     shard->filling->unsynced = 0;
     pull->is_storing = true;
-    uint64_t token = write_token(WRITE_FILLING, pull->number);
+    uint64_t token = write_token(shard, on_durable, pull->number);
     enum storage_status status = storage->barrier(storage->self, DURABILITY_SYNC, token);
     if (status != STORAGE_PENDING) {
-        filling_on_durable(shard, token);
+        on_durable(shard, pull->number, status == STORAGE_FOUND);
     }
 }
 
@@ -270,8 +272,9 @@ static void on_parcel(struct shard *shard, const struct source *source, struct v
 }
 
 /* A store that has failed says so itself, and takes nothing more. */
-void filling_on_durable(struct shard *shard, uint64_t token) {
-    struct pull *pull = pull_find(shard, token_number(token));
+static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
+    (void)is_durable;
+    struct pull *pull = pull_find(shard, id);
     if (pull != NULL && pull->is_storing) {
         uint64_t took_ns = shard_now(shard).ns - pull->came.ns;
         pull->is_storing = false;

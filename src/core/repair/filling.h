@@ -85,7 +85,6 @@ void filling_release(struct shard *shard);
 /* Owners are others now: whatever was wanted is so no more. */
 void filling_adopt(struct shard *shard);
 void filling_beat(struct shard *shard);
-void filling_on_rest(struct shard *shard, struct alarm *rest);
 
 /* A new owner's partition is to be filled, by any owner that reads ask; once in a version of the ring, and not while
  * its tree isn't known. */
@@ -101,9 +100,6 @@ static inline bool filling_is_idle(const struct filling *filling) {
 
 /* All of wire/filling_message.h. */
 void filling_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
-void filling_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                        uint32_t count, bool is_end, uint64_t next_hash);
-void filling_on_durable(struct shard *shard, uint64_t token);
 
 /* For people and for monitoring. */
 void filling_figures(const struct shard *shard, const struct figure_list *list);

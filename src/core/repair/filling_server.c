@@ -7,7 +7,6 @@
 #include "replica/replica.h"
 #include "replica/unsynced_batches.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
 
 struct fill_request {
     struct list_node waiting;
@@ -15,12 +14,15 @@ struct fill_request {
     struct message_fill fill;
 };
 
+static alarm_handler on_rested;
+static scan_handler on_scanned;
+
 void filling_server_init(struct shard *shard) {
     struct filling *filling = shard->filling;
     list_init(&filling->requests);
     pool_init(&filling->request_pool, sizeof(struct fill_request), 64);
     buffer_init(&filling->list);
-    filling->rest.kind = ALARM_FILLING_SERVED;
+    filling->rest.ring = on_rested;
     timers_schedule(&shard->timers, &filling->rest.timer, instant_after_ms(shard_now(shard), FILLING_JUDGED_MS));
 }
 
@@ -49,7 +51,6 @@ static bool may_serve(const struct shard *shard, struct member_index peer, struc
 
 void filling_serve(struct shard *shard) {
     struct filling *filling = shard->filling;
-    struct storage *storage = &shard->options.storage;
     struct fill_request *request = first_request(shard);
     if (filling->is_scanning || timer_is_scheduled(&filling->rest.timer)) {
         return;
@@ -63,10 +64,13 @@ void filling_serve(struct shard *shard) {
     }
     filling->began = shard_now(shard);
     uint32_t most = shard->options.scan_records;
-    enum storage_status status = storage->scan(
-        storage->self, STORAGE_OBJECTS, request->fill.partition, request->fill.place_from, UINT64_MAX,
-        most < FILLING_SCAN_RECORDS ? most : FILLING_SCAN_RECORDS, FILLING_SCAN_BYTES, scan_token(SCAN_FILLING, 0));
-    filling->is_scanning = status == STORAGE_PENDING;
+    const struct scan_range range = {STORAGE_OBJECTS,
+                                     request->fill.partition,
+                                     request->fill.place_from,
+                                     UINT64_MAX,
+                                     most < FILLING_SCAN_RECORDS ? most : FILLING_SCAN_RECORDS,
+                                     FILLING_SCAN_BYTES};
+    filling->is_scanning = scan_begin(shard, &range, on_scanned, 0);
     if (!filling->is_scanning) {
         request_end(shard, request); /* the store has failed, and says so itself */
     }
@@ -117,14 +121,14 @@ static void send_parcel(struct shard *shard, const struct fill_request *request,
     buffer_shrink(&filling->list, 2 * FILLING_SCAN_BYTES); /* after an object of many megabytes */
 }
 
-void filling_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                        uint32_t count, bool is_end, uint64_t next_hash) {
+static void on_scanned(struct shard *shard, const struct scan_page *page) {
     struct filling *filling = shard->filling;
     struct fill_request *request = first_request(shard);
     ENSURE(request != NULL && filling->is_scanning);
     filling->is_scanning = false;
-    if (status == STORAGE_FOUND && may_serve(shard, request->peer, request->fill.partition)) {
-        send_parcel(shard, request, records, count, is_end, is_end ? UINT64_MAX : next_hash);
+    if (page->status == STORAGE_FOUND && may_serve(shard, request->peer, request->fill.partition)) {
+        send_parcel(shard, request, page->records, page->count, page->is_end,
+                    page->is_end ? UINT64_MAX : page->next_hash);
     }
     request_end(shard, request);
     uint64_t rest_ns = load_rest_ns(shard, LOAD_SERVING, shard_now(shard).ns - filling->began.ns);
@@ -133,4 +137,9 @@ void filling_on_scanned(struct shard *shard, enum storage_status status, const s
     } else {
         timers_schedule(&shard->timers, &filling->rest.timer, instant_after_ns(shard_now(shard), rest_ns));
     }
+}
+
+static void on_rested(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
+    filling_serve(shard);
 }

@@ -5,7 +5,8 @@
 #include "ring/page.h"
 #include "shared/cleanup.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
+
+static scan_handler on_scanned;
 
 static bool needs_sweep(const struct shard *shard, struct partition partition) {
     return shard_of_partition(shard, partition) == shard->options.shard_index && cleanup_is_pending(shard, partition);
@@ -13,7 +14,6 @@ static bool needs_sweep(const struct shard *shard, struct partition partition) {
 
 static void scan_on(struct shard *shard) {
     struct flush_sweep *sweep = shard->flush_sweep;
-    struct storage *storage = &shard->options.storage;
     uint32_t partitions = ring_partition_count(shard->ring);
     if (sweep->rises != shard->floor.rises) {
         *sweep = (struct flush_sweep){.rises = shard->floor.rises, .scans_left = sweep->scans_left};
@@ -27,10 +27,9 @@ static void scan_on(struct shard *shard) {
     }
     struct partition partition = {(uint16_t)sweep->sweeping};
     sweep->scans_left--;
-    enum storage_status status =
-        storage->scan(storage->self, replica_family(shard, partition), partition, sweep->next_hash, UINT64_MAX,
-                      shard->options.scan_records, FLUSH_SCAN_BYTES, scan_token(SCAN_FLUSH, 0));
-    sweep->is_scanning = status == STORAGE_PENDING;
+    const struct scan_range range = {replica_family(shard, partition), partition,       sweep->next_hash, UINT64_MAX,
+                                     shard->options.scan_records,      FLUSH_SCAN_BYTES};
+    sweep->is_scanning = scan_begin(shard, &range, on_scanned, 0);
 }
 
 void flush_sweep_beat(struct shard *shard) {
@@ -50,24 +49,23 @@ static bool sweep_record(struct shard *shard, struct partition partition, const 
     return replica_drop_flushed(shard, replica_family(shard, partition), partition, key, scanned->record);
 }
 
-void flush_sweep_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                            uint32_t count, bool is_end, uint64_t next_hash) {
+static void on_scanned(struct shard *shard, const struct scan_page *page) {
     struct flush_sweep *sweep = shard->flush_sweep;
     struct partition partition = {(uint16_t)sweep->sweeping};
     sweep->is_scanning = false;
-    if (status == STORAGE_ERROR || sweep->rises != shard->floor.rises) {
+    if (page->status == STORAGE_ERROR || sweep->rises != shard->floor.rises) {
         return; /* the next beat goes on */
     }
-    for (uint32_t index = 0; index < count; index++) {
-        if (!sweep_record(shard, partition, &records[index])) {
+    for (uint32_t index = 0; index < page->count; index++) {
+        if (!sweep_record(shard, partition, &page->records[index])) {
             return; /* the store takes nothing just now: the same again */
         }
     }
-    if (is_end) {
+    if (page->is_end) {
         tree_nodes_note_orphans(shard, partition);
     }
-    sweep->next_hash = is_end ? 0 : next_hash;
-    sweep->sweeping += is_end ? 1 : 0;
+    sweep->next_hash = page->is_end ? 0 : page->next_hash;
+    sweep->sweeping += page->is_end ? 1 : 0;
     if (sweep->scans_left > 0) {
         scan_on(shard);
     }

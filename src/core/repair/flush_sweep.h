@@ -22,7 +22,5 @@ struct flush_sweep {
 };
 
 void flush_sweep_beat(struct shard *shard);
-void flush_sweep_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                            uint32_t count, bool is_end, uint64_t next_hash);
 
 #endif

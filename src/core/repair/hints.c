@@ -9,7 +9,6 @@
 #include "replica/tree_nodes.h"
 #include "replica/unsynced_batches.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
 
 struct hint_delivery {
     struct map_node node;
@@ -23,6 +22,9 @@ struct hint_delivery {
     bool is_answered;     /* waits for this node's own copy */
     bool is_absorbed;     /* brought to this node itself */
 };
+
+static parked_handler on_loaded;
+static scan_handler on_scanned;
 
 void hints_init(struct shard *shard) {
     struct hints *hints = shard->hints;
@@ -182,7 +184,7 @@ static void delivery_settle(struct shard *shard, struct hint_delivery *delivery)
     switch (replica_load(shard, delivery->partition, blob_view(&delivery->key), &copy)) {
     case STORAGE_PENDING:
         delivery->is_answered = true;
-        replica_park_delivery(shard, blob_view(&delivery->key), delivery->id);
+        replica_park(shard, blob_view(&delivery->key), on_loaded, delivery->id);
         return;
     case STORAGE_FOUND:
         if (digest_equal(hash128(copy.record.object_bytes), delivery->digest) || MUTANT(HINT_WITHOUT_DIGEST)) {
@@ -222,7 +224,8 @@ void hints_on_answer(struct shard *shard, const struct source *source, const str
     sweep_on(shard);
 }
 
-void hints_resume(struct shard *shard, uint64_t id) {
+static void on_loaded(struct shard *shard, const struct parked *parked) {
+    const uint64_t id = parked->id;
     struct hint_delivery *delivery = delivery_find(shard, id);
     if (delivery != NULL) {
         delivery_settle(shard, delivery);
@@ -292,16 +295,15 @@ static bool choose_partition(struct shard *shard) {
 
 static void sweep_on(struct shard *shard) {
     struct hints *hints = shard->hints;
-    struct storage *storage = &shard->options.storage;
     bool is_idle = hint_count_is_none(shard);
     if (hints->is_scanning || is_idle || hints->deliveries.size >= load_share(shard, HINT_DELIVERIES_MOST / 2) ||
         (!hints->is_midway && (hints->sweeps_left == 0 || !choose_partition(shard)))) {
         return;
     }
     struct partition partition = {(uint16_t)hints->sweeping};
-    enum storage_status status = storage->scan(storage->self, STORAGE_HINTS, partition, hints->next_hash, UINT64_MAX,
-                                               shard->options.scan_records, HINT_SCAN_BYTES, scan_token(SCAN_HINTS, 0));
-    hints->is_scanning = status == STORAGE_PENDING;
+    const struct scan_range range = {
+        STORAGE_HINTS, partition, hints->next_hash, UINT64_MAX, shard->options.scan_records, HINT_SCAN_BYTES};
+    hints->is_scanning = scan_begin(shard, &range, on_scanned, 0);
 }
 
 void hints_beat(struct shard *shard) {
@@ -392,25 +394,24 @@ static void sweep_record(struct shard *shard, struct partition partition, const 
     }
 }
 
-void hints_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                      uint32_t count, bool is_end, uint64_t next_hash) {
+static void on_scanned(struct shard *shard, const struct scan_page *page) {
     struct hints *hints = shard->hints;
     struct partition partition = {(uint16_t)hints->sweeping};
     hints->is_scanning = false;
-    if (status == STORAGE_ERROR) {
+    if (page->status == STORAGE_ERROR) {
         hints->is_midway = false; /* the store says itself that it failed; the next beat begins anew */
         return;
     }
-    for (uint32_t index = 0; index < count; index++) {
-        if (records[index].status == STORAGE_DAMAGED) {
+    for (uint32_t index = 0; index < page->count; index++) {
+        if (page->records[index].status == STORAGE_DAMAGED) {
             shard->hints->found.count++;
-            replica_discard(shard, STORAGE_HINTS, partition, arena_copy(&shard->scratch, records[index].key));
+            replica_discard(shard, STORAGE_HINTS, partition, arena_copy(&shard->scratch, page->records[index].key));
         } else {
-            sweep_record(shard, partition, &records[index]);
+            sweep_record(shard, partition, &page->records[index]);
         }
     }
-    hints->next_hash = next_hash;
-    if (is_end) {
+    hints->next_hash = page->next_hash;
+    if (page->is_end) {
         hints->is_midway = false;
         hint_count_swept(shard, partition, &hints->found);
     }

@@ -51,12 +51,9 @@ void hints_release(struct shard *shard);
 
 /* Each heartbeat: gives up what is not answered, and goes on with the sweep. */
 void hints_beat(struct shard *shard);
-void hints_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                      uint32_t count, bool is_end, uint64_t next_hash);
 void hints_on_answer(struct shard *shard, const struct source *source, const struct message_put_answer *answer);
 /* The answer to what this node brought to itself. */
 void hints_on_absorbed(struct shard *shard, uint64_t request, enum answer_status status);
-void hints_resume(struct shard *shard, uint64_t delivery);
 void hints_peer_lost(struct shard *shard, struct member_index member);
 
 /* Request ids of deliveries are told from those of requests by the two lowest bits, where those have their round. */

@@ -12,7 +12,8 @@
 #include "replica/redo_log.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
+
+static write_handler on_durable;
 
 /* An owner in the placement that comes, be it one already: what W of the old ones have may be on those that go. */
 static bool is_to_fill(const struct shard *shard, struct partition partition) {
@@ -133,17 +134,17 @@ static void ask_barrier(struct shard *shard) {
     struct moves *moves = shard->moves;
     struct storage *storage = &shard->options.storage;
     moves->barrier = roster_version(shard);
-    uint64_t token = write_token(WRITE_MOVES, ++moves->barriers);
+    uint64_t token = write_token(shard, on_durable, ++moves->barriers);
     enum storage_status status = storage->barrier(storage->self, DURABILITY_SYNC, token);
     if (status != STORAGE_PENDING) {
-        moves_on_durable(shard, token, status == STORAGE_FOUND);
+        on_durable(shard, moves->barriers, status == STORAGE_FOUND);
     }
 }
 
-void moves_on_durable(struct shard *shard, uint64_t token, bool is_durable) {
+static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
     struct moves *moves = shard->moves;
     uint64_t version = moves->barrier;
-    if (token_number(token) != moves->barriers) {
+    if (id != moves->barriers) {
         return; /* what was asked for has been given up since */
     }
     moves->barrier = 0; /* a store that failed says so itself; the next beat asks again */

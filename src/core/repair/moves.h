@@ -49,7 +49,6 @@ void moves_init(struct shard *shard);
 void moves_adopt(struct shard *shard);
 /* `oldest`: no request under way goes by an earlier version. */
 void moves_beat(struct shard *shard, uint64_t oldest);
-void moves_on_durable(struct shard *shard, uint64_t token, bool is_durable);
 
 /* Exchange found the partition equal to that peer's. */
 void moves_met(struct shard *shard, struct partition partition, struct member_index peer);

@@ -10,9 +10,10 @@
 #include "replica/trees.h"
 #include "shared/cleanup.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
 
 enum { SCANS_PER_TICK = 64, TICKS_PER_CLEANUP_CHECK = 10, SCAN_BYTES = 512 * 1024 };
+
+static scan_handler on_scanned;
 
 void node_sweep_release(struct shard *shard) {
     buffer_release(&shard->node_sweep->live);
@@ -47,17 +48,18 @@ static bool choose_partition(struct shard *shard) {
 
 static void scan_on(struct shard *shard) {
     struct node_sweep *sweep = shard->node_sweep;
-    struct storage *storage = &shard->options.storage;
     if (sweep->is_scanning || sweep->scans_left == 0 || (sweep->state == SWEEP_IDLE && !choose_partition(shard))) {
         return;
     }
     bool scans_nodes = sweep->state == SWEEP_PROBING || sweep->state == SWEEP_NODES;
     sweep->scans_left--;
-    enum storage_status status = storage->scan(
-        storage->self, sweep->state == SWEEP_HINTS ? STORAGE_HINTS : STORAGE_OBJECTS,
-        scans_nodes ? storage_nodes_of(sweep->partition) : sweep->partition, sweep->next_hash, UINT64_MAX,
-        sweep->state == SWEEP_PROBING ? 1 : shard->options.scan_records, SCAN_BYTES, scan_token(SCAN_NODE_SWEEP, 0));
-    sweep->is_scanning = status == STORAGE_PENDING;
+    const struct scan_range range = {sweep->state == SWEEP_HINTS ? STORAGE_HINTS : STORAGE_OBJECTS,
+                                     scans_nodes ? storage_nodes_of(sweep->partition) : sweep->partition,
+                                     sweep->next_hash,
+                                     UINT64_MAX,
+                                     sweep->state == SWEEP_PROBING ? 1 : shard->options.scan_records,
+                                     SCAN_BYTES};
+    sweep->is_scanning = scan_begin(shard, &range, on_scanned, 0);
 }
 
 /* This sweep is the last stage of every cleanup, so it also records which partitions have none left. A partition that
@@ -166,26 +168,25 @@ static void delete_orphans(struct shard *shard, const struct storage_scanned *re
     }
 }
 
-void node_sweep_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                           uint32_t count, bool is_end, uint64_t next_hash) {
+static void on_scanned(struct shard *shard, const struct scan_page *page) {
     struct node_sweep *sweep = shard->node_sweep;
     enum node_sweep_state next = sweep->state == SWEEP_NODES ? SWEEP_IDLE : sweep->state + 1;
     sweep->is_scanning = false;
-    if (status == STORAGE_ERROR ||
-        (sweep->state != SWEEP_PROBING && sweep->state != SWEEP_NODES && !note_headers(shard, records, count))) {
+    if (page->status == STORAGE_ERROR || (sweep->state != SWEEP_PROBING && sweep->state != SWEEP_NODES &&
+                                          !note_headers(shard, page->records, page->count))) {
         enter(shard, SWEEP_IDLE);
         shard->tree_nodes->has_any = true;
         tree_nodes_note_orphans(shard, sweep->partition); /* it is tried again after the other partitions */
         return;
     }
     if (sweep->state == SWEEP_NODES) {
-        delete_orphans(shard, records, count);
+        delete_orphans(shard, page->records, page->count);
     }
-    sweep->next_hash = next_hash;
+    sweep->next_hash = page->next_hash;
     if (sweep->state == SWEEP_PROBING) {
-        shard->tree_nodes->has_any = shard->tree_nodes->has_any || count > 0;
-        enter(shard, count == 0 && is_end ? SWEEP_IDLE : next);
-    } else if (is_end) {
+        shard->tree_nodes->has_any = shard->tree_nodes->has_any || page->count > 0;
+        enter(shard, page->count == 0 && page->is_end ? SWEEP_IDLE : next);
+    } else if (page->is_end) {
         enter(shard, next);
     }
     scan_on(shard);

@@ -30,7 +30,5 @@ struct node_sweep {
 
 void node_sweep_release(struct shard *shard);
 void node_sweep_beat(struct shard *shard);
-void node_sweep_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                           uint32_t count, bool is_end, uint64_t next_hash);
 
 #endif

@@ -16,13 +16,16 @@
 #include "replica/trees.h"
 #include "ring/page.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
 #include "wire/fence_message.h"
 
 enum {
     ENTRIES_AT_ONCE = 64,   /* of one vector, to be pruned: the next pass takes the rest */
     QUEUED_WORK_MAX = 8192, /* a pass waits while this many collections do; the scrub pauses sooner */
 };
+
+static alarm_handler on_rested;
+static parked_handler on_loaded;
+static scan_handler on_scanned;
 
 /* Every member can be asked, and nobody holds what he is not to hold: what he has might come back. */
 static bool may_reap(const struct shard *shard) {
@@ -41,7 +44,7 @@ void reaper_init(struct shard *shard) {
     for (uint32_t aim = 0; aim < PROOF_AIMS; aim++) {
         buffer_init(&reaper->found[aim].keys);
     }
-    reaper->rest.kind = ALARM_REAPER;
+    reaper->rest.ring = on_rested;
 }
 
 void reaper_release(struct shard *shard) {
@@ -235,7 +238,9 @@ static void park(struct shard *shard, const struct source *source, uint8_t kind,
     buffer_init(&body);
     message_add_proof_head(&body, message);
     message_add_proof(&body, key);
-    replica_park_proof(shard, key->key, source, kind, buffer_view(&body));
+    struct parked *parked = replica_park(shard, key->key, on_loaded, kind);
+    parked->source = *source;
+    parked->body = blob_copy(&shard->blobs, buffer_view(&body));
     buffer_release(&body);
 }
 
@@ -448,15 +453,14 @@ static bool choose_partition(struct shard *shard) {
 
 static void scan_on(struct shard *shard) {
     struct reaper *reaper = shard->reaper;
-    struct storage *storage = &shard->options.storage;
     if (reaper->keys >= REAPER_KEYS_MOST || shard->collection_work->items.size >= QUEUED_WORK_MAX ||
         (!reaper->is_midway && !choose_partition(shard))) {
         return;
     }
-    enum storage_status status =
-        storage->scan(storage->self, STORAGE_OBJECTS, shard->due->passes[DUE_REAPER].partition, reaper->next_hash,
-                      reaper->last_hash, load_scan_records(shard), REAPER_SCAN_BYTES, scan_token(SCAN_REAPER, 0));
-    reaper->is_scanning = status == STORAGE_PENDING;
+    const struct scan_range range = {STORAGE_OBJECTS,          shard->due->passes[DUE_REAPER].partition,
+                                     reaper->next_hash,        reaper->last_hash,
+                                     load_scan_records(shard), REAPER_SCAN_BYTES};
+    reaper->is_scanning = scan_begin(shard, &range, on_scanned, 0);
 }
 
 /* The owners are asked about all that was found for one aim. */
@@ -598,29 +602,28 @@ static void rest(struct shard *shard, uint32_t ms) {
     timers_schedule(&shard->timers, &shard->reaper->rest.timer, instant_after_ms(shard_now(shard), rest_ms));
 }
 
-void reaper_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                       uint32_t count, bool is_end, uint64_t next_hash) {
+static void on_scanned(struct shard *shard, const struct scan_page *page) {
     struct reaper *reaper = shard->reaper;
     struct partition partition = shard->due->passes[DUE_REAPER].partition;
     uint32_t keys = reaper->keys;
     size_t bytes = 0;
     reaper->is_scanning = false;
-    if (status == STORAGE_ERROR) {
+    if (page->status == STORAGE_ERROR) {
         reaper->is_midway = false;
         due_look_again(shard, partition);
         return;
     }
     reaper->unconverted_root = 0;
-    for (uint32_t index = 0; index < count; index++) {
-        bytes += records[index].key.size + records[index].record.size;
-        take_record(shard, partition, &records[index]);
+    for (uint32_t index = 0; index < page->count; index++) {
+        bytes += page->records[index].key.size + page->records[index].record.size;
+        take_record(shard, partition, &page->records[index]);
     }
     for (uint32_t aim = 0; aim < PROOF_AIMS; aim++) {
         begin_proof(shard, partition, (enum proof_aim)aim);
     }
-    reaper->next_hash = next_hash;
-    reaper->is_midway = !is_end || due_next_range(shard, hash_tree_segment(reaper->last_hash) + 1, &reaper->next_hash,
-                                                  &reaper->last_hash);
+    reaper->next_hash = page->next_hash;
+    reaper->is_midway = !page->is_end || due_next_range(shard, hash_tree_segment(reaper->last_hash) + 1,
+                                                        &reaper->next_hash, &reaper->last_hash);
     due_advance_pass(shard, reaper->next_hash, bytes);
     if (!reaper->is_midway) {
         due_end_pass(shard, DUE_REAPER);
@@ -652,7 +655,8 @@ static void step(struct shard *shard) {
     }
 }
 
-void reaper_on_rest(struct shard *shard) {
+static void on_rested(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
     step(shard);
 }
 
@@ -713,4 +717,8 @@ void reaper_figures(const struct shard *shard, const struct figure_list *list) {
     figure_count(list, VIEW("gramme_tombstones_reaped"), reaper->reaped);
     figure_count(list, VIEW("gramme_tombstones_changed"), reaper->changed);
     figure_count(list, VIEW("gramme_vector_entries_pruned"), reaper->pruned);
+}
+
+static void on_loaded(struct shard *shard, const struct parked *parked) {
+    reaper_receive(shard, &parked->source, (uint8_t)parked->id, blob_view(&parked->body));
 }

@@ -81,13 +81,10 @@ struct reaper {
 void reaper_init(struct shard *shard);
 void reaper_release(struct shard *shard);
 void reaper_beat(struct shard *shard);
-void reaper_on_rest(struct shard *shard);
 /* For those who look: how long ago the first of those under way began a step. */
 uint64_t reaper_under_way_ms(const struct shard *shard);
 /* All of wire/fence_message.h but FENCE. */
 void reaper_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
-void reaper_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                       uint32_t count, bool is_end, uint64_t next_hash);
 
 /* For people and for monitoring. */
 void reaper_figures(const struct shard *shard, const struct figure_list *list);

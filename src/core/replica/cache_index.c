@@ -45,7 +45,6 @@ static void make_empty(struct cache_index *index) {
 void cache_index_init(struct shard *shard) {
     struct cache_index *index = shard->cache_index;
     make_empty(index);
-    index->pressure.kind = ALARM_EVICTION;
     index->table = shard->options.keyspaces;
     rng_init(&index->rng, hash64(VIEW("eviction"), shard->options.seed));
     cache_index_follow_table(shard);

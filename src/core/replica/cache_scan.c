@@ -3,9 +3,10 @@
 #include "replica/cache_index.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
 
 enum { SCAN_BYTES = 1024 * 1024 };
+
+static scan_handler on_scanned;
 
 static void begin_partition(struct shard *shard, uint32_t from) {
     uint32_t partitions = ring_partition_count(shard->ring);
@@ -19,7 +20,6 @@ static void begin_partition(struct shard *shard, uint32_t from) {
 /* The scan is not throttled, because the budget does not hold until it has ended. */
 void cache_scan_continue(struct shard *shard) {
     struct cache_scan *scan = &shard->cache_index->scan;
-    struct storage *storage = &shard->options.storage;
     if (scan->state == CACHE_SCAN_WANTED && !scan->awaits_store) {
         begin_partition(shard, 0);
     }
@@ -27,9 +27,9 @@ void cache_scan_continue(struct shard *shard) {
         return;
     }
     struct partition partition = scan->state == CACHE_SCAN_KEYS ? scan->partition : storage_nodes_of(scan->partition);
-    scan->awaits_store =
-        storage->scan(storage->self, STORAGE_OBJECTS, partition, scan->next_hash, UINT64_MAX, load_scan_records(shard),
-                      SCAN_BYTES, scan_token(SCAN_CACHE_INDEX, 0)) == STORAGE_PENDING;
+    const struct scan_range range = {STORAGE_OBJECTS,          partition, scan->next_hash, UINT64_MAX,
+                                     load_scan_records(shard), SCAN_BYTES};
+    scan->awaits_store = scan_begin(shard, &range, on_scanned, 0);
 }
 
 static void add_record(struct shard *shard, const struct storage_scanned *scanned) {
@@ -43,22 +43,21 @@ static void add_record(struct shard *shard, const struct storage_scanned *scanne
     }
 }
 
-void cache_scan_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                           uint32_t count, bool is_end, uint64_t next_hash) {
+static void on_scanned(struct shard *shard, const struct scan_page *page) {
     struct cache_scan *scan = &shard->cache_index->scan;
     scan->awaits_store = false;
-    if (status == STORAGE_ERROR || scan->state == CACHE_SCAN_WANTED || scan->state == CACHE_SCAN_DONE) {
+    if (page->status == STORAGE_ERROR || scan->state == CACHE_SCAN_WANTED || scan->state == CACHE_SCAN_DONE) {
         return; /* the next tick continues */
     }
-    for (uint32_t i = 0; i < count; i++) {
-        if (records[i].status == STORAGE_FOUND) {
-            add_record(shard, &records[i]);
+    for (uint32_t i = 0; i < page->count; i++) {
+        if (page->records[i].status == STORAGE_FOUND) {
+            add_record(shard, &page->records[i]);
         }
     }
-    scan->next_hash = is_end ? 0 : next_hash;
-    if (is_end && scan->state == CACHE_SCAN_KEYS && shard->cache_index->trees.size > 0) {
+    scan->next_hash = page->is_end ? 0 : page->next_hash;
+    if (page->is_end && scan->state == CACHE_SCAN_KEYS && shard->cache_index->trees.size > 0) {
         scan->state = CACHE_SCAN_NODES;
-    } else if (is_end) {
+    } else if (page->is_end) {
         begin_partition(shard, scan->partition.value + 1U);
     }
     cache_scan_continue(shard);

@@ -9,7 +9,5 @@
 struct shard;
 
 void cache_scan_continue(struct shard *shard);
-void cache_scan_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                           uint32_t count, bool is_end, uint64_t next_hash);
 
 #endif

@@ -87,7 +87,8 @@ void cache_usage_note(struct shard *shard, struct view key) {
     }
 }
 
-void cache_usage_on_message(struct shard *shard, struct view body) {
+void cache_usage_on_message(struct shard *shard, const struct source *source, struct view body) {
+    (void)source;
     struct message_used used;
     struct cache_entry *entry = message_decode_used(body, &used) ? cache_index_find_hash(shard, used.key_hash) : NULL;
     if (entry != NULL) {

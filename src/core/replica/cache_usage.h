@@ -6,10 +6,11 @@
 #define GRAMME_CORE_REPLICA_CACHE_USAGE_H
 
 #include "replica/cache_index.h"
+#include "shared/origin.h"
 
 /* This shard coordinates a request for the key. */
 void cache_usage_note(struct shard *shard, struct view key);
-void cache_usage_on_message(struct shard *shard, struct view body);
+void cache_usage_on_message(struct shard *shard, const struct source *source, struct view body);
 /* The entry has a write of that time, which may be long ago if a scan or a repair has brought it. */
 void cache_usage_written(const struct shard *shard, struct cache_entry *entry, struct wall_time time);
 /* The least valuable of a few random candidates. The budget must have some. */

@@ -52,6 +52,9 @@ struct job {
     struct catch_up progress;
 };
 
+static alarm_handler on_alarm;
+static parked_handler on_loaded;
+
 void catch_ups_init(struct shard *shard) {
     struct catch_ups *jobs = shard->catch_ups;
     map_init(&jobs->by_id, 0);
@@ -145,7 +148,7 @@ static void on_request(struct shard *shard, const struct source *source, struct 
                             source->lane->peer->member, request, &answer.update);
     }
     if (status == STORAGE_PENDING) {
-        replica_park_message(shard, PARKED_CATCH_UP_REQUEST, message.key, source, body);
+        replica_park_message(shard, message.key, on_request, source, body);
         return;
     }
     send_answer(shard, source, message.key, answer);
@@ -207,7 +210,7 @@ static struct job *new_job(struct shard *shard, struct partition partition, stru
     struct catch_ups *jobs = shard->catch_ups;
     struct job *job = pool_take(&jobs->pool);
     *job = (struct job){
-        .alarm = {.kind = ALARM_CATCH_UP},
+        .alarm = {.ring = on_alarm},
         .partition = partition,
         .family = replica_family(shard, partition),
         .from = from,
@@ -410,7 +413,7 @@ static void advance(struct shard *shard, struct job *job) {
     }
     enum storage_status status = job->state == JOB_ASKING ? ask(shard, job) : work_on_copy(shard, job);
     if (status == STORAGE_PENDING) {
-        replica_park(shard, PARKED_CATCH_UP, blob_view(&job->key), job->by_id.hash);
+        replica_park(shard, blob_view(&job->key), on_loaded, job->by_id.hash);
     } else if (status != STORAGE_FOUND) {
         end(shard, job);
     }
@@ -421,7 +424,8 @@ static struct job *find(const struct shard *shard, uint64_t id) {
     return node == NULL ? NULL : CONTAINER_OF(node, struct job, by_id);
 }
 
-void catch_ups_resume(struct shard *shard, uint64_t id) {
+static void on_loaded(struct shard *shard, const struct parked *parked) {
+    const uint64_t id = parked->id;
     advance(shard, find(shard, id));
 }
 
@@ -457,7 +461,7 @@ void catch_ups_peer_lost(struct shard *shard, struct member_index member) {
     note_lost_answers(shard, member, NULL);
 }
 
-void catch_ups_on_alarm(struct shard *shard, struct alarm *alarm) {
+static void on_alarm(struct shard *shard, struct alarm *alarm) {
     struct job *job = CONTAINER_OF(alarm, struct job, alarm);
     if (may_be_on_its_way(shard, job)) {
         timers_schedule(&shard->timers, &alarm->timer, instant_after_ms(shard_now(shard), ANSWER_MS));

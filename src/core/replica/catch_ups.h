@@ -59,9 +59,6 @@ uint64_t catch_ups_oldest_remote_epoch(const struct shard *shard);
 
 void catch_ups_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
 void catch_ups_peer_lost(struct shard *shard, struct member_index member);
-void catch_ups_on_alarm(struct shard *shard, struct alarm *alarm);
-/* The disk has read what it was parked for. */
-void catch_ups_resume(struct shard *shard, uint64_t id);
 
 void catch_ups_figures(const struct shard *shard, const struct figure_list *list);
 

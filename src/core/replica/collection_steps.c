@@ -12,6 +12,8 @@ enum { ITEMS_PER_STEP = 16, RECLAIMS_PER_STEP = 4 };
 
 /* Each returns FOUND if there is more to do, and ABSENT if the work is done. */
 
+static parked_handler on_loaded;
+
 static enum storage_status tidy(struct collection_access *access, const struct copy *copy, struct orset *set) {
     if (expiry_is_due(partial_expiry_of(&copy->object), shard_wall(access->shard))) {
         (void)orset_prepare(set, shard_wall(access->shard));
@@ -88,7 +90,7 @@ static size_t run(struct shard *shard, struct work_item *item) {
     if (status == STORAGE_FOUND) {
         list_push_back(&shard->collection_work->queue, &item->link);
     } else if (status == STORAGE_PENDING) {
-        replica_park(shard, PARKED_WORK, key, item->kind);
+        replica_park(shard, key, on_loaded, item->kind);
     } else {
         shard->collection_work->is_unfinished[item->partition.value] |= status == STORAGE_ERROR;
         collection_work_end(shard, item);
@@ -96,7 +98,9 @@ static size_t run(struct shard *shard, struct work_item *item) {
     return set != NULL ? forest_loaded_bytes(set->forest) + set->work_bytes : 0;
 }
 
-void collection_steps_resume(struct shard *shard, struct view key, enum work_kind kind) {
+static void on_loaded(struct shard *shard, const struct parked *parked) {
+    const struct view key = blob_view(&parked->key);
+    const enum work_kind kind = (enum work_kind)parked->id;
     (void)run(shard, collection_work_find(shard, key, kind));
     collection_work_schedule(shard);
 }
@@ -113,11 +117,12 @@ static void wake_all(struct shard *shard) {
         struct work_item *item = CONTAINER_OF(link, struct work_item, link);
         struct view key = arena_copy(&shard->scratch, blob_view(&item->key));
         collection_work_end(shard, item);
-        (void)shard->up.wake(shard, key);
+        (void)replica_wake(shard, key);
     }
 }
 
-void collection_steps_on_alarm(struct shard *shard) {
+void collection_steps_on_alarm(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
     struct collection_work *work = shard->collection_work;
     size_t bytes = 0;
     wake_all(shard);

@@ -4,8 +4,6 @@
 
 #include "replica/collection_work.h"
 
-void collection_steps_on_alarm(struct shard *shard);
-/* The disk has read what the key's work was parked for. */
-void collection_steps_resume(struct shard *shard, struct view key, enum work_kind kind);
+void collection_steps_on_alarm(struct shard *shard, struct alarm *alarm);
 
 #endif

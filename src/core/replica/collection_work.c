@@ -15,7 +15,6 @@ void collection_work_init(struct shard *shard) {
     list_init(&work->wakes);
     list_init(&work->queue);
     pool_init(&work->pool, sizeof(struct work_item), 64);
-    work->alarm.kind = ALARM_COLLECTION_STEP;
 }
 
 void collection_work_release(struct shard *shard) {

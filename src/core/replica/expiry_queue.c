@@ -8,7 +8,6 @@
 #include "replica/replica.h"
 #include "replica/trees.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
 
 #include <string.h>
 
@@ -402,18 +401,18 @@ static bool begin_refill(struct shard *shard) {
     return true;
 }
 
-void expiry_queue_scan(struct shard *shard) {
+void expiry_queue_scan(struct shard *shard, scan_handler *on_scanned) {
     struct expiry_scan *scan = &shard->expiry_queue->scan;
-    const struct storage *storage = &shard->options.storage;
     if (scan->state == EXPIRY_SCAN_IDLE && !choose_partition(shard) && begin_refill(shard)) {
         (void)choose_partition(shard);
     }
     if (scan->state != EXPIRY_SCAN_READY) {
         return;
     }
-    scan->token = scan_token(SCAN_EXPIRY, shard->next_request++);
-    if (storage->scan(storage->self, STORAGE_OBJECTS, scan->partition, scan->next_hash, UINT64_MAX,
-                      load_scan_records(shard), SCAN_BYTES, scan->token) == STORAGE_PENDING) {
+    scan->token = shard->next_request++;
+    const struct scan_range range = {STORAGE_OBJECTS, scan->partition,          scan->next_hash,
+                                     UINT64_MAX,      load_scan_records(shard), SCAN_BYTES};
+    if (scan_begin(shard, &range, on_scanned, scan->token)) {
         scan->state = EXPIRY_SCAN_READING;
     }
 }
@@ -428,22 +427,21 @@ static void add_scanned(struct shard *shard, struct partition partition, const s
     }
 }
 
-void expiry_queue_on_scanned(struct shard *shard, uint64_t token, enum storage_status status,
-                             const struct storage_scanned *records, uint32_t count, bool is_end, uint64_t next_hash) {
+void expiry_queue_on_scanned(struct shard *shard, const struct scan_page *page) {
     struct expiry_scan *scan = &shard->expiry_queue->scan;
     struct expiry_partition *state = &shard->expiry_queue->partitions[scan->partition.value];
-    if (scan->state != EXPIRY_SCAN_READING || scan->token != token) {
+    if (scan->state != EXPIRY_SCAN_READING || scan->token != page->id) {
         return;
     }
-    if (status == STORAGE_ERROR) {
+    if (page->status == STORAGE_ERROR) {
         scan->state = EXPIRY_SCAN_IDLE;
         state->paused_until = instant_after_ms(shard_now(shard), SCAN_RETRY_MS);
         return;
     }
-    for (uint32_t i = 0; i < count; i++) {
-        add_scanned(shard, scan->partition, &records[i]);
+    for (uint32_t i = 0; i < page->count; i++) {
+        add_scanned(shard, scan->partition, &page->records[i]);
     }
-    scan->state = is_end ? EXPIRY_SCAN_IDLE : EXPIRY_SCAN_READY;
-    scan->next_hash = next_hash;
-    state->complete = is_end ? UINT64_MAX : state->complete;
+    scan->state = page->is_end ? EXPIRY_SCAN_IDLE : EXPIRY_SCAN_READY;
+    scan->next_hash = page->next_hash;
+    state->complete = page->is_end ? UINT64_MAX : state->complete;
 }

@@ -21,6 +21,7 @@
 #include "base/blobs.h"
 #include "base/map.h"
 #include "base/timers.h"
+#include "shared/completions.h"
 #include "shared/storage.h"
 #include "version/object.h"
 
@@ -105,8 +106,8 @@ size_t expiry_queue_discard(struct shard *shard, struct partition partition, uin
 /* The queue may lack any key of the partition. */
 void expiry_queue_rescan(struct shard *shard, struct partition partition);
 /* Reads the next records of a partition that needs it, unless a read is under way. */
-void expiry_queue_scan(struct shard *shard);
-void expiry_queue_on_scanned(struct shard *shard, uint64_t token, enum storage_status status,
-                             const struct storage_scanned *records, uint32_t count, bool is_end, uint64_t next_hash);
+void expiry_queue_scan(struct shard *shard, scan_handler *on_scanned);
+/* `on_scanned` must call this. */
+void expiry_queue_on_scanned(struct shard *shard, const struct scan_page *page);
 
 #endif

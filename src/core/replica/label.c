@@ -2,7 +2,8 @@
 
 #include "replica/replica.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
+
+static write_handler on_durable;
 
 void label_init(struct shard *shard) {
     struct label *label = shard->label;
@@ -39,13 +40,15 @@ void label_keep(struct shard *shard) {
         return;
     }
     label->wanted = label->heard;
-    enum storage_status status = storage->remember_fence(storage->self, label->wanted, write_token(WRITE_LABEL, 0));
+    enum storage_status status =
+        storage->remember_fence(storage->self, label->wanted, write_token(shard, on_durable, 0));
     if (status != STORAGE_PENDING) {
-        label_on_durable(shard, status == STORAGE_FOUND);
+        on_durable(shard, 0, status == STORAGE_FOUND);
     }
 }
 
-void label_on_durable(struct shard *shard, bool is_durable) {
+static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
+    (void)id;
     struct label *label = shard->label;
     uint64_t number = label->wanted;
     label->wanted = 0; /* a store that failed says so itself; the next beat asks again */

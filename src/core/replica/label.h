@@ -31,7 +31,6 @@ bool label_is_learnt(const struct shard *shard);
 
 /* Has the store remember the greatest number. */
 void label_keep(struct shard *shard);
-void label_on_durable(struct shard *shard, bool is_durable);
 
 /* A number that somebody knows of: from a word. */
 void label_hear(struct shard *shard, uint64_t number);

@@ -16,6 +16,8 @@ enum {
     RESULT_KEPT_MS = 2000, /* its caller may have to wait for the disk first, or may have gone */
 };
 
+static alarm_handler on_alarm;
+
 static struct long_task *next_task(const struct list *tasks, const struct long_task *previous) {
     struct list_node *node = previous == NULL ? list_first(tasks) : list_next(tasks, &previous->link);
     return node != NULL ? CONTAINER_OF(node, struct long_task, link) : NULL;
@@ -72,7 +74,7 @@ static void run_function(void *argument) {
 void long_tasks_init(struct shard *shard) {
     list_init(&shard->long_tasks->unfinished);
     list_init(&shard->long_tasks->finished);
-    shard->long_tasks->alarm.kind = ALARM_LONG_TASK;
+    shard->long_tasks->alarm.ring = on_alarm;
 }
 
 struct long_task *long_task_begin(struct shard *shard, struct partition partition, struct view key,
@@ -234,7 +236,8 @@ static bool take_turn(struct shard *shard, struct long_task *task) {
 }
 
 /* Whatever waits for a task waits as if for the disk, so a turn counts as the disk's progress. */
-void long_tasks_on_alarm(struct shard *shard) {
+static void on_alarm(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
     struct long_tasks *tasks = shard->long_tasks;
     struct long_task *task = next_task(&tasks->unfinished, NULL);
     bool has_worked = false;

@@ -53,7 +53,6 @@ struct long_tasks {
 
 void long_tasks_init(struct shard *shard);
 void long_tasks_release(struct shard *shard);
-void long_tasks_on_alarm(struct shard *shard);
 void long_tasks_tick(struct shard *shard);
 
 /* The copy was loaded in this step. The caller sets `data`, and parks on the key. `name` tells its task from others on

@@ -4,7 +4,6 @@
 #include "links/lane.h"
 #include "replica/label.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
 
 /* A transaction gets two deadlines to drop its record, and this long for each further piece. */
 enum { PATIENCE_DEADLINES = 2, PATIENCE_MS_PER_PIECE = 1000 };
@@ -15,6 +14,9 @@ struct owed_answer {
     struct origin origin;
     enum outcome outcome;
 };
+
+static scan_handler on_scanned;
+static write_handler on_written;
 
 static struct blob *pieces_of(const struct kept_redo *record) {
     return (struct blob *)(void *)record->pieces.data;
@@ -133,10 +135,10 @@ static void store(struct shard *shard, const struct redo_piece *piece, struct vi
                   struct partition partition) {
     struct storage *storage = &shard->options.storage;
     /* A piece that is here already is written again. Writes become durable in order, so the answer covers them all. */
-    uint64_t token = write_token(WRITE_REDO, shard->next_request++);
-    enum storage_status status =
-        storage->write(storage->self, STORAGE_HINTS, storage_redo_of(partition),
-                       storage_key(shard, piece->header.id, piece->index), bytes, piece->header.durability, token);
+    const uint64_t id = shard->next_request++;
+    enum storage_status status = storage->write(storage->self, STORAGE_HINTS, storage_redo_of(partition),
+                                                storage_key(shard, piece->header.id, piece->index), bytes,
+                                                piece->header.durability, write_token(shard, on_written, id));
     if (status == STORAGE_ERROR) { /* kept only in memory, the piece would make its record look complete */
         origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS, "");
         return;
@@ -153,7 +155,7 @@ static void store(struct shard *shard, const struct redo_piece *piece, struct vi
         struct owed_answer *answer = pool_take(&shard->redo_log->answer_pool);
         answer->origin = *origin;
         answer->outcome = outcome;
-        map_insert(&shard->redo_log->answers, &answer->node, token);
+        map_insert(&shard->redo_log->answers, &answer->node, id);
         return;
     }
     origin_answer_outcome(shard, origin, outcome, "");
@@ -177,8 +179,8 @@ void redo_log_serve(struct shard *shard, const struct operation *operation, cons
     }
 }
 
-void redo_log_on_written(struct shard *shard, uint64_t token, bool is_durable) {
-    struct map_node *node = map_first(&shard->redo_log->answers, token);
+static void on_written(struct shard *shard, uint64_t id, bool is_durable) {
+    struct map_node *node = map_first(&shard->redo_log->answers, id);
     if (node == NULL) {
         return;
     }
@@ -200,43 +202,42 @@ static struct partition scanned_partition(const struct redo_log *log) {
 
 void redo_log_tick(struct shard *shard) {
     struct redo_log *log = shard->redo_log;
-    struct storage *storage = &shard->options.storage;
     while (!has_scanned_all(shard) && shard_of_partition(shard, scanned_partition(log)) != shard->options.shard_index) {
         log->scanned_partitions++;
     }
     if (!has_scanned_all(shard) && !log->is_scanning) {
-        log->is_scanning =
-            storage->scan(storage->self, STORAGE_HINTS, storage_redo_of(scanned_partition(log)), log->scan_from,
-                          UINT64_MAX, SCAN_RECORDS_MAX, SCAN_BYTES_MAX, scan_token(SCAN_REDO, 0)) == STORAGE_PENDING;
+        const struct scan_range range = {STORAGE_HINTS,    storage_redo_of(scanned_partition(log)),
+                                         log->scan_from,   UINT64_MAX,
+                                         SCAN_RECORDS_MAX, SCAN_BYTES_MAX};
+        log->is_scanning = scan_begin(shard, &range, on_scanned, 0);
     }
 }
 
-void redo_log_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                         uint32_t count, bool is_end, uint64_t next_hash) {
+static void on_scanned(struct shard *shard, const struct scan_page *page) {
     struct redo_log *log = shard->redo_log;
     struct storage *storage = &shard->options.storage;
     const struct partition partition = scanned_partition(log);
-    struct view *damaged = ARENA_ARRAY(&shard->scratch, struct view, count);
+    struct view *damaged = ARENA_ARRAY(&shard->scratch, struct view, page->count);
     uint32_t damaged_count = 0;
     log->is_scanning = false;
-    if (status == STORAGE_ERROR) {
+    if (page->status == STORAGE_ERROR) {
         return;
     }
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t i = 0; i < page->count; i++) {
         struct redo_piece piece;
-        if (records[i].status == STORAGE_FOUND && redo_piece_decode(records[i].record, &piece) &&
+        if (page->records[i].status == STORAGE_FOUND && redo_piece_decode(page->records[i].record, &piece) &&
             fits_other_pieces(shard, &piece, partition)) {
-            (void)keep(shard, &piece, records[i].record, partition);
+            (void)keep(shard, &piece, page->records[i].record, partition);
         } else {
-            damaged[damaged_count++] = arena_copy(&shard->scratch, records[i].key);
+            damaged[damaged_count++] = arena_copy(&shard->scratch, page->records[i].key);
         }
     }
     for (uint32_t i = 0; i < damaged_count; i++) {
         (void)storage->remove(storage->self, STORAGE_HINTS, storage_redo_of(partition), damaged[i], DURABILITY_INTERVAL,
                               0);
     }
-    log->scanned_partitions += is_end ? 1 : 0;
-    log->scan_from = is_end ? 0 : next_hash;
+    log->scanned_partitions += page->is_end ? 1 : 0;
+    log->scan_from = page->is_end ? 0 : page->next_hash;
     redo_log_tick(shard);
 }
 

@@ -57,9 +57,6 @@ void redo_log_tick(struct shard *shard);
 void redo_log_serve(struct shard *shard, const struct operation *operation, const struct origin *origin,
                     struct partition partition);
 void redo_log_drop(struct shard *shard, struct redo_id id);
-void redo_log_on_written(struct shard *shard, uint64_t token, bool is_durable);
-void redo_log_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                         uint32_t count, bool is_end, uint64_t next_hash);
 /* Makes the records due that the member has stored here, if it is unreachable. */
 void redo_log_peer_lost(struct shard *shard, struct member_index member);
 

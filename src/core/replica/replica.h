@@ -12,6 +12,7 @@
 #include "links/lane.h"
 #include "replica/heads.h"
 #include "replica/hint_record.h"
+#include "replica/parking.h"
 #include "version/object_codec.h"
 
 struct request;
@@ -101,12 +102,6 @@ enum storage_status replica_load_bytes(struct shard *shard, struct partition par
 /* Somebody waits for storage to read the key; who comes later waits too. */
 bool replica_is_awaited(const struct shard *shard, struct view key);
 
-/* After replica_load() said PENDING: coordinator_on_loaded() for that request once the answer is there. */
-void replica_park_request(struct shard *shard, struct view key, uint64_t request);
-
-/* The same for another node's answer to a read: coordinator_on_read_answer() gets it again. */
-void replica_park_answer(struct shard *shard, struct view key, const struct source *source, struct view body);
-
 /* The ring changed from that version: roles follow. `was_filled`: by partition, that this owner to come had all that
  * reads need in the phase that ends. */
 void replica_adopt(struct shard *shard, uint64_t before, const bool *was_filled);
@@ -143,9 +138,6 @@ bool replica_is_informed(const struct shard *shard, const struct keyspace *keysp
 /* Partitions that this shard owns and may lack data of, in one keyspace or another. */
 uint32_t replica_uninformed_count(const struct shard *shard);
 
-/* After replica_load() said PENDING of a hint: hints_resume() for that delivery once the answer is there. */
-void replica_park_delivery(struct shard *shard, struct view key, uint64_t delivery);
-
 /* Some of what this owner held of the partition is gone: from now on it is uninformed, durably, until it was filled. */
 void replica_lost(struct shard *shard, struct partition partition);
 
@@ -157,9 +149,6 @@ void replica_write_again(struct shard *shard, struct partition partition);
  * counts. False: the store takes no writes, and the record stays. */
 bool replica_discard(struct shard *shard, enum storage_family family, struct partition partition, struct view key);
 
-/* After replica_load() said PENDING of a key to prove or to reap: reaper_receive() gets this message then. */
-void replica_park_proof(struct shard *shard, struct view key, const struct source *source, uint8_t kind,
-                        struct view body);
 /* Lets the copy just loaded go, or an entry of its vector: see reaper.h. False: the store has failed. */
 bool replica_reap(struct shard *shard, struct partition partition, struct view key, const struct copy *copy);
 bool replica_prune(struct shard *shard, struct partition partition, struct view key, const struct copy *copy,
@@ -181,45 +170,6 @@ struct message_put replica_put_message(const struct shard *shard, const struct r
 void replica_figures(const struct shard *shard, const struct figure_list *list);
 
 /* ---- for who takes the answers of storage (core/steps.c) ---- */
-
-enum parked_kind {
-    PARKED_REQUEST,
-    PARKED_PUT,
-    PARKED_GROUP,
-    PARKED_READ,
-    PARKED_COMPARE,
-    PARKED_ANSWER,
-    PARKED_DELIVERY,
-    PARKED_PROOF,
-    PARKED_VICTIM, /* coordinator/eviction.h */
-    PARKED_WATCH,  /* tracking/watchers.h */
-    PARKED_EVICTION_NOTICE,
-    PARKED_WORK,             /* `request` is a work_kind (collection_work.h) */
-    PARKED_CATCH_UP,         /* `request` is its id (catch_ups.h) */
-    PARKED_CATCH_UP_REQUEST, /* another replica's */
-    PARKED_NODE_READ,        /* coordinator/node_reads.h */
-    PARKED_EXPIRY_CHECK,     /* `request` is its token (coordinator/expiry_announcer.h) */
-};
-
-void replica_park(struct shard *shard, enum parked_kind kind, struct view key, uint64_t request);
-void replica_park_message(struct shard *shard, enum parked_kind kind, struct view key, const struct source *source,
-                          struct view body);
-
-struct parked {
-    struct map_node node;
-    struct list_node ready;
-    struct blob key;
-    struct blob body; /* the message, but for REQUEST and DELIVERY */
-    struct source source;
-    uint64_t request; /* REQUEST, DELIVERY */
-    enum parked_kind kind;
-    bool has_frozen_key; /* see replica_freeze() */
-    uint8_t message;     /* PROOF: its kind */
-};
-
-/* Storage has read the key: all that wait for it, in the order of arrival, to be run again and then freed. */
-void replica_unpark(struct shard *shard, struct view key, struct list *ret_ready);
-void replica_parked_free(struct shard *shard, struct parked *parked);
 
 /* A write on its way to the disk, and what is owed when it is there: an answer to a coordinator elsewhere, or a word to
  * one of ours. Its address is the token of the write. */
@@ -275,9 +225,5 @@ bool replica_merged(struct shard *shard, struct view key, const struct copy *cop
                     struct object *ret_merged);
 void replica_parking_init(struct shard *shard);
 void replica_parking_release(struct shard *shard);
-/* replica_on_put(), replica_on_group() and replica_on_read() get the message again. */
-void replica_park_put(struct shard *shard, struct view key, const struct source *source, const struct message_put *put);
-void replica_park_group(struct shard *shard, struct view key, const struct source *source, struct view body);
-void replica_park_read(struct shard *shard, struct view key, const struct source *source, struct view body);
 
 #endif

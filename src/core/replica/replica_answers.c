@@ -354,7 +354,9 @@ static void take_put(struct shard *shard, const struct source *source, const str
                              : collections_merge_any_size(shard, put.partition, put.key, &copy, &incoming, &merge);
     }
     if (status == STORAGE_PENDING) {
-        replica_park_put(shard, put.key, source, sent);
+        buffer_clear(&shard->encoded);
+        message_add_put(&shard->encoded, sent);
+        replica_park_message(shard, put.key, replica_on_put, source, buffer_view(&shard->encoded));
     } else if (status == STORAGE_DAMAGED || status == STORAGE_ERROR) {
         turn_down(shard, source, &put, ANSWER_FAILED);
     } else if (has_part ? is_old_delta || rejects_proposal(shard, &put, &copy, &merge)
@@ -440,7 +442,7 @@ void replica_on_group(struct shard *shard, const struct source *source, struct v
                        replica_role(shard, put.partition) != ROLE_NONE;
         enum storage_status status = is_ours ? load_for_group(shard, &put, &copy, &lacks_tree) : STORAGE_ERROR;
         if (status == STORAGE_PENDING) {
-            replica_park_group(shard, put.key, source, body);
+            replica_park_message(shard, put.key, replica_on_group, source, body);
             return;
         }
         bool lacks_room =
@@ -617,7 +619,7 @@ void replica_on_read(struct shard *shard, const struct source *source, struct vi
     } else if (prepare_answer(shard, &read, &answer)) {
         answer_read(shard, source, read.key, &answer);
     } else {
-        replica_park_read(shard, read.key, source, body);
+        replica_park_message(shard, read.key, replica_on_read, source, body);
     }
 }
 
@@ -635,7 +637,7 @@ static void compare_key(struct shard *shard, const struct source *source, const 
     if (!load_step_is_full(shard) && !prepare_answer(shard, &read, &answer)) {
         buffer_clear(&shard->encoded);
         message_add_compare(&shard->encoded, compared->batch, key, 1);
-        replica_park_message(shard, PARKED_COMPARE, read.key, source, buffer_view(&shard->encoded));
+        replica_park_message(shard, read.key, replica_on_compare, source, buffer_view(&shard->encoded));
         return;
     }
     bool is_same = answer.status == ANSWER_SAME ||

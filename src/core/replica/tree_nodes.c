@@ -1,5 +1,6 @@
 #include "replica/tree_nodes.h"
 
+#include "replica/parking.h"
 #include "shared/cleanup.h"
 #include "replica/cache_index.h"
 #include "shared/shard_state.h"
@@ -288,7 +289,7 @@ void tree_nodes_on_read(struct shard *shard, struct view key) {
     }
     owner->round += owner->is_kept ? 0 : 1;
     owner->woken = shard_now(shard);
-    bool still_waits = shard->up.wake(shard, blob_view(&owner->key));
+    bool still_waits = replica_wake(shard, blob_view(&owner->key));
     if (!owner->is_kept) {
         drop_unused(shard, owner, !still_waits);
     }

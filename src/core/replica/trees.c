@@ -9,7 +9,8 @@
 #include "shared/cleanup.h"
 #include "shared/shard_state.h"
 #include "shared/summary.h"
-#include "shared/token.h"
+
+static scan_handler on_scanned;
 
 static void set_state(struct trees *trees, uint32_t partition, enum tree_state state) {
     bool was_known = trees->states[partition] != TREE_IN_DOUBT;
@@ -214,16 +215,18 @@ static bool choose_partition(struct shard *shard) {
 
 static void scan_on(struct shard *shard) {
     struct trees *trees = shard->trees;
-    struct storage *storage = &shard->options.storage;
     if (trees->is_scanning || trees->scans_left == 0 || collection_work_is_full(shard) ||
         (!trees->is_building && !choose_partition(shard))) {
         return;
     }
     trees->scans_left--;
-    enum storage_status status =
-        storage->scan(storage->self, STORAGE_OBJECTS, (struct partition){(uint16_t)trees->building}, trees->cursor,
-                      UINT64_MAX, load_scan_records(shard), TREE_SCAN_BYTES, scan_token(SCAN_TREES, 0));
-    trees->is_scanning = status == STORAGE_PENDING;
+    const struct scan_range range = {STORAGE_OBJECTS,
+                                     (struct partition){(uint16_t)trees->building},
+                                     trees->cursor,
+                                     UINT64_MAX,
+                                     load_scan_records(shard),
+                                     TREE_SCAN_BYTES};
+    trees->is_scanning = scan_begin(shard, &range, on_scanned, 0);
 }
 
 void trees_beat(struct shard *shard) {
@@ -304,29 +307,28 @@ static void take_record(struct shard *shard, const struct storage_scanned *scann
     }
 }
 
-void trees_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                      uint32_t count, bool is_end, uint64_t next_hash) {
+static void on_scanned(struct shard *shard, const struct scan_page *page) {
     struct trees *trees = shard->trees;
     trees->is_scanning = false;
-    if (status == STORAGE_ERROR) {
+    if (page->status == STORAGE_ERROR) {
         shard->collection_work->is_unfinished[trees->building] = true;
         trees->is_building = false; /* begins anew; a store that has failed says so itself */
         return;
     }
-    if (!trees->is_building || !discard_damaged(shard, records, count)) {
+    if (!trees->is_building || !discard_damaged(shard, page->records, page->count)) {
         scan_on(shard);
         return;
     }
-    for (uint32_t index = 0; index < count; index++) {
-        take_record(shard, &records[index]);
+    for (uint32_t index = 0; index < page->count; index++) {
+        take_record(shard, &page->records[index]);
         if (trees->states[trees->building] == TREE_KEPT) {
-            trees->sampled_bytes += records[index].key.size + records[index].record.size;
+            trees->sampled_bytes += page->records[index].key.size + page->records[index].record.size;
         }
     }
-    trees->cursor = next_hash;
-    trees->scans_left += count == 0 ? 1 : 0; /* it cost nothing */
-    mend_from_memory(shard, records, count);
-    if (is_end) {
+    trees->cursor = page->next_hash;
+    trees->scans_left += page->count == 0 ? 1 : 0; /* it cost nothing */
+    mend_from_memory(shard, page->records, page->count);
+    if (page->is_end) {
         scan_ended(shard);
     }
     scan_on(shard);

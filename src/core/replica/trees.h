@@ -78,8 +78,6 @@ void trees_let_go(struct shard *shard, struct partition partition);
 void trees_doubt(struct shard *shard, struct partition partition);
 
 void trees_beat(struct shard *shard);
-void trees_on_scanned(struct shard *shard, enum storage_status status, const struct storage_scanned *records,
-                      uint32_t count, bool is_end, uint64_t next_hash);
 
 /* For people and for monitoring. */
 void trees_figures(const struct shard *shard, const struct figure_list *list);

@@ -4,7 +4,6 @@
 #include "replica/collection_work.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
-#include "shared/token.h"
 
 /* The limit matters only while the disk stalls. */
 enum { HELD_BYTES_MAX = 32 * 1024 * 1024, MESSAGE_OVERHEAD_BYTES = 1024 };
@@ -39,7 +38,7 @@ struct held_output {
 };
 
 static struct unsynced_batch *find_by_id(const struct shard *shard, uint64_t id) {
-    struct map_node *node = map_first(&shard->unsynced_batches->by_id, token_number(id));
+    struct map_node *node = map_first(&shard->unsynced_batches->by_id, id);
     return node != NULL ? CONTAINER_OF(node, struct unsynced_batch, node) : NULL;
 }
 
@@ -167,8 +166,8 @@ void unsynced_batches_on_quorum(struct shard *shard, uint64_t id) {
     }
 }
 
-void unsynced_batches_on_written(struct shard *shard, uint64_t token, bool is_durable) {
-    struct unsynced_batch *batch = find_by_id(shard, token);
+static void on_written(struct shard *shard, uint64_t id, bool is_durable) {
+    struct unsynced_batch *batch = find_by_id(shard, id);
     ENSURE(batch != NULL);
     end_messages(shard, batch, is_durable);
     wake_awaited_keys(shard, batch);
@@ -193,7 +192,7 @@ static enum durability strongest_durability(const struct shard *shard, const str
 /* The barrier shares the fsync of the writes before it. */
 static enum storage_status ask_disk(struct shard *shard, uint64_t id, enum durability durability) {
     struct storage *storage = &shard->options.storage;
-    return storage->barrier(storage->self, durability, write_token(WRITE_ATOMIC_BATCH, id));
+    return storage->barrier(storage->self, durability, write_token(shard, on_written, id));
 }
 
 static struct unsynced_batch *batch_new(struct shard *shard, uint64_t id, uint32_t count) {
@@ -203,7 +202,7 @@ static struct unsynced_batch *batch_new(struct shard *shard, uint64_t id, uint32
     *batch = (struct unsynced_batch){.position = batches->added++, .memory = memory, .key_count = count};
     list_init(&batch->messages);
     list_push_back(&batches->all, &batch->link);
-    map_insert(&batches->by_id, &batch->node, token_number(id));
+    map_insert(&batches->by_id, &batch->node, id);
     return batch;
 }
 

@@ -33,7 +33,6 @@ void unsynced_batches_add(struct shard *shard, uint64_t id, struct partition par
 /* W nodes have the batch, so nothing more needs to wait for this node's disk. The id may be unknown. None of
  * its keys may have been in an unsynced batch when it was written. */
 void unsynced_batches_on_quorum(struct shard *shard, uint64_t id);
-void unsynced_batches_on_written(struct shard *shard, uint64_t token, bool is_durable);
 
 bool unsynced_batches_have(const struct shard *shard, struct view key);
 /* Of two keys that travel in one message, the one that must wait longer. */

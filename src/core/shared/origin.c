@@ -2,8 +2,31 @@
 
 #include "shared/shard_state.h"
 
+/* A session tracks its writes for WAIT only if their results name a region. */
+static void answer_client(struct shard *shard, const struct origin *origin, const struct result *result) {
+    struct result local;
+    if (shard->shipping != NULL && result->regions == 0) {
+        local = *result;
+        local.regions = (uint8_t)(1U << ring_home(shard->ring).value);
+        result = &local;
+    }
+    origin->client->complete(origin->client->self, origin->token, result);
+}
+
 void origin_answer(struct shard *shard, const struct origin *origin, const struct result *result) {
-    shard->up.answer(shard, origin, result);
+    switch (origin->kind) {
+    case ORIGIN_MESSAGE:
+        shard->up.send_result(shard, origin, result);
+        break;
+    case ORIGIN_CLIENT:
+        answer_client(shard, origin, result);
+        break;
+    case ORIGIN_MODULE:
+        origin->requester->answer(shard, origin->token, result);
+        break;
+    case ORIGIN_NOBODY:
+        break;
+    }
 }
 
 void origin_answer_outcome(struct shard *shard, const struct origin *origin, enum outcome outcome, const char *detail) {

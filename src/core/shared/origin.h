@@ -16,33 +16,49 @@ struct source {
     bool is_shipment; /* the answer goes to this shard's inbox (regions/inbox.h) */
 };
 
-/* Every kind but the first is in this shard. */
 enum origin_kind {
-    ORIGIN_MESSAGE,       /* another node, or another shard of this node */
-    ORIGIN_NOBODY,        /* the result is not needed */
-    ORIGIN_CLIENT,        /* a front end (core/api.h) */
-    ORIGIN_RELAY,         /* a forwarded operation that this node coordinates after all (coordinator/router.h) */
-    ORIGIN_CENSUS,        /* a cluster-wide scan (queries/census.h) */
-    ORIGIN_TRANSACTION,   /* transactions/transactions.h */
-    ORIGIN_TRANSFER,      /* transactions/transfer.h */
-    ORIGIN_ATOMIC_BATCH,  /* transactions/atomic_batch.h */
-    ORIGIN_REDO,          /* transactions/redo.h */
-    ORIGIN_ITEM_REMOVAL,  /* queues/item_leases.h */
-    ORIGIN_EVICTION,      /* coordinator/eviction.h */
-    ORIGIN_VICTIM_CHECK,  /* coordinator/victim_checks.h */
-    ORIGIN_EXPIRY,        /* coordinator/expiry_announcer.h */
-    ORIGIN_CONVERSION,    /* upgrade/conversion.h */
-    ORIGIN_DELEGATION,    /* coordinator/delegation.h */
-    ORIGIN_REMOTE_COPIES, /* queries/remote_copies.h */
+    ORIGIN_MESSAGE, /* another node, or another shard of this node */
+    ORIGIN_NOBODY,  /* the result is not needed */
+    ORIGIN_CLIENT,  /* a front end (core/api.h) */
+    ORIGIN_MODULE,  /* a module of this shard */
+};
+
+/* How the coordinator treats the operations of a module. */
+enum requester_trait {
+    REQUESTER_SERVES_CLIENT = 1 << 0, /* a client is waiting for them, as for its own */
+    REQUESTER_IS_UNCOUNTED = 1 << 1,  /* they are no use of their keys */
+    REQUESTER_BATCHES_READS = 1 << 2, /* they may join a read batch (coordinator/read_batch.h) */
+    REQUESTER_TAKES_PAGES = 1 << 3,   /* they work on this replica's records of release 0.2.0, as those are */
+    REQUESTER_IS_BARRIER = 1 << 4,    /* they only wait for the key's lock (coordinator/delegation.h) */
+    REQUESTER_COMMITS_LOCKS = 1 << 5, /* they are locks that it has taken over to commit, and it has a `resume` */
+};
+
+/* A module that sends operations. Each is a constant of that module. */
+struct requester {
+    void (*answer)(struct shard *shard, uint64_t token, const struct result *result);
+    /* The request no longer waits for the disk or a timestamp, or its deadline has passed. */
+    void (*resume)(struct shard *shard, uint64_t token, bool is_overdue);
+    unsigned traits;
 };
 
 struct origin {
     enum origin_kind kind;
-    bool may_postpone;                /* MESSAGE: coordinator/large_reads.h */
-    struct source source;             /* of ORIGIN_MESSAGE; otherwise zero */
-    const struct core_client *client; /* of ORIGIN_CLIENT */
-    uint64_t token;                   /* identifies the operation to its sender */
+    bool may_postpone;    /* coordinator/large_reads.h */
+    struct source source; /* of ORIGIN_MESSAGE; otherwise zero */
+    union {
+        const struct core_client *client;  /* ORIGIN_CLIENT */
+        const struct requester *requester; /* ORIGIN_MODULE */
+    };
+    uint64_t token; /* identifies the operation to its sender */
 };
+
+static inline struct origin origin_of(const struct requester *requester, uint64_t token) {
+    return (struct origin){.kind = ORIGIN_MODULE, .requester = requester, .token = token};
+}
+
+static inline bool origin_has(const struct origin *origin, enum requester_trait trait) {
+    return origin->kind == ORIGIN_MODULE && (origin->requester->traits & trait) != 0;
+}
 
 /* Delivers the result. The origin may start further operations before this returns. */
 void origin_answer(struct shard *shard, const struct origin *origin, const struct result *result);

@@ -11,6 +11,7 @@
 #include "base/timers.h"
 #include "ring/regions.h"
 #include "shared/alarm.h"
+#include "shared/completions.h"
 #include "shared/driver.h"
 #include "shared/floor.h"
 #include "shared/listeners.h"
@@ -33,7 +34,8 @@ struct mailbox {
 
 /* What a module tells those above it, seldom: shard_new() fills it in. */
 struct shard_calls {
-    void (*answer)(struct shard *shard, const struct origin *origin, const struct result *result);
+    /* Answers an ORIGIN_MESSAGE. */
+    void (*send_result)(struct shard *shard, const struct origin *origin, const struct result *result);
     /* Asks the operation's sender to go on waiting for its result (coordinator/router.h). */
     void (*still_working)(struct shard *shard, const struct origin *origin);
     /* What kept requests from stamping may be over. */
@@ -44,16 +46,12 @@ struct shard_calls {
     void (*absorbed)(struct shard *shard, uint64_t request, enum answer_status status);
     /* That many replicas of another region have stored the PUT with this request id (regions/shipping.h). */
     void (*shipped)(struct shard *shard, uint64_t request, struct region region, uint32_t copies);
-    /* Runs whatever is parked on the key (replica/replica.h). Returns whether anything is parked there again. */
-    bool (*wake)(struct shard *shard, struct view key);
     /* This replica lost some of what it had of the partition. */
     void (*partition_lost)(struct shard *shard, struct partition partition);
     /* A script or an EXEC wants several keys, or asks something of the cluster (transactions/transactions.h). */
     void (*transact)(struct shard *shard, const struct operation *operation, const struct origin *origin);
     /* OPERATION_SETTLE has reached its target (transactions/atomic_batch.h). */
     void (*settle)(struct shard *shard, const struct operation *operation, const struct origin *origin);
-    /* A key of an atomic batch no longer waits, or its deadline has passed. */
-    void (*atomic_batch_continues)(struct shard *shard, uint64_t id, bool is_overdue);
     /* Applies a script to a batch's draft, and frees the memory of that batch's scripts (transactions/single_key.h). */
     bool (*apply_script)(struct shard *shard, struct request *request, const struct copy *copy, struct draft *draft,
                          struct result *ret_result);
@@ -106,6 +104,7 @@ struct shard {
     struct blobs blobs;
     struct rng rng;
     struct timers timers;
+    struct completions completions;
     struct hybrid_clock clock;
     bool bound_pending; /* a new clock bound is on its way to the disk */
     struct hybrid_time bound_wanted;

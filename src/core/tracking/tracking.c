@@ -13,10 +13,12 @@ struct sync {
     uint64_t ticket;
 };
 
+static alarm_handler on_alarm;
+
 static struct shard *started(struct shard *shard) {
     if (shard->tracking == NULL) {
         shard->tracking = ARENA_ARRAY(&shard->permanent, struct tracking, 1);
-        *shard->tracking = (struct tracking){.alarm.kind = ALARM_TRACKING, .flushes_seen = shard->floor.rises};
+        *shard->tracking = (struct tracking){.alarm.ring = on_alarm, .flushes_seen = shard->floor.rises};
         shard->tracking->path = lanes_path(shard);
         tracking_streams_init(shard);
         tracking_changes_init(&shard->tracking->changes);
@@ -90,7 +92,8 @@ static void dispatch(struct shard *shard, const struct message_tracking *message
     }
 }
 
-void tracking_receive(struct shard *shard, struct view body) {
+void tracking_receive(struct shard *shard, const struct source *source, struct view body) {
+    (void)source;
     struct message_tracking message;
     if (shard->listeners.cache == NULL || !message_decode_tracking(body, &message) ||
         !transport_is_own_node(shard, message.to)) {
@@ -172,4 +175,9 @@ void tracking_figures(const struct shard *shard, const struct figure_list *list)
     const struct tracking *tracking = shard->tracking;
     figure_level(list, VIEW("gramme_tracking_watches"), tracking != NULL ? tracking->watchers.watches.size : 0);
     figure_count(list, VIEW("gramme_tracking_resets"), tracking != NULL ? tracking->streams.failures : 0);
+}
+
+static void on_alarm(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
+    tracking_settle(shard);
 }

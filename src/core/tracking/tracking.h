@@ -9,16 +9,17 @@
 #ifndef GRAMME_CORE_TRACKING_TRACKING_H
 #define GRAMME_CORE_TRACKING_TRACKING_H
 
+#include "shared/origin.h"
 #include "shared/shard_state.h"
 
 /* A shard that is being freed sends nothing for the sessions that it closes. */
 void tracking_stop(struct shard *shard);
 void tracking_release(struct shard *shard);
 
-void tracking_receive(struct shard *shard, struct view body);
+void tracking_receive(struct shard *shard, const struct source *source, struct view body);
 void tracking_tick(struct shard *shard);
 /* Delivers this shard's messages to itself, and sends the invalidations that are due. It must not run in the middle of
- * other work. ALARM_TRACKING leads here. */
+ * other work. */
 void tracking_settle(struct shard *shard);
 
 /* Spares invalidations the delay of the alarm. */

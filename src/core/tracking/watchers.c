@@ -38,6 +38,8 @@ struct watched_prefix {
     struct watcher *watcher;
 };
 
+static parked_handler on_loaded;
+
 static struct tracking_watchers *watchers_of(const struct shard *shard) {
     return &shard->tracking->watchers;
 }
@@ -135,7 +137,7 @@ void watchers_check_key(struct shard *shard, struct view key) {
                                                                  : replica_load_to_read(shard, partition, key, &copy);
     }
     if (status == STORAGE_PENDING) {
-        replica_park(shard, PARKED_WATCH, key, 0);
+        replica_park(shard, key, on_loaded, 0);
     } else {
         fire_outdated(shard, key, status == STORAGE_FOUND || status == STORAGE_ABSENT ? &copy.object : NULL);
     }
@@ -384,4 +386,8 @@ void watchers_tick(struct shard *shard) {
         tracking_expiries_release(&shard->tracking->expiries);
         tracking_expiries_init(&shard->tracking->expiries);
     }
+}
+
+static void on_loaded(struct shard *shard, const struct parked *parked) {
+    watchers_check_key(shard, blob_view(&parked->key));
 }

@@ -19,7 +19,7 @@ void watchers_on_store(struct shard *shard, struct partition partition, struct v
 /* These two report expiries under prefixes. Trackers time the expiry of watched keys themselves. */
 void watchers_on_read(struct shard *shard, struct view key, struct view object_bytes);
 void watchers_report_expiries(struct shard *shard);
-/* Compares the key's watches with its copy. PARKED_WATCH continues here. */
+/* Compares the key's watches with its copy. */
 void watchers_check_key(struct shard *shard, struct view key);
 
 /* Any key may have changed, or may change unnoticed. These two accept a shard that has never tracked anything. */

@@ -29,6 +29,11 @@ struct atomic_batch {
     enum reason reason; /* of a refusal */
 };
 
+static void on_answer(struct shard *shard, uint64_t id, const struct result *result);
+
+static const struct requester requester = {
+    .answer = on_answer, .resume = atomic_batch_continue, .traits = REQUESTER_COMMITS_LOCKS};
+
 void atomic_batches_init(struct shard *shard) {
     map_init(&shard->atomic_batches->map, 16);
     pool_init(&shard->atomic_batches->pool, sizeof(struct atomic_batch), 16);
@@ -94,14 +99,15 @@ static void fail(struct shard *shard, struct atomic_batch *batch, enum outcome o
     struct settle_part part;
     while (settle_read(&parts, &part)) {
         struct request *request = request_find(shard, part.hold);
-        if (request != NULL && request->origin.kind == ORIGIN_ATOMIC_BATCH && request->origin.token == batch->id) {
+        if (request != NULL && origin_has(&request->origin, REQUESTER_COMMITS_LOCKS) &&
+            request->origin.token == batch->id) {
             unlock(shard, request, &part, batch->fingerprints.size > 0);
         }
     }
     end(shard, batch, outcome, error);
 }
 
-void atomic_batch_answered(struct shard *shard, uint64_t id, const struct result *result) {
+static void on_answer(struct shard *shard, uint64_t id, const struct result *result) {
     struct atomic_batch *batch = find(shard, id);
     ENSURE(batch->pending > 0);
     batch->pending--;
@@ -470,7 +476,7 @@ static void take_keys(struct shard *shard, const struct operation *settle, const
     while (settle_read(&parts, &part)) {
         struct request *request = locks_find(shard, part.hold, part.key);
         if (request != NULL && part.changes.size > 0) {
-            request->origin = (struct origin){.kind = ORIGIN_ATOMIC_BATCH, .token = id};
+            request->origin = origin_of(&requester, id);
             request_set_ring(request, survey->oldest_ring);
             request_set_deadline(shard, request, settle->deadline_ms, settle->stamp_ms);
             if (settle->deadline_ms > request->operation.deadline_ms) { /* a long commit's replicas need longer too */

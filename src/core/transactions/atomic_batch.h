@@ -37,7 +37,5 @@ uint64_t atomic_batch_fingerprint(const struct draft *draft);
 void atomic_batch_begin(struct shard *shard, const struct operation *operation, const struct origin *origin);
 /* One of the batch's keys no longer waits for the disk or for a flush, or its deadline has passed. */
 void atomic_batch_continue(struct shard *shard, uint64_t id, bool is_overdue);
-/* The commit of one of the batch's keys has ended. */
-void atomic_batch_answered(struct shard *shard, uint64_t id, const struct result *result);
 
 #endif

@@ -1,12 +1,11 @@
 #include "transactions/execution.h"
 
 #include "coordinator/no_ops.h"
-#include "replica/collections.h"
+#include "replica/collection_parts.h"
 #include "replica/key_version.h"
 #include "shared/shard_state.h"
 #include "transactions/recipes.h"
 #include "transactions/runners.h"
-#include "version/object_codec.h"
 #include "wire/group_message.h"
 #include "wire/limit_errors.h"
 

@@ -20,6 +20,8 @@ enum {
     KEYS_PER_MESSAGE = 1024,
 };
 
+static alarm_handler on_alarm;
+
 uint32_t lock_leases_period_ms(const struct shard *shard, const struct transaction *transaction) {
     uint32_t own_ms = transaction->operation.deadline_ms;
     return own_ms > shard->options.deadline_ms ? own_ms : shard->options.deadline_ms;
@@ -85,17 +87,19 @@ static uint32_t renew_from(struct shard *shard, struct transaction_key *first) {
     };
     transaction->leases.awaited++;
     router_route(shard, &operation,
-                 &(struct origin){.kind = ORIGIN_TRANSACTION, .token = first->id | RENEWAL_TOKEN_BIT});
+                 &(struct origin){.kind = ORIGIN_MODULE,
+                                  .requester = shard->transactions->of_keys,
+                                  .token = first->id | RENEWAL_TOKEN_BIT});
     buffer_release(&ids);
     buffer_release(&encoded);
     return count;
 }
 
-void lock_leases_continue(struct shard *shard, struct transaction *transaction) {
+static void continue_round(struct shard *shard, struct transaction *transaction) {
     struct lock_leases *leases = &transaction->leases;
     leases->next = walk(shard, transaction, leases->next, renew_from);
     if (leases->next != NULL) {
-        leases->alarm.kind = ALARM_LOCK_LEASES;
+        leases->alarm.ring = on_alarm;
         timers_schedule(&shard->timers, &leases->alarm.timer, instant_after_ms(shard_now(shard), 1));
     }
 }
@@ -121,7 +125,7 @@ static void renew_if_due(struct shard *shard, struct transaction *transaction) {
     leases->until = instant_after_ms(shard_now(shard), lease_ms(shard, transaction));
     leases->round++;
     leases->next = list_first(&transaction->keys);
-    lock_leases_continue(shard, transaction);
+    continue_round(shard, transaction);
 }
 
 /* ---- extending ---- */
@@ -222,4 +226,8 @@ void lock_leases_give_up_some(struct shard *shard, struct transaction *transacti
     if (transaction->unlocking != NULL) {
         transaction_note_work(shard, transaction, WORK_PER_EXTENSION);
     }
+}
+
+static void on_alarm(struct shard *shard, struct alarm *alarm) {
+    continue_round(shard, CONTAINER_OF(alarm, struct transaction, leases.alarm));
 }

@@ -34,8 +34,6 @@ uint32_t lock_leases_period_ms(const struct shard *shard, const struct transacti
 /* The lease to ask for with a lock; 0: until the deadline. */
 uint32_t lock_leases_of_new_lock_ms(const struct shard *shard, const struct transaction *transaction);
 bool lock_leases_are_being_renewed(const struct transaction *transaction);
-/* At ALARM_LOCK_LEASES. */
-void lock_leases_continue(struct shard *shard, struct transaction *transaction);
 /* Sets `must_restart` if a lock has ended before the commit. */
 void lock_leases_answered(struct transaction *transaction, const struct result *result);
 /* The transaction is about to unlock its keys. */

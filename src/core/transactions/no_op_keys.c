@@ -45,7 +45,9 @@ bool no_op_keys_confirm(struct shard *shard, struct transaction *transaction) {
         transaction->unconfirmed = list_next(&transaction->keys, &key->link);
         if (key->awaits_regions) {
             transaction->awaited++;
-            router_route(shard, &inspect, &(struct origin){.kind = ORIGIN_TRANSACTION, .token = key->id});
+            router_route(
+                shard, &inspect,
+                &(struct origin){.kind = ORIGIN_MODULE, .requester = shard->transactions->of_keys, .token = key->id});
         }
     }
     return true;

@@ -2,7 +2,7 @@
 
 #include "coordinator/apply_collection.h"
 #include "coordinator/operation_events.h"
-#include "replica/collections.h"
+#include "replica/collection_parts.h"
 #include "shared/shard_state.h"
 #include "transactions/transfer.h"
 #include "transactions/transfer_sources.h"

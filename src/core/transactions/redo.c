@@ -83,9 +83,14 @@ static const struct origin nobody = {.kind = ORIGIN_NOBODY};
 /* A token has a record's serial, the state that asked, and the number of a keeper or an entry. */
 enum { TOKEN_INDEX_BITS = 26, TOKEN_STATE_BITS = 3 };
 
-static struct origin origin_of(const struct redo *redo, uint32_t index) {
+static alarm_handler on_next_step;
+static void on_answer(struct shard *shard, uint64_t token, const struct result *result);
+
+static const struct requester requester = {.answer = on_answer};
+
+static struct origin origin_for(const struct redo *redo, uint32_t index) {
     uint64_t token = (redo->serial << TOKEN_STATE_BITS | redo->state) << TOKEN_INDEX_BITS | index;
-    return (struct origin){.kind = ORIGIN_REDO, .token = token};
+    return origin_of(&requester, token);
 }
 
 static struct redo *find(const struct shard *shard, uint64_t serial) {
@@ -265,7 +270,7 @@ static void send_piece(struct shard *shard, const struct redo *redo, uint32_t ke
     uint32_t index = redo->keepers[keeper].piece;
     size_t start = piece_start(redo, index);
     struct view entries = view_slice(buffer_view(&redo->entries), start, piece_start(redo, index + 1) - start);
-    const struct origin origin = origin_of(redo, redo->keeper_round * KEEPERS_MAX + keeper);
+    const struct origin origin = origin_for(redo, redo->keeper_round * KEEPERS_MAX + keeper);
     struct buffer bytes = {0};
     redo_piece_encode(&bytes, &(struct redo_piece){redo->header, index, entries});
     send_to_keeper(shard, redo, redo->keepers[keeper].id, REDO_STORE, buffer_view(&bytes), &origin);
@@ -366,7 +371,7 @@ static void inspect_replicas(struct shard *shard, struct redo *redo) {
     struct view key = redo->header.condition.key;
     const struct ring *ring = region_choose_for_lock(shard, key);
     const struct member_index *replicas = ring_preference(ring, ring_partition_of_key(shard->ring, key));
-    const struct origin origin = origin_of(redo, 0);
+    const struct origin origin = origin_for(redo, 0);
     redo->round = (struct round){.is_open = true, .awaited = ring_replica_count(ring), .begun = shard_now(shard)};
     for (uint32_t i = 0; i < ring_replica_count(ring); i++) {
         const struct operation operation = {
@@ -445,7 +450,7 @@ static void send_merges(struct shard *shard, struct redo *redo) {
     struct redo_entry entry;
     size_t bytes = 0;
     while (round->awaited < MERGE_WINDOW && bytes < MERGE_WINDOW_BYTES && redo_entry_read(&reader, &entry)) {
-        const struct origin origin = origin_of(redo, round->entry);
+        const struct origin origin = origin_for(redo, round->entry);
         if (redo->is_written.data[round->entry++] != 0) {
             continue;
         }
@@ -524,10 +529,10 @@ static void advance(struct shard *shard, struct redo *redo) {
     }
 }
 
-void redos_answered(struct shard *shard, uint64_t token, const struct result *result) {
+static void on_answer(struct shard *shard, uint64_t token, const struct result *result) {
     struct redo *redo = find(shard, token >> (TOKEN_INDEX_BITS + TOKEN_STATE_BITS));
     uint32_t index = token & ((UINT32_C(1) << TOKEN_INDEX_BITS) - 1);
-    if (redo == NULL || origin_of(redo, index).token != token) {
+    if (redo == NULL || origin_for(redo, index).token != token) {
         return;
     }
     redo->regions |= regions_of_result(shard, result);
@@ -591,7 +596,7 @@ void redo_merge_early(struct shard *shard, const struct redo *redo, struct redo_
     struct redo_entry entry;
     bool is_valid = redo_entry_read(&reader, &entry);
     ENSURE(is_valid && redo->state == STATE_DECIDED);
-    const struct origin origin = origin_of(redo, place.number);
+    const struct origin origin = origin_for(redo, place.number);
     send_merge(shard, redo, &entry, &origin);
 }
 
@@ -698,7 +703,7 @@ void redos_init(struct shard *shard) {
     map_init(&redos->by_id, 64);
     list_init(&redos->all);
     pool_init(&redos->pool, sizeof(struct redo), 16);
-    redos->next_step.kind = ALARM_REDO;
+    redos->next_step.ring = on_next_step;
 }
 
 void redos_release(struct shard *shard) {
@@ -716,4 +721,9 @@ void redos_figures(const struct shard *shard, const struct figure_list *list) {
     figure_count(list, VIEW("gramme_redo_records_replayed"), shard->redos->replayed);
     figure_count(list, VIEW("gramme_redo_merges"), shard->redos->merged);
     figure_level(list, VIEW("gramme_redo_records_held"), shard->redo_log->by_id.size);
+}
+
+static void on_next_step(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
+    redos_tick(shard);
 }

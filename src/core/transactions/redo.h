@@ -52,7 +52,6 @@ void redos_init(struct shard *shard);
 void redos_release(struct shard *shard);
 /* Starts the replays that are due, and retries what has failed. */
 void redos_tick(struct shard *shard);
-void redos_answered(struct shard *shard, uint64_t token, const struct result *result);
 /* The oldest garbage-collection epoch of a record that this shard is committing, or UINT64_MAX. */
 uint64_t redos_oldest_label(const struct shard *shard);
 void redos_figures(const struct shard *shard, const struct figure_list *list);

@@ -102,7 +102,9 @@ static void send_settle(struct shard *shard, struct transaction_key *first, stru
     first->state = writes ? KEY_SETTLING : KEY_FREE;
     transaction->awaited += writes ? 1 : 0;
     router_route(shard, &operation,
-                 &(struct origin){.kind = writes ? ORIGIN_TRANSACTION : ORIGIN_NOBODY, .token = first->id});
+                 &(struct origin){.kind = writes ? ORIGIN_MODULE : ORIGIN_NOBODY,
+                                  .requester = shard->transactions->of_keys,
+                                  .token = first->id});
 }
 
 /* Sends one SETTLE for a locked key and for those after it that have the same partition and holder. Nobody waits for
@@ -323,11 +325,11 @@ static enum commit_state advance_unrecorded(struct shard *shard, struct transact
 /* ---- with a record ---- */
 
 /* The record's answer comes to a key that is not being written. */
-static struct origin await_record(struct transaction *transaction, enum commit_stage stage) {
+static struct origin await_record(const struct shard *shard, struct transaction *transaction, enum commit_stage stage) {
     struct transaction_key *key = first_key(transaction);
     transaction->commit.stage = stage;
     transaction->awaited++;
-    return (struct origin){.kind = ORIGIN_TRANSACTION, .token = key->id};
+    return origin_of(shard->transactions->of_keys, key->id);
 }
 
 /* A holder that has failed, or that has not heard from this node for a while, may have given its keys to others. */
@@ -415,13 +417,13 @@ static enum commit_state advance_recorded(struct shard *shard, struct transactio
             (void)send_batch(shard, transaction->destination, BATCH_WRITES);
         }
     } else if (has_window_left && commit->stage == STAGE_SETTLING) {
-        const struct origin origin = await_record(transaction, STAGE_PAUSING);
+        const struct origin origin = await_record(shard, transaction, STAGE_PAUSING);
         redo_pause(shard, commit->redo, &origin);
     } else if (has_window_left) {
         send_next_window(shard, transaction);
     } else {
         struct redo *redo = commit->redo;
-        const struct origin origin = await_record(transaction, STAGE_MERGING);
+        const struct origin origin = await_record(shard, transaction, STAGE_MERGING);
         commit->redo = NULL;
         redo_finish(shard, redo, &origin, lock_leases_commit_deadline(transaction),
                     (struct redo_client){transaction->origin, transaction->operation.deadline_ms});
@@ -480,7 +482,7 @@ void transaction_commit_begin(struct shard *shard, struct transaction *transacti
     }
     transaction->is_asking = true;
     if (transaction_commit_has_record(transaction)) {
-        const struct origin origin = await_record(transaction, STAGE_STORING);
+        const struct origin origin = await_record(shard, transaction, STAGE_STORING);
         commit->next = list_first(&transaction->keys);
         redo_store(shard, commit->redo, &origin, lock_leases_commit_deadline(transaction));
     } else {

@@ -217,7 +217,9 @@ static void fetch_nodes(struct shard *shard, struct transaction *transaction, st
         transaction->awaited++;
     }
     router_route(shard, &operation,
-                 &(struct origin){.kind = used->is_damaged ? ORIGIN_NOBODY : ORIGIN_TRANSACTION, .token = key->id});
+                 &(struct origin){.kind = used->is_damaged ? ORIGIN_NOBODY : ORIGIN_MODULE,
+                                  .requester = shard->transactions->of_keys,
+                                  .token = key->id});
 }
 
 static void ask_cluster(struct shard *shard, struct transaction *transaction, struct transaction_key *question) {
@@ -226,7 +228,9 @@ static void ask_cluster(struct shard *shard, struct transaction *transaction, st
     operation.deadline_ms = transaction_left_ms(shard, transaction);
     question->state = KEY_ASKED;
     transaction->awaited++;
-    router_route(shard, &operation, &(struct origin){.kind = ORIGIN_TRANSACTION, .token = question->id});
+    router_route(
+        shard, &operation,
+        &(struct origin){.kind = ORIGIN_MODULE, .requester = shard->transactions->of_keys, .token = question->id});
 }
 
 static void send_requests(struct shard *shard, struct transaction_run *run) {

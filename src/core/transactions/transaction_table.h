@@ -8,6 +8,8 @@
 #include "shared/alarm.h"
 
 struct transactions {
+    const struct requester *of_keys; /* its token is the id of a struct transaction_key */
+    const struct requester *of_transfers;
     struct map keys;       /* struct transaction_key by id */
     struct map names;      /* by transaction and name */
     struct map partitions; /* by transaction and partition: the first key of each */

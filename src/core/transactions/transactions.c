@@ -30,14 +30,22 @@ enum { REST_MS = 5, TRANSFERS_MAX = 3 };
 enum { LOCK_WINDOW = 256 };
 enum { KEYS_FREED_AT_ONCE = 1024 };
 
+static alarm_handler take_turn;
+static void on_key_answer(struct shard *shard, uint64_t token, const struct result *result);
+static void on_transfer_answer(struct shard *shard, uint64_t token, const struct result *result);
+
 void transactions_init(struct shard *shard) {
+    static const struct requester of_keys = {.answer = on_key_answer};
+    static const struct requester of_transfers = {.answer = on_transfer_answer};
+    shard->transactions->of_keys = &of_keys;
+    shard->transactions->of_transfers = &of_transfers;
     map_init(&shard->transactions->keys, 64);
     map_init(&shard->transactions->names, 64);
     map_init(&shard->transactions->partitions, 64);
     list_init(&shard->transactions->all);
     list_init(&shard->transactions->with_transfers);
     list_init(&shard->transactions->ready);
-    shard->transactions->turn.kind = ALARM_TRANSACTION;
+    shard->transactions->turn.ring = take_turn;
     runners_init(shard);
     pool_init(&shard->transactions->pool, sizeof(struct transaction), 16);
     pool_init(&shard->transactions->key_pool, sizeof(struct transaction_key), 64);
@@ -81,7 +89,8 @@ static void ask(struct shard *shard, struct transaction_key *key, bool may_wait)
     struct transaction *transaction = key->transaction;
     const uint32_t left = transaction_left_ms(shard, transaction);
     const uint32_t period = lock_leases_period_ms(shard, transaction);
-    const struct origin origin = {.kind = ORIGIN_TRANSACTION,
+    const struct origin origin = {.kind = ORIGIN_MODULE,
+                                  .requester = shard->transactions->of_keys,
                                   .may_postpone =
                                       large_writes_may_postpone(shard, &transaction->operation, &transaction->origin),
                                   .token = key->id};
@@ -501,7 +510,8 @@ static void go_on(struct shard *shard, struct transaction *transaction) {
 }
 
 /* All ready transactions share one slice in each turn, so other clients wait no longer if there are many. */
-static void take_turn(struct shard *shard) {
+static void take_turn(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
     struct list *ready = &shard->transactions->ready;
     const uint64_t slice_end_ns = core_work_clock(shard) + runners_slice_ns(shard);
     do {
@@ -579,7 +589,7 @@ static void take_told(struct shard *shard, struct transaction_key *question, con
     }
 }
 
-void transactions_answered(struct shard *shard, uint64_t token, const struct result *result) {
+static void on_key_answer(struct shard *shard, uint64_t token, const struct result *result) {
     struct map_node *node = map_first(&shard->transactions->keys, token & ~RENEWAL_TOKEN_BIT);
     if (node == NULL) {
         return; /* nobody wanted to know */
@@ -649,7 +659,7 @@ static void end_transfer_round(struct shard *shard, struct transaction *transact
     go_on(shard, transaction);
 }
 
-void transactions_transfer_answered(struct shard *shard, uint64_t token, const struct result *result) {
+static void on_transfer_answer(struct shard *shard, uint64_t token, const struct result *result) {
     struct list *transactions = &shard->transactions->with_transfers;
     for (struct list_node *node = list_first(transactions); node != NULL; node = list_next(transactions, node)) {
         struct transaction *transaction = CONTAINER_OF(node, struct transaction, with_transfer);
@@ -662,15 +672,7 @@ void transactions_transfer_answered(struct shard *shard, uint64_t token, const s
     }
 }
 
-void transactions_on_alarm(struct shard *shard, struct alarm *alarm) {
-    if (alarm == &shard->transactions->turn) {
-        take_turn(shard);
-        return;
-    }
-    if (alarm->kind == ALARM_LOCK_LEASES) {
-        lock_leases_continue(shard, CONTAINER_OF(alarm, struct transaction, leases.alarm));
-        return;
-    }
+static void on_alarm(struct shard *shard, struct alarm *alarm) {
     struct transaction *transaction = CONTAINER_OF(alarm, struct transaction, alarm);
     if (transaction->is_resting) {
         transaction->is_resting = false;
@@ -708,7 +710,7 @@ void transactions_begin_with(struct shard *shard, const struct operation *operat
     list_init(&transaction->keys);
     list_init(&transaction->questions);
     list_push_back(&shard->transactions->all, &transaction->all);
-    transaction->alarm.kind = ALARM_TRANSACTION;
+    transaction->alarm.ring = on_alarm;
     transaction->until = instant_after_ms(shard_now(shard), operation->deadline_ms);
     transaction->chance.seed = rng_next(&shard->rng);
     /* Of two that began at the same time neither is older, so the time has some chance in its last bits. */

@@ -40,11 +40,6 @@ void transactions_begin(struct shard *shard, const struct operation *operation, 
 /* Likewise, if it is known to use these keys besides those that it names. */
 void transactions_begin_with(struct shard *shard, const struct operation *operation, const struct origin *origin,
                              const struct view *more_keys, size_t more_count);
-/* A holder has answered. */
-void transactions_answered(struct shard *shard, uint64_t key, const struct result *result);
-void transactions_transfer_answered(struct shard *shard, uint64_t token, const struct result *result);
-
-void transactions_on_alarm(struct shard *shard, struct alarm *alarm);
 
 /* The oldest garbage-collection epoch in which a transaction began to lock, or UINT64_MAX if there is none. */
 uint64_t transactions_oldest_label(const struct shard *shard);

@@ -6,6 +6,7 @@
 #include "coordinator/transfer_steps.h"
 #include "links/lane.h"
 #include "orset/part.h"
+#include "transactions/transaction_table.h"
 #include "transactions/transfer_sources.h"
 #include "version/shown.h"
 #include "wire/limit_errors.h"
@@ -302,7 +303,9 @@ static void ask(struct shard *shard, struct transfer *transfer, uint32_t request
     };
     transfer->awaited++;
     router_route(shard, &operation,
-                 &(struct origin){.kind = ORIGIN_TRANSFER, .token = transfer->id << REQUEST_BITS | request});
+                 &(struct origin){.kind = ORIGIN_MODULE,
+                                  .requester = shard->transactions->of_transfers,
+                                  .token = transfer->id << REQUEST_BITS | request});
 }
 
 static void ask_holder(struct shard *shard, struct transfer *transfer, uint32_t request, const struct lock *lock,

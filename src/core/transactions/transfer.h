@@ -33,7 +33,7 @@ enum transfer_state { TRANSFER_RUNNING, TRANSFER_FINISHED, TRANSFER_LOST_LOCKS, 
 /* Whether enough replicas of the key are reachable. A fallback node cannot take the place of one. */
 bool transfer_is_possible(const struct shard *shard, struct view key);
 
-/* `write` has the destination and the recipe, and all their keys are among the locks. Answers go to ORIGIN_TRANSFER,
+/* `write` has the destination and the recipe, and all their keys are among the locks. Answers go to `of_transfers`,
  * with tokens from which transfer_id_of() gives back `id`. */
 struct transfer *transfer_new(struct shard *shard, uint64_t id, const struct operation *write,
                               const struct transfer_lock *locks, uint32_t lock_count, struct wall_time now);

@@ -38,6 +38,11 @@ struct conversion {
     uint32_t awaited;       /* answers */
 };
 
+static alarm_handler on_alarm;
+static void on_answer(struct shard *shard, uint64_t token, const struct result *result);
+
+static const struct requester requester = {.answer = on_answer, .traits = REQUESTER_TAKES_PAGES};
+
 void conversions_init(struct shard *shard) {
     struct conversions *conversions = shard->conversions;
     map_init(&conversions->by_id, 0);
@@ -45,7 +50,7 @@ void conversions_init(struct shard *shard) {
     list_init(&conversions->queued);
     list_init(&conversions->ready);
     pool_init(&conversions->pool, sizeof(struct conversion), 64);
-    conversions->alarm.kind = ALARM_CONVERSION;
+    conversions->alarm.ring = on_alarm;
 }
 
 static void release_memory(struct conversion *conversion) {
@@ -142,7 +147,7 @@ static void end(struct shard *shard, struct conversion *conversion) {
 /* The caller has set `awaited`, because the answer may come before this returns. */
 static void submit(struct shard *shard, const struct conversion *conversion, struct operation operation,
                    uint32_t digit) {
-    const struct origin origin = {.kind = ORIGIN_CONVERSION, .token = conversion->by_id.hash << DIGIT_BITS | digit};
+    const struct origin origin = origin_of(&requester, conversion->by_id.hash << DIGIT_BITS | digit);
     operation.read_quorum = MUTANT(CONVERSION_READS_ONE) ? 1 : (uint8_t)ring_replica_count(shard->ring);
     operation.primary_read_quorum = operation.read_quorum;
     operation.deadline_ms = shard->options.deadline_ms;
@@ -224,7 +229,7 @@ static bool take_page(struct conversion *conversion, uint32_t digit, struct view
     return true;
 }
 
-void conversions_answered(struct shard *shard, uint64_t token, const struct result *result) {
+static void on_answer(struct shard *shard, uint64_t token, const struct result *result) {
     struct conversions *conversions = shard->conversions;
     struct conversion *conversion =
         CONTAINER_OF(map_first(&conversions->by_id, token >> DIGIT_BITS), struct conversion, by_id);
@@ -245,7 +250,8 @@ void conversions_answered(struct shard *shard, uint64_t token, const struct resu
 }
 
 /* One conversion advances in each step, so that clients are served in between. */
-void conversions_on_alarm(struct shard *shard) {
+static void on_alarm(struct shard *shard, struct alarm *alarm) {
+    (void)alarm;
     struct conversions *conversions = shard->conversions;
     struct list_node *link = list_take_first(&conversions->ready);
     if (link != NULL) {

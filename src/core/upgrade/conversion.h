@@ -48,12 +48,10 @@ void conversions_init(struct shard *shard);
 void conversions_release(struct shard *shard);
 /* Call it after reaper_beat(), which replaces the epoch that this shard asks for. */
 void conversions_beat(struct shard *shard);
-void conversions_on_alarm(struct shard *shard);
 
 /* `key` is the collection's, or that of one of its pages. Does nothing unless this node is the key's first replica and
  * every member has been upgraded. The paged collection that was asked for last is converted first. */
 void conversions_request(struct shard *shard, struct partition partition, struct view key);
-void conversions_answered(struct shard *shard, uint64_t token, const struct result *result);
 
 void conversions_figures(const struct shard *shard, const struct figure_list *list);
 

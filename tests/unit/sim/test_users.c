@@ -49,8 +49,8 @@ static void (*own_answer)(struct shard *shard, const struct origin *origin, cons
 
 static void start(struct scene *scene, uint32_t node) {
     node_start(&scene->cluster.nodes[node]);
-    own_answer = shard_of(scene, node, 0)->up.answer;
-    shard_of(scene, node, 0)->up.answer = take_answer;
+    own_answer = shard_of(scene, node, 0)->up.send_result;
+    shard_of(scene, node, 0)->up.send_result = take_answer;
 }
 
 static struct scene *scene_new(uint32_t nodes) {
@@ -372,7 +372,7 @@ static void a_coordinator_that_is_behind_fetches_the_library(void **state) {
                                         VIEW("#!lua name=a\nredis.register_function('f', function() return 7 end)"),
                                         &(struct script_world){0}, &table, &table));
     for (uint32_t node = 0; node < NODES; node++) {
-        shard_of(scene, node, 0)->up.answer = own_answer;
+        shard_of(scene, node, 0)->up.send_result = own_answer;
     }
     function_index_build(front_functions(scene->cluster.nodes[0].shards[0].assembly.redis.front), 1,
                          buffer_view(&table));

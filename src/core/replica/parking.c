@@ -1,5 +1,5 @@
-/* Parking: what waits until storage has read a key, and is run again then, per key in the order of arrival
- * (replica/replica.h). */
+#include "replica/parking.h"
+
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 
@@ -37,11 +37,12 @@ bool replica_is_frozen(const struct shard *shard, struct view key) {
     return find_frozen(shard, key) != NULL;
 }
 
-static struct parked *park(struct shard *shard, enum parked_kind kind, struct view key) {
+struct parked *replica_park(struct shard *shard, struct view key, parked_handler *resume, uint64_t id) {
     struct replica *replica = shard->replica;
     struct parked *parked = pool_take(&replica->parked_pool);
     struct frozen_key *frozen = find_frozen(shard, key);
-    parked->kind = kind;
+    parked->resume = resume;
+    parked->id = id;
     parked->has_frozen_key = frozen != NULL && !frozen->has_owner;
     if (frozen != NULL) {
         frozen->has_owner = true;
@@ -51,25 +52,16 @@ static struct parked *park(struct shard *shard, enum parked_kind kind, struct vi
     return parked;
 }
 
-void replica_park_request(struct shard *shard, struct view key, uint64_t request) {
-    park(shard, PARKED_REQUEST, key)->request = request;
+static void receive_again(struct shard *shard, const struct parked *parked) {
+    parked->receive(shard, &parked->source, blob_view(&parked->body));
 }
 
-static struct parked *park_message(struct shard *shard, enum parked_kind kind, struct view key,
-                                   const struct source *source, struct view body) {
-    struct parked *parked = park(shard, kind, key);
+void replica_park_message(struct shard *shard, struct view key, message_handler *receive, const struct source *source,
+                          struct view body) {
+    struct parked *parked = replica_park(shard, key, receive_again, 0);
+    parked->receive = receive;
     parked->source = *source;
     parked->body = blob_copy(&shard->blobs, body);
-    return parked;
-}
-
-void replica_park(struct shard *shard, enum parked_kind kind, struct view key, uint64_t request) {
-    park(shard, kind, key)->request = request;
-}
-
-void replica_park_message(struct shard *shard, enum parked_kind kind, struct view key, const struct source *source,
-                          struct view body) {
-    (void)park_message(shard, kind, key, source, body);
 }
 
 bool replica_is_awaited(const struct shard *shard, struct view key) {
@@ -81,9 +73,8 @@ bool replica_is_awaited(const struct shard *shard, struct view key) {
     return node != NULL;
 }
 
-/* The table tells of equal hashes from the latest to the first, so this takes one pass however many wait for a hot key
- * after a restart. */
-void replica_unpark(struct shard *shard, struct view key, struct list *ret_ready) {
+/* The map lists equal hashes from the latest to the first, so this takes one pass however many wait for a hot key. */
+static void unpark(struct shard *shard, struct view key, struct list *ret_ready) {
     struct map_node *next;
     struct list others;
     bool is_frozen = replica_is_frozen(shard, key);
@@ -100,36 +91,16 @@ void replica_unpark(struct shard *shard, struct view key, struct list *ret_ready
     list_append(ret_ready, &others);
 }
 
-void replica_park_put(struct shard *shard, struct view key, const struct source *source,
-                      const struct message_put *put) {
-    buffer_clear(&shard->encoded);
-    message_add_put(&shard->encoded, put);
-    park_message(shard, PARKED_PUT, key, source, buffer_view(&shard->encoded));
-}
-
-void replica_park_group(struct shard *shard, struct view key, const struct source *source, struct view body) {
-    park_message(shard, PARKED_GROUP, key, source, body);
-}
-
-void replica_park_read(struct shard *shard, struct view key, const struct source *source, struct view body) {
-    park_message(shard, PARKED_READ, key, source, body);
-}
-
-void replica_park_delivery(struct shard *shard, struct view key, uint64_t delivery) {
-    park(shard, PARKED_DELIVERY, key)->request = delivery;
-}
-
-void replica_park_answer(struct shard *shard, struct view key, const struct source *source, struct view body) {
-    park_message(shard, PARKED_ANSWER, key, source, body);
-}
-
-void replica_park_proof(struct shard *shard, struct view key, const struct source *source, uint8_t kind,
-                        struct view body) {
-    park_message(shard, PARKED_PROOF, key, source, body)->message = kind;
-}
-
-void replica_parked_free(struct shard *shard, struct parked *parked) {
-    blob_give(&shard->blobs, &parked->key);
-    blob_give(&shard->blobs, &parked->body);
-    pool_give(&shard->replica->parked_pool, parked);
+bool replica_wake(struct shard *shard, struct view key) {
+    struct list ready;
+    struct list_node *node;
+    unpark(shard, key, &ready);
+    while ((node = list_take_first(&ready)) != NULL) {
+        struct parked *parked = CONTAINER_OF(node, struct parked, ready);
+        parked->resume(shard, parked);
+        blob_give(&shard->blobs, &parked->key);
+        blob_give(&shard->blobs, &parked->body);
+        pool_give(&shard->replica->parked_pool, parked);
+    }
+    return replica_is_awaited(shard, key);
 }

@@ -1,0 +1,165 @@
+/* Which module takes each kind of message. */
+#include "coordinator/coordinator.h"
+#include "coordinator/eviction.h"
+#include "coordinator/expiry_announcer.h"
+#include "coordinator/read_batch.h"
+#include "coordinator/router.h"
+#include "core/steps.h"
+#include "links/detection.h"
+#include "links/lane.h"
+#include "links/notifications.h"
+#include "members/advance.h"
+#include "members/cluster_table.h"
+#include "members/council.h"
+#include "members/everyone.h"
+#include "members/forced_removal.h"
+#include "members/keyspaces.h"
+#include "members/member_records.h"
+#include "members/region_reports.h"
+#include "members/roster.h"
+#include "members/stage.h"
+#include "members/witness.h"
+#include "queries/publish.h"
+#include "regions/shipping.h"
+#include "repair/exchange.h"
+#include "repair/farewell.h"
+#include "repair/fence.h"
+#include "repair/filling.h"
+#include "repair/hints.h"
+#include "repair/reaper.h"
+#include "repair/recovery.h"
+#include "replica/cache_usage.h"
+#include "replica/catch_ups.h"
+#include "replica/replica_answers.h"
+#include "shared/shard_state.h"
+#include "tracking/tracking.h"
+#include "wire/catch_up_message.h"
+#include "wire/eviction_message.h"
+#include "wire/fence_message.h"
+#include "wire/handover_message.h"
+#include "wire/lease_message.h"
+#include "wire/publish_message.h"
+#include "wire/removal_message.h"
+#include "wire/stage_message.h"
+#include "wire/witness_message.h"
+
+/* The answer belongs to a shipment, to a hint or a former replica's record that was handed off, or to a request. */
+static void take_put_answer(struct shard *shard, const struct source *source, struct view body) {
+    struct message_put_answer answer;
+    if (source->lane == NULL || !message_decode_put_answer(body, &answer)) {
+        return;
+    }
+    if ((answer.request & SHIPPING_WIRE_ID_BIT) != 0) {
+        shipping_on_put_answer(shard, source->lane->peer->member, answer.request, answer.status);
+    } else if (wire_id_is_delivery(answer.request)) {
+        hints_on_answer(shard, source, &answer);
+    } else {
+        coordinator_on_put_answer(shard, source, &answer);
+    }
+}
+
+struct message_route {
+    message_handler *of_one;
+    void (*of_several)(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
+};
+
+static const struct message_route routes[UINT8_MAX + 1] = {
+    [MESSAGE_FAREWELL] = {.of_several = farewell_receive},
+    [MESSAGE_FAREWELL_ANSWER] = {.of_several = farewell_receive},
+    [MESSAGE_CATCH_UP] = {.of_several = catch_ups_receive},
+    [MESSAGE_CATCH_UP_ANSWER] = {.of_several = catch_ups_receive},
+    [MESSAGE_FILL] = {.of_several = filling_receive},
+    [MESSAGE_PARCEL] = {.of_several = filling_receive},
+    [MESSAGE_REPLICA_STATES] = {.of_several = recovery_receive},
+    [MESSAGE_PARTITIONS_LOST] = {.of_several = recovery_receive},
+    [MESSAGE_REFILL] = {.of_several = recovery_receive},
+    [MESSAGE_REFILLED] = {.of_several = recovery_receive},
+    [MESSAGE_MEMBERSHIP] = {roster_receive},
+    [MESSAGE_KEYSPACES] = {keyspaces_receive},
+    [MESSAGE_REPORT] = {advance_receive},
+    [MESSAGE_GOSSIP_SUMMARY] = {.of_several = records_receive},
+    [MESSAGE_GOSSIP_DIGEST] = {.of_several = records_receive},
+    [MESSAGE_GOSSIP_RECORDS] = {.of_several = records_receive},
+    [MESSAGE_GOSSIP_WANT] = {.of_several = records_receive},
+    [MESSAGE_ADDRESSES] = {.of_several = records_receive},
+    [MESSAGE_EXCLUSION] = {forced_removal_receive},
+    [MESSAGE_STAGE] = {.of_several = stage_receive},
+    [MESSAGE_SEEKER] = {.of_several = stage_receive},
+    [MESSAGE_CONSENSUS_PREPARE] = {.of_several = council_receive},
+    [MESSAGE_CONSENSUS_PROMISE] = {.of_several = council_receive},
+    [MESSAGE_CONSENSUS_ACCEPT] = {.of_several = council_receive},
+    [MESSAGE_CONSENSUS_ACCEPTED] = {.of_several = council_receive},
+    [MESSAGE_CONSENSUS_REFUSED] = {.of_several = council_receive},
+    [MESSAGE_CONSENSUS_ABSTAINS] = {.of_several = council_receive},
+    [MESSAGE_CONSENSUS_BEHIND] = {.of_several = council_receive},
+    [MESSAGE_CONSENSUS_PREPARE + CONSENSUS_OF_TABLE] = {.of_several = cluster_tables_receive},
+    [MESSAGE_CONSENSUS_PROMISE + CONSENSUS_OF_TABLE] = {.of_several = cluster_tables_receive},
+    [MESSAGE_CONSENSUS_ACCEPT + CONSENSUS_OF_TABLE] = {.of_several = cluster_tables_receive},
+    [MESSAGE_CONSENSUS_ACCEPTED + CONSENSUS_OF_TABLE] = {.of_several = cluster_tables_receive},
+    [MESSAGE_CONSENSUS_REFUSED + CONSENSUS_OF_TABLE] = {.of_several = cluster_tables_receive},
+    [MESSAGE_CONSENSUS_ABSTAINS + CONSENSUS_OF_TABLE] = {.of_several = cluster_tables_receive},
+    [MESSAGE_CONSENSUS_BEHIND + CONSENSUS_OF_TABLE] = {.of_several = cluster_tables_receive},
+    [MESSAGE_TABLE] = {.of_several = cluster_tables_receive},
+    [MESSAGE_TABLE_PROGRESS] = {.of_several = cluster_tables_receive},
+    [MESSAGE_OF_TABLE] = {.of_several = cluster_tables_receive},
+    [MESSAGE_PUBLISH] = {.of_several = publish_receive},
+    [MESSAGE_PUBLISHED] = {.of_several = publish_receive},
+    [MESSAGE_SHOWN] = {.of_several = publish_receive},
+    [MESSAGE_BOUND] = {.of_several = witness_receive},
+    [MESSAGE_STORES_BEFORE] = {.of_several = witness_receive},
+    [MESSAGE_HANDED_OVER] = {coordinator_on_handed_over},
+    [MESSAGE_RENEW_LEASE] = {write_lines_on_renewal},
+    [MESSAGE_LEASE_RENEWED] = {coordinator_on_lease_renewed},
+    [MESSAGE_EVICTED] = {eviction_on_notice},
+    [MESSAGE_SHIPMENT] = {.of_several = shipping_receive},
+    [MESSAGE_RECEIPT] = {.of_several = shipping_receive},
+    [MESSAGE_SYNC] = {.of_several = shipping_receive},
+    [MESSAGE_SYNC_ANSWER] = {.of_several = shipping_receive},
+    [MESSAGE_UNSHIPPED] = {.of_several = shipping_receive},
+    [MESSAGE_REGION_REPORT] = {region_reports_receive},
+    [MESSAGE_TRACKING] = {tracking_receive},
+    [MESSAGE_EVENTS] = {notifications_receive},
+    [MESSAGE_EXPIRY_PROGRESS] = {expiry_announcer_on_progress},
+    [MESSAGE_USED] = {cache_usage_on_message},
+    [MESSAGE_PUT] = {replica_on_put},
+    [MESSAGE_GROUP] = {replica_on_group},
+    [MESSAGE_PUT_ANSWER] = {take_put_answer},
+    [MESSAGE_READ] = {replica_on_read},
+    [MESSAGE_READ_ANSWER] = {coordinator_on_read_answer},
+    [MESSAGE_COMPARE] = {replica_on_compare},
+    [MESSAGE_COMPARED] = {read_batches_on_answer},
+    [MESSAGE_OPERATION] = {router_on_operation},
+    [MESSAGE_RESULT] = {router_on_result},
+    [MESSAGE_STILL_WORKING] = {router_on_still_working},
+    [MESSAGE_SUMMARY] = {.of_several = exchange_on_message},
+    [MESSAGE_SUMMARY_ANSWER] = {.of_several = exchange_on_message},
+    [MESSAGE_ALL_SAME] = {.of_several = exchange_on_message},
+    [MESSAGE_ROOTS] = {.of_several = exchange_on_message},
+    [MESSAGE_SAME] = {.of_several = exchange_on_message},
+    [MESSAGE_TREE] = {.of_several = exchange_on_message},
+    [MESSAGE_KEYS] = {.of_several = exchange_on_message},
+    [MESSAGE_WANT] = {.of_several = exchange_on_message},
+    [MESSAGE_PROBE] = {.of_several = detection_receive},
+    [MESSAGE_PROBE_ACK] = {.of_several = detection_receive},
+    [MESSAGE_PROBE_ASK] = {.of_several = detection_receive},
+    [MESSAGE_PROBE_NACK] = {.of_several = detection_receive},
+    [MESSAGE_VERDICTS] = {.of_several = detection_receive},
+    [MESSAGE_FENCE] = {fence_receive},
+    [MESSAGE_PROVE] = {.of_several = reaper_receive},
+    [MESSAGE_PROVEN] = {.of_several = reaper_receive},
+    [MESSAGE_CONFIRM] = {.of_several = reaper_receive},
+    [MESSAGE_CONFIRMED] = {.of_several = reaper_receive},
+    [MESSAGE_REAP] = {.of_several = reaper_receive},
+    [MESSAGE_QUESTION] = {.of_several = everyone_receive},
+    [MESSAGE_REPLY] = {.of_several = everyone_receive},
+};
+
+/* A kind without a route belongs to a later protocol, whose sender does without an answer. */
+void shard_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
+    const struct message_route *route = &routes[kind];
+    if (route->of_one != NULL) {
+        route->of_one(shard, source, body);
+    } else if (route->of_several != NULL) {
+        route->of_several(shard, source, kind, body);
+    }
+}

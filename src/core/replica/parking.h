@@ -1,0 +1,36 @@
+/* Work that waits until storage has read a key. It is then resumed, for each key in the order of arrival. */
+#ifndef GRAMME_CORE_REPLICA_PARKING_H
+#define GRAMME_CORE_REPLICA_PARKING_H
+
+#include "base/blobs.h"
+#include "base/list.h"
+#include "base/map.h"
+#include "shared/origin.h"
+
+struct parked;
+
+/* Storage answers for the key at once during this call, unless the partition's role has changed since it was asked. */
+typedef void parked_handler(struct shard *shard, const struct parked *parked);
+typedef void message_handler(struct shard *shard, const struct source *source, struct view body);
+
+struct parked {
+    struct map_node node;
+    struct list_node ready;
+    parked_handler *resume;
+    message_handler *receive;
+    struct blob key;
+    uint64_t id; /* for `resume` */
+    struct source source;
+    struct blob body;
+    bool has_frozen_key; /* see replica_freeze() */
+};
+
+/* The caller may set `source` and `body` in the result. */
+struct parked *replica_park(struct shard *shard, struct view key, parked_handler *resume, uint64_t id);
+/* The message is copied, and received again. */
+void replica_park_message(struct shard *shard, struct view key, message_handler *receive, const struct source *source,
+                          struct view body);
+/* Resumes whatever is parked on the key. Returns whether anything is parked there again. */
+bool replica_wake(struct shard *shard, struct view key);
+
+#endif

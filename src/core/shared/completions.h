@@ -1,0 +1,54 @@
+/* Storage answers a write or a scan in a later step, and names it by a token. The token's upper byte stands for the
+ * function that takes the answer, and the rest is a number of the caller's. Nothing is allocated, so a token needs no
+ * release if storage answers at once. */
+#ifndef GRAMME_CORE_SHARED_COMPLETIONS_H
+#define GRAMME_CORE_SHARED_COMPLETIONS_H
+
+#include "shared/storage.h"
+
+struct shard;
+
+/* What storage->scan() takes. */
+struct scan_range {
+    enum storage_family family;
+    struct partition partition;
+    uint64_t from;
+    uint64_t last;
+    uint32_t records_max;
+    size_t bytes_max;
+};
+
+/* It is valid during the step. */
+struct scan_page {
+    uint64_t id;                /* of the scan */
+    enum storage_status status; /* FOUND or ERROR */
+    const struct storage_scanned *records;
+    uint32_t count;
+    bool is_end;
+    uint64_t next_hash; /* where the range continues, unless this is its end */
+};
+
+typedef void write_handler(struct shard *shard, uint64_t id, bool is_durable);
+typedef void scan_handler(struct shard *shard, const struct scan_page *page);
+
+enum { COMPLETION_ID_BITS = 56, COMPLETION_HANDLERS_MAX = 32 };
+
+/* The handlers that have been used so far. A token with 0 in its upper byte is the address of a `waiting_write`. */
+struct completions {
+    void (*handlers[COMPLETION_HANDLERS_MAX])(void);
+    uint32_t count;
+};
+
+uint64_t write_token(struct shard *shard, write_handler *on_written, uint64_t id);
+/* Returns false if the store has failed. The handler is then not called. */
+bool scan_begin(struct shard *shard, const struct scan_range *range, scan_handler *on_scanned, uint64_t id);
+
+static inline bool token_has_handler(uint64_t token) {
+    return token >> COMPLETION_ID_BITS != 0;
+}
+
+void write_complete(struct shard *shard, uint64_t token, bool is_durable);
+/* Sets the page's `id`. */
+void scan_complete(struct shard *shard, uint64_t token, struct scan_page page);
+
+#endif
