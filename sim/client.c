@@ -2,7 +2,6 @@
 #include "sim/client_parts.h"
 
 #include "ring/database.h"
-#include "sim/transfer_watch.h"
 #include "wire/resp_writer.h"
 
 #include <stdio.h>
@@ -118,13 +117,7 @@ static uint64_t patience_ns(const struct client *client) {
 static void client_time_out(struct world *world, struct world_event *event) {
     struct client *client = CONTAINER_OF(event, struct client, timeout);
     struct op_record *operation = &client->workload->history->operations[client->operation];
-    uint64_t progress = 0;
-    for (uint32_t i = 0; i < operation->key_count; i++) {
-        const char *key = client->workload->history->keys[operation->keys[i]].name;
-        progress += transfer_watch_progress(client->workload->cluster, view_of_string(key));
-    }
-    if (progress != 0 && progress != client->progress) {
-        client->progress = progress;
+    if (transfer_watch_look(&client->transfers, client->workload->cluster, client->workload->history, operation)) {
         client->progressed = world->now;
     }
     if (world->now.ns < client->progressed.ns + patience_ns(client)) {
@@ -191,6 +184,7 @@ void client_ask_all(struct client *client, struct view commands, uint32_t count)
     client->is_busy = true;
     world_schedule(client->workload->world, &client->timeout, CLIENT_TIMEOUT_MS * NS_PER_MS);
     client->progressed = client->workload->world->now;
+    transfer_watch_clear(&client->transfers);
     client->workload->history->operations[client->operation].node = client->session.node->index;
     note_clocks(client);
     client->sent = client->workload->world->now;
@@ -878,6 +872,7 @@ void workload_release(struct workload *workload) {
     for (uint32_t index = 0; index < workload->client_count; index++) {
         struct client *client = &workload->clients[index];
         buffer_release(&client->input);
+        transfer_watch_release(&client->transfers);
         for (uint32_t key = 0; key < workload->history->key_count; key++) {
             blob_give(&workload->world->blobs, &client->contexts[key].token);
         }

@@ -7,6 +7,7 @@
 #include "sim/groups.h"
 #include "sim/cluster.h"
 #include "sim/history.h"
+#include "sim/transfer_watch.h"
 #include "sim/scenarios.h"
 #include "wire/resp_reader.h"
 
@@ -48,8 +49,8 @@ struct client {
     uint32_t region;            /* of the nodes that it connects to */
     struct instant sent;        /* its last command */
     struct instant progressed;  /* when that command was sent, or last seen to advance */
-    uint64_t progress;          /* transfer_watch_progress() at that time */
-    size_t first_operation;     /* of its connection */
+    struct transfer_watch transfers;
+    size_t first_operation; /* of its connection */
     bool is_busy;
     size_t operation;
     uint8_t database;       /* of the session */

@@ -11,13 +11,13 @@ enum { LOOK_MS = 250 };
 #define CLOSED_HERE (~EXCUSE_BIT(COORDINATOR_CHANGE))
 
 /* A paused node, or a message that waits behind a network partition, can hold a write for any length of time. So can a
- * node that is finishing a commit. */
+ * redo record that no disk shows. */
 static bool is_stalled(const struct cluster *cluster) {
     bool is_stalled = instant_after_ms(cluster->network.last_wait, LOOK_MS).ns >= cluster->world->now.ns;
     for (uint32_t index = 0; index < cluster->node_count; index++) {
         is_stalled = is_stalled || (cluster->nodes[index].is_up && cluster->nodes[index].is_paused);
     }
-    return is_stalled || redo_is_finishing(cluster);
+    return is_stalled || redo_may_be_unseen(cluster);
 }
 
 static void extend_landing_time(struct key_record *key, struct instant now) {

@@ -71,14 +71,24 @@ void redo_each_key(struct cluster *cluster, void (*visit)(void *self, struct vie
     }
 }
 
-bool redo_is_finishing(const struct cluster *cluster) {
-    bool is_finishing = false;
+static bool find_damaged_piece(void *self, struct view leaf_key, struct view sealed) {
+    struct redo_piece piece;
+    *(bool *)self = redo_is_piece(leaf_key) && !open_piece(leaf_key, sealed, &piece);
+    return !*(bool *)self;
+}
+
+bool redo_may_be_unseen(const struct cluster *cluster) {
+    uint32_t running = 0; /* a bit for each region */
+    uint32_t storing = 0;
+    bool has_damage = false;
     for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
-        for (uint32_t at = 0; node->is_up && at < node->shard_count; at++) {
-            is_finishing = is_finishing || node->shards[at].shard->redos->unfinished_bytes > 0;
+        if (node->is_up && !has_damage) {
+            running |= 1U << node->region;
+            storing |= node_has_failed(node) ? 0 : 1U << node->region;
+            memory_leaf_each(node->leaf, LEAF_HINTS, find_damaged_piece, &has_damage);
         }
     }
-    return is_finishing;
+    return has_damage || running != storing;
 }
 
 struct copy_count {
@@ -161,12 +171,13 @@ static bool find_piece(void *self, struct view leaf_key, struct view sealed) {
 }
 
 const char *redo_check_final(struct cluster *cluster) {
-    bool is_left = redo_is_finishing(cluster);
+    bool is_left = false;
     for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
         memory_leaf_complete_all(node->leaf);
         memory_leaf_each(node->leaf, LEAF_HINTS, find_piece, &is_left);
         for (uint32_t at = 0; node->is_up && at < node->shard_count; at++) {
-            is_left = is_left || !redo_log_is_empty(node->shards[at].shard);
+            const struct shard *shard = node->shards[at].shard;
+            is_left = is_left || !redo_log_is_empty(shard) || shard->redos->unfinished_bytes > 0;
         }
     }
     return is_left ? "a redo record is left after recovery" : NULL;

@@ -27,7 +27,8 @@ const char *redo_check_final(struct cluster *cluster);
 bool redo_is_piece(struct view leaf_key);
 /* Calls `visit` for each key that has a delta in a record on a member's disk. */
 void redo_each_key(struct cluster *cluster, void (*visit)(void *self, struct view key), void *self);
-/* Whether a node is working on a record that no client waits for. Such a record need not be on any disk yet. */
-bool redo_is_finishing(const struct cluster *cluster);
+/* Whether a fault may hide a record from redo_each_key(), although a running node has it in memory. The record is then
+ * damaged on that node's disk, or all running nodes of a region have failed disks and cannot store it yet. */
+bool redo_may_be_unseen(const struct cluster *cluster);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include "base/heap.h"
 #include "regions/shipping.h"
-#include "replica/trees.h"
+#include "sim/divergence.h"
 #include "sim/regions/disk_loss.h"
 #include "sim/trace_line.h"
 
@@ -84,32 +84,6 @@ void feature_run_await_shipping(struct feature_run *run) {
         feature_run_pass_s(run, 1);
     }
     feature_run_fail(run, has_backlog(&run->cluster, before) ? "liveness: a node does not deliver its backlog" : NULL);
-}
-
-static const struct hash_tree *tree_at(struct cluster *cluster, struct partition partition,
-                                       struct member_index member) {
-    struct node *node = cluster_node_of_member(cluster, member);
-    return trees_known(node->shards[partition_shard(partition, node->shard_count)].shard, partition);
-}
-
-const char *cluster_divergence(struct cluster *cluster) {
-    for (struct partition partition = {0}; partition.value < (uint16_t)ring_partition_count(cluster->ring);
-         partition.value++) {
-        struct member_index replicas[ALL_REPLICAS_MAX];
-        const uint32_t count = ring_all_replicas(cluster->ring, partition, replicas);
-        for (uint32_t place = 0; place < count; place++) {
-            const struct hash_tree *tree = tree_at(cluster, partition, replicas[place]);
-            if (tree == NULL || !digest_equal(tree->sum, tree_at(cluster, partition, replicas[0])->sum)) {
-                return "G5: the replicas of a partition stay different";
-            }
-        }
-    }
-    for (struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
-        if (node_takes_part(node) && memory_leaf_record_count(node->leaf, LEAF_HINTS) > 0) {
-            return "G9: a fallback still keeps a hint";
-        }
-    }
-    return NULL;
 }
 
 void feature_run_await_equal_replicas(struct feature_run *run) {

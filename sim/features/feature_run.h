@@ -74,7 +74,4 @@ void feature_run_pass_s(struct feature_run *run, uint64_t seconds);
 void feature_run_await_shipping(struct feature_run *run);
 void feature_run_await_equal_replicas(struct feature_run *run);
 
-/* NULL if all replicas are equal and no hint is left. All nodes must be up. */
-const char *cluster_divergence(struct cluster *cluster);
-
 #endif

@@ -1,6 +1,7 @@
 /* Hashes with field TTLs (--field-ttls). The clients of sim/field_owner.h and sim/field_races.h work during the faults.
  * Afterwards the replicas must become equal, and expired fields must leave the disks. The owners then go on for a
  * while, which shows that nothing else has left. */
+#include "sim/divergence.h"
 #include "sim/field_owner.h"
 #include "sim/field_races.h"
 #include "sim/final.h"

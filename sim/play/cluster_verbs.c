@@ -1,9 +1,10 @@
 /* The verbs that create a cluster, name its nodes and wait for it. */
 #include "core/health.h"
 #include "members/data_loss.h"
+#include "sim/divergence.h"
 #include "sim/play/player.h"
-#include "sim/features/feature_run.h"
 #include "sim/trace_line.h"
+#include "sim/upgrades.h"
 #include "wire/key_event.h"
 
 enum { POLL_MS = 100 };
@@ -41,6 +42,7 @@ static struct cluster_options take_cluster_options(struct player *player, struct
     options.buffer_bytes = take_option(player, line, "cache-bytes", 1000000);
     options.slow_reads = take_option(player, line, "cold-reads", 0) != 0;
     options.notify_flags = take_option(player, line, "events", 0) != 0 ? NOTIFY_ALL | NOTIFY_KEYEVENT : 0;
+    options.expiry_queue_bytes = take_option(player, line, "expiry-queue-bytes", 0);
     options.scan_records = take_option(player, line, "scan-records", 32);
     options.long_write_elements = take_option(player, line, "long-write-elements", 4096);
     options.tree_step_bytes = take_option(player, line, "tree-step-bytes", 256 * 1024);
@@ -137,6 +139,7 @@ static void create_cluster(struct player *player, struct view *line) {
     rng_init(&rng, take_option(player, line, "seed", 1));
     cluster_init(cluster, &player->world, options, &keyspaces, rng_split(&rng));
     cluster->mixes_protocols = false;
+    cluster->delays_trees = take_option(player, line, "old-collections", 0) != 0;
     cluster->watch = watch;
     cluster->watcher = player;
     take_delays(player, line);

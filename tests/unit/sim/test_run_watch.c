@@ -1,5 +1,5 @@
 /* The checkers that look at a cluster, on three idle nodes. Each test makes up what a node reports. */
-#include "sim/run_watch.h"
+#include "idle_run.h"
 
 #include "shared/shard_state.h"
 #include "sim/recent_faults.h"
@@ -8,64 +8,11 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <stdlib.h>
 
 #include <cmocka.h>
 
-static void pass_ms(struct run *run, uint64_t ms) {
-    world_run(&run->world, instant_after_ms(run->world.now, ms));
-}
-
 static int set_up(void **state) {
-    struct run *run = calloc(1, sizeof(*run));
-    const struct cluster_options options = {.node_count = 3,
-                                            .shard_count = 1,
-                                            .replica_count = 3,
-                                            .partition_count = 16,
-                                            .deadline_ms = 350,
-                                            .exchange_period_ms = 5000,
-                                            .scan_records = 4,
-                                            .max_requests = 64};
-    struct keyspace_table keyspaces;
-    assert_non_null(run);
-    keyspace_table_init(&keyspaces);
-    rng_init(&run->rng, 1);
-    world_init(&run->world);
-    history_init(&run->history);
-    history_add_key(&run->history, &(struct key_record){.name = "k", .part = PART_LOCK});
-    history_index_keys(&run->history);
-    account_init(&run->account, &run->world, &run->history);
-    cluster_init(&run->cluster, &run->world, options, &keyspaces, run->rng);
-    run->cluster.mixes_protocols = false;
-    nemesis_init(&run->nemesis, &run->world, &run->cluster, FAULT_BIT(CRASH), run->rng);
-    redo_check_init(&run->redo_check, &run->nemesis, &run->history);
-    guests_init(&run->guests, &run->world, &run->cluster, &run->nemesis, 1);
-    isolation_init(&run->isolation, &run->cluster, &run->history);
-    convergence_init(&run->convergence, &run->cluster, &run->history, &run->account);
-    workload_init(&run->workload, &run->world, &run->cluster, &run->history, (uint32_t[CLIENT_ROLES]){1}, 1, &run->rng);
-    workload_stop(&run->workload);
-    run_watch_cluster(run);
-    for (uint32_t i = 0; i < options.node_count; i++) {
-        node_start(&run->cluster.nodes[i]);
-    }
-    pass_ms(run, FAULT_RECOVERY_MS + 1000);
-    *state = run;
-    return 0;
-}
-
-static int tear_down(void **state) {
-    struct run *run = *state;
-    nemesis_release(&run->nemesis);
-    redo_check_release(&run->redo_check);
-    convergence_release(&run->convergence);
-    isolation_release(&run->isolation);
-    guests_release(&run->guests);
-    cluster_release(&run->cluster);
-    workload_release(&run->workload);
-    account_release(&run->account);
-    history_release(&run->history);
-    world_release(&run->world);
-    free(run);
+    *state = idle_run_new(&(struct idle_options){.keys = {{.name = "k", .part = PART_LOCK}}});
     return 0;
 }
 
@@ -85,13 +32,13 @@ static void a_router_cannot_excuse_itself_without_a_fault(void **state) {
         run->cluster.nodes[i].shards[0].shard->has_failed_store = true;
     }
     report(run, TRACE_STORE_FAILED);
-    pass_ms(run, 1);
+    idle_run_pass_ms(run, 1);
     assert_int_equal(windows->open, 0);
     inject_fault(run);
     report(run, TRACE_STORE_FAILED);
-    pass_ms(run, 1);
+    idle_run_pass_ms(run, 1);
     assert_int_equal(windows->open, EXCUSE_BIT(COORDINATOR_CHANGE));
-    pass_ms(run, FAULT_RECOVERY_MS + 1000);
+    idle_run_pass_ms(run, FAULT_RECOVERY_MS + 1000);
     assert_int_equal(windows->open, 0);
 }
 
@@ -165,14 +112,14 @@ static void a_key_that_converges_during_a_read_remembers_its_region(void **state
     const size_t read = history_begin(&run->history, OP_GET, 0, 0, run->world.now);
     run->history.operations[read].regions = 2;
     run->history.keys[0].recent_regions = 3;
-    pass_ms(run, 500);
+    idle_run_pass_ms(run, 500);
     assert_int_equal(run->history.keys[0].recent_regions, 2);
     history_end(&run->history, read, OP_OK, run->world.now);
-    pass_ms(run, 500);
+    idle_run_pass_ms(run, 500);
     assert_int_equal(run->history.keys[0].recent_regions, 0);
 }
 
-#define WITH_CLUSTER(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
+#define WITH_CLUSTER(test) cmocka_unit_test_setup_teardown(test, set_up, idle_run_free)
 
 int main(void) {
     const struct CMUnitTest tests[] = {

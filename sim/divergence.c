@@ -1,0 +1,115 @@
+#include "sim/divergence.h"
+
+#include "replica/trees.h"
+#include "sim/parts.h"
+#include "store/object_buffer.h"
+#include "store/seal.h"
+#include "version/object_codec.h"
+
+/* One pass over the keys on a node's disk. */
+struct disk_survey {
+    const struct node *node;
+    uint64_t *sums; /* by partition: of the hashes of its keys */
+    const char *problem;
+};
+
+/* A crash keeps a header together with its tree nodes, so the durable tree nodes belong to a durable header. */
+static uint64_t hash_elements(struct disk_survey *survey, struct view leaf_key, struct view sealed, struct view key,
+                              struct view object_bytes) {
+    const struct node *node = survey->node;
+    struct object object;
+    struct view durable;
+    if (!memory_leaf_durable(node->leaf, LEAF_OBJECTS, leaf_key, &durable) || !view_equal(durable, sealed)) {
+        survey->problem = "G5: a replica keeps rewriting a collection";
+        return 0;
+    }
+    const bool is_valid = object_decode(object_bytes, &node->cluster->world->scratch, &object);
+    ENSURE(is_valid);
+    const struct part_survey part = parts_survey(node, key, &object);
+    survey->problem = part.is_intact ? NULL : "G5: a tree node stays missing or damaged";
+    return part.digest;
+}
+
+static bool add_key(void *self, struct view leaf_key, struct view sealed) {
+    struct disk_survey *survey = self;
+    struct partition partition;
+    struct record record;
+    struct view key;
+    struct view bytes;
+    uint64_t place;
+    if (!object_place_read(leaf_key, &partition, &place, &key) || !storage_holds_keys(partition)) {
+        return false; /* tree nodes follow all keys */
+    }
+    if (!seal_open(sealed, place, &bytes) || !record_decode(bytes, &record)) {
+        survey->problem = "G15: a record stays damaged";
+        return false;
+    }
+    const uint64_t elements = object_bytes_have_collection(record.object_bytes)
+                                  ? hash_elements(survey, leaf_key, sealed, key, record.object_bytes)
+                                  : 0;
+    if (record.object_bytes.size > 0) {
+        survey->sums[partition.value] += hash64(object_bytes_shared(record.object_bytes), hash64(key, elements));
+    }
+    return survey->problem == NULL;
+}
+
+static const char *disk_divergence(struct cluster *cluster) {
+    const size_t partitions = ring_partition_count(cluster->ring);
+    uint64_t *sums = ARENA_ARRAY(&cluster->world->scratch, uint64_t, partitions * cluster->node_count);
+    memset(sums, 0, sizeof(*sums) * partitions * cluster->node_count);
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        struct disk_survey survey = {.node = node, .sums = &sums[node->index * partitions]};
+        if (node_takes_part(node)) {
+            memory_leaf_each(node->leaf, LEAF_OBJECTS, add_key, &survey);
+        }
+        if (survey.problem != NULL) {
+            return survey.problem;
+        }
+    }
+    for (struct partition partition = {0}; partition.value < partitions; partition.value++) {
+        struct member_index replicas[ALL_REPLICAS_MAX];
+        const uint32_t count = ring_all_replicas(cluster->ring, partition, replicas);
+        const uint64_t *of_partition = &sums[partition.value];
+        for (uint32_t place = 1; place < count; place++) {
+            if (of_partition[cluster_node_of_member(cluster, replicas[place])->index * partitions] !=
+                of_partition[cluster_node_of_member(cluster, replicas[0])->index * partitions]) {
+                return "G5: the disks of a partition's replicas stay different";
+            }
+        }
+    }
+    return NULL;
+}
+
+static const struct hash_tree *tree_at(struct cluster *cluster, struct partition partition,
+                                       struct member_index member) {
+    const struct node *node = cluster_node_of_member(cluster, member);
+    return trees_known(node->shards[partition_shard(partition, node->shard_count)].shard, partition);
+}
+
+/* Anti-entropy never ends between replicas whose Merkle trees differ, even if their disks are equal. */
+static bool merkle_trees_differ(struct cluster *cluster) {
+    for (struct partition partition = {0}; partition.value < (uint16_t)ring_partition_count(cluster->ring);
+         partition.value++) {
+        struct member_index replicas[ALL_REPLICAS_MAX];
+        const uint32_t count = ring_all_replicas(cluster->ring, partition, replicas);
+        for (uint32_t place = 0; place < count; place++) {
+            const struct hash_tree *tree = tree_at(cluster, partition, replicas[place]);
+            if (tree == NULL || !digest_equal(tree->sum, tree_at(cluster, partition, replicas[0])->sum)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+const char *cluster_divergence(struct cluster *cluster) {
+    if (merkle_trees_differ(cluster)) {
+        return "G5: the replicas of a partition stay different";
+    }
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        if (node_takes_part(node) && memory_leaf_record_count(node->leaf, LEAF_HINTS) > 0) {
+            return "G9: a fallback still keeps a hint";
+        }
+    }
+    return disk_divergence(cluster);
+}
