@@ -1,4 +1,5 @@
 /* The verbs that inject and end faults of nodes and of the network. */
+#include "base/codec.h"
 #include "sim/play/player.h"
 
 /* ---- nodes ---- */
@@ -48,6 +49,22 @@ static void wipe(struct player *player, struct node *node) {
     node->has_trees = false;
     node->has_ttl_claims = false;
     memory_leaf_wipe(node->leaf);
+}
+
+static bool list_record(void *self, struct view key, struct view value) {
+    (void)value;
+    write_sized(self, key);
+    return true;
+}
+
+static void forget(struct player *player, struct node *node) {
+    struct buffer keys = {0};
+    (void)player;
+    memory_leaf_each(node->leaf, LEAF_OBJECTS, list_record, &keys);
+    for (struct reader reader = reader_of(buffer_view(&keys)); reader_left(&reader) > 0;) {
+        memory_leaf_forget(node->leaf, LEAF_OBJECTS, read_sized(&reader));
+    }
+    buffer_release(&keys);
 }
 
 static void pause_node(struct player *player, struct node *node) {
@@ -173,6 +190,7 @@ const struct verb play_fault_verbs[] = {
     {"stop", .on_node = stop},
     {"upgrade", .on_node = upgrade},
     {"wipe", .on_node = wipe},
+    {"forget", .on_node = forget},
     {"pause", .on_node = pause_node},
     {"resume", .on_node = resume_node},
     {"clock", .run = set_clock},

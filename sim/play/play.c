@@ -33,12 +33,27 @@ static void append_record_count(struct player *player, struct view name, struct 
     }
 }
 
+static void append_miss_count(struct player *player, struct view name, struct buffer *text) {
+    const struct node *node = play_take_node(player, &name);
+    uint64_t misses = 0;
+    char count[24];
+    for (uint32_t i = 0; !player->world.failed && node->is_up && i < node->shard_count; i++) {
+        struct store_statistics statistics;
+        store_statistics(node->shards[i].store, &statistics);
+        misses += statistics.misses;
+    }
+    (void)snprintf(count, sizeof(count), "%" PRIu64, misses);
+    buffer_append_view(text, view_of_string(count));
+}
+
 static void append_value(struct player *player, struct view expression, struct buffer *text) {
     const struct view name = play_take_word(&expression);
     if (view_equal(name, VIEW("id")) || view_equal(name, VIEW("member"))) {
         append_node_fact(player, expression, name, text);
     } else if (view_equal(name, VIEW("records"))) {
         append_record_count(player, expression, text);
+    } else if (view_equal(name, VIEW("misses"))) {
+        append_miss_count(player, expression, text);
     } else if (view_equal(name, VIEW("bytes"))) {
         for (uint64_t left = play_take_number(player, &expression); left > 0; left--) {
             buffer_append_byte(text, 'x');
