@@ -147,7 +147,7 @@ static bool may_belong_to(const struct region_run *run, const struct op_record *
         return operation->node == from->index;
     }
     return operation_is_on(run->history, operation, key) ||
-           (operation->node == from->index && (sent->flags & OPERATION_SCRIPT) != 0 &&
+           (operation->node == from->index && sent->kind == OPERATION_PROGRAM &&
             memmem(sent->value.data, sent->value.size, name.data, name.size) != NULL);
 }
 

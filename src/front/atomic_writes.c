@@ -168,7 +168,7 @@ static void finish_write(struct answer *answer) {
 static const struct pending_kind write_kind = {.gather = take_piece,
                                                .next = next_piece,
                                                .finish = finish_write,
-                                               .operation = OPERATION_PUT,
+                                               .operation.kind = OPERATION_PUT,
                                                .outlives_session = true};
 
 /* ---- beginning ---- */

@@ -3,11 +3,10 @@
 enum { BUSY_KEYS_PER_SLAB = 256 };
 
 enum key_use operation_key_use(const struct operation *operation) {
-    if (operation->kind == OPERATION_READ || operation->kind == OPERATION_INSPECT) {
+    if (operation_is_read(operation) || operation->kind == OPERATION_INSPECT) {
         return KEY_USE_READ;
     }
-    bool is_plain = operation->kind == OPERATION_PUT && (operation->flags & OPERATION_PLAIN) != 0;
-    return is_plain && (operation->flags & OPERATION_READS) == 0 ? KEY_USE_SET : KEY_USE_OTHER;
+    return (operation->flags & OPERATION_PLAIN) != 0 && !operation_reads_first(operation) ? KEY_USE_SET : KEY_USE_OTHER;
 }
 
 void busy_keys_init(struct busy_keys *keys) {

@@ -206,7 +206,7 @@ void call_wait_for_pause(struct call *call) {
 /* NULL, and nothing was begun: key or value don't fit, or the session has to wait. */
 static struct pending *begin_one(struct call *call, const struct pending_kind *kind, const struct operation *operation,
                                  enum key_turn *ret_turn) {
-    bool is_recipe = (operation->flags & OPERATION_BY_RECIPE) != 0; /* may hold a whole collection, for RESTORE */
+    bool is_recipe = operation_is(operation, TRAIT_RECIPE); /* may hold a whole collection, for RESTORE */
     /* A backup has keys as they are stored, and objects of several values: what came in, fits. */
     bool fits = operation->kind == OPERATION_RESTORE
                     ? key_is_short(call, operation->key)

@@ -31,9 +31,7 @@ struct result call_apply_command(struct call *call, enum operation_kind kind, co
     struct buffer *encoded = &call->front->encoding;
     buffer_clear(encoded);
     type_arguments_encode(encoded, arguments, count, call_protocol(call));
-    return call_apply(
-        call, &(struct operation){
-                  .kind = kind, .flags = OPERATION_ON_TYPE, .key = arguments[1], .value = buffer_view(encoded)});
+    return call_apply(call, &(struct operation){.kind = kind, .key = arguments[1], .value = buffer_view(encoded)});
 }
 
 void call_fail(struct call *call, struct view error) {

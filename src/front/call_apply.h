@@ -9,7 +9,8 @@
 #include "front/call.h"
 
 struct result call_apply(struct call *call, const struct operation *operation);
-/* Applies a command on the collection `arguments[1]` (types/type_call.h). The result's object is its reply. */
+/* Applies a QUERY or an UPDATE of the collection `arguments[1]` (types/type_call.h). The result's object is its reply.
+ */
 struct result call_apply_command(struct call *call, enum operation_kind kind, const struct view *arguments,
                                  size_t count);
 

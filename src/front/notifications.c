@@ -89,12 +89,12 @@ static bool reports_misses(const struct command *command) {
 enum key_event front_label_operation(const struct front *front, const struct command *command,
                                      const struct operation *operation) {
     enum key_event event = operation->event;
-    if (command == NULL || (operation->flags & (OPERATION_SCRIPT | OPERATION_WAITS)) != 0) {
+    if (command == NULL || operation->kind == OPERATION_PROGRAM || operation_is(operation, TRAIT_SLEEPS)) {
         return KEY_EVENT_NONE;
     }
-    if (event == KEY_EVENT_NONE && operation->kind == OPERATION_PUT) {
+    if (event == KEY_EVENT_NONE && operation_is(operation, TRAIT_WRITES_VALUE)) {
         event = label_write(command, operation);
-    } else if (operation->kind == OPERATION_READ && (front->notify_flags & NOTIFY_KEY_MISS) != 0) {
+    } else if (operation_is_read(operation) && (front->notify_flags & NOTIFY_KEY_MISS) != 0) {
         event = reports_misses(command) ? KEY_EVENT_KEYMISS : KEY_EVENT_NONE;
     }
     return event;

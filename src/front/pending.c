@@ -124,25 +124,25 @@ void pending_orphan_all(struct front *front, struct session *session) {
 }
 
 uint32_t pending_usual_deadline_ms(const struct front *front, const struct operation *operation) {
-    bool waits_for_many = (operation->flags & OPERATION_ON_KEYS) != 0 || operation->kind == OPERATION_TABLE;
+    bool waits_for_many = operation_transaction(operation).on_keys || operation->kind == OPERATION_TABLE;
     return front->options.deadline_ms * (waits_for_many ? DEADLINES_OF_MANY : 1);
 }
 
 static void note_filled_key(const struct pending *pending, const struct operation *operation) {
-    const uint32_t on_any_key = OPERATION_SCRIPT | OPERATION_ON_KEYS;
-    if ((operation->flags & (OPERATION_ON_TYPE | on_any_key)) != 0 && operation->kind == OPERATION_PUT &&
-        pending->session != NULL && !pending->kind->only_removes) {
-        pending->session->filled_keys |= (operation->flags & on_any_key) != 0 ? UINT64_MAX : key_bit(operation->key);
+    const bool is_on_any_key = operation->kind == OPERATION_PROGRAM || operation_transaction(operation).on_keys;
+    if ((is_on_any_key || operation->kind == OPERATION_UPDATE) && pending->session != NULL &&
+        !pending->kind->only_removes) {
+        pending->session->filled_keys |= is_on_any_key ? UINT64_MAX : key_bit(operation->key);
     }
 }
 
 /* WATCH may have seen a write that only the key's coordinator has so far. If the client then read the older value from
  * other replicas, EXEC would notice no change, and would overwrite that write. */
 static bool is_read_under_watch(const struct pending *pending, const struct operation *operation) {
-    const uint32_t locks_keys = OPERATION_SCRIPT | OPERATION_ON_KEYS | OPERATION_BY_RECIPE;
-    const bool reads_siblings_of_field = operation->flags == 0 && operation->value.size > 0; /* allows no flag */
-    return operation->kind == OPERATION_READ && pending->session != NULL && pending->session->watched_count > 0 &&
-           (operation->flags & locks_keys) == 0 && !reads_siblings_of_field;
+    /* A read of one field allows no flag. */
+    const bool reads_field = operation->kind == OPERATION_READ && operation->flags == 0 && operation->value.size > 0;
+    return operation_is_read(operation) && pending->session != NULL && pending->session->watched_count > 0 &&
+           operation->kind != OPERATION_COMBINE && !reads_field;
 }
 
 static struct operation as_submitted(const struct front *front, const struct pending *pending,
@@ -441,7 +441,7 @@ static const struct result *refusal_of_read(struct front *front, struct flight *
 
 static void limit_reads_on_copies(struct answer *answer) {
     struct pending *pending = answer->pending;
-    bool reads_more = pending->answered + 1 < pending->parts && pending->kind->operation == OPERATION_READ;
+    bool reads_more = pending->answered + 1 < pending->parts && operation_is_read(&pending->kind->operation);
     if (!reads_more || pending->session == NULL || !pending->session->is_on_copies || pending->is_cut_short) {
         return;
     }
@@ -561,13 +561,11 @@ bool answer_keep(struct answer *answer, struct view bytes) {
 /* ---- scatter ---- */
 
 static struct operation scatter_operation(const struct pending_kind *kind, struct view key, struct view value) {
-    return (struct operation){
-        .kind = kind->operation,
-        .flags = kind->operation_flags | (kind->operation == OPERATION_READ && value.size > 0 ? OPERATION_ON_TYPE : 0),
-        .offset = kind->operation_offset,
-        .key = key,
-        .value = value,
-    };
+    struct operation operation = kind->operation;
+    operation.kind = operation.kind == OPERATION_READ && value.size > 0 ? OPERATION_QUERY : operation.kind;
+    operation.key = key;
+    operation.value = value;
+    return operation;
 }
 
 /* How many operations may be in flight. Each one that reads a key may load a value from disk or fetch it from another
@@ -575,7 +573,7 @@ static struct operation scatter_operation(const struct pending_kind *kind, struc
  * grows only while they turn out to be small. */
 static uint32_t scatter_window(const struct pending *pending) {
     enum { FIRST_WINDOW = 16, WINDOW_BYTES = 32 * 1024 * 1024 };
-    if (pending->kind->has_values && pending->kind->operation != OPERATION_READ) {
+    if (pending->kind->has_values && !operation_is_read(&pending->kind->operation)) {
         return SCATTER_WINDOW;
     }
     size_t by_answers = FIRST_WINDOW * ((size_t)pending->answered + 1);
@@ -795,7 +793,7 @@ bool answer_all_good(struct answer *answer) {
     if (pending->tally.failed == 0) {
         return true;
     }
-    bool is_write = pending->kind->operation == OPERATION_PUT;
+    bool is_write = operation_writes_key(&pending->kind->operation);
     if (is_write && pending->tally.done > 0 && pending->tally.worst != OUTCOME_INDOUBT) {
         answer_error(answer, VIEW("INDOUBT some of the keys were written and others were not"));
     } else {

@@ -27,9 +27,7 @@ struct pending_kind {
      * from the front's encoding buffer or the step's arena. May be NULL. */
     bool (*next)(struct answer *answer, struct operation *ret_operation);
     /* Of a scatter, what becomes of each key: */
-    enum operation_kind operation;
-    uint32_t operation_flags;
-    uint32_t operation_offset;
+    struct operation operation; /* without a key and a value */
     bool has_values;   /* arguments are pairs of key and value; a read's value is empty, or a command on a collection */
     bool is_alone;     /* begins when all before it of the session are over, and those behind wait for it */
     bool only_removes; /* its writes add nothing to a collection */

@@ -118,7 +118,7 @@ bool postponed_reserve_write(struct front *front, uint64_t token, size_t bytes, 
 
 static enum postponed_kind kind_of(const struct operation *operation) {
     const bool only_deletes = (operation->flags & (OPERATION_TOMBSTONE | OPERATION_RETURN_OLD)) == OPERATION_TOMBSTONE;
-    return operation->kind == OPERATION_READ ? POSTPONED_READ : only_deletes ? POSTPONED_DELETE : POSTPONED_WRITE;
+    return operation_is_read(operation) ? POSTPONED_READ : only_deletes ? POSTPONED_DELETE : POSTPONED_WRITE;
 }
 
 bool postponed_add(struct front *front, uint64_t token, const struct operation *operation, size_t bytes,

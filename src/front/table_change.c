@@ -23,6 +23,6 @@ void table_change_submit(struct call *call, enum table_id id, struct view change
     }
     call->session->changes_users = id == TABLE_USERS;
     const struct operation operation = {
-        .kind = OPERATION_TABLE, .offset = id, .value = arena_copy(call->turn->arena, change)};
+        .kind = OPERATION_TABLE, .table.id = id, .value = arena_copy(call->turn->arena, change)};
     call_submit_with(call, &change_kind, reply, &operation);
 }

@@ -13,7 +13,7 @@
 /* ---- asking ---- */
 
 static struct operation ask(const struct pending *pending, uint32_t thread) {
-    return (struct operation){.kind = OPERATION_THREAD, .offset = thread, .value = blob_view(&pending->extra)};
+    return (struct operation){.kind = OPERATION_THREAD, .thread.index = thread, .value = blob_view(&pending->extra)};
 }
 
 bool call_is_for_cluster(const struct call *call) {

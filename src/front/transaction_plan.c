@@ -35,18 +35,17 @@ struct transaction_plan transaction_plan(const struct transaction_request *reque
                            (request->atomicity == ATOMICITY_PREFERRED && is_oversized(request));
     ENSURE(route != TRANSACTION_FORWARDED || !is_oversized(request));
 
-    uint32_t flags = request->is_recipe ? OPERATION_BY_RECIPE : OPERATION_SCRIPT;
-    flags |= request->if_absent ? OPERATION_IF_ABSENT : 0;
-    flags |= request->uses_other_keys ? OPERATION_ON_KEYS : 0;
-    flags |= request->may_skip_read ? OPERATION_MAY_SKIP_READ : 0;
-    flags |= request->allows_oom ? OPERATION_ALLOWS_OOM : 0;
-    if (route != TRANSACTION_FORWARDED) {
-        flags |= OPERATION_ON_KEYS | (may_split ? OPERATION_MAY_FALL_BACK : OPERATION_IN_STEPS);
-    }
+    const bool is_local = route != TRANSACTION_FORWARDED;
+    const uint32_t flags = (request->if_absent ? OPERATION_IF_ABSENT : 0U) |
+                           (request->may_skip_read ? OPERATION_MAY_SKIP_READ : 0U) |
+                           (request->allows_oom ? OPERATION_ALLOWS_OOM : 0U);
     /* A lock normally needs a write quorum. A pipeline that only reads must stay available with just a read quorum. */
     const struct operation operation = {
-        .kind = OPERATION_PUT,
+        .kind = request->is_recipe ? OPERATION_STORE : OPERATION_PROGRAM,
         .flags = flags,
+        .transaction = {.on_keys = is_local || request->uses_other_keys,
+                        .in_steps = is_local && !may_split,
+                        .may_fall_back = is_local && may_split},
         .write_quorum = may_split && request->is_read_only ? 1 : 0,
         .key = request->key,
         .value = request->payload,
@@ -58,5 +57,8 @@ struct transaction_plan transaction_plan(const struct transaction_request *reque
 void transaction_plan_merge(struct operation *group, const struct operation *member) {
     group->flags |= member->flags & ~(uint32_t)OPERATION_MAY_SKIP_READ;
     group->flags &= member->flags | ~(uint32_t)OPERATION_MAY_SKIP_READ;
+    group->transaction.on_keys |= member->transaction.on_keys;
+    group->transaction.in_steps |= member->transaction.in_steps;
+    group->transaction.may_fall_back |= member->transaction.may_fall_back;
     group->write_quorum = group->write_quorum == member->write_quorum ? member->write_quorum : 0;
 }

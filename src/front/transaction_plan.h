@@ -5,7 +5,8 @@
  * and the failure of that node would leave it in doubt. It therefore runs in the client's shard.
  *
  * Invariants:
- * - Only a transaction in the client's shard may take many steps or fall back to single commands, and never both.
+ * - Only a transaction in the client's shard may take many steps or fall back to single commands. Only a group of
+ *   queued transactions may do both.
  * - A transaction whose payload does not fit into a message between nodes is not forwarded. */
 #ifndef GRAMME_FRONT_TRANSACTION_PLAN_H
 #define GRAMME_FRONT_TRANSACTION_PLAN_H

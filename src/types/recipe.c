@@ -184,6 +184,5 @@ struct operation recipe_write(struct view key, enum value_type kind, struct view
         return (struct operation){.kind = OPERATION_PUT, .flags = deletes, .key = key};
     }
     type_fill_encode(value, &write, expires_at_ms, false);
-    return (struct operation){
-        .kind = OPERATION_PUT, .flags = OPERATION_ON_TYPE, .key = key, .value = buffer_view(value)};
+    return (struct operation){.kind = OPERATION_UPDATE, .key = key, .value = buffer_view(value)};
 }

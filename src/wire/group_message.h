@@ -28,10 +28,8 @@ struct settle_part {
     struct view changes; /* none: it is let go as it is */
 };
 
-/* The `offset` of a SETTLE. A decided one follows a redo record (transactions/redo.h), so its changes will be written
- * even if the SETTLE fails. Its `context` has a u64 for each part with changes: the fingerprint of the result. */
-enum { SETTLE_UNDECIDED, SETTLE_DECIDED };
-
+/* A SETTLE that `is_decided` follows a redo record (transactions/redo.h), so its changes will be written even if the
+ * SETTLE fails. Its `context` has a u64 for each part with changes: the fingerprint of the result. */
 void settle_begin(struct buffer *buffer, struct wall_time wall);
 void settle_add(struct buffer *buffer, const struct settle_part *part);
 /* Of a reader at the start, before the first part. */

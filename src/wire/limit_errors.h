@@ -37,7 +37,7 @@
 #define LIMIT_ERROR_ONE_STEP                                                                                           \
     "ERR collection is too large for this command in a script or transaction; nothing was written. Run the command "   \
     "on its own"
-/* Clients do not see this one. Their node runs the command again with OPERATION_IN_STEPS. */
+/* Clients do not see this one. Their node runs the command again with `in_steps`. */
 #define LIMIT_ERROR_NEEDS_STEPS "ERR internal error: the command must run in several steps; nothing was written"
 #define LIMIT_ERROR_HISTORY                                                                                            \
     "ERR the key's history is too long: its version vector would exceed 65536 entries; write the data to a new key"

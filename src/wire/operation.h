@@ -1,5 +1,5 @@
-/* What a client asks of one key, and what becomes of it: the form in which an operation passes from a session to its
- * coordinator, over a queue between shards or a link between nodes. */
+/* An operation is what a front end or a module asks of the core, usually about one key. It has exactly one result. Both
+ * keep this form between shards and between nodes. */
 #ifndef GRAMME_WIRE_OPERATION_H
 #define GRAMME_WIRE_OPERATION_H
 
@@ -8,129 +8,165 @@
 #include "wire/key_filter.h"
 #include "wire/reason.h"
 
+/* These numbers are never sent. operation.c has each kind's traits and its encoding. */
 enum operation_kind {
-    OPERATION_READ = 1,    /* R replicas, merged */
-    OPERATION_PUT = 2,     /* a value, or a tombstone */
-    OPERATION_EXPIRE = 3,  /* sets the expiry register of what is there */
-    OPERATION_INSPECT = 4, /* one replica's own record, not coordinated; `target` says whose */
-    OPERATION_FLUSH = 5, /* everything, everywhere (members/flush.h), or of the databases that `value` names, a bit for
-                            each in two bytes; has no key */
-    OPERATION_KEYSPACES = 6, /* `value` is a change of the table of keyspaces (members/keyspaces.h); has no key */
-    OPERATION_MEMBERS = 7,   /* `value` is a question or a change (members/operator.h); has no key */
-    OPERATION_RESTORE = 8,   /* `value` is an encoded object of another cluster: merged with what is there */
-    OPERATION_LIST = 9,      /* `value` asks this node for its keys (queries/listing.h); has no key */
-    OPERATION_THREAD = 10,   /* `value` asks a thread of this node, `offset` says which (front/threads.h); no key */
-    OPERATION_SETTLE = 11, /* `value` says what became of keys that `target` holds (wire/group_message.h); `key` is one
-                              of them */
-    OPERATION_TABLE = 12,  /* `value` changes the cluster table that `offset` names (wire/table_id.h); has no key */
-    /* See transactions/redo.h. REDO: `target` stores or drops a redo record, as `offset` says
-     * (wire/redo_message.h). MERGE: `value` is the delta of an entry, `addend` the timestamp of its lock, and `context`
-     * the record's epoch. */
-    OPERATION_REDO = 13,
-    OPERATION_MERGE = 14,
-    OPERATION_WAIT = 15, /* `value` asks for the remote copies of writes (wire/wait_message.h); never sent */
+    OPERATION_NONE,
+    /* Reads of a key. R replicas are asked, and their copies merged. */
+    OPERATION_READ,          /* the object; or the siblings of one field, which `value` names behind the sized key */
+    OPERATION_READ_WHOLE,    /* the object with all elements of its collection */
+    OPERATION_QUERY,         /* `value` is a command on a collection (types/type_call.h); the result is its reply */
+    OPERATION_WAIT_FOR_ITEM, /* a QUERY that sleeps while its reply is 0 (queues/waits.h) */
+    OPERATION_COMBINE,       /* `value` is a recipe (types/recipe.h); only within a transaction */
+    /* Writes of a key. */
+    OPERATION_PUT,       /* a string or a tombstone */
+    OPERATION_SPLICE,    /* writes `value` into the string */
+    OPERATION_INCREMENT, /* adds to this actor's counter (version/counter.h) */
+    OPERATION_EDIT,      /* `value` says how to change the string (wire/edit.h) */
+    OPERATION_UPDATE,    /* like QUERY, for a command that writes */
+    OPERATION_STORE,     /* replaces the key with the outcome of the recipe in `value`; never sent */
+    OPERATION_PROGRAM,   /* `value` is a transaction (core/api.h) */
+    OPERATION_LOCK,      /* locks and reads the key for a transaction (coordinator/locks.h) */
+    OPERATION_CONVERT,   /* moves the counters of elements into the collection part (upgrade/conversion.h) */
+    OPERATION_UPKEEP,    /* one step of the writes that this replica's collection part owes (orset/write.h) */
+    OPERATION_INSTALL,   /* a change in a SETTLE: `value` installs a transfer's tree (wire/transfer_message.h) */
+    OPERATION_EXPIRE,    /* sets the expiry time */
+    OPERATION_RESTORE,   /* merges `value`, an encoded object of another cluster */
+    OPERATION_MERGE,     /* `value` is the delta of a redo record, and `context` its epoch (transactions/redo.h) */
+    /* Requests to the one node that `target` names. */
+    OPERATION_INSPECT,       /* its own record of the key */
+    OPERATION_READ_CLOCK,    /* its time; UNCHANGED if its clock would fall behind `clock.must_pass` at a restart */
+    OPERATION_READ_NODES,    /* `value` asks for tree nodes (coordinator/node_reads.h) */
+    OPERATION_TRANSFER_STEP, /* `value` is a step of a transfer or a renewal of locks (wire/transfer_message.h) */
+    OPERATION_SETTLE,        /* `value` commits or releases locks (wire/group_message.h); `key` is one of their keys */
+    OPERATION_REDO,          /* `value` is a piece of a redo record or its id (wire/redo_message.h) */
+    /* Requests without a key. */
+    OPERATION_FLUSH,     /* of all databases, or of those that have a bit in the two bytes of `value` */
+    OPERATION_KEYSPACES, /* `value` changes the keyspaces (members/keyspaces.h) */
+    OPERATION_MEMBERS,   /* `value` is a question about the members, or a change (members/operator.h) */
+    OPERATION_TABLE,     /* `value` changes a cluster table */
+    OPERATION_WAIT,      /* `value` asks for the remote copies of writes (wire/wait_message.h) */
+    OPERATION_LIST,      /* `value` asks for keys, or asks all threads (queries/census.h) */
+    OPERATION_THREAD,    /* `value` is a question to one shard of this node (wire/thread_question.h) */
+    OPERATION_KIND_COUNT
 };
 
 enum operation_flag {
-    OPERATION_PLAIN = 1 << 0,       /* PUT: replaces all that its coordinator has; else it follows `context` alone */
+    OPERATION_PLAIN = 1 << 0,       /* PUT: replaces all that its coordinator has, instead of what `context` names */
     OPERATION_TOMBSTONE = 1 << 1,   /* PUT: deletes */
-    OPERATION_IF_ABSENT = 1 << 2,   /* PUT: SET NX. RESTORE: GRAMME.RESTORE NX */
-    OPERATION_IF_PRESENT = 1 << 3,  /* PUT: SET XX; DEL */
-    OPERATION_RETURN_OLD = 1 << 4,  /* PUT: SET GET; the object before */
-    OPERATION_KEEP_EXPIRY = 1 << 5, /* PUT: SET KEEPTTL */
-    OPERATION_SPLICE = 1 << 6, /* PUT without PLAIN: APPEND, SETRANGE: into the value before; follows what was read */
-    OPERATION_ADD = 1 << 11,   /* PUT without PLAIN: INCR; `addend` to this actor's counter (version/counter.h) */
-    OPERATION_EDIT =
-        1 << 12, /* PUT without PLAIN: SETBIT, INCRBYFLOAT; as SPLICE, and `value` says how (wire/edit.h) */
-    OPERATION_GIVES_WAY = 1 << 13, /* PUT that deletes what `context` names: whatever else was written is shown rather
-                                      than this */
-    OPERATION_ON_TYPE = 1 << 14, /* READ, or PUT without PLAIN: `value` is a command on a collection, with its arguments
-                                    (types/type_call.h); the answer's object is its reply */
-    OPERATION_WAITS = 1 << 15,  /* READ with ON_TYPE that tells 0: it is answered when the key gets an element, or after
-                                   `offset` milliseconds (queues/waits.h). `addend` says who waits, of those that come
-                                   from one node: once on each key. After 0 of them nobody waits, but the next who does
-                                   is woken if there is an element */
-    OPERATION_SCRIPT = 1 << 16, /* PUT without PLAIN: `value` is a script (wire/script_message.h); the answer's object
-                                   is its reply */
-    OPERATION_HOLD =
-        1 << 17, /* PUT without PLAIN: reads the key and holds it, for a transaction (coordinator/locks.h) that
-                    is as old as `addend` says; with `offset` it has nothing else, and may wait for anybody */
-    OPERATION_ON_KEYS = 1 << 18,  /* with SCRIPT: it has several keys */
-    OPERATION_WHOLE = 1 << 19,    /* READ: of a large collection all elements, and not only that it is there */
-    OPERATION_AT_FIRST = 1 << 20, /* READ: of a large collection what only the first owner in reach is sure of */
-    OPERATION_ON_CLOCK =
-        1 << 21, /* INSPECT: the clock of the key's shard there is to pass the time in `addend`; the answer's object is
-                    its own time. UNCHANGED: it has, but would not after a restart yet. */
-    OPERATION_SETS_FLOOR = 1 << 22, /* PLAIN PUT of a large collection's root: all elements of before it are deleted */
-    /* With WAITS: the client will move the item to another list. PUT: a step of a woken client, which the reply to a
-     * push is waiting for. See queues/held_replies.h. */
-    OPERATION_FOR_MOVE = 1 << 23,
-    /* With SCRIPT or HOLD: the transaction only adds or replaces values. Like a plain SET, it goes on if fewer than R
-     * copies can be read. Only an INSPECT has ON_CLOCK, so the two share a bit. */
-    OPERATION_MAY_SKIP_READ = OPERATION_ON_CLOCK,
-    /* With ON_KEYS: an EXEC that its session can also run command by command (front/batches.h). It runs in the
-     * session's own shard, so it is never sent anywhere, and no lost message leaves a read in doubt. */
-    OPERATION_MAY_FALL_BACK = 1 << 24,
-    /* INSPECT: `value` asks for tree nodes (coordinator/node_reads.h). */
-    OPERATION_OF_NODES = 1 << 25,
-    /* With SCRIPT or HOLD: the script has the flag allow-oom, so `maxmemory` does not stop its writes. Only an INSPECT
-     * has OF_NODES, so the two share a bit. */
-    OPERATION_ALLOWS_OOM = OPERATION_OF_NODES,
-    /* PUT: moves the counters of the key's elements into its collection part (upgrade/conversion.h). With ON_KEYS it
-     * is a transaction of its own. It is sent only as a change in a SETTLE. */
-    OPERATION_CONVERTS = 1 << 26,
-    /* PUT: one step of the writes that this replica's collection part owes (orset/write.h). Never sent. */
-    OPERATION_UPKEEP = 1 << 27,
-    /* The key's coordinator has forwarded it, so it is not forwarded again (coordinator/delegation.h). */
-    OPERATION_DELEGATED = 1 << 28,
-    /* With ON_KEYS: the transaction may take many steps (transactions/transfer.h). It runs in the session's own shard,
-     * so that no other node gives up waiting for it. INSPECT: `value` is one of those steps. A change in a SETTLE:
-     * `value` installs their result (wire/transfer_message.h). */
-    OPERATION_IN_STEPS = 1 << 29,
-    /* PUT, or READ in a script: `value` is a recipe (types/recipe.h). Never sent. */
-    OPERATION_BY_RECIPE = 1 << 30,
+    OPERATION_IF_ABSENT = 1 << 2,   /* PUT, STORE, RESTORE */
+    OPERATION_IF_PRESENT = 1 << 3,  /* PUT */
+    OPERATION_RETURN_OLD = 1 << 4,  /* the result has the object as it was, which must be a string */
+    OPERATION_KEEP_EXPIRY = 1 << 5, /* the new string keeps the old one's expiry time */
+    OPERATION_GIVES_WAY = 1 << 6,   /* a delete that loses to every concurrent write */
+    OPERATION_AT_FIRST = 1 << 7,    /* a read that must go to the key's coordinator */
+    /* The client moves an item to another list, and the reply to a push may be waiting (queues/held_replies.h). */
+    OPERATION_FOR_MOVE = 1 << 8,
+    OPERATION_DELEGATED = 1 << 9, /* the key's coordinator has forwarded it (coordinator/delegation.h) */
+    /* PROGRAM, LOCK: the transaction only adds or replaces values, so it goes on if fewer than R copies can be read. */
+    OPERATION_MAY_SKIP_READ = 1 << 10,
+    OPERATION_ALLOWS_OOM = 1 << 11, /* PROGRAM, LOCK: `maxmemory` does not stop the transaction's writes */
 };
 
-/* EXPIRE, and a PUT that deletes because the time is past (`expires_at_ms` is 0 then): what is shown must have no
- * expiry, have one, have an earlier one, or a later one or none. */
-enum operation_expiry_flag {
-    OPERATION_EXPIRY_NONE = 1 << 7,
-    OPERATION_EXPIRY_SOME = 1 << 8,
-    OPERATION_EXPIRY_LATER = 1 << 9, /* EXPIRE GT: than the present one */
-    OPERATION_EXPIRY_EARLIER = 1 << 10,
-};
-
-/* Flags of a PUT that reads before it writes. */
-enum {
-    OPERATION_READS = OPERATION_IF_ABSENT | OPERATION_IF_PRESENT | OPERATION_RETURN_OLD | OPERATION_KEEP_EXPIRY |
-                      OPERATION_SPLICE | OPERATION_ADD | OPERATION_EDIT | OPERATION_ON_TYPE | OPERATION_SCRIPT |
-                      OPERATION_HOLD | OPERATION_CONVERTS | OPERATION_UPKEEP
+/* What an EXPIRE, or a PUT that deletes, requires of the key's expiry time. */
+enum ttl_condition {
+    TTL_IF_NONE = 1 << 0,
+    TTL_IF_SOME = 1 << 1,
+    TTL_IF_LATER = 1 << 2, /* the new time is later than the key's */
+    TTL_IF_EARLIER = 1 << 3,
 };
 
 #define OPERATION_AT_END UINT32_MAX
+
+/* Of a PROGRAM, a STORE or a CONVERT. A PROGRAM without any runs in its key's batch, for as long as it can. */
+struct transaction_options {
+    bool on_keys; /* it begins as a transaction, because it may use other keys */
+    /* With either of these it runs in the shard that it was submitted to, so no other node gives up waiting for it. */
+    bool in_steps;      /* it may take many steps (transactions/transfer.h) */
+    bool may_fall_back; /* if it exceeds a limit, its sender runs it in parts */
+};
 
 struct operation {
     enum operation_kind kind;
     uint32_t flags;
     uint8_t read_quorum;          /* 0: the keyspace's */
     uint8_t write_quorum;         /* 0: the keyspace's */
-    uint8_t primary_read_quorum;  /* at least so many of the R are owners; the keyspace may ask more */
-    uint8_t primary_write_quorum; /* the same of the W */
+    uint8_t primary_read_quorum;  /* at least so many of the R are replicas; the keyspace may ask for more */
+    uint8_t primary_write_quorum; /* likewise of the W */
     bool awaits_all_regions;      /* whatever the keyspace's write-scope is; only in a cluster with regions */
-    uint8_t event;                /* a label for keyspace notifications (front/notifications.h); 0 while they are off */
-    uint32_t deadline_ms;         /* what is left of it */
-    uint32_t stamp_ms;      /* PUT: what is left of the time in which it may be stamped; 0: as long as the deadline */
-    uint64_t expires_at_ms; /* PUT, EXPIRE: 0 never (EXPIRE: persist) */
-    int64_t addend;         /* ADD, WAITS, HOLD */
-    uint32_t
-        offset; /* SPLICE: of `value` in the value before, zeros between; or OPERATION_AT_END. THREAD, WAITS, HOLD */
+    bool may_postpone;            /* only in a message: its sender takes a postponement (coordinator/large_reads.h) */
+    uint8_t event;                /* a label for its keyspace events (wire/key_event.h); 0 while they are off */
+    uint8_t ttl_conditions;
+    uint32_t deadline_ms;   /* what is left of it */
+    uint32_t stamp_ms;      /* what is left of the time in which a write may get its version; 0: until the deadline */
+    uint64_t expires_at_ms; /* PUT, EXPIRE; 0: never */
     struct view key;
-    struct view value;     /* PUT; READ: of which element, behind the sized key, if it has a page of its own */
-    struct view context;   /* PUT without PLAIN: encoded context (version/object_codec.h); empty: follows nothing */
-    struct node_id target; /* INSPECT, SETTLE, REDO */
-    /* The id of a client that uses CLIENT TRACKING, or 0. The result then says which versions were read: that of a READ
-     * before its context, and that of a script before its reply (wire/tracking_message.h). */
+    struct view value;
+    struct view context; /* of a write that is not PLAIN: encoded (version/object_codec.h); empty: it follows nothing */
+    struct node_id target;
+    /* The id of a client that uses CLIENT TRACKING, or 0. The result then says which versions were read: that of a read
+     * before its context, and that of a program before its reply (wire/tracking_message.h). */
     uint64_t client;
+    /* Only the member that is named after the kind is valid. */
+    union {
+        struct {
+            bool is_watch; /* it begins a WATCH, and has AT_FIRST. From PROTOCOL_WITH_ABSENT_WATCHES on */
+        } read;
+        struct {
+            uint32_t bytes_max; /* a larger collection is answered with its header; 0: with an error */
+        } read_whole;
+        struct {
+            uint32_t timeout_ms; /* 0: it does not sleep, but the next sleeper is woken if there is an item */
+            int64_t waiter;      /* tells the clients of one node apart; each sleeps once on a key */
+        } wait_for_item;
+        struct {
+            uint32_t offset; /* a gap is filled with zeros; or OPERATION_AT_END */
+        } splice;
+        struct {
+            int64_t addend;
+        } increment;
+        /* Also of an INSTALL. */
+        struct {
+            uint64_t arrival_ms; /* see operation_arrival_ms() */
+            /* Unless this is 0, the elements get the earliest possible timestamp from then on, so that they lose to a
+             * client's concurrent write. It excludes `arrival_ms`. */
+            uint64_t backdated_to;
+        } update;
+        struct transaction_options transaction;
+        struct {
+            int64_t age;       /* of the transaction: a smaller one is older */
+            uint32_t lease_ms; /* coordinator/long_locks.h; 0: none */
+            bool may_wait;     /* for any other transaction, because it holds no lock */
+        } lock;
+        struct {
+            uint64_t reclaims_until_ms; /* fields that had expired by then are removed */
+        } upkeep;
+        struct {
+            /* It reads the key under its lock first. The result is RESTORE_KEY_IS_DELETED if the key's history could
+             * hide the object, and UNCHANGED if merging could double a list or a counter. */
+            bool is_checked;
+        } restore;
+        struct {
+            uint64_t locked_at; /* the timestamp of the key's lock */
+        } merge;
+        struct {
+            uint32_t cell_bytes; /* of a collection part's first cells, which come in the result's context */
+        } inspect;
+        struct {
+            uint64_t must_pass;
+        } clock;
+        struct {
+            bool is_decided; /* the changes are in a redo record */
+        } settle;
+        struct {
+            bool drops;
+        } redo;
+        struct {
+            uint32_t id; /* wire/table_id.h; another node may send any number */
+        } table;
+        struct {
+            uint32_t index;
+        } thread;
+    };
 };
 
 enum outcome {
@@ -165,40 +201,92 @@ static inline struct result result_refused(enum reason reason, struct view error
 /* Nodes that share a bit make WAIT count less, never more. */
 uint64_t sole_holder_bit(struct node_id node);
 
-/* Evicts a pinned key (coordinator/eviction.h). With EXPIRY_SOME, the key must have a TTL. No client's command has all
- * of these flags. */
+/* ---- traits ---- */
+
+enum operation_place {
+    PLACE_COORDINATOR, /* of its key */
+    PLACE_TARGET,
+    PLACE_FIRST_SHARD, /* of this node */
+    PLACE_THREAD,      /* the shard that it names */
+    PLACE_HERE,
+};
+
+enum operation_trait {
+    TRAIT_READS_KEY = 1 << 0,
+    TRAIT_WRITES_KEY = 1 << 1,
+    TRAIT_WRITES_VALUE = 1 << 2, /* what it writes gets a new version, unlike an expiry time or a restored object */
+    TRAIT_READS_FIRST = 1 << 3,  /* a write that reads R copies under the key's lock, whatever its flags */
+    TRAIT_HAS_EFFECT = 1 << 4,   /* if its result is lost, it is in doubt */
+    TRAIT_COMMAND = 1 << 5,      /* `value` is a command on a collection */
+    TRAIT_RECIPE = 1 << 6,
+    TRAIT_TRANSACTION = 1 << 7, /* it has `transaction` */
+    TRAIT_SLEEPS = 1 << 8,      /* it may wait until its deadline, and is no load meanwhile */
+    TRAIT_INSPECTS = 1 << 9,    /* it works on its target's own state, without a quorum */
+};
+
+struct operation_kind_row {
+    uint16_t traits;
+    uint8_t place;
+    uint8_t wire_kind;
+    uint32_t wire_flags; /* that tell it from the other kinds with its `wire_kind` */
+};
+
+extern const struct operation_kind_row operation_kinds[OPERATION_KIND_COUNT];
+
+/* Whether its kind has any of these traits. */
+static inline bool operation_is(const struct operation *operation, unsigned traits) {
+    return (operation_kinds[operation->kind].traits & traits) != 0;
+}
+
+static inline enum operation_place operation_place(const struct operation *operation) {
+    return (enum operation_place)operation_kinds[operation->kind].place;
+}
+
+static inline bool operation_is_read(const struct operation *operation) {
+    return operation_is(operation, TRAIT_READS_KEY);
+}
+
+static inline bool operation_writes_key(const struct operation *operation) {
+    return operation_is(operation, TRAIT_WRITES_KEY);
+}
+
+static inline bool operation_is_write(const struct operation *operation) {
+    return operation_is(operation, TRAIT_HAS_EFFECT);
+}
+
+/* Whether it is a write that depends on the key's present value. */
+static inline bool operation_reads_first(const struct operation *operation) {
+    enum { READS = OPERATION_IF_ABSENT | OPERATION_IF_PRESENT | OPERATION_RETURN_OLD | OPERATION_KEEP_EXPIRY };
+    return operation_is(operation, TRAIT_READS_FIRST) || (operation->flags & READS) != 0 ||
+           (operation->kind == OPERATION_RESTORE && operation->restore.is_checked);
+}
+
+/* All false for the other kinds. */
+static inline struct transaction_options operation_transaction(const struct operation *operation) {
+    return operation_is(operation, TRAIT_TRANSACTION) ? operation->transaction : (struct transaction_options){0};
+}
+
+/* Evicts a pinned key (eviction/eviction.h). With TTL_IF_SOME, the key must have a TTL. No client's command has all of
+ * these flags. */
 enum { OPERATION_EVICTS = OPERATION_TOMBSTONE | OPERATION_IF_PRESENT | OPERATION_GIVES_WAY };
 
 static inline bool operation_evicts(const struct operation *operation) {
     return (operation->flags & OPERATION_EVICTS) == OPERATION_EVICTS;
 }
 
-static inline bool operation_writes_key(const struct operation *operation) {
-    return operation->kind == OPERATION_PUT || operation->kind == OPERATION_EXPIRE ||
-           operation->kind == OPERATION_RESTORE;
-}
-
-/* The `offset` of a READ with AT_FIRST that begins a WATCH. From PROTOCOL_WITH_ABSENT_WATCHES on. */
-enum { OPERATION_OFFSET_WATCH = 1 };
-
 static inline bool operation_is_watch(const struct operation *operation) {
-    return operation->kind == OPERATION_READ && operation->offset == OPERATION_OFFSET_WATCH &&
-           (operation->flags & (OPERATION_AT_FIRST | OPERATION_WHOLE | OPERATION_ON_TYPE)) == OPERATION_AT_FIRST;
+    return operation->kind == OPERATION_READ && operation->read.is_watch;
 }
 
 /* When a blocking command reached its node, or 0. If the collection has had an addition since, the client may have left
  * before that. The command then writes nothing, and its result has REASON_NEW_ITEMS. Its reply is 1, unless it only
  * leases an item. From PROTOCOL_WITH_REASONS on. */
 static inline uint64_t operation_arrival_ms(const struct operation *operation) {
-    const uint32_t flags = operation->flags & ~(uint32_t)OPERATION_DELEGATED;
-    return operation->kind == OPERATION_PUT && flags == OPERATION_ON_TYPE ? (uint64_t)operation->addend : 0;
+    const bool has_arrival = operation->kind == OPERATION_UPDATE && (operation->flags & OPERATION_FOR_MOVE) == 0;
+    return has_arrival ? operation->update.arrival_ms : 0;
 }
 
-/* Whether it goes to the node that `target` names, and to no other. */
-static inline bool operation_has_target(const struct operation *operation) {
-    return operation->kind == OPERATION_INSPECT || operation->kind == OPERATION_SETTLE ||
-           operation->kind == OPERATION_REDO;
-}
+/* ---- encoding ---- */
 
 void operation_encode(struct buffer *buffer, const struct operation *operation);
 bool operation_decode(struct reader *reader, struct operation *ret_operation);

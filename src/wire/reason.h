@@ -11,7 +11,7 @@ enum reason {
     REASON_NONE = 0,
     REASON_LIMIT = 1,           /* one of Gramme's own limits (limit_errors.h) */
     REASON_DECODE_LIMIT = 2,    /* the limit on the memory for the elements that one command reads */
-    REASON_NEEDS_STEPS = 3,     /* the command must run again with OPERATION_IN_STEPS */
+    REASON_NEEDS_STEPS = 3,     /* the command must run again with `in_steps` */
     REASON_AWAITS_UPGRADE = 4,  /* see old_format_errors.h */
     REASON_BEING_CONVERTED = 5, /* see old_format_errors.h */
     REASON_DISK_FULL = 6,       /* the node has not admitted the write, and another replica may */

@@ -14,9 +14,6 @@
 
 enum { REDO_FORMAT = 1, REDO_PIECES_MAX = 1 << 16 };
 
-/* The `offset` of an OPERATION_REDO, whose value is a piece or an id. */
-enum redo_verb { REDO_STORE, REDO_DROP };
-
 struct redo_id {
     uint64_t run; /* of the process that ran the transaction */
     uint64_t number;

@@ -378,7 +378,7 @@ static void check_operation(struct view body) {
         check_share_ask(operation->value);
         if (operation->kind == OPERATION_SETTLE) {
             check_settle(operation->value);
-        } else if ((operation->flags & OPERATION_SCRIPT) != 0) {
+        } else if (operation->kind == OPERATION_PROGRAM) {
             check_script(operation->value);
         }
     }

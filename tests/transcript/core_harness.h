@@ -116,7 +116,7 @@ struct asked {
     uint16_t shard;
     uint8_t kind;
     uint64_t request;
-    uint32_t flags; /* of an operation; where it is a script, the result is a reply of RESP */
+    enum operation_kind operation; /* the result of a program is a reply of RESP */
     bool is_answered;
     uint8_t partitions[RIG_PARTITIONS / 8]; /* bitmap, of a question for a share of the keys */
 };

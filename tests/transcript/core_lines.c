@@ -140,40 +140,21 @@ static void print_compared(struct rig *rig, struct view body) {
 
 static const char *verb_of(const struct operation *operation) {
     bool plain = (operation->flags & OPERATION_PLAIN) != 0;
-    switch (operation->kind) {
-    case OPERATION_READ:
-        return "get";
-    case OPERATION_EXPIRE:
-        return "expire";
-    case OPERATION_INSPECT:
-        return "inspect";
-    case OPERATION_FLUSH:
-        return "flush";
-    case OPERATION_KEYSPACES:
-        return "keyspaces";
-    case OPERATION_MEMBERS:
-        return "members";
-    case OPERATION_RESTORE:
-        return "restore";
-    case OPERATION_LIST:
-        return "list";
-    case OPERATION_THREAD:
-        return "thread";
-    case OPERATION_SETTLE:
-        return "settle";
-    case OPERATION_TABLE:
-        return "users";
-    case OPERATION_REDO:
-        return operation->offset == 0 ? "store-redo" : "drop-redo";
-    case OPERATION_WAIT:
-        return "wait";
-    case OPERATION_MERGE:
-        return "merge";
-    case OPERATION_PUT:
-        break;
+    static const char *const names[OPERATION_KIND_COUNT] = {
+        [OPERATION_EXPIRE] = "expire",   [OPERATION_FLUSH] = "flush",     [OPERATION_KEYSPACES] = "keyspaces",
+        [OPERATION_MEMBERS] = "members", [OPERATION_RESTORE] = "restore", [OPERATION_LIST] = "list",
+        [OPERATION_THREAD] = "thread",   [OPERATION_SETTLE] = "settle",   [OPERATION_TABLE] = "users",
+        [OPERATION_WAIT] = "wait",       [OPERATION_MERGE] = "merge",     [OPERATION_LOCK] = "hold",
+        [OPERATION_INCREMENT] = "add",
+    };
+    if (names[operation->kind] != NULL) {
+        return names[operation->kind];
     }
-    if ((operation->flags & OPERATION_HOLD) != 0) {
-        return "hold";
+    if (operation_is(operation, TRAIT_READS_KEY | TRAIT_INSPECTS)) {
+        return operation_is_read(operation) ? "get" : "inspect";
+    }
+    if (operation->kind == OPERATION_REDO) {
+        return operation->redo.drops ? "drop-redo" : "store-redo";
     }
     if ((operation->flags & OPERATION_TOMBSTONE) != 0) {
         return plain ? "del" : "putdel";
@@ -181,11 +162,8 @@ static const char *verb_of(const struct operation *operation) {
     if ((operation->flags & OPERATION_IF_ABSENT) != 0) {
         return "setnx";
     }
-    if ((operation->flags & OPERATION_SPLICE) != 0) {
-        return operation->offset == OPERATION_AT_END ? "append" : "setrange";
-    }
-    if ((operation->flags & OPERATION_ADD) != 0) {
-        return "add";
+    if (operation->kind == OPERATION_SPLICE) {
+        return operation->splice.offset == OPERATION_AT_END ? "append" : "setrange";
     }
     return plain ? "set" : "put";
 }
@@ -203,7 +181,7 @@ static void print_settled(struct rig *rig, struct view value) {
         line_of_key(rig, part.key);
         print_format(&rig->log, part.changes.size == 0 ? " as it is" : "");
         while (change_read(&changes, part.key, &seed, &change)) {
-            bool is_text = (change.flags & OPERATION_ON_TYPE) == 0 && change.value.size > 0;
+            bool is_text = !operation_is(&change, TRAIT_COMMAND) && change.value.size > 0;
             print_format(&rig->log, " %s%s", verb_of(&change), is_text ? " " : "");
             print_bytes(&rig->log, is_text ? change.value : (struct view){0});
         }
@@ -218,11 +196,11 @@ static void print_operation(struct rig *rig, struct view body) {
     print_format(&rig->log, "operation %s ", verb_of(&message.operation));
     if (message.operation.kind == OPERATION_SETTLE) {
         print_settled(rig, message.operation.value);
-        print_format(&rig->log, message.operation.offset == SETTLE_DECIDED ? ", decided" : "");
+        print_format(&rig->log, message.operation.settle.is_decided ? ", decided" : "");
     } else if (message.operation.key.size > 0) {
         line_of_key(rig, message.operation.key);
     }
-    bool may_wait = (message.operation.flags & OPERATION_HOLD) != 0 && message.operation.offset != 0;
+    bool may_wait = message.operation.kind == OPERATION_LOCK && message.operation.lock.may_wait;
     print_format(&rig->log, may_wait ? ", alone" : "");
     bool is_text = message.operation.kind != OPERATION_KEYSPACES && message.operation.kind != OPERATION_TABLE &&
                    message.operation.kind != OPERATION_RESTORE && message.operation.kind != OPERATION_LIST &&

@@ -79,7 +79,7 @@ static void note_asked(struct rig *rig, const struct fake_link *fake, const stru
         rig->last_wire_id = request;
         rig->asked[rig->asked_count++] =
             (struct asked){.peer = fake->peer, .shard = fake->shard, .kind = frame->kind, .request = request};
-        rig->asked[rig->asked_count - 1].flags = operation.operation.flags;
+        rig->asked[rig->asked_count - 1].operation = operation.operation.kind;
         note_partitions(&rig->asked[rig->asked_count - 1], &operation);
     }
 }
@@ -600,9 +600,9 @@ static const struct {
 } verbs[] = {
     {"get", OPERATION_READ, 0},
     {"set", OPERATION_PUT, OPERATION_PLAIN},
-    {"append", OPERATION_PUT, OPERATION_SPLICE},
+    {"append", OPERATION_SPLICE, 0},
     {"setnx", OPERATION_PUT, OPERATION_PLAIN | OPERATION_IF_ABSENT | OPERATION_RETURN_OLD},
-    {"set-bit-1", OPERATION_PUT, OPERATION_EDIT},
+    {"set-bit-1", OPERATION_EDIT, 0},
     {"put", OPERATION_PUT, 0},
     {"del", OPERATION_PUT, OPERATION_PLAIN | OPERATION_TOMBSTONE | OPERATION_IF_PRESENT},
     {"expire", OPERATION_EXPIRE, 0},
@@ -623,10 +623,10 @@ static struct operation operation_of(struct rig *rig, const char *text) {
         }
         struct operation operation = {.kind = verbs[i].kind, .flags = verbs[i].flags, .deadline_ms = 1000};
         operation.key = rig_key_name(rig, key);
-        operation.offset = (operation.flags & OPERATION_SPLICE) != 0 ? OPERATION_AT_END : 0;
-        if (operation.kind == OPERATION_PUT && words == 3) {
+        operation.splice.offset = operation.kind == OPERATION_SPLICE ? OPERATION_AT_END : 0;
+        if (operation_is(&operation, TRAIT_WRITES_VALUE) && words == 3) {
             operation.value = expand_bytes(&rig->notation.arena, view_of_string(argument));
-        } else if (operation.flags == OPERATION_EDIT) {
+        } else if (operation.kind == OPERATION_EDIT) {
             struct buffer edit = {0};
             edit_write_fields(&edit);
             edit_write_step(&edit,
@@ -688,12 +688,10 @@ static void ask_to_hold(struct rig *rig, char peer, const char *key, int64_t age
     hold->peer = peer;
     (void)snprintf(hold->key, sizeof(hold->key), "%s", key);
     const struct operation operation = {
-        .kind = OPERATION_PUT,
-        .flags = OPERATION_HOLD,
+        .kind = OPERATION_LOCK,
         .key = rig_key_name(rig, key),
         .deadline_ms = 1000,
-        .addend = age,
-        .offset = is_alone ? 1 : 0,
+        .lock = {.age = age, .may_wait = is_alone},
     };
     peer_asks_operation(rig, peer, RIG_HOLD_REQUEST + rig->hold_count++, &operation);
 }
@@ -860,7 +858,7 @@ static void encode_result(struct rig *rig, struct buffer *frames, const struct a
             continue;
         }
         struct message_result message = {.request = asked->request, .result.outcome = (enum outcome)i};
-        if ((asked->flags & OPERATION_SCRIPT) != 0 && message.result.outcome == OUTCOME_DONE) {
+        if (asked->operation == OPERATION_PROGRAM && message.result.outcome == OUTCOME_DONE) {
             message.result.object = VIEW("+done\r\n");
         } else if (after(rest, ", replies ") != NULL) {
             message.result.object = view_of_string(after(rest, ", replies "));

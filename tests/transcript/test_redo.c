@@ -184,7 +184,6 @@ static void c_stores_piece(struct rig *rig, struct redo_header header, uint32_t 
     redo_piece_encode(&piece, &(struct redo_piece){header, index, buffer_view(&entries)});
     send_operation(rig, rig_link(rig, 'C', 0, false),
                    &(struct operation){.kind = OPERATION_REDO,
-                                       .offset = REDO_STORE,
                                        .key = rig_key_name(rig, "k"),
                                        .value = buffer_view(&piece),
                                        .target = rig->ids[0],
@@ -331,7 +330,7 @@ static void c_merges(struct rig *rig, const char *key, const char *delta, struct
                                        .key = rig_key_name(rig, key),
                                        .value = notation_object_bytes(&rig->notation, delta),
                                        .context = view_of(&label, sizeof(label)),
-                                       .addend = (int64_t)locked_at.value,
+                                       .merge.locked_at = locked_at.value,
                                        .deadline_ms = 1000});
 }
 

@@ -130,15 +130,15 @@ static void client_acts(struct soak *soak) {
 }
 
 /* What a script told is a reply, and goes to its client as it is: there it must be one. */
-static const char *result_of(struct soak *soak, uint32_t flags) {
+static const char *result_of(struct soak *soak, enum operation_kind kind) {
     static const char *const any[] = {"done",       "done",    "done b1=x", "unchanged",
                                       "noreplicas", "indoubt", "busy",      "noquorum"};
     static const char *const of_script[] = {"done", "done", "noreplicas", "indoubt", "busy", "noquorum"};
     static const char *const of_hold[] = {"held b1=x, next b9", "held absent, next c9", "unchanged", "busy", "done"};
-    if ((flags & OPERATION_SCRIPT) != 0) {
+    if (kind == OPERATION_PROGRAM) {
         return PICK(soak, of_script);
     }
-    return (flags & OPERATION_HOLD) != 0 ? PICK(soak, of_hold) : PICK(soak, any);
+    return kind == OPERATION_LOCK ? PICK(soak, of_hold) : PICK(soak, any);
 }
 
 static void peer_answers(struct soak *soak) {
@@ -165,7 +165,7 @@ static void peer_answers(struct soak *soak) {
         return;
     }
     char object[128] = "object ";
-    const char *text = is_stray ? "busy" : result_of(soak, asked.flags);
+    const char *text = is_stray ? "busy" : result_of(soak, asked.operation);
     if (asked.kind == MESSAGE_PUT) {
         text = PICK(soak, put);
     } else if (asked.kind == MESSAGE_READ) {

@@ -14,14 +14,14 @@
 #include "wire/limit_errors.h"
 #include "wire/restore_message.h"
 
-enum {
-    CONDITIONS = OPERATION_IF_ABSENT | OPERATION_IF_PRESENT | OPERATION_EXPIRY_NONE | OPERATION_EXPIRY_SOME |
-                 OPERATION_EXPIRY_LATER | OPERATION_EXPIRY_EARLIER,
-    NEEDS_STRING = OPERATION_RETURN_OLD | OPERATION_SPLICE | OPERATION_ADD | OPERATION_EDIT,
-};
+enum { CONDITIONS = OPERATION_IF_ABSENT | OPERATION_IF_PRESENT };
 
 static bool has(const struct operation *operation, uint32_t flags) {
     return (operation->flags & flags) != 0;
+}
+
+static bool requires_ttl(const struct operation *operation, enum ttl_condition condition) {
+    return (operation->ttl_conditions & condition) != 0;
 }
 
 static struct result refused(const char *error) {
@@ -100,10 +100,10 @@ static struct result write_result(enum outcome outcome, const struct object *obj
 static bool expiry_conditions_hold(const struct operation *operation, const struct value *shown) {
     uint64_t old_ms = shown->expiry.at.ms;
     uint64_t new_ms = operation->expires_at_ms;
-    return (!has(operation, OPERATION_EXPIRY_NONE) || old_ms == 0) &&
-           (!has(operation, OPERATION_EXPIRY_SOME) || old_ms != 0) &&
-           (!has(operation, OPERATION_EXPIRY_LATER) || (old_ms != 0 && new_ms > old_ms)) &&
-           (!has(operation, OPERATION_EXPIRY_EARLIER) || old_ms == 0 || new_ms < old_ms);
+    return (!requires_ttl(operation, TTL_IF_NONE) || old_ms == 0) &&
+           (!requires_ttl(operation, TTL_IF_SOME) || old_ms != 0) &&
+           (!requires_ttl(operation, TTL_IF_LATER) || (old_ms != 0 && new_ms > old_ms)) &&
+           (!requires_ttl(operation, TTL_IF_EARLIER) || old_ms == 0 || new_ms < old_ms);
 }
 
 /* `shown` is the value that a GET would return, or NULL. */
@@ -129,13 +129,17 @@ bool apply_conditions_hold(const struct operation *operation, const struct objec
 struct operation apply_without_conditions(const struct operation *operation) {
     struct operation unconditional = *operation;
     unconditional.flags &= ~(uint32_t)(CONDITIONS | OPERATION_RETURN_OLD);
+    unconditional.ttl_conditions = 0;
+    if (operation->kind == OPERATION_RESTORE) {
+        unconditional.restore.is_checked = false;
+    }
     return unconditional;
 }
 
 /* ---- strings ---- */
 
 static size_t splice_offset(const struct operation *operation, struct view before) {
-    return operation->offset == OPERATION_AT_END ? before.size : operation->offset;
+    return operation->splice.offset == OPERATION_AT_END ? before.size : operation->splice.offset;
 }
 
 static size_t spliced_size(const struct operation *operation, struct view before) {
@@ -163,23 +167,26 @@ static const char *increment_error(const struct operation *operation, const stru
     if (shown != NULL && !view_to_int64(shown->bytes, &before)) {
         return "ERR value is not an integer or out of range";
     }
-    return __builtin_add_overflow(before, operation->addend, &after) ? "ERR increment or decrement would overflow"
-                                                                     : NULL;
+    return __builtin_add_overflow(before, operation->increment.addend, &after)
+               ? "ERR increment or decrement would overflow"
+               : NULL;
 }
 
 /* Returns the error if the key's value does not suit the operation, or NULL. */
 static const char *string_error(const struct operation *operation, const struct value *shown) {
-    if (has(operation, NEEDS_STRING) && shown != NULL && value_is_element(shown)) {
+    const bool needs_string = has(operation, OPERATION_RETURN_OLD) || operation_changes_string(operation);
+    if (needs_string && shown != NULL && value_is_element(shown)) {
         return TYPE_WRONG;
     }
-    return has(operation, OPERATION_ADD) ? increment_error(operation, shown) : NULL;
+    return operation->kind == OPERATION_INCREMENT ? increment_error(operation, shown) : NULL;
 }
 
 /* Which values a new value replaces. A script has locked its keys and may be replayed with other dots, so its deletes
  * ignore their context (RENAME) and replace everything. A value that COPY adds as a sibling replaces nothing. */
 static bool replaces_all(const struct operation *operation, const struct apply_env *env) {
-    uint32_t flags = OPERATION_PLAIN | OPERATION_SPLICE | OPERATION_EDIT;
-    return has(operation, flags | (env->context == NULL ? OPERATION_READS | OPERATION_TOMBSTONE : 0));
+    return has(operation, OPERATION_PLAIN) || operation->kind == OPERATION_SPLICE ||
+           operation->kind == OPERATION_EDIT ||
+           (env->context == NULL && (operation_reads_first(operation) || has(operation, OPERATION_TOMBSTONE)));
 }
 
 static struct context past_of(const struct operation *operation, const struct object *object,
@@ -227,7 +234,7 @@ static struct result report_new_items(const struct type_call *call, const struct
 static struct result evaluate_put(const struct object *object, const struct operation *operation,
                                   const struct value *shown, const struct apply_env *env, struct effect *effect) {
     struct view bytes = operation->value;
-    if (has(operation, OPERATION_EDIT)) {
+    if (operation->kind == OPERATION_EDIT) {
         const char *error =
             edit_apply(bytes, shown == NULL ? NULL : &shown->bytes, env->blobs, &effect->computed, env->reply);
         /* Release 0.2.0 writes bits that were set already, and its transactions expect their lock holders to. */
@@ -240,7 +247,7 @@ static struct result evaluate_put(const struct object *object, const struct oper
             return error != NULL ? result_refused(reason, view_of_string(error)) : replied(env);
         }
         bytes = blob_view(&effect->computed);
-    } else if (has(operation, OPERATION_SPLICE)) {
+    } else if (operation->kind == OPERATION_SPLICE) {
         effect->computed = splice(operation, shown == NULL ? (struct view){0} : shown->bytes, env->blobs);
         bytes = blob_view(&effect->computed);
     }
@@ -248,13 +255,13 @@ static struct result evaluate_put(const struct object *object, const struct oper
     effect->value = new_value(operation, shown, bytes);
     effect->past = past_of(operation, object, env);
     effect->replaces_all = replaces_all(operation, env);
-    return has(operation, OPERATION_EDIT) ? replied(env) : write_result(OUTCOME_DONE, object, operation, env);
+    return operation->kind == OPERATION_EDIT ? replied(env) : write_result(OUTCOME_DONE, object, operation, env);
 }
 
 static struct result evaluate_write(const struct object *object, const struct operation *operation,
                                     const struct apply_env *env, struct effect *effect) {
     /* A plain SET must not look at the old values: the coordinator may have loaded them without their bytes. */
-    bool looks = operation->kind == OPERATION_EXPIRE || has(operation, CONDITIONS | OPERATION_READS);
+    bool looks = operation_reads_first(operation) || operation->ttl_conditions != 0;
     const struct value *shown = looks ? object_shown(object, env->now, env->arena) : NULL;
     if (!conditions_hold(operation, object, shown, env->now)) {
         return write_result(OUTCOME_UNCHANGED, object, operation, env);
@@ -263,16 +270,16 @@ static struct result evaluate_write(const struct object *object, const struct op
     if (error != NULL) {
         return refused(error);
     }
-    if (has(operation, OPERATION_SPLICE) &&
+    if (operation->kind == OPERATION_SPLICE &&
         spliced_size(operation, shown == NULL ? (struct view){0} : shown->bytes) > LIMIT_VALUE_BYTES) {
         return result_refused(REASON_LIMIT, VIEW(LIMIT_ERROR_STRING));
     }
     if (operation->kind == OPERATION_EXPIRE) {
         effect->kind = EFFECT_EXPIRY;
         effect->expires_at.ms = operation->expires_at_ms;
-    } else if (has(operation, OPERATION_ADD)) {
+    } else if (operation->kind == OPERATION_INCREMENT) {
         effect->kind = EFFECT_INCREMENT;
-        effect->addend = operation->addend;
+        effect->addend = operation->increment.addend;
     } else {
         return evaluate_put(object, operation, shown, env, effect);
     }
@@ -283,7 +290,7 @@ static struct result evaluate_write(const struct object *object, const struct op
 static struct result evaluate_eviction(const struct object *object, const struct operation *operation,
                                        const struct apply_env *env, struct effect *effect) {
     struct key_life life = object_life(object);
-    if (!life.is_key || (has(operation, OPERATION_EXPIRY_SOME) && life.expires_at_ms == 0)) {
+    if (!life.is_key || (requires_ttl(operation, TTL_IF_SOME) && life.expires_at_ms == 0)) {
         return (struct result){.outcome = OUTCOME_UNCHANGED};
     }
     effect->kind = EFFECT_VALUE;
@@ -324,7 +331,7 @@ static struct result evaluate_command(const struct object *object, const struct 
     if (type_arguments_decode(operation->value, operation->key, env->arena, &call)) {
         command = type_command_find(call.arguments[0]);
     }
-    if (command == NULL || (operation->kind == OPERATION_READ && command->use != TYPE_READS)) {
+    if (command == NULL || (operation_is_read(operation) && command->use != TYPE_READS)) {
         return refused("ERR the key's coordinator does not know this command: upgrade all nodes first");
     }
     bool may_be_long = env->short_changes_max != 0 && !call.writes_old_format;
@@ -390,17 +397,19 @@ static struct result evaluate_upkeep(const struct object *object, struct wall_ti
     return (struct result){.outcome = OUTCOME_DONE};
 }
 
-/* A reader that gives a limit in `offset` gets the header of a larger collection, and then reads it in batches. */
+/* A reader that gives a limit gets the header of a larger collection, and then reads it in batches. */
 static struct result evaluate_whole(const struct object *object, const struct operation *operation,
                                     const struct apply_env *env) {
     struct apply_env limited = *env;
     struct result result;
-    limited.whole_bytes_max = operation->offset > 0 ? operation->offset : env->whole_bytes_max;
+    limited.whole_bytes_max =
+        operation->read_whole.bytes_max > 0 ? operation->read_whole.bytes_max : env->whole_bytes_max;
     if (!collection_read_whole(object, &limited, &result)) {
         return incomplete();
     }
-    return result.outcome == OUTCOME_REFUSED && operation->offset > 0 ? object_result(OUTCOME_DONE, object, env)
-                                                                      : result;
+    return result.outcome == OUTCOME_REFUSED && operation->read_whole.bytes_max > 0
+               ? object_result(OUTCOME_DONE, object, env)
+               : result;
 }
 
 /* ---- backups ---- */
@@ -481,7 +490,7 @@ static struct result evaluate_restore(const struct object *object, const struct 
     if (object_is_placeholder(restored) || lifetime_is_over(restored->lifetime)) {
         return (struct result){.outcome = OUTCOME_DONE}; /* the key had been evicted */
     }
-    if (has(operation, OPERATION_CHECKED) && !object_is_absent(object) && !object_is_placeholder(object)) {
+    if (operation->restore.is_checked && !object_is_absent(object) && !object_is_placeholder(object)) {
         if (!object_has_live(object, env->now) && !object_awaits_pages(object)) {
             return refused(RESTORE_KEY_IS_DELETED);
         }
@@ -508,22 +517,22 @@ static struct result evaluate(const struct object *object, const struct operatio
     if (operation->kind == OPERATION_RESTORE) {
         return evaluate_restore(object, operation, env, ret_effect);
     }
-    if (has(operation, OPERATION_UPKEEP)) {
-        return evaluate_upkeep(object, (struct wall_time){operation->expires_at_ms}, env, ret_effect);
+    if (operation->kind == OPERATION_UPKEEP) {
+        return evaluate_upkeep(object, (struct wall_time){operation->upkeep.reclaims_until_ms}, env, ret_effect);
     }
-    if (has(operation, OPERATION_CONVERTS)) {
+    if (operation->kind == OPERATION_CONVERT) {
         return evaluate_conversion(object, env, ret_effect);
     }
-    if (has(operation, OPERATION_ON_TYPE)) {
+    if (operation_is(operation, TRAIT_COMMAND)) {
         return evaluate_command(object, operation, env, ret_effect);
     }
-    if (operation->kind == OPERATION_READ && has(operation, OPERATION_WHOLE) && object->collection != NULL) {
+    if (operation->kind == OPERATION_READ_WHOLE && object->collection != NULL) {
         return evaluate_whole(object, operation, env);
     }
     if (field_read_applies(operation, object)) {
         return field_read(object, operation, env);
     }
-    if (operation->kind == OPERATION_READ) {
+    if (operation_is_read(operation)) {
         return object_result(OUTCOME_DONE, object, env);
     }
     if (operation_evicts(operation)) {
@@ -538,7 +547,7 @@ struct result apply_evaluate(const struct object *object, const struct operation
                              const struct apply_env *env, struct effect *ret_effect) {
     struct result result = evaluate(object, operation, env, ret_effect);
     if (object->lifetime.after.value != 0 && ret_effect->kind == EFFECT_NONE && !ret_effect->is_long &&
-        operation->kind != OPERATION_READ && result.outcome != OUTCOME_REFUSED && object_is_placeholder(object)) {
+        !operation_is_read(operation) && result.outcome != OUTCOME_REFUSED && object_is_placeholder(object)) {
         ret_effect->kind = effect_of_placeholder().kind;
     }
     return result;
@@ -659,11 +668,11 @@ bool apply_effect(struct draft *draft, struct effect *effect, const struct apply
 }
 
 struct result apply(struct draft *draft, const struct operation *operation, const struct apply_env *env) {
-    if (operation->kind != OPERATION_READ && operation->kind != OPERATION_PUT && operation->kind != OPERATION_EXPIRE) {
+    if (!operation_is(operation, TRAIT_READS_KEY | TRAIT_WRITES_VALUE) && operation->kind != OPERATION_EXPIRE) {
         return refused("ERR This Redis command is not allowed from script");
     }
     struct operation kept = *operation;
-    if (has(operation, OPERATION_ON_TYPE)) {
+    if (operation_is(operation, TRAIT_COMMAND)) {
         kept.value = arena_copy(env->arena, operation->value);
     }
     struct buffer reply;

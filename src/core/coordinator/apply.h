@@ -41,7 +41,7 @@ struct apply_env {
     bool is_replay;
     /* A command that may change more elements of a collection part only sets `is_long` in its effect; 0: no limit. */
     uint32_t short_changes_max;
-    size_t whole_bytes_max;    /* for OPERATION_WHOLE */
+    size_t whole_bytes_max;    /* for OPERATION_READ_WHOLE */
     struct key_events *events; /* where apply() puts the keyspace events; NULL if nobody wants them */
 };
 
@@ -95,6 +95,11 @@ struct draft {
     bool has_delta;          /* all changes so far are in `delta` */
     struct object delta;     /* merged with the original object, it gives `object` */
 };
+
+static inline bool operation_changes_string(const struct operation *operation) {
+    return operation->kind == OPERATION_SPLICE || operation->kind == OPERATION_INCREMENT ||
+           operation->kind == OPERATION_EDIT;
+}
 
 /* Whether the operation's conditions hold: NX, XX, and those of EXPIRE. */
 bool apply_conditions_hold(const struct operation *operation, const struct object *object, struct wall_time now,

@@ -15,7 +15,7 @@ bool collection_open_call(const struct object *object, const struct apply_env *e
 bool collection_takes_changes(const struct object *object, const struct apply_env *env);
 /* The increments that replace the counters of the object's elements. */
 struct element_write collection_sum_counters(const struct object *object, const struct apply_env *env);
-/* The result of OPERATION_WHOLE: the object that clients see, with all its elements as values. */
+/* The result of OPERATION_READ_WHOLE: the object that clients see, with all its elements as values. */
 bool collection_read_whole(const struct object *object, const struct apply_env *env, struct result *ret_result);
 
 /* The next dot in the part for a coordinator whose record of the key has that local actor. */

@@ -49,7 +49,7 @@ enum step_outcome {
 
 /* A series gets its version before it runs, a single operation only once it is known to write (versioning.h). */
 static bool is_series(const struct request *leader) {
-    return leader->write.mode == WRITE_SHARED || request_has(leader, OPERATION_SCRIPT);
+    return leader->write.mode == WRITE_SHARED || leader->operation.kind == OPERATION_PROGRAM;
 }
 
 static enum step_outcome refuse(const char *error, struct result *ret_result) {
@@ -77,7 +77,7 @@ static bool needs_lost_writes(const struct shard *shard, const struct request *r
  * write nothing, so its nodes are counted after it has run (transactions/single_key.h). */
 static bool admit(struct shard *shard, struct request *request) {
     bool is_first_round = request->write.round == 0;
-    bool needs_nodes = is_first_round && !request_has(request, OPERATION_SCRIPT);
+    bool needs_nodes = is_first_round && request->operation.kind != OPERATION_PROGRAM;
     request->state = is_first_round ? REQUEST_APPLYING : REQUEST_COMMITTING;
     if (is_too_late(shard, request) || (needs_nodes && !participants_suffice_to_write(shard, request))) {
         request_fail(shard, request);
@@ -129,12 +129,12 @@ static struct apply_env env_of(struct shard *shard, const struct request *reques
     };
     if (operation->kind == OPERATION_RESTORE) {
         env.flushed_until = floor_of_key(&shard->floor, operation->key);
-    } else if (request_has(request, OPERATION_ON_TYPE)) {
-        bool writes = operation->kind != OPERATION_READ;
+    } else if (operation_is(&request->operation, TRAIT_COMMAND)) {
+        bool writes = !operation_is_read(operation);
         env.reply_bytes_max = shard->load.budget.reply_bytes;
         env.read_bytes_max = large_reads_decode_bytes(shard, operation, &request->origin);
         env.short_changes_max = writes && operation->context.size == 0 ? shard->options.long_write_elements : 0;
-        if (writes || request_has(request, OPERATION_WAITS)) {
+        if (writes || operation_is(&request->operation, TRAIT_SLEEPS)) {
             env.leased_count = item_leases_of(shard, operation->key, &env.leased);
         }
     }
@@ -145,7 +145,7 @@ static struct apply_env env_of(struct shard *shard, const struct request *reques
 static bool policy_allows(const struct shard *shard, const struct request *eviction) {
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, eviction->operation.key);
     return keyspace_is_cache(keyspace) &&
-           (!policy_is_volatile(keyspace->policy) || request_has(eviction, OPERATION_EXPIRY_SOME));
+           (!policy_is_volatile(keyspace->policy) || (eviction->operation.ttl_conditions & TTL_IF_SOME) != 0);
 }
 
 /* A second round has passed its conditions already, and a DEL that could not read has nothing to check them against. */
@@ -207,7 +207,7 @@ bool batch_apply_read(struct shard *shard, struct request *request, const struct
 /* Only a write that has read the key has anything to report about it. */
 static void keep_reply(struct shard *shard, struct request *request, const struct result *result) {
     bool has_read = request->write.mode != WRITE_UNREAD && request_reads_before_writing(request);
-    if (request->write.round == 0 && (has_read || request_has(request, OPERATION_ON_TYPE))) {
+    if (request->write.round == 0 && (has_read || operation_is(&request->operation, TRAIT_COMMAND))) {
         request->reply.outcome = result->outcome;
         request->reply.reason = result->reason;
         request_keep(shard, &request->reply.object, result->object);
@@ -359,7 +359,7 @@ static enum step_outcome apply_operation(struct shard *shard, struct batch *batc
 
 static enum step_outcome apply_request(struct shard *shard, struct batch *batch, struct request *request,
                                        struct result *ret_result) {
-    if (!request_has(request, OPERATION_SCRIPT)) {
+    if (request->operation.kind != OPERATION_PROGRAM) {
         return apply_operation(shard, batch, request, ret_result);
     }
     batch->arrivals = UINT32_MAX; /* a script may have pushed anything */
@@ -373,10 +373,11 @@ static enum step_outcome apply_request(struct shard *shard, struct batch *batch,
 
 static bool may_share(const struct request *request) {
     const struct operation *operation = &request->operation;
-    const uint32_t never =
-        OPERATION_GIVES_WAY | OPERATION_SCRIPT | OPERATION_HOLD | OPERATION_CONVERTS | OPERATION_UPKEEP;
-    return operation->kind != OPERATION_RESTORE && request_reads_before_writing(request) &&
-           !request_has(request, never) && operation->context.size == 0 && operation->value.size < LARGE_VALUE_BYTES;
+    const bool is_alone = operation_is(operation, TRAIT_TRANSACTION) || operation->kind == OPERATION_LOCK ||
+                          operation->kind == OPERATION_UPKEEP || operation->kind == OPERATION_RESTORE ||
+                          request_has(request, OPERATION_GIVES_WAY);
+    return !is_alone && request_reads_before_writing(request) && operation->context.size == 0 &&
+           operation->value.size < LARGE_VALUE_BYTES;
 }
 
 static bool may_use_read_of(const struct shard *shard, const struct request *leader, const struct request *follower) {
@@ -395,17 +396,17 @@ static struct request *next_follower(const struct shard *shard, const struct req
                                      const struct request *previous) {
     const struct key_lock *lock = key_lock_find(shard, leader->operation.key);
     struct request *next = lock != NULL ? key_lock_next_queued(lock, previous) : NULL;
-    bool is_script = request_has(leader, OPERATION_SCRIPT);
-    while (next != NULL && !is_script && next->operation.kind == OPERATION_READ) {
+    bool is_script = leader->operation.kind == OPERATION_PROGRAM;
+    while (next != NULL && !is_script && operation_is_read(&next->operation)) {
         next = key_lock_next_queued(lock, next);
     }
-    bool is_compatible = next != NULL && (is_script ? request_has(next, OPERATION_SCRIPT) : may_share(next));
+    bool is_compatible = next != NULL && (is_script ? next->operation.kind == OPERATION_PROGRAM : may_share(next));
     return is_compatible && may_use_read_of(shard, leader, next) ? next : NULL;
 }
 
 static void apply_followers(struct shard *shard, struct batch *batch) {
     struct request *leader = batch->leader;
-    bool is_timed = request_has(leader, OPERATION_SCRIPT);
+    bool is_timed = leader->operation.kind == OPERATION_PROGRAM;
     struct instant until = instant_after_ms(is_timed ? shard_clock(shard) : shard_now(shard), SCRIPT_FOLLOWERS_MS_MAX);
     struct request *follower = next_follower(shard, leader, NULL);
     for (uint32_t count = 0; follower != NULL && count < FOLLOWERS_MAX && batch->bytes < BATCH_BYTES_MAX; count++) {
@@ -478,8 +479,8 @@ static void run_series(struct shard *shard, struct batch *batch) {
 
 /* A plain SET of a string is spared the lookup of its database's flush timestamp. */
 static bool may_touch_part(const struct request *leader, const struct copy *copy) {
-    return copy->object.collection != NULL || is_series(leader) ||
-           request_has(leader, OPERATION_ON_TYPE | OPERATION_CONVERTS) || leader->operation.kind == OPERATION_RESTORE ||
+    return copy->object.collection != NULL || is_series(leader) || operation_is(&leader->operation, TRAIT_COMMAND) ||
+           leader->operation.kind == OPERATION_CONVERT || leader->operation.kind == OPERATION_RESTORE ||
            leader->write.reported.size > 0;
 }
 
@@ -497,7 +498,7 @@ static void run(struct shard *shard, struct request *leader, struct copy *copy) 
         batch.access = collections_access(shard, leader->partition, leader->operation.key);
         batch.draft.trees = &batch.access->env;
     }
-    bool has_scripts = request_has(leader, OPERATION_SCRIPT);
+    bool has_scripts = leader->operation.kind == OPERATION_PROGRAM;
     if (!is_series(leader)) {
         run_single(shard, &batch);
     } else if (assign_version(shard, &batch, NULL)) {
@@ -518,7 +519,7 @@ void batch_after_read(struct shard *shard, struct request *request, struct copy 
     }
     /* A command on a string is admitted only once it has something to write. A SET NX of an existing key is thus
      * answered with R nodes, even if W are not reachable. */
-    bool is_admitted_later = !is_series(request) && !request_has(request, OPERATION_ON_TYPE);
+    bool is_admitted_later = !is_series(request) && !operation_is(&request->operation, TRAIT_COMMAND);
     if (is_admitted_later || admit(shard, request)) {
         run(shard, request, copy);
     }
@@ -529,7 +530,7 @@ void batch_after_read(struct shard *shard, struct request *request, struct copy 
 /* Whether the write depends on a read whose result may no longer be in this node's copy. */
 static bool must_read_again(const struct shard *shard, const struct request *request, const struct copy *copy) {
     bool is_expire = request->operation.kind == OPERATION_EXPIRE;
-    bool is_on_string = !is_series(request) && !request_has(request, OPERATION_ON_TYPE);
+    bool is_on_string = !is_series(request) && !operation_is(&request->operation, TRAIT_COMMAND);
     bool is_unread_delete = is_on_string && request->write.mode == WRITE_UNREAD;
     if (!request_reads_before_writing(request) || is_unread_delete || (request->write.round > 0 && !is_expire)) {
         return false;
@@ -561,8 +562,8 @@ static void run_on_loaded(struct shard *shard, struct request *request, struct c
 
 /* The first round of a plain SET needs the versions of the old values, but not their bytes. */
 static bool needs_only_versions(const struct request *request) {
-    return request->operation.kind == OPERATION_PUT && request->write.round == 0 &&
-           request_has(request, OPERATION_PLAIN) && !request_has(request, OPERATION_READS | OPERATION_GIVES_WAY);
+    return request->write.round == 0 && request_has(request, OPERATION_PLAIN) &&
+           !request_reads_before_writing(request) && !request_has(request, OPERATION_GIVES_WAY);
 }
 
 static enum storage_status load_copy(struct shard *shard, const struct request *request, struct copy *ret_copy) {

@@ -108,7 +108,7 @@ static void trace_write(struct shard *shard, const struct request *request, cons
 
 static void trace_writes(struct shard *shard, const struct request *request, const struct logged_write *whole,
                          const struct write_log *log) {
-    if (log->writes == NULL && request->operation.kind == OPERATION_PUT && shard_traces_keys(shard)) {
+    if (log->writes == NULL && operation_is(&request->operation, TRAIT_WRITES_VALUE) && shard_traces_keys(shard)) {
         trace_write(shard, request, whole);
     }
     for (uint32_t i = 0; i < log->count; i++) {

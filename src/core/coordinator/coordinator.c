@@ -9,6 +9,7 @@
 #include "coordinator/long_locks.h"
 #include "coordinator/long_writes.h"
 #include "coordinator/merge_write.h"
+#include "coordinator/node_reads.h"
 #include "coordinator/optimistic.h"
 #include "coordinator/read.h"
 #include "coordinator/read_batch.h"
@@ -64,8 +65,8 @@ void coordinator_release(struct shard *shard) {
 
 void coordinator_begin(struct shard *shard, const struct operation *operation, const struct origin *origin,
                        struct partition partition) {
-    if ((operation->flags & OPERATION_ON_KEYS) != 0) {
-        shard->up.transact(shard, operation, origin);
+    if (operation_transaction(operation).on_keys) {
+        shard->up.serve(shard, operation, origin);
         return;
     }
     if (operation->kind == OPERATION_MERGE) {
@@ -75,9 +76,8 @@ void coordinator_begin(struct shard *shard, const struct operation *operation, c
     /* A transaction that has other locks must not wait for a handover, which may be waiting for those locks. */
     struct list *handover = handover_queue(shard, operation, partition);
     struct key_lock *lock = key_lock_blocking(shard, operation);
-    if ((operation->flags & OPERATION_HOLD) != 0 &&
-        ((handover != NULL && operation->offset == 0) ||
-         (lock != NULL && !key_lock_admits_transaction(shard, lock, operation)))) {
+    if (operation->kind == OPERATION_LOCK && ((handover != NULL && !operation->lock.may_wait) ||
+                                              (lock != NULL && !key_lock_admits_transaction(shard, lock, operation)))) {
         origin_answer_outcome(shard, origin, OUTCOME_UNCHANGED, "");
         return;
     }
@@ -98,16 +98,15 @@ void coordinator_write_upkeep(struct shard *shard, struct partition partition, s
     const struct key_lock *lock = key_lock_find(shard, key);
     const struct request *queued = NULL;
     while (lock != NULL && (queued = key_lock_next_queued(lock, queued)) != NULL) {
-        if (request_has(queued, OPERATION_UPKEEP)) {
+        if (queued->operation.kind == OPERATION_UPKEEP) {
             return;
         }
     }
     const uint8_t read_quorum = reclaims_until.ms != 0 ? (uint8_t)ring_replica_count(shard->ring) : 0;
-    const struct operation operation = {.kind = OPERATION_PUT,
-                                        .flags = OPERATION_UPKEEP,
+    const struct operation operation = {.kind = OPERATION_UPKEEP,
                                         .read_quorum = read_quorum,
                                         .primary_read_quorum = read_quorum,
-                                        .expires_at_ms = reclaims_until.ms,
+                                        .upkeep.reclaims_until_ms = reclaims_until.ms,
                                         .key = key,
                                         .deadline_ms = shard->options.deadline_ms};
     if (ring_is_owner(shard->ring, partition, shard->self) && router_may_stamp(shard)) {
@@ -115,8 +114,8 @@ void coordinator_write_upkeep(struct shard *shard, struct partition partition, s
     }
 }
 
-static void report_clock(struct shard *shard, const struct operation *operation, const struct origin *origin) {
-    bool has_passed = clock_bound_pass(shard, (struct hybrid_time){(uint64_t)operation->addend});
+void coordinator_read_clock(struct shard *shard, const struct operation *operation, const struct origin *origin) {
+    bool has_passed = clock_bound_pass(shard, (struct hybrid_time){operation->clock.must_pass});
     uint64_t time = htole64(shard_time(shard).value);
     struct result result = {.outcome = has_passed ? OUTCOME_DONE : OUTCOME_UNCHANGED,
                             .object = view_of(&time, sizeof(time))};
@@ -127,10 +126,6 @@ void coordinator_inspect(struct shard *shard, const struct operation *operation,
                          struct partition partition) {
     struct copy copy;
     struct result result = {.outcome = OUTCOME_DONE};
-    if ((operation->flags & OPERATION_ON_CLOCK) != 0) {
-        report_clock(shard, operation, origin);
-        return;
-    }
     switch (replica_load(shard, partition, operation->key, &copy)) {
     case STORAGE_FOUND:
         result.object = copy.record.object_bytes;
@@ -147,6 +142,15 @@ void coordinator_inspect(struct shard *shard, const struct operation *operation,
         break;
     }
     origin_answer(shard, origin, &result);
+}
+
+void coordinator_begin_inspection(struct shard *shard, const struct operation *operation, const struct origin *origin) {
+    if (operation->inspect.cell_bytes > 0) {
+        node_reads_answer(shard, operation, origin);
+    } else {
+        request_inspect(shard,
+                        request_new(shard, operation, origin, ring_partition_of_key(shard->ring, operation->key)));
+    }
 }
 
 /* ---- events ---- */
@@ -262,7 +266,7 @@ void coordinator_peer_lost(struct shard *shard, struct member_index member) {
 
 static bool is_behind_large_value(const struct shard *shard, const struct request *request) {
     const struct request *holder = key_lock_holder(shard, request->operation.key);
-    return holder != NULL && !request_has(holder, OPERATION_HOLD) &&
+    return holder != NULL && holder->operation.kind != OPERATION_LOCK &&
            (key_lock_holder_is_idle(holder) || holder->large_bytes > 0);
 }
 
@@ -310,12 +314,13 @@ static bool may_outlive_deadline(struct shard *shard, const struct request *requ
     case REQUEST_DEFERRED:
         return true;
     case REQUEST_READING: /* a lock's deadline is that of its transaction, which could not use it any more */
-        return !request_has(request, OPERATION_HOLD) && phase_makes_progress(shard, request, since_ms);
+        return request->operation.kind != OPERATION_LOCK && phase_makes_progress(shard, request, since_ms);
     case REQUEST_PROPOSED:
     case REQUEST_COMMITTING:
         return phase_makes_progress(shard, request, since_ms);
     case REQUEST_APPLYING: /* a command on many elements may need thousands of tree nodes from the disk */
-        return request->wait == WAIT_DISK && request_has(request, OPERATION_ON_TYPE | OPERATION_SCRIPT) &&
+        return request->wait == WAIT_DISK &&
+               (operation_is(&request->operation, TRAIT_COMMAND) || request->operation.kind == OPERATION_PROGRAM) &&
                request_is_local(request) && progress_disk_reads(shard, deadline_ms);
     case REQUEST_LOCKING:
     case REQUEST_LOCKED:

@@ -110,7 +110,7 @@ static bool forward(struct shard *shard, struct delegation *delegation, struct r
         return false;
     }
     /* Upkeep is this replica's own work. It would keep the lock while it waits, and the catch-up queues it again. */
-    if (request_has(request, OPERATION_UPKEEP)) {
+    if (request->operation.kind == OPERATION_UPKEEP) {
         request_leave(shard, request);
         return true;
     }
@@ -120,10 +120,10 @@ static bool forward(struct shard *shard, struct delegation *delegation, struct r
     operation.stamp_ms = request_left_ms(shard, request, operation.stamp_ms);
     /* A session's id names a blocked client only within its node, but the delegate sees them all come from this one. */
     const struct lane *lane = request->origin.source.lane;
-    if (request_has(request, OPERATION_WAITS) && lane != NULL) {
-        operation.addend ^= (int64_t)(lane->peer->member.value + 1) << SESSION_ID_BITS;
+    if (operation_is(&request->operation, TRAIT_SLEEPS) && lane != NULL) {
+        operation.wait_for_item.waiter ^= (int64_t)(lane->peer->member.value + 1) << SESSION_ID_BITS;
     }
-    delegation->needs_barrier |= operation.kind != OPERATION_READ || request_has(request, OPERATION_WAITS);
+    delegation->needs_barrier |= !operation_is_read(&operation) || operation_is(&request->operation, TRAIT_SLEEPS);
     router_forward_to(shard, &operation, &request->origin, request->partition, delegation->delegate);
     request_leave(shard, request);
     return true;
@@ -155,12 +155,11 @@ bool delegation_begin(struct shard *shard, struct request *request, struct membe
 /* As the oldest of all transactions, it makes the others release their locks instead of waiting behind it. */
 static struct operation barrier_of(struct view key, uint32_t deadline_ms) {
     return (struct operation){
-        .kind = OPERATION_PUT,
-        .flags = OPERATION_HOLD | OPERATION_DELEGATED,
+        .kind = OPERATION_LOCK,
+        .flags = OPERATION_DELEGATED,
         .key = key,
         .deadline_ms = deadline_ms,
-        .addend = INT64_MIN,
-        .offset = 1,
+        .lock = {.age = INT64_MIN, .may_wait = true},
     };
 }
 
@@ -193,7 +192,7 @@ bool delegation_intercepts(struct shard *shard, struct request *request) {
     if (!may_forward(request)) {
         return false;
     }
-    if (delegation == NULL && request_has(request, OPERATION_HOLD)) {
+    if (delegation == NULL && request->operation.kind == OPERATION_LOCK) {
         const struct delegation *neighbour = find_lagging(shard, request->partition);
         delegation = neighbour != NULL ? add(shard, request, neighbour->delegate) : NULL;
     }

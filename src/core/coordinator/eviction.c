@@ -38,7 +38,8 @@ bool eviction_delete(struct shard *shard, struct cache_entry *entry) {
     const struct view key = arena_copy(&shard->scratch, view_of(entry->key, entry->key_bytes));
     bool needs_ttl = policy_is_volatile(shard->cache_index->budgets[entry->keyspace].policy);
     const struct operation operation = {.kind = OPERATION_PUT,
-                                        .flags = OPERATION_EVICTS | (needs_ttl ? OPERATION_EXPIRY_SOME : 0),
+                                        .flags = OPERATION_EVICTS,
+                                        .ttl_conditions = needs_ttl ? TTL_IF_SOME : 0,
                                         .deadline_ms = shard->options.deadline_ms,
                                         .key = key};
     if (shard->eviction->has_failure) {

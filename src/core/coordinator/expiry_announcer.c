@@ -215,8 +215,8 @@ static bool end_check(struct shard *shard, struct expiry_entry *entry, enum outc
     const struct partition partition = entry->partition;
     const uint64_t at_ms = expiry_position_ms(entry->earliest.due.ns);
     const struct request *holder = key_lock_holder(shard, expiry_entry_key(entry));
-    bool may_be_renewed =
-        holder != NULL && request_has(holder, OPERATION_HOLD) && shard_wall(shard).ms < at_ms + TRANSACTION_WAIT_MS;
+    bool may_be_renewed = holder != NULL && holder->operation.kind == OPERATION_LOCK &&
+                          shard_wall(shard).ms < at_ms + TRANSACTION_WAIT_MS;
     const bool is_announcer = state_of(shard, partition)->is_announcer;
     if (is_announcer && outcome == OUTCOME_DONE && !may_be_renewed) {
         const enum storage_status status = expiry_queue_confirm(shard, entry, object);

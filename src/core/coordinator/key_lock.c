@@ -54,7 +54,7 @@ bool key_lock_lets_reads_pass(const struct request *holder) {
 /* A transaction writes nothing until it commits, so a read need not wait for it. The read may even be that
  * transaction's own. A client that is about to block must wait, or it could miss the transaction's push. */
 static bool passes_transactions(const struct operation *operation) {
-    return operation->kind == OPERATION_READ && (operation->flags & OPERATION_WAITS) == 0;
+    return operation_is_read(operation) && !operation_is(operation, TRAIT_SLEEPS);
 }
 
 /* A read also passes a write that has not begun. A client that must see that write waits for its reply first. */
@@ -66,13 +66,13 @@ struct key_lock *key_lock_blocking(const struct shard *shard, const struct opera
     }
     bool passes = key_lock_lets_reads_pass(holder) || holder->state == REQUEST_BARRIER
                       ? passes_transactions(operation) || MUTANT(HOLD_ENDS_EARLY)
-                      : operation->kind == OPERATION_READ && key_lock_holder_is_idle(holder);
+                      : operation_is_read(operation) && key_lock_holder_is_idle(holder);
     return passes ? NULL : lock;
 }
 
-/* The `addend` of an OPERATION_HOLD is its transaction's start time. */
 static bool is_older_transaction(const struct request *request, const struct operation *than) {
-    return request != NULL && request_has(request, OPERATION_HOLD) && request->operation.addend <= than->addend;
+    return request != NULL && request->operation.kind == OPERATION_LOCK &&
+           request->operation.lock.age <= than->lock.age;
 }
 
 /* This is wait-die (Rosenkrantz, Stearns and Lewis, 1978): a transaction that holds locks waits only for younger ones.
@@ -84,7 +84,7 @@ bool key_lock_admits_transaction(const struct shard *shard, const struct key_loc
          queued = key_lock_next_queued(lock, queued)) {
         meets_older = is_older_transaction(queued, operation);
     }
-    return !meets_older || operation->offset != 0;
+    return !meets_older || operation->lock.may_wait;
 }
 
 struct request *key_lock_next_queued(const struct key_lock *lock, const struct request *previous) {

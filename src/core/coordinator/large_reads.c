@@ -10,7 +10,7 @@ static alarm_handler on_memory_poll;
 
 bool large_reads_may_postpone(const struct shard *shard, const struct operation *operation,
                               const struct origin *origin) {
-    return operation->kind == OPERATION_READ && (operation->flags & OPERATION_WAITS) == 0 &&
+    return operation_is_read(operation) && !operation_is(operation, TRAIT_SLEEPS) &&
            shard->load.budget.shared != NULL &&
            (origin->kind == ORIGIN_CLIENT ? origin->client->memory != NULL : origin->may_postpone);
 }

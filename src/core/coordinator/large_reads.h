@@ -6,11 +6,7 @@
 
 #include "shared/origin.h"
 
-enum {
-    PROTOCOL_WITH_POSTPONED_READS = 11,
-    /* Only in a message: the operation may be answered with large_reads_postponement(). */
-    OPERATION_MAY_POSTPONE = OPERATION_SETS_FLOOR,
-};
+enum { PROTOCOL_WITH_POSTPONED_READS = 11 };
 
 bool large_reads_may_postpone(const struct shard *shard, const struct operation *operation,
                               const struct origin *origin);

@@ -5,8 +5,7 @@
 /* Delegated operations must keep their order. */
 bool large_writes_may_postpone(const struct shard *shard, const struct operation *operation,
                                const struct origin *origin) {
-    const bool reads_key = operation->kind == OPERATION_EXPIRE ||
-                           (operation->kind == OPERATION_PUT && (operation->flags & OPERATION_READS) != 0);
+    const bool reads_key = operation->kind != OPERATION_RESTORE && operation_reads_first(operation);
     if (!reads_key || (operation->flags & OPERATION_DELEGATED) != 0 || shard->load.budget.shared == NULL) {
         return false;
     }

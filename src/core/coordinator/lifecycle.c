@@ -27,7 +27,7 @@ static uint32_t waited_us(const struct shard *shard, const struct request *reque
 }
 
 static bool skips_key_lock(const struct shard *shard, const struct request *request) {
-    return (MUTANT(KEY_UNHELD) && request_has(request, OPERATION_HOLD)) ||
+    return (MUTANT(KEY_UNHELD) && request->operation.kind == OPERATION_LOCK) ||
            (MUTANT(HOLD_ENDS_EARLY) && key_lock_holder(shard, request->operation.key) != NULL);
 }
 
@@ -36,7 +36,7 @@ static void start(struct shard *shard, struct request *request) {
     if (shard->up.intercept_start(shard, request)) {
         return;
     }
-    if (request->operation.kind == OPERATION_READ) {
+    if (operation_is_read(&request->operation)) {
         read_begin(shard, request);
         return;
     }
@@ -47,7 +47,7 @@ static void start(struct shard *shard, struct request *request) {
     if (!request->holds_key && !skips_key_lock(shard, request)) {
         key_lock_acquire(shard, request);
     }
-    if (MUTANT(ELEMENTS_UNREAD) && request_has(request, OPERATION_ON_TYPE)) {
+    if (MUTANT(ELEMENTS_UNREAD) && operation_is(&request->operation, TRAIT_COMMAND)) {
         batch_begin(shard, request);
     } else if (optimistic_suits_request(shard, request)) {
         request->write.mode = WRITE_OPTIMISTIC;
@@ -73,7 +73,7 @@ static void await_next_step(struct shard *shard) {
 
 /* A write locks its key while it is postponed, so that later requests for the key stay behind it. */
 static void postpone(struct shard *shard, struct request *request, enum request_state state, struct list *list) {
-    if (request->operation.kind != OPERATION_READ) {
+    if (!operation_is_read(&request->operation)) {
         key_lock_acquire(shard, request);
     }
     request->state = state;
@@ -82,7 +82,7 @@ static void postpone(struct shard *shard, struct request *request, enum request_
 
 void request_enter(struct shard *shard, struct request *request) {
     struct coordinator *coordinator = shard->coordinator;
-    bool is_large = request->operation.kind != OPERATION_READ && request->operation.value.size >= LARGE_VALUE_BYTES;
+    bool is_large = !operation_is_read(&request->operation) && request->operation.value.size >= LARGE_VALUE_BYTES;
     if (is_large && (!list_empty(&coordinator->throttled) || !has_room_for_large(coordinator, request))) {
         postpone(shard, request, REQUEST_THROTTLED, &coordinator->throttled);
     } else if (is_large) {
@@ -339,7 +339,7 @@ void request_succeed(struct shard *shard, struct request *request) {
 void request_fail(struct shard *shard, struct request *request) {
     if (request->write.round > 0) {
         request_finish_with(shard, request, MUTANT(INDOUBT_IS_FAILED) ? OUTCOME_NOREPLICAS : OUTCOME_INDOUBT, "");
-    } else if (request->operation.kind == OPERATION_READ || request->state == REQUEST_READING) {
+    } else if (operation_is_read(&request->operation) || request->state == REQUEST_READING) {
         request_finish_with(shard, request, OUTCOME_NOQUORUM, "");
     } else {
         request_finish_with(shard, request, OUTCOME_NOREPLICAS, "");

@@ -100,7 +100,8 @@ void lifetimes_resume_long_write(struct shard *shard, struct request *request, c
 bool lifetimes_begin_second_round(struct shard *shard, struct request *request, const struct copy *copy) {
     const struct object *object = &copy->object;
     struct context siblings;
-    request->lifetime.was_evicted = request->lifetime.is_unpinned && request->operation.kind == OPERATION_PUT &&
+    request->lifetime.was_evicted = request->lifetime.is_unpinned &&
+                                    operation_is(&request->operation, TRAIT_WRITES_VALUE) &&
                                     !context_contains(&object->context, request->write.dot);
     if (!request->lifetime.was_evicted) {
         return true;

@@ -158,7 +158,7 @@ struct request *locks_find(const struct shard *shard, uint64_t id, struct view k
 /* A node that has forwarded a write reports it as in doubt at its deadline, so the answer must leave before that. */
 static bool is_about_to_time_out(const struct shard *shard, const struct request *queued) {
     enum { MARGIN_MS = 300 };
-    return !request_has(queued, OPERATION_WAITS) &&
+    return !operation_is(&queued->operation, TRAIT_SLEEPS) &&
            request_left_ms(shard, queued, queued->operation.deadline_ms) < MARGIN_MS;
 }
 
@@ -167,7 +167,8 @@ static bool is_about_to_time_out(const struct shard *shard, const struct request
 static bool may_wait_longer(const struct request *queued) {
     bool is_of_client = queued->origin.kind == ORIGIN_CLIENT || queued->origin.kind == ORIGIN_MESSAGE ||
                         origin_has(&queued->origin, REQUESTER_SERVES_CLIENT);
-    return is_of_client && request_is_local(queued) && !request_has(queued, OPERATION_WAITS | OPERATION_HOLD);
+    return is_of_client && request_is_local(queued) && !operation_is(&queued->operation, TRAIT_SLEEPS) &&
+           queued->operation.kind != OPERATION_LOCK;
 }
 
 /* A request that ends may end others, so this collects their ids first. */

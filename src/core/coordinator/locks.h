@@ -1,4 +1,4 @@
-/* Keys that are locked for a transaction, at their coordinator. OPERATION_HOLD takes the key's lock and reads the key,
+/* Keys that are locked for a transaction, at their coordinator. OPERATION_LOCK takes the key's lock and reads the key,
  * like any conditional write. It is then answered with the object, but the request lives on and keeps the lock:
  *
  *     READING --> LOCKING --answered--> LOCKED --OPERATION_SETTLE with changes--> APPLYING (atomic_batch.h)
@@ -20,7 +20,7 @@
 /* Roughly the memory that a locked key needs besides its object. */
 enum { LOCK_OVERHEAD_BYTES = 2048 };
 
-/* Answers an OPERATION_HOLD whose read has ended with this copy. The request keeps its answer in reply.object. */
+/* Answers an OPERATION_LOCK whose read has ended with this copy. The request keeps its answer in reply.object. */
 void locks_grant(struct shard *shard, struct request *request, const struct copy *copy);
 /* The request with that id if it has locked that key, or NULL. */
 struct request *locks_find(const struct shard *shard, uint64_t id, struct view key);

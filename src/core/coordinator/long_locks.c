@@ -29,7 +29,7 @@ bool long_locks_renew(struct shard *shard, struct view ids, uint32_t lease_ms) {
 }
 
 bool long_locks_outlast_deadline(struct shard *shard, struct request *request) {
-    struct instant end = instant_after_ms(request->lock.since, (uint32_t)request->operation.expires_at_ms);
+    struct instant end = instant_after_ms(request->lock.since, request->operation.lock.lease_ms);
     if (!belongs_to_transaction(request)) {
         return false;
     }
@@ -43,13 +43,14 @@ bool long_locks_outlast_deadline(struct shard *shard, struct request *request) {
 }
 
 static bool waits_in_vain(const struct shard *shard, const struct request *request) {
-    if (request->state != REQUEST_QUEUED || request_has(request, OPERATION_WAITS) ||
+    if (request->state != REQUEST_QUEUED || operation_is(&request->operation, TRAIT_SLEEPS) ||
         request_left_ms(shard, request, request->operation.deadline_ms) >= ANSWER_MARGIN_MS) {
         return false;
     }
     const struct request *holder = key_lock_holder(shard, request->operation.key);
     return holder != NULL && holder->state == REQUEST_LOCKED &&
-           (holder->lock.was_renewed || holder->operation.expires_at_ms != 0);
+           (holder->lock.was_renewed ||
+            (holder->operation.kind == OPERATION_LOCK && holder->operation.lock.lease_ms != 0));
 }
 
 /* A request that ends may end others, so this collects their ids first. */

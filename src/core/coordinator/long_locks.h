@@ -1,5 +1,5 @@
 /* The locks of a long transaction (transactions/lock_leases.h) outlast the deadlines of their requests. Such a lock has
- * a lease, which comes with its OPERATION_HOLD or with a later renewal.
+ * a lease, which comes with its OPERATION_LOCK or with a later renewal.
  *
  * A request that waits behind it is answered BUSY shortly before its own deadline. A node that has forwarded that
  * request thus learns that nothing was written. */

@@ -50,7 +50,7 @@ static void write_delta(struct shard *shard, struct request *request, const stru
         return;
     }
     const struct view key = arena_copy(&shard->scratch, request->operation.key);
-    const struct hybrid_time locked_at = {(uint64_t)request->operation.addend};
+    const struct hybrid_time locked_at = {request->operation.merge.locked_at};
     request_trace(shard, request, (struct trace_record){.kind = TRACE_REDO_MERGE, .object = delta});
     replica_trace_stored(shard, key, &merged, false);
     request->write.arrivals = UINT32_MAX;
@@ -83,7 +83,7 @@ void merge_write_begin(struct shard *shard, struct request *request) {
     } else if (!floor_leaves(shard, request->operation.key, &sent, &delta)) {
         /* The delta counts as written, and as removed by the flush. */
         request_trace(shard, request, (struct trace_record){.kind = TRACE_REDO_MERGE, .object = &sent});
-        unlock(shard, request->operation.key, (struct hybrid_time){(uint64_t)request->operation.addend});
+        unlock(shard, request->operation.key, (struct hybrid_time){request->operation.merge.locked_at});
         request_finish_with(shard, request, OUTCOME_DONE, "");
     } else if (label_refuses(shard, label, is_hint) || !label_is_learnt(shard) ||
                !participants_suffice_to_write(shard, request)) {

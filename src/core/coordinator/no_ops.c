@@ -4,7 +4,7 @@
 #include "types/type_call.h"
 
 static bool is_on_type(const struct operation *operation) {
-    return (operation->flags & OPERATION_ON_TYPE) != 0;
+    return operation_is(operation, TRAIT_COMMAND);
 }
 
 bool operation_is_pop(const struct operation *operation) {

@@ -86,7 +86,8 @@ static void answer_with_cells(struct shard *shard, const struct operation *opera
     }
     struct update cells = update_of(set);
     (void)update_add_cells(&cells, set, ALL_KEYS,
-                           operation->offset < ANSWER_BYTES_MAX ? operation->offset : ANSWER_BYTES_MAX);
+                           operation->inspect.cell_bytes < ANSWER_BYTES_MAX ? operation->inspect.cell_bytes
+                                                                            : ANSWER_BYTES_MAX);
     if (part_is_complete(set, &access->env)) {
         struct view bytes = part_of_update(&copy.object, &cells, &shard->scratch).collection->bytes;
         origin_answer(shard, origin,
@@ -99,9 +100,9 @@ static void answer_with_cells(struct shard *shard, const struct operation *opera
 }
 
 void node_reads_answer(struct shard *shard, const struct operation *operation, const struct origin *origin) {
-    if ((operation->flags & OPERATION_OF_NODES) != 0) {
+    if (operation->kind == OPERATION_READ_NODES) {
         answer_with_nodes(shard, operation, origin);
-    } else if ((operation->flags & OPERATION_IN_STEPS) == 0) {
+    } else if (operation->kind == OPERATION_INSPECT) {
         answer_with_cells(shard, operation, origin);
     } else if (!transfer_steps_answer(shard, operation, origin)) {
         park(shard, operation, origin);

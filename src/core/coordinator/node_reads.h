@@ -4,7 +4,7 @@
  * A long answer leaves out the later nodes. A request without ids says that the nodes did not fit together. If the
  * header has not changed, that means damage, and the replica looks for it.
  *
- * GRAMME.EXPLAIN reads nodes too. Its OPERATION_INSPECT asks for `offset` bytes of a collection part's first cells,
+ * GRAMME.EXPLAIN reads nodes too. Its OPERATION_INSPECT asks for some bytes of a collection part's first cells,
  * which the result's `context` carries as an update (orset/update.h). Older releases ignore `offset`.
  *
  * The steps of a transfer (transfer_steps.h) come this way too, because they wait for the disk in the same way. */
@@ -12,10 +12,6 @@
 #define GRAMME_CORE_COORDINATOR_NODE_READS_H
 
 #include "shared/shard_state.h"
-
-static inline bool node_reads_are_needed(const struct operation *inspect) {
-    return (inspect->flags & (OPERATION_OF_NODES | OPERATION_IN_STEPS)) != 0 || inspect->offset > 0;
-}
 
 void node_reads_answer(struct shard *shard, const struct operation *operation, const struct origin *origin);
 

@@ -9,8 +9,7 @@
 
 /* The root alone answers GET, EXISTS, TYPE and TTL. */
 static bool needs_only_record(const struct request *request) {
-    return request->operation.kind == OPERATION_READ && request->operation.value.size == 0 &&
-           !request_has(request, OPERATION_ON_TYPE | OPERATION_WHOLE);
+    return request->operation.kind == OPERATION_READ && request->operation.value.size == 0;
 }
 
 static struct operation remaining_operation(const struct shard *shard, const struct request *request) {

@@ -9,7 +9,7 @@ static bool has(const struct operation *operation, uint32_t flags) {
 /* GETSET, GETDEL, GETEX and SET with GET count as reads. */
 static bool reports_miss(const struct operation *operation) {
     return operation->event == KEY_EVENT_KEYMISS ||
-           (has(operation, OPERATION_RETURN_OLD) && !has(operation, OPERATION_ADD | OPERATION_SPLICE | OPERATION_EDIT));
+           (has(operation, OPERATION_RETURN_OLD) && !operation_changes_string(operation));
 }
 
 /* Redis deletes the destination of these commands first, so it is a new key even if it existed. */
@@ -25,11 +25,11 @@ static enum key_event deletion_event(const struct operation *operation) {
 }
 
 static void add_string_events(struct key_events *events, const struct operation *operation) {
-    if (has(operation, OPERATION_ADD)) {
+    if (operation->kind == OPERATION_INCREMENT) {
         key_events_add(events, KEY_EVENT_INCRBY);
-    } else if (has(operation, OPERATION_SPLICE)) {
-        key_events_add(events, operation->offset == OPERATION_AT_END ? KEY_EVENT_APPEND : KEY_EVENT_SETRANGE);
-    } else if (has(operation, OPERATION_EDIT)) {
+    } else if (operation->kind == OPERATION_SPLICE) {
+        key_events_add(events, operation->splice.offset == OPERATION_AT_END ? KEY_EVENT_APPEND : KEY_EVENT_SETRANGE);
+    } else if (operation->kind == OPERATION_EDIT) {
         key_events_add(events, edit_event(operation->value));
     } else {
         key_events_add(events, KEY_EVENT_SET);
@@ -82,7 +82,7 @@ struct key_events operation_events(const struct object *object, const struct ope
         if (existed || !operation_evicts(operation)) {
             key_events_add(&events, deletion_event(operation));
         }
-    } else if (writes_data(effect, now) || (has(operation, OPERATION_EDIT) && edit_is_merge(operation->value))) {
+    } else if (writes_data(effect, now) || (operation->kind == OPERATION_EDIT && edit_is_merge(operation->value))) {
         add_write_events(&events, operation, effect, existed);
     } else if (!existed && effect->events.count > 0) {
         key_events_add(&events, KEY_EVENT_NEW); /* an HSETEX with a past time creates the key and deletes it */

@@ -14,8 +14,8 @@ enum { HEDGE_DELAY_MS = 20 };
 bool optimistic_suits_request(const struct shard *shard, const struct request *request) {
     const struct operation *operation = &request->operation;
     const struct quorum *quorum = &request->quorum;
-    if (operation->kind != OPERATION_PUT || !request_has(request, OPERATION_ON_TYPE) || operation->context.size > 0 ||
-        request->was_queued || request->large_bytes > 0) {
+    if (operation->kind != OPERATION_UPDATE || operation->context.size > 0 || request->was_queued ||
+        request->large_bytes > 0) {
         return false;
     }
     if (quorum->read_quorum != 2 || quorum->placements[PLACEMENT_OTHER].replica_count > 0 ||

@@ -55,7 +55,7 @@ static bool is_sloppy(const struct placement_quorum *placement) {
 
 static bool may_use_fallbacks(const struct request *request) {
     const struct quorum *quorum = &request->quorum;
-    if (request->operation.kind == OPERATION_READ) {
+    if (operation_is_read(&request->operation)) {
         return quorum->primary_read_quorum < quorum->read_quorum;
     }
     return is_sloppy(&quorum->placements[PLACEMENT_READ]) || is_sloppy(&quorum->placements[PLACEMENT_OTHER]);

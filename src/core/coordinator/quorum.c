@@ -21,10 +21,10 @@ void quorum_set_sizes(struct quorum *quorum, const struct operation *operation, 
         placement->primary_write_quorum = least(primary_write_quorum, placement->write_quorum);
     }
     /* A blocked client has just read at R and will do so again when it wakes. Only writes to this replica wake it. */
-    uint8_t read_quorum = (operation->flags & OPERATION_WAITS) != 0 ? 1 : operation->read_quorum;
+    uint8_t read_quorum = operation_is(operation, TRAIT_SLEEPS) ? 1 : operation->read_quorum;
     quorum->read_quorum = least(read_quorum != 0 ? read_quorum : keyspace->read_quorum, read_replicas);
     /* Like a plain SET, a transaction of SETs must hear of every acknowledged write, which takes N-W+1 replicas. */
-    if ((operation->flags & OPERATION_MAY_SKIP_READ) != 0 && operation->kind == OPERATION_PUT) {
+    if ((operation->flags & OPERATION_MAY_SKIP_READ) != 0) {
         uint32_t overlapping = read_replicas + 1 - quorum->placements[PLACEMENT_READ].write_quorum;
         quorum->read_quorum = least(greatest(quorum->read_quorum, overlapping), read_replicas);
     }

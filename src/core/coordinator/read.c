@@ -190,23 +190,23 @@ static void note_sole_holder(const struct shard *shard, struct request *request)
 
 /* ---- what follows the phase ---- */
 
-/* An OPERATION_WAITS runs a command that replies 0 if the client has nothing to take. The client then sleeps. One that
- * has no time to sleep is leaving, and passes its turn on to the next blocked client. */
+/* An OPERATION_WAIT_FOR_ITEM runs a command that replies 0 if the client has nothing to take. The client then sleeps.
+ * One that has no time to sleep is leaving, and passes its turn on to the next blocked client. */
 static void finish_wait(struct shard *shard, struct request *request, const struct result *result) {
     const struct operation *operation = &request->operation;
     bool has_items =
         !view_equal(result->object, VIEW(":0\r\n")) && !view_starts_with(result->object, VIEW("-" TYPE_WRONG));
-    if (operation->offset > 0 && !has_items) {
+    if (operation->wait_for_item.timeout_ms > 0 && !has_items) {
         waits_begin(shard, operation, &request->origin);
         request_leave(shard, request);
         return;
     }
-    if (operation->offset > 0) {
+    if (operation->wait_for_item.timeout_ms > 0) {
         request_finish(shard, request, result);
         return;
     }
     struct view key = arena_copy(&shard->scratch, operation->key);
-    held_replies_mover_done(shard, key, operation->addend, &request->origin);
+    held_replies_mover_done(shard, key, operation->wait_for_item.waiter, &request->origin);
     request_finish(shard, request, result);
     if (has_items) {
         waits_wake(shard, key, 1);
@@ -215,8 +215,8 @@ static void finish_wait(struct shard *shard, struct request *request, const stru
 
 static void answer_read(struct shard *shard, struct request *request, const struct copy *copy) {
     struct result result = {.outcome = OUTCOME_DONE, .object = copy->record.object_bytes};
-    bool runs_command = request_has(request, OPERATION_ON_TYPE);
-    bool expands = request_has(request, OPERATION_WHOLE) && copy->object.collection != NULL;
+    bool runs_command = operation_is(&request->operation, TRAIT_COMMAND);
+    bool expands = request->operation.kind == OPERATION_READ_WHOLE && copy->object.collection != NULL;
     bool reads_field = field_read_applies(&request->operation, &copy->object);
     if ((runs_command || expands || reads_field) && !batch_apply_read(shard, request, copy, &result)) {
         return;
@@ -231,7 +231,7 @@ static void answer_read(struct shard *shard, struct request *request, const stru
         request_events_keep_miss(shard, request, copy->record.object_bytes);
     }
     shard->coordinator->reads += result.outcome == OUTCOME_DONE ? 1 : 0;
-    if (runs_command && result.outcome == OUTCOME_DONE && request_has(request, OPERATION_WAITS)) {
+    if (runs_command && result.outcome == OUTCOME_DONE && operation_is(&request->operation, TRAIT_SLEEPS)) {
         finish_wait(shard, request, &result);
     } else {
         request_finish(shard, request, &result);
@@ -242,11 +242,11 @@ static void use_merged_copy(struct shard *shard, struct request *request, struct
     if (shard->up.intercept_paged(shard, request, copy)) {
         return;
     }
-    if (request->operation.kind == OPERATION_READ) {
+    if (operation_is_read(&request->operation)) {
         answer_read(shard, request, copy);
     } else if (request_has(request, OPERATION_MAY_SKIP_READ) && !participants_suffice_to_write(shard, request)) {
         request_finish_with(shard, request, OUTCOME_NOREPLICAS, ""); /* at once, as for a plain SET */
-    } else if (request_has(request, OPERATION_HOLD)) {
+    } else if (request->operation.kind == OPERATION_LOCK) {
         lifetimes_prepare_lock(shard, request, copy);
         locks_grant(shard, request, copy);
     } else {
@@ -260,17 +260,17 @@ static bool may_write_unread(struct shard *shard, const struct request *request)
     if (request_has(request, OPERATION_MAY_SKIP_READ)) {
         return true;
     }
-    if (request_has(request, OPERATION_ON_TYPE)) {
+    if (operation_is(&request->operation, TRAIT_COMMAND)) {
         const struct type_command *command = type_command_find(type_arguments_name(request->operation.value));
         struct type_call call = {0};
-        return request->operation.kind == OPERATION_PUT && command != NULL &&
+        return request->operation.kind == OPERATION_UPDATE && command != NULL &&
                type_arguments_decode(request->operation.value, request->operation.key, &shard->scratch, &call) &&
                type_may_skip_read(command, call.arguments, call.count);
     }
     const uint32_t del = OPERATION_TOMBSTONE | OPERATION_IF_PRESENT;
-    const uint32_t needs_key = OPERATION_GIVES_WAY | OPERATION_RETURN_OLD | OPERATION_EXPIRY_NONE |
-                               OPERATION_EXPIRY_SOME | OPERATION_EXPIRY_LATER | OPERATION_EXPIRY_EARLIER;
-    return request->write.round == 0 && (request->operation.flags & (del | needs_key)) == del;
+    const uint32_t needs_key = OPERATION_GIVES_WAY | OPERATION_RETURN_OLD;
+    return request->write.round == 0 && (request->operation.flags & (del | needs_key)) == del &&
+           request->operation.ttl_conditions == 0;
 }
 
 static void end_phase(struct shard *shard, struct request *request);
@@ -303,9 +303,8 @@ static enum storage_status load_encoded(struct shard *shard, const struct reques
 
 /* A GET returns the object as it is stored, without decoding it. */
 static bool is_plain_get(const struct request *request) {
-    const uint32_t decodes = OPERATION_ON_TYPE | OPERATION_SCRIPT | OPERATION_HOLD | OPERATION_WHOLE;
-    return request->operation.kind == OPERATION_READ && !request_has(request, decodes) &&
-           request->operation.value.size == 0 && !operation_is_watch(&request->operation);
+    return request->operation.kind == OPERATION_READ && request->operation.value.size == 0 &&
+           !operation_is_watch(&request->operation);
 }
 
 static enum storage_status load_merged(struct shard *shard, const struct request *request, struct copy *ret_copy) {
@@ -318,13 +317,13 @@ static enum storage_status load_merged(struct shard *shard, const struct request
             return status;
         }
     }
-    if (request_has(request, OPERATION_HOLD)) { /* the transaction may put the copy into a redo record */
+    if (request->operation.kind == OPERATION_LOCK) { /* the transaction may put the copy into a redo record */
         enum storage_status status = unsynced_batches_await(shard, request->operation.key);
         if (status == STORAGE_PENDING || status == STORAGE_ERROR) {
             return status;
         }
     }
-    return request->operation.kind == OPERATION_READ
+    return operation_is_read(&request->operation)
                ? collections_load_to_read(shard, request->partition, request->operation.key, ret_copy)
                : collections_load_prepared(shard, request->partition, request->operation.key, ret_copy);
 }

@@ -129,10 +129,10 @@ static struct ring *home_ring(const struct shard *shard, const struct keyspace *
 /* Only the home region knows for certain that a key still has a TTL. Other evictions stay in their region. */
 static bool is_coordinated_by_key(const struct shard *shard, const struct operation *operation) {
     if (operation_evicts(operation)) {
-        return (operation->flags & OPERATION_EXPIRY_SOME) != 0 &&
+        return (operation->ttl_conditions & TTL_IF_SOME) != 0 &&
                keyspace_of_key(shard->options.keyspaces, operation->key)->regions.home[0] != '\0';
     }
-    return operation->kind == OPERATION_READ || operation->kind == OPERATION_MERGE || operation_writes_key(operation);
+    return operation_is_read(operation) || operation->kind == OPERATION_MERGE || operation_writes_key(operation);
 }
 
 struct ring *region_choose(const struct shard *shard, const struct operation *operation) {
@@ -144,7 +144,7 @@ struct ring *region_choose(const struct shard *shard, const struct operation *op
     const struct needs needs = {
         .partition = ring_partition_of_key(shard->ring, operation->key),
         .replicas = operation->read_quorum != 0 ? operation->read_quorum : keyspace->read_quorum,
-        .nodes = operation->kind == OPERATION_READ ? 0 : write_quorum,
+        .nodes = operation_is_read(operation) ? 0 : write_quorum,
     };
     struct ring *home = keyspace->regions.home[0] != '\0' ? home_ring(shard, keyspace) : NULL;
     if (home != NULL && !MUTANT(HOME_IS_IGNORED) &&
@@ -158,7 +158,7 @@ struct ring *region_choose(const struct shard *shard, const struct operation *op
 }
 
 struct ring *region_choose_for_lock(const struct shard *shard, struct view key) {
-    return region_choose(shard, &(struct operation){.kind = OPERATION_PUT, .flags = OPERATION_HOLD, .key = key});
+    return region_choose(shard, &(struct operation){.kind = OPERATION_LOCK, .key = key});
 }
 
 struct ring *region_choose_for_scan(const struct shard *shard) {
@@ -178,8 +178,7 @@ struct ring *region_choose_for_scan(const struct shard *shard) {
 
 bool region_has_transaction(struct shard *shard, const struct ring *ring, const struct operation *operation) {
     struct script_message message;
-    if ((operation->flags & OPERATION_SCRIPT) == 0 ||
-        !script_message_decode(operation->value, &shard->scratch, &message)) {
+    if (operation->kind != OPERATION_PROGRAM || !script_message_decode(operation->value, &shard->scratch, &message)) {
         return false;
     }
     for (size_t i = 0; i < message.key_count + message.watched_count; i++) {

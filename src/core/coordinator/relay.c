@@ -81,7 +81,7 @@ static struct relay *relay_new(struct shard *shard, const struct operation *oper
     relay->partition = partition;
     relay->ring = ring_retain(shard->ring);
     relay->alarm.ring = on_alarm;
-    relay->counts = (operation->flags & OPERATION_WAITS) == 0;
+    relay->counts = !operation_is(operation, TRAIT_SLEEPS);
     list_init(&relay->waiting);
     relay->deadline = instant_after_ms(shard_now(shard), operation->deadline_ms);
     relay->bytes = operation_keep(shard, operation, &relay->operation);
@@ -194,8 +194,7 @@ static struct relay *relay_find(const struct shard *shard, uint64_t id) {
 
 /* A read may be at several replicas at once, unless it blocks a client there. */
 static bool may_hedge(const struct relay *relay) {
-    return !relay->by_mail && relay->operation.kind == OPERATION_READ &&
-           (relay->operation.flags & OPERATION_WAITS) == 0;
+    return !relay->by_mail && operation_is_read(&relay->operation) && !operation_is(&relay->operation, TRAIT_SLEEPS);
 }
 
 static uint64_t relay_left_ms(const struct shard *shard, const struct relay *relay) {
@@ -231,7 +230,7 @@ static bool relay_send(struct shard *shard, struct relay *relay) {
     if ((large_reads_may_postpone(shard, &operation, &relay->origin) ||
          large_writes_may_postpone(shard, &operation, &relay->origin)) &&
         (relay->by_mail || shard->peers[relay->target.value].version >= PROTOCOL_WITH_POSTPONED_READS)) {
-        operation.flags |= OPERATION_MAY_POSTPONE;
+        operation.may_postpone = true;
     }
     bool lets_go = operation.kind == OPERATION_SETTLE && settle_lets_go(operation.value);
     /* Delegated operations must keep their order, so large ones do not take the bulk channel. */
@@ -399,13 +398,13 @@ static void let_go(struct shard *shard, const struct relay *relay, const struct 
 /* A try came to nothing that is known of: another now, later, or never. */
 static void relay_lost(struct shard *shard, struct relay *relay, uint64_t try) {
     struct operation operation = relay->operation;
-    if ((operation.flags & OPERATION_HOLD) != 0 && peer_is_silent(shard, relay->target, relay->partition)) {
+    if (operation.kind == OPERATION_LOCK && peer_is_silent(shard, relay->target, relay->partition)) {
         relay_disown(shard, relay);
         return;
     }
     relay_close(shard, relay, try);
     relay->is_uncertain = true;
-    if (operation.kind == OPERATION_READ) {
+    if (operation_is_read(&operation)) {
         relay_try(shard, relay);
     } else {
         relay_give_up(shard, relay);
@@ -467,8 +466,8 @@ void relay_to_replica(struct shard *shard, const struct operation *operation, co
     }
     relay->deadline = instant_after_ms(relay->deadline, progress_pace_ms(relay->bytes.size));
     shard->router->forwarded++;
-    if (!operation_is_write(operation) || operation->kind == OPERATION_MERGE ||
-        (operation->flags & (OPERATION_HOLD | OPERATION_FOR_MOVE)) != 0 || relay->distance_ms > 0) {
+    if (!operation_is_write(operation) || operation->kind == OPERATION_MERGE || operation->kind == OPERATION_LOCK ||
+        (operation->flags & OPERATION_FOR_MOVE) != 0 || relay->distance_ms > 0) {
         relay_try(shard, relay);
         return;
     }
@@ -531,7 +530,7 @@ static void relay_take_result(struct shard *shard, struct relay *relay, uint64_t
     bool is_write = operation_is_write(&operation);
     relay_close(shard, relay, try);
     bool needs_no_lock = is_disowned(relay) || origin_has(&relay->origin, REQUESTER_IS_BARRIER);
-    if (needs_no_lock && (operation.flags & OPERATION_HOLD) != 0) {
+    if (needs_no_lock && operation.kind == OPERATION_LOCK) {
         let_go(shard, relay, result);
         relay_finish(shard, relay, result);
         return;
@@ -631,9 +630,9 @@ void router_on_still_working(struct shard *shard, const struct source *source, s
  * does next, a DEL behind a SET. A write that follows a redo record has its version, so it may arrive at any time. */
 static bool may_be_done_yet(const struct shard *shard, const struct relay *relay, struct member_index member) {
     struct operation operation = relay->operation;
-    bool is_hold = (operation.flags & OPERATION_HOLD) != 0;
+    bool is_hold = operation.kind == OPERATION_LOCK;
     bool is_decided =
-        operation.kind == OPERATION_MERGE || (operation.kind == OPERATION_SETTLE && operation.offset == SETTLE_DECIDED);
+        operation.kind == OPERATION_MERGE || (operation.kind == OPERATION_SETTLE && operation.settle.is_decided);
     return operation_is_write(&operation) && !is_hold && !is_decided && relay_left_ms(shard, relay) > 0 &&
            peer_is_silent(shard, member, relay->partition);
 }

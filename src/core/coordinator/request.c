@@ -40,7 +40,7 @@ static uint32_t *unlocked_writes_near(const struct shard *shard, const struct re
 }
 
 static bool writes_unlocked(const struct request *request) {
-    return request->operation.kind != OPERATION_READ && !request_reads_before_writing(request);
+    return !operation_is_read(&request->operation) && !request_reads_before_writing(request);
 }
 
 bool request_may_meet_unlocked_write(const struct shard *shard, const struct request *request) {

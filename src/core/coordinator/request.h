@@ -224,8 +224,7 @@ static inline bool request_has(const struct request *request, uint32_t flags) {
 }
 
 static inline bool request_reads_before_writing(const struct request *request) {
-    return request->operation.kind == OPERATION_EXPIRE ||
-           (request->operation.kind != OPERATION_READ && request_has(request, OPERATION_READS));
+    return operation_reads_first(&request->operation);
 }
 
 static inline bool request_is_writing(const struct request *request) {

@@ -3,8 +3,6 @@
 #include "coordinator/coordinator.h"
 #include "coordinator/handover.h"
 #include "coordinator/large_reads.h"
-#include "coordinator/lifecycle.h"
-#include "coordinator/node_reads.h"
 #include "coordinator/read_batch.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/relay.h"
@@ -12,12 +10,7 @@
 #include "coordinator/write_obstacle.h"
 #include "links/lane.h"
 #include "links/progress.h"
-#include "members/flush.h"
-#include "members/keyspaces.h"
-#include "members/operator.h"
-#include "members/table_changes.h"
 #include "regions/shipping.h"
-#include "replica/redo_log.h"
 
 void router_send_result(struct shard *shard, const struct origin *origin, const struct result *result) {
     struct buffer *output = source_output(shard, &origin->source, result->object.size);
@@ -34,22 +27,13 @@ void router_send_result(struct shard *shard, const struct origin *origin, const 
     }
 }
 
-/* INSPECT, SETTLE, REDO: to that node and to no other. */
 static void route_to_target(struct shard *shard, const struct operation *operation, const struct origin *origin,
                             struct partition partition, bool hopped) {
     struct member_index target;
     if (!ring_find_member(shard->ring, operation->target, &target)) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, "ERR no such node");
-    } else if (member_index_equal(target, shard->self) && operation->kind == OPERATION_SETTLE) {
-        shard->up.settle(shard, operation, origin);
-    } else if (member_index_equal(target, shard->self) && operation->kind == OPERATION_REDO) {
-        redo_log_serve(shard, operation, origin, partition);
-    } else if (member_index_equal(target, shard->self) && node_reads_are_needed(operation)) {
-        node_reads_answer(shard, operation, origin);
-    } else if (member_index_equal(target, shard->self) && (operation->flags & OPERATION_ON_CLOCK) == 0) {
-        request_inspect(shard, request_new(shard, operation, origin, partition));
     } else if (member_index_equal(target, shard->self)) {
-        coordinator_inspect(shard, operation, origin, partition);
+        shard->up.serve(shard, operation, origin);
     } else if (hopped) {
         origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS, "");
     } else {
@@ -87,35 +71,18 @@ static struct member_index first_awaited(const struct shard *shard) {
     return shard->self;
 }
 
-/* What changes the whole cluster: a flush may be asked for anywhere, the keyspaces are changed at the first member. */
-static void route_of_all(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                         bool hopped) {
-    const struct member_index first = first_awaited(shard);
-    if (operation->kind == OPERATION_WAIT) {
-        shard->up.await_copies(shard, operation, origin);
-    } else if (operation->kind == OPERATION_MEMBERS) {
-        members_asked(shard, operation, origin);
-    } else if (operation->kind == OPERATION_TABLE) {
-        table_changes_begin(shard, operation, origin);
-    } else if (operation->kind == OPERATION_FLUSH) {
-        flush_begin(shard, operation, origin);
-    } else if (member_index_equal(shard->self, first)) {
-        keyspaces_begin(shard, operation, origin);
+/* The keyspaces are changed at the first member, and everything else at the node that was asked. */
+static void route_in_first_shard(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                                 bool hopped) {
+    const struct member_index first = operation->kind == OPERATION_KEYSPACES ? first_awaited(shard) : shard->self;
+    if (member_index_equal(shard->self, first)) {
+        shard->up.serve(shard, operation, origin);
     } else if (hopped || !peer_is_reachable(shard, first, (struct partition){0})) {
         origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS, "");
     } else {
         /* Partition 0 is the first shard's on any node. */
         relay_to_member(shard, operation, origin, (struct partition){0}, first);
     }
-}
-
-/* The answer has a buffer of its own, because CLIENT UNBLOCK can start an operation that uses the shard's. */
-static void route_to_thread(struct shard *shard, const struct operation *operation, const struct origin *origin) {
-    struct buffer answer = {0};
-    bool is_known = listeners_ask(shard, operation->value, &answer);
-    struct result result = {.outcome = is_known ? OUTCOME_DONE : OUTCOME_REFUSED, .object = buffer_view(&answer)};
-    origin_answer(shard, origin, &result);
-    buffer_release(&answer);
 }
 
 /* To an owner of its key that can take it: this node, another, or a stand-in where none can. */
@@ -155,7 +122,7 @@ static void route_by_owner(struct shard *shard, const struct operation *operatio
 
 void router_route_key(struct shard *shard, const struct operation *operation, const struct origin *origin,
                       struct partition partition, bool hopped) {
-    if (operation_has_target(operation)) {
+    if (operation_place(operation) == PLACE_TARGET) {
         route_to_target(shard, operation, origin, partition, hopped);
         return;
     }
@@ -175,7 +142,7 @@ void router_route_key(struct shard *shard, const struct operation *operation, co
 /* A transaction that also names keys of other regions runs here, and locks each key in its own region. */
 static void route_to_region(struct shard *shard, const struct operation *operation, const struct origin *origin,
                             struct partition partition, struct ring *ring) {
-    if ((operation->flags & OPERATION_ON_KEYS) != 0 && !region_has_transaction(shard, ring, operation)) {
+    if (operation_transaction(operation).on_keys && !region_has_transaction(shard, ring, operation)) {
         coordinator_begin(shard, operation, origin, partition);
     } else if (shard_of_partition(shard, partition) != shard->options.shard_index) {
         relay_to_shard(shard, operation, origin, partition, shard_of_partition(shard, partition), false);
@@ -189,20 +156,26 @@ static void route_to_region(struct shard *shard, const struct operation *operati
     }
 }
 
+/* Whether the operation is only valid within the node or the shard that it was submitted to. */
+static bool has_come_too_far(const struct shard *shard, const struct operation *operation,
+                             const struct origin *origin) {
+    if (operation->kind == OPERATION_THREAD || operation->kind == OPERATION_WAIT) {
+        return origin->source.lane != NULL;
+    }
+    return operation_is(operation, TRAIT_RECIPE) || operation->kind == OPERATION_INSTALL ||
+           (operation_transaction(operation).in_steps && !shipping_is_on(shard));
+}
+
 /* `hopped`: the operation came over a link, and may not go over another. */
 static void route(struct shard *shard, const struct operation *operation, const struct origin *origin, bool hopped) {
-    struct partition partition = ring_partition_of_key(shard->ring, operation->key);
-    bool is_of_all = operation->kind == OPERATION_FLUSH || operation->kind == OPERATION_KEYSPACES ||
-                     operation->kind == OPERATION_MEMBERS || operation->kind == OPERATION_TABLE ||
-                     operation->kind == OPERATION_WAIT;
-    bool is_for_thread = operation->kind == OPERATION_THREAD;
-    uint32_t to_shard = is_of_all       ? 0
-                        : is_for_thread ? operation->offset % shard->options.shard_count
-                                        : shard_of_partition(shard, partition);
-    bool runs_here = operation->kind != OPERATION_INSPECT && (operation->flags & OPERATION_IN_STEPS) != 0;
-    bool needs_session = (runs_here && !shipping_is_on(shard)) || (operation->flags & OPERATION_BY_RECIPE) != 0;
-    if (((is_for_thread || operation->kind == OPERATION_WAIT) && origin->source.lane != NULL) ||
-        (needs_session && origin->kind == ORIGIN_MESSAGE)) {
+    const struct partition partition = ring_partition_of_key(shard->ring, operation->key);
+    const enum operation_place place = operation_place(operation);
+    const struct transaction_options transaction = operation_transaction(operation);
+    const uint32_t to_shard = place == PLACE_FIRST_SHARD ? 0
+                              : place == PLACE_HERE      ? shard->options.shard_index
+                              : place == PLACE_THREAD    ? operation->thread.index % shard->options.shard_count
+                                                         : shard_of_partition(shard, partition);
+    if (origin->kind == ORIGIN_MESSAGE && has_come_too_far(shard, operation, origin)) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED,
                               "ERR internal error: this request cannot be sent by another node");
         return;
@@ -218,16 +191,14 @@ static void route(struct shard *shard, const struct operation *operation, const 
     if (ring != shard->ring) {
         shard->region_rings->asked_at[region_serving(ring).value] = shard_now(shard);
         route_to_region(shard, operation, origin, partition, ring);
-    } else if (runs_here || (operation->flags & OPERATION_MAY_FALL_BACK) != 0) {
+    } else if (transaction.in_steps || transaction.may_fall_back) {
         coordinator_begin(shard, operation, origin, partition);
-    } else if (operation->kind == OPERATION_LIST) {
-        shard->up.list(shard, operation, origin);
     } else if (to_shard != shard->options.shard_index) {
         relay_to_shard(shard, operation, origin, partition, to_shard, hopped);
-    } else if (is_of_all) {
-        route_of_all(shard, operation, origin, hopped);
-    } else if (is_for_thread) {
-        route_to_thread(shard, operation, origin);
+    } else if (place == PLACE_FIRST_SHARD) {
+        route_in_first_shard(shard, operation, origin, hopped);
+    } else if (place == PLACE_THREAD || place == PLACE_HERE) {
+        shard->up.serve(shard, operation, origin);
     } else if (!read_batches_take(shard, operation, origin, partition, hopped)) {
         router_route_key(shard, operation, origin, partition, hopped);
     }
@@ -249,9 +220,9 @@ void router_on_operation(struct shard *shard, const struct source *source, struc
     }
     struct origin origin = {.source = *source, .token = message.request};
     bool is_mail = source->lane == NULL;
-    if ((message.operation.flags & OPERATION_MAY_POSTPONE) != 0) {
+    if (message.operation.may_postpone) {
         origin.may_postpone = is_mail || source->lane->peer->version >= PROTOCOL_WITH_POSTPONED_READS;
-        message.operation.flags &= ~(uint32_t)OPERATION_MAY_POSTPONE;
+        message.operation.may_postpone = false;
     }
     if (message.hopped || is_mail) {
         struct operation *operation = &message.operation;

@@ -6,32 +6,22 @@
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 
-bool operation_is_write(const struct operation *operation) {
-    return operation->kind == OPERATION_PUT || operation->kind == OPERATION_EXPIRE ||
-           operation->kind == OPERATION_FLUSH || operation->kind == OPERATION_KEYSPACES ||
-           operation->kind == OPERATION_MEMBERS || operation->kind == OPERATION_RESTORE ||
-           operation->kind == OPERATION_TABLE || operation->kind == OPERATION_SETTLE ||
-           operation->kind == OPERATION_MERGE;
-}
-
 /* SET NX and its like serialise at one place per key: the first owner in reach. Who waits for a push does so there. */
 static bool operation_is_conditional(const struct operation *operation) {
-    if (MUTANT(LIST_ANYWHERE) && (operation->flags & OPERATION_ON_TYPE) != 0) {
+    if (MUTANT(LIST_ANYWHERE) && operation_is(operation, TRAIT_COMMAND)) {
         return false;
     }
-    return operation->kind == OPERATION_EXPIRE || (operation->flags & (OPERATION_WAITS | OPERATION_AT_FIRST)) != 0 ||
-           ((operation->kind == OPERATION_PUT || operation->kind == OPERATION_RESTORE) &&
-            (operation->flags & OPERATION_READS) != 0);
+    return operation_reads_first(operation) || operation_is(operation, TRAIT_SLEEPS) ||
+           (operation->flags & OPERATION_AT_FIRST) != 0;
 }
 
 static bool is_plain_set(const struct operation *operation) {
-    return operation->kind == OPERATION_PUT &&
-           (operation->flags & (OPERATION_PLAIN | OPERATION_READS | OPERATION_TOMBSTONE)) == OPERATION_PLAIN;
+    return (operation->flags & (OPERATION_PLAIN | OPERATION_TOMBSTONE)) == OPERATION_PLAIN &&
+           !operation_reads_first(operation);
 }
 
 bool operation_is_repeatable_write(const struct operation *operation) {
-    return is_plain_set(operation) ||
-           (operation->kind == OPERATION_RESTORE && (operation->flags & OPERATION_READS) == 0);
+    return is_plain_set(operation) || (operation->kind == OPERATION_RESTORE && !operation_reads_first(operation));
 }
 
 /* The delta of a redo record goes where its key's lock most likely is. Keyspace events are raised at the replica that
@@ -39,7 +29,7 @@ bool operation_is_repeatable_write(const struct operation *operation) {
 bool router_needs_first_replica(const struct shard *shard, const struct operation *operation) {
     return operation_is_conditional(operation) || operation->kind == OPERATION_MERGE ||
            (is_plain_set(operation) && !MUTANT(SET_ANYWHERE)) ||
-           (operation->kind == OPERATION_PUT && shard->notify_flags != 0);
+           (operation_is(operation, TRAIT_WRITES_VALUE) && shard->notify_flags != 0);
 }
 
 bool router_may_read(const struct shard *shard) {
@@ -117,7 +107,7 @@ int router_choose_owner(const struct shard *shard, const struct ring *ring, cons
 }
 
 bool router_is_first(const struct shard *shard, struct partition partition) {
-    const struct operation any = {.kind = OPERATION_PUT, .flags = OPERATION_HOLD};
+    const struct operation any = {.kind = OPERATION_LOCK};
     int place = router_choose_owner(shard, shard->ring, &any, partition, 0);
     return place < 0 ? !ring_is_owner(shard->ring, partition, shard->self)
                      : member_index_equal(ring_preference(shard->ring, partition)[place], shard->self);
@@ -130,7 +120,7 @@ static bool stays_to_deliver_hints(const struct shard *shard) {
 }
 
 bool router_may_stand_in(const struct shard *shard, const struct operation *operation, struct partition partition) {
-    return operation->kind != OPERATION_INSPECT && !ring_is_owner(shard->ring, partition, shard->self) &&
+    return !operation_is(operation, TRAIT_INSPECTS) && !ring_is_owner(shard->ring, partition, shard->self) &&
            stays_to_deliver_hints(shard) && replica_role(shard, partition) != ROLE_FORMER &&
            may_coordinate(shard, operation);
 }

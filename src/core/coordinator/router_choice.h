@@ -6,7 +6,6 @@
 
 #include "shared/origin.h"
 
-bool operation_is_write(const struct operation *operation);
 /* Whether the write may be tried at a second node although the first may have applied it (write_lines.h). */
 bool operation_is_repeatable_write(const struct operation *operation);
 bool router_needs_first_replica(const struct shard *shard, const struct operation *operation);

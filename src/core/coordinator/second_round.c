@@ -61,7 +61,7 @@ struct context second_round_seen(struct shard *shard, const struct request *requ
  * the same actor proves that it was overwritten. */
 bool second_round_is_obsolete(const struct shard *shard, const struct request *request, const struct copy *copy) {
     const struct request_write *write = &request->write;
-    if (request->operation.kind != OPERATION_PUT || object_find(&copy->object, write->dot) != NULL ||
+    if (!operation_is(&request->operation, TRAIT_WRITES_VALUE) || object_find(&copy->object, write->dot) != NULL ||
         request->lifetime.was_evicted) {
         return false;
     }

@@ -16,7 +16,7 @@
 static inline bool second_round_contradicts_reply(const struct request *request) {
     const struct quorum *quorum = &request->quorum;
     const struct placement_quorum *placement = &quorum->placements[PLACEMENT_READ];
-    return request->operation.kind == OPERATION_PUT &&
+    return operation_is(&request->operation, TRAIT_WRITES_VALUE) &&
            request_has(request, OPERATION_IF_ABSENT | OPERATION_RETURN_OLD) &&
            quorum->read_quorum + placement->write_quorum > placement->replica_count &&
            quorum->count == quorum->replica_count && request->lifetime.horizon.value == 0 &&

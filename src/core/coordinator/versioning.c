@@ -177,7 +177,7 @@ bool versioning_assign(struct shard *shard, struct request *request, const struc
     struct request_version *version = &request->write.version;
     bool increments = effect == NULL || effect_increments(effect);
     /* A transaction waits for a flush when it commits, not when it locks. */
-    bool awaits_flush = increments && !request_has(request, OPERATION_HOLD) && flush_is_asked(shard);
+    bool awaits_flush = increments && request->operation.kind != OPERATION_LOCK && flush_is_asked(shard);
     if (awaits_flush || awaits_eviction(shard, request) || !label_is_learnt(shard) ||
         !next_timestamp(shard, request, copy, past->greatest, &version->stamp.time)) {
         request_await_timestamp(shard, request);

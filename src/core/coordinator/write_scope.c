@@ -39,7 +39,7 @@ bool write_scope_is_all_regions(const struct shard *shard, const struct operatio
         return false;
     }
     bool is_for_client =
-        operation_writes_key(operation) && !operation_evicts(operation) && (operation->flags & OPERATION_UPKEEP) == 0;
+        operation_writes_key(operation) && !operation_evicts(operation) && operation->kind != OPERATION_UPKEEP;
     return operation->awaits_all_regions ||
            (is_for_client &&
             keyspace_of_key(shard->options.keyspaces, operation->key)->regions.scope == WRITE_SCOPE_ALL_REGIONS);

@@ -487,11 +487,11 @@ static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
 }
 
 void table_changes_begin(struct shard *shard, const struct operation *operation, const struct origin *origin) {
-    if (operation->offset >= TABLE_COUNT) {
+    if (operation->table.id >= TABLE_COUNT) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, "ERR internal error: there is no such cluster table");
         return;
     }
-    struct cluster_table *table = &shard->tables->of[operation->offset];
+    struct cluster_table *table = &shard->tables->of[operation->table.id];
     struct table_change change = {
         .origin = *origin,
         .until = instant_after_ms(shard_now(shard), operation->deadline_ms),

@@ -61,8 +61,8 @@ static struct reply_group *find_collecting(const struct shard *shard, struct vie
 /* ---- holding ---- */
 
 static bool may_push(const struct operation *operation) {
-    if ((operation->flags & OPERATION_ON_TYPE) == 0) {
-        return (operation->flags & OPERATION_SCRIPT) != 0;
+    if (!operation_is(operation, TRAIT_COMMAND)) {
+        return operation->kind == OPERATION_PROGRAM;
     }
     struct view name = type_arguments_name(operation->value);
     return view_equal_ignoring_case(name, VIEW("lpush")) || view_equal_ignoring_case(name, VIEW("rpush"));

@@ -157,7 +157,7 @@ static struct origin await_answer(struct shard *shard, struct removal *removal, 
 }
 
 void item_leases_watch(struct shard *shard, const struct operation *operation, struct origin *origin) {
-    if (operation->kind != OPERATION_PUT || (operation->flags & OPERATION_ON_TYPE) == 0) {
+    if (operation->kind != OPERATION_UPDATE) {
         return;
     }
     struct view command = type_arguments_name(operation->value);

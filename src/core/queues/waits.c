@@ -109,7 +109,7 @@ static struct wait *find_earlier(const struct crowd *crowd, const struct wait *t
 
 void waits_begin(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     struct view key = operation->key;
-    held_replies_mover_done(shard, key, operation->addend, origin);
+    held_replies_mover_done(shard, key, operation->wait_for_item.waiter, origin);
     const bool only_reads = view_equal(type_arguments_name(operation->value), VIEW("gramme.news"));
     const uint64_t question = only_reads ? QUESTION_OF_READERS : hash64(operation->value, 0);
     struct crowd *crowd = next_crowd(shard, key, NULL);
@@ -126,12 +126,13 @@ void waits_begin(struct shard *shard, const struct operation *operation, const s
     }
     wait->crowd = crowd;
     wait->origin = *origin;
-    wait->waiter = operation->addend;
+    wait->waiter = operation->wait_for_item.waiter;
     wait->is_for_move = (operation->flags & OPERATION_FOR_MOVE) != 0;
     crowd->mover_count += wait->is_for_move ? 1 : 0;
     wait->alarm.ring = on_alarm;
     list_push_back(&crowd->waits, &wait->link);
-    timers_schedule(&shard->timers, &wait->alarm.timer, instant_after_ms(shard_now(shard), operation->offset));
+    timers_schedule(&shard->timers, &wait->alarm.timer,
+                    instant_after_ms(shard_now(shard), operation->wait_for_item.timeout_ms));
     struct wait *earlier = find_earlier(crowd, wait);
     if (earlier != NULL) {
         end(shard, earlier, false);

@@ -25,7 +25,7 @@ struct waits {
 
 void waits_init(struct shard *shard);
 void waits_release(struct shard *shard);
-/* An OPERATION_WAITS. */
+/* An OPERATION_WAIT_FOR_ITEM. */
 void waits_begin(struct shard *shard, const struct operation *operation, const struct origin *origin);
 /* Whether a client sleeps on the key in order to move an item (OPERATION_FOR_MOVE). */
 bool waits_has_mover(const struct shard *shard, struct view key);

@@ -161,14 +161,14 @@ static void store(struct shard *shard, const struct redo_piece *piece, struct vi
     origin_answer_outcome(shard, origin, outcome, "");
 }
 
-void redo_log_serve(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                    struct partition partition) {
+void redo_log_serve(struct shard *shard, const struct operation *operation, const struct origin *origin) {
+    const struct partition partition = ring_partition_of_key(shard->ring, operation->key);
     struct redo_piece piece;
     struct redo_id id;
-    if (operation->offset == REDO_DROP && redo_id_decode(operation->value, &id)) {
+    if (operation->redo.drops && redo_id_decode(operation->value, &id)) {
         redo_log_drop(shard, id);
         origin_answer_outcome(shard, origin, OUTCOME_DONE, "");
-    } else if (operation->offset != REDO_STORE || !redo_piece_decode(operation->value, &piece)) {
+    } else if (operation->redo.drops || !redo_piece_decode(operation->value, &piece)) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, "ERR internal error: the redo record is malformed");
     } else if (label_refuses(shard, piece.header.label, false)) {
         origin_answer_because(shard, origin, OUTCOME_REFUSED, REASON_STALE_REDO, REDO_IS_STALE);

@@ -54,8 +54,7 @@ void redo_log_release(struct shard *shard);
 void redo_log_tick(struct shard *shard);
 
 /* Handles an OPERATION_REDO at its target. A piece is answered with UNCHANGED while its record lacks others. */
-void redo_log_serve(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                    struct partition partition);
+void redo_log_serve(struct shard *shard, const struct operation *operation, const struct origin *origin);
 void redo_log_drop(struct shard *shard, struct redo_id id);
 /* Makes the records due that the member has stored here, if it is unreachable. */
 void redo_log_peer_lost(struct shard *shard, struct member_index member);

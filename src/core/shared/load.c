@@ -36,10 +36,10 @@ static bool has_room(const struct shard *shard, const struct operation *operatio
 /* A command on a collection, or a script, may take away, and tells by itself if it does not
  * (coordinator/batch.c). */
 static bool brings_values(const struct operation *operation) {
-    const uint32_t may_not = OPERATION_TOMBSTONE | OPERATION_ON_TYPE | OPERATION_SCRIPT | OPERATION_HOLD;
-    return operation->kind == OPERATION_RESTORE ||
-           (operation->kind == OPERATION_PUT &&
-            ((operation->flags & may_not) == 0 || (operation->flags & OPERATION_MAY_SKIP_READ) != 0));
+    const bool may_not = (operation->flags & OPERATION_TOMBSTONE) != 0 || operation->kind == OPERATION_UPDATE ||
+                         operation->kind == OPERATION_PROGRAM || operation->kind == OPERATION_LOCK;
+    return operation->kind == OPERATION_RESTORE || (operation->flags & OPERATION_MAY_SKIP_READ) != 0 ||
+           (operation_is(operation, TRAIT_WRITES_VALUE) && !may_not);
 }
 
 /* These need no storage. */
@@ -52,7 +52,8 @@ static bool is_for_threads(const struct operation *operation) {
 bool load_admits(struct shard *shard, const struct operation *operation) {
     bool fits_memory = !shard->load.memory_is_short || !brings_values(operation);
     /* Finishing a commit makes room. */
-    bool is_always = operation_has_target(operation) || operation->kind == OPERATION_MERGE || is_for_threads(operation);
+    bool is_always =
+        operation_place(operation) == PLACE_TARGET || operation->kind == OPERATION_MERGE || is_for_threads(operation);
     bool is_admitted = is_always || (has_room(shard, operation) && fits_memory);
     shard->load.turned_away += is_admitted ? 0 : 1;
     return is_admitted;

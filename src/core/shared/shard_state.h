@@ -48,20 +48,14 @@ struct shard_calls {
     void (*shipped)(struct shard *shard, uint64_t request, struct region region, uint32_t copies);
     /* This replica lost some of what it had of the partition. */
     void (*partition_lost)(struct shard *shard, struct partition partition);
-    /* A script or an EXEC wants several keys, or asks something of the cluster (transactions/transactions.h). */
-    void (*transact)(struct shard *shard, const struct operation *operation, const struct origin *origin);
-    /* OPERATION_SETTLE has reached its target (transactions/atomic_batch.h). */
-    void (*settle)(struct shard *shard, const struct operation *operation, const struct origin *origin);
+    /* Serves an operation that is not one request at a coordinator (core/dispatch.c). */
+    void (*serve)(struct shard *shard, const struct operation *operation, const struct origin *origin);
     /* Applies a script to a batch's draft, and frees the memory of that batch's scripts (transactions/single_key.h). */
     bool (*apply_script)(struct shard *shard, struct request *request, const struct copy *copy, struct draft *draft,
                          struct result *ret_result);
     void (*scripts_ended)(struct shard *shard);
     /* A commit poll has reached this shard (transactions/commit_pause.h). */
     struct commit_activity (*poll_commits)(struct shard *shard, enum poll_verb verb, uint32_t pause_ms);
-    /* Serves OPERATION_LIST (queries/census.h). */
-    void (*list)(struct shard *shard, const struct operation *operation, const struct origin *origin);
-    /* Serves OPERATION_WAIT (queries/remote_copies.h). */
-    void (*await_copies)(struct shard *shard, const struct operation *operation, const struct origin *origin);
     /* The key's record is being deleted, so what its catch-ups have merged no longer counts (replica/catch_ups.h). */
     void (*record_dropped)(struct shard *shard, struct view key);
     /* While `has_watchers`: the object is about to replace the copy, or NULL to evict it (tracking/watchers.h). */

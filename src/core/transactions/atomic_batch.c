@@ -77,7 +77,7 @@ static bool has_delta(const struct settle_part *part) {
     uint64_t seed;
     bool is_ordinary = false;
     while (change_read(&reader, part->key, &seed, &operation)) {
-        is_ordinary = (operation.flags & OPERATION_IN_STEPS) == 0;
+        is_ordinary = operation.kind != OPERATION_INSTALL;
     }
     return is_ordinary;
 }
@@ -226,7 +226,7 @@ static bool replay(struct shard *shard, const struct held_message *granted, stru
     while (draft->trees->failed == NULL && change_read(&reader, part->key, &seed, &operation)) {
         rng_init(&rng, seed);
         env.arena = workspace_arena(workspace);
-        if ((operation.flags & OPERATION_IN_STEPS) != 0) {
+        if (operation.kind == OPERATION_INSTALL) {
             change->staged_tree = clear_for_staged_tree(draft, &operation, &env);
         } else {
             (void)apply(draft, &operation, &env);
@@ -464,7 +464,7 @@ static void unlock_all(struct shard *shard, const struct operation *settle) {
     while (settle_read(&parts, &part)) {
         struct request *request = locks_find(shard, part.hold, part.key);
         if (request != NULL) {
-            unlock(shard, request, &part, settle->offset == SETTLE_DECIDED);
+            unlock(shard, request, &part, settle->settle.is_decided);
         }
     }
 }

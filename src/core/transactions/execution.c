@@ -170,7 +170,7 @@ static struct result apply_to_copy(struct execution *execution, struct execution
     bool was_changed = key->copy.is_changed;
     key->copy.is_changed = false;
     struct result result = apply(&key->copy, operation, &env);
-    key->access |= key->copy.is_changed ? ACCESS_WRITTEN : operation->kind == OPERATION_READ ? ACCESS_READ : 0;
+    key->access |= key->copy.is_changed ? ACCESS_WRITTEN : operation_is_read(operation) ? ACCESS_READ : 0;
     if (events.count > 0 && result.outcome != OUTCOME_REFUSED && key->copy.trees->failed == NULL) {
         run_events_add(&execution->events, operation->event, &events, key->key);
     }
@@ -180,7 +180,7 @@ static struct result apply_to_copy(struct execution *execution, struct execution
                operation_was_no_op(execution->shard, operation, &key->before.object, &result)) {
         key->has_no_op = true;
     }
-    if (key->copy.is_changed && (operation->flags & OPERATION_ADD) != 0 && shard_traces_keys(execution->shard)) {
+    if (key->copy.is_changed && operation->kind == OPERATION_INCREMENT && shard_traces_keys(execution->shard)) {
         shard_trace(
             execution->shard,
             &(struct trace_record){.kind = TRACE_DRAFTED, .key = key->key, .dot = dot, .object = &key->copy.object});
@@ -252,8 +252,8 @@ struct result execution_apply(struct execution *execution, const struct operatio
     if (operation->kind == OPERATION_THREAD) {
         return ask_thread(execution, operation);
     }
-    return (operation->flags & OPERATION_BY_RECIPE) != 0 ? execution_run_recipe(execution, operation)
-                                                         : execution_apply_to_key(execution, operation);
+    return operation_is(operation, TRAIT_RECIPE) ? execution_run_recipe(execution, operation)
+                                                 : execution_apply_to_key(execution, operation);
 }
 
 void execution_expect(struct execution *execution, const struct view *keys, size_t count) {
@@ -278,7 +278,7 @@ void publish_committed(struct shard *shard, struct view published) {
 }
 
 void execution_allow_transfer(struct execution *execution) {
-    const bool is_here = (execution->run.job.operation->flags & OPERATION_IN_STEPS) != 0;
+    const bool is_here = execution->run.job.operation->transaction.in_steps;
     execution->run.steps = is_here ? STEPS_HERE : STEPS_ELSEWHERE;
 }
 
@@ -321,7 +321,7 @@ bool execution_end_command(struct execution *execution, bool keeps_events) {
 
 static bool is_tracked(const struct execution *execution) {
     const struct operation *operation = execution->run.job.operation;
-    return operation->client != 0 && (operation->flags & OPERATION_SCRIPT) != 0;
+    return operation->client != 0 && operation->kind == OPERATION_PROGRAM;
 }
 
 void execution_depend_on_named_keys(struct execution *execution) {
@@ -413,7 +413,7 @@ static void run_program(struct execution *execution) {
 
 enum execution_end execution_run_program(struct execution *execution) {
     ENSURE(execution_goes_on(execution) && execution->run.program == NULL);
-    if ((execution->run.job.operation->flags & (OPERATION_BY_RECIPE | OPERATION_CONVERTS)) != 0) {
+    if (execution->run.job.operation->kind != OPERATION_PROGRAM) {
         run_lone_operation(execution);
     } else {
         run_program(execution);
@@ -421,7 +421,7 @@ enum execution_end execution_run_program(struct execution *execution) {
     if (buffer_size(&execution->reply) > execution->shard->load.budget.reply_bytes) {
         (void)execution_refuse(execution, REASON_LIMIT, VIEW(LIMIT_ERROR_REPLY));
     }
-    if (execution_goes_on(execution) && is_tracked(execution) && execution->run.transfer.kind == 0) {
+    if (execution_goes_on(execution) && is_tracked(execution) && execution->run.transfer.kind == OPERATION_NONE) {
         prepend_accesses(execution);
     }
     return execution->run.end;

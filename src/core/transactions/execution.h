@@ -75,8 +75,7 @@ struct execution_run {
     const struct program *program; /* NULL until it has started, and for a transaction without one */
     void *state;
     enum execution_steps steps;
-    struct operation
-        transfer; /* the write by a recipe that it has left to a transfer; its kind is 0 if there is none */
+    struct operation transfer; /* the write by a recipe that it has left to a transfer; or OPERATION_NONE */
 };
 
 /* What one run at a time needs. All zeros is a valid one that has not run yet. */

@@ -15,9 +15,9 @@ static const struct list_node *next_item(const struct list *list, const struct l
 /* ---- locks ---- */
 
 static bool may_wait_for(const struct request *waiter, const struct request *ahead) {
-    const bool holds_other_locks = request_has(waiter, OPERATION_HOLD) && waiter->operation.offset == 0;
-    return !holds_other_locks || !request_has(ahead, OPERATION_HOLD) ||
-           ahead->operation.addend > waiter->operation.addend;
+    const bool holds_other_locks = waiter->operation.kind == OPERATION_LOCK && !waiter->operation.lock.may_wait;
+    return !holds_other_locks || ahead->operation.kind != OPERATION_LOCK ||
+           ahead->operation.lock.age > waiter->operation.lock.age;
 }
 
 static const char *lock_problem(const struct shard *shard, const struct request *holder) {

@@ -78,8 +78,7 @@ static uint32_t renew_from(struct shard *shard, struct transaction_key *first) {
                                        .renew = {lease_ms(shard, transaction), buffer_view(&ids)}};
     transfer_step_encode(&encoded, &step);
     const struct operation operation = {
-        .kind = OPERATION_INSPECT,
-        .flags = OPERATION_IN_STEPS,
+        .kind = OPERATION_TRANSFER_STEP,
         .key = blob_view(&first->name),
         .value = buffer_view(&encoded),
         .deadline_ms = lock_leases_period_ms(shard, transaction),

@@ -143,8 +143,7 @@ struct operation locked_nodes_request(struct shard *shard, struct locked_nodes *
     struct view value = arena_copy(&shard->scratch, buffer_view(&request));
     buffer_release(&request);
     locked_nodes_release(nodes);
-    return (struct operation){
-        .kind = OPERATION_INSPECT, .flags = OPERATION_OF_NODES, .key = nodes->key, .value = value, .target = holder};
+    return (struct operation){.kind = OPERATION_READ_NODES, .key = nodes->key, .value = value, .target = holder};
 }
 
 void locked_nodes_release(struct locked_nodes *nodes) {

@@ -112,7 +112,7 @@ static enum recipe_end follow(struct following *following, const struct operatio
                               struct recipe_result *ret_result) {
     struct recipe_size size = open_sources(following, env);
     bool lists_too_much = size.reads > budget.cost_max / ELEMENT_COST_BYTES ||
-                          (operation->kind == OPERATION_PUT && size.results > budget.written_max);
+                          (operation->kind == OPERATION_STORE && size.results > budget.written_max);
     if (lists_too_much) {
         hide_elements(following);
     }
@@ -127,7 +127,7 @@ static enum recipe_end follow(struct following *following, const struct operatio
     }
     ret_result->reply = arena_copy(env->arena, buffer_view(&following->reply));
     ret_result->reason = following->call.reason;
-    if (operation->kind == OPERATION_READ || following->call.has_failed) {
+    if (operation->kind == OPERATION_COMBINE || following->call.has_failed) {
         return RECIPE_REPLIES;
     }
     struct buffer value = {0};
@@ -232,7 +232,7 @@ static bool fetch_nodes_of_sources(struct execution *execution, const struct rec
 static struct result write_result_of_recipe(struct execution *execution, const struct recipe_result *result) {
     struct result written = execution_apply_to_key(execution, &result->write);
     bool has_failed = written.outcome == OUTCOME_REFUSED ||
-                      ((result->write.flags & OPERATION_ON_TYPE) != 0 && view_starts_with(written.object, VIEW("-")));
+                      (operation_is(&result->write, TRAIT_COMMAND) && view_starts_with(written.object, VIEW("-")));
     return has_failed ? written : replied(result->reply);
 }
 
@@ -240,7 +240,7 @@ struct result execution_run_recipe(struct execution *execution, const struct ope
     struct shard *shard = execution->shard;
     const struct recipe recipe = recipe_decode(operation->value, workspace_arena(&execution->workspace));
     const struct execution_key *key = execution_lock_key(execution, operation->key);
-    const struct draft **sources = lock_sources(execution, &recipe, operation->kind == OPERATION_READ);
+    const struct draft **sources = lock_sources(execution, &recipe, operation->kind == OPERATION_COMBINE);
     if (key == NULL || sources == NULL) {
         return execution_abandoned();
     }

@@ -78,6 +78,8 @@ struct redo {
     uint32_t unwritten_at_extension;
 };
 
+enum redo_verb { REDO_STORE, REDO_DROP };
+
 static const struct origin nobody = {.kind = ORIGIN_NOBODY};
 
 /* A token has a record's serial, the state that asked, and the number of a keeper or an entry. */
@@ -257,7 +259,7 @@ static void send_to_keeper(struct shard *shard, const struct redo *redo, struct 
                            struct view value, const struct origin *origin) {
     const struct operation operation = {
         .kind = OPERATION_REDO,
-        .offset = verb,
+        .redo.drops = verb == REDO_DROP,
         .key = first_key(redo),
         .value = value,
         .target = keeper,
@@ -437,7 +439,7 @@ static void send_merge(struct shard *shard, const struct redo *redo, const struc
         .key = entry->key,
         .value = entry->delta,
         .context = view_of(&label, sizeof(label)),
-        .addend = (int64_t)entry->locked_at.value,
+        .merge.locked_at = entry->locked_at.value,
         .deadline_ms = shard->options.deadline_ms,
     };
     shard->redos->merged++;

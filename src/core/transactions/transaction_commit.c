@@ -136,7 +136,7 @@ static struct batch_size send_batch(struct shard *shard, struct transaction_key 
     const struct operation operation = {
         .value = buffer_view(&parts),
         .context = buffer_view(&fingerprints),
-        .offset = has_changes && is_decided(transaction) ? SETTLE_DECIDED : SETTLE_UNDECIDED,
+        .settle.is_decided = has_changes && is_decided(transaction),
     };
     send_settle(shard, first, operation, has_changes && kind == BATCH_WRITES);
     buffer_release(&parts);
@@ -209,7 +209,7 @@ static enum commit_size size_of(const struct transaction *transaction) {
 
 /* The destination of a transfer gets its change only later. */
 static bool may_transfer(const struct transaction *transaction) {
-    return (transaction->operation.flags & OPERATION_IN_STEPS) != 0;
+    return transaction->operation.transaction.in_steps;
 }
 
 void transaction_commit_plan(struct shard *shard, struct transaction *transaction) {

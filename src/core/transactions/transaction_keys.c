@@ -8,7 +8,7 @@
 
 bool transaction_decode_message(const struct operation *operation, struct arena *arena,
                                 struct script_message *ret_message) {
-    if ((operation->flags & (OPERATION_BY_RECIPE | OPERATION_CONVERTS)) == 0) {
+    if (operation->kind == OPERATION_PROGRAM) {
         return script_message_decode(operation->value, arena, ret_message);
     }
     *ret_message = (struct script_message){.kind = SCRIPT_COMMAND, .keys = &operation->key, .key_count = 1};

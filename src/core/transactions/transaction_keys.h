@@ -162,7 +162,7 @@ static inline bool transaction_keys_share_holder(const struct transaction_key *a
 
 /* Whether the transaction converts the counters of release 0.2.0 (upgrade/conversion.h). */
 static inline bool transaction_converts(const struct transaction *transaction) {
-    return (transaction->operation.flags & OPERATION_CONVERTS) != 0;
+    return transaction->operation.kind == OPERATION_CONVERT;
 }
 
 uint32_t transaction_left_ms(const struct shard *shard, const struct transaction *transaction);

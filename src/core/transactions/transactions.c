@@ -98,16 +98,16 @@ static void ask(struct shard *shard, struct transaction_key *key, bool may_wait)
     key->state = KEY_ASKED;
     transaction->awaited++;
     const struct operation operation = {
-        .kind = OPERATION_PUT,
-        .flags = OPERATION_HOLD | (transaction->operation.flags & (OPERATION_MAY_SKIP_READ | OPERATION_ALLOWS_OOM)),
+        .kind = OPERATION_LOCK,
+        .flags = transaction->operation.flags & (OPERATION_MAY_SKIP_READ | OPERATION_ALLOWS_OOM),
         .read_quorum = read_quorum,
         .primary_read_quorum = read_quorum,
         .write_quorum = transaction->operation.write_quorum,
         .key = blob_view(&key->name),
         .deadline_ms = left < period ? left : period,
-        .expires_at_ms = lock_leases_of_new_lock_ms(shard, transaction),
-        .addend = (int64_t)transaction->age,
-        .offset = may_wait ? 1 : 0,
+        .lock = {.age = (int64_t)transaction->age,
+                 .lease_ms = lock_leases_of_new_lock_ms(shard, transaction),
+                 .may_wait = may_wait},
         .client = transaction->operation.client,
     };
     router_route(shard, &operation, &origin);
@@ -368,7 +368,7 @@ static void finish_run(struct shard *shard, struct transaction *transaction) {
     }
     blob_give(&shard->blobs, &transaction->events);
     transaction->events = blob_copy(&shard->blobs, buffer_view(&execution->events.records));
-    if (execution->run.transfer.kind != 0) {
+    if (execution->run.transfer.kind != OPERATION_NONE) {
         begin_transfer(shard, transaction, &execution->run.transfer);
         return;
     }
@@ -386,7 +386,7 @@ static void finish_run(struct shard *shard, struct transaction *transaction) {
 
 static bool must_await_backup(const struct shard *shard, struct transaction *transaction) {
     const struct execution *execution = transaction_run_execution(transaction);
-    return (execution->run.logged_bytes > 0 || execution->run.transfer.kind != 0) &&
+    return (execution->run.logged_bytes > 0 || execution->run.transfer.kind != OPERATION_NONE) &&
            commit_pause_holds_back(shard, transaction);
 }
 

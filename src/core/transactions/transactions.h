@@ -35,7 +35,7 @@
 void transactions_init(struct shard *shard);
 void transactions_release(struct shard *shard);
 
-/* Of an operation with SCRIPT. */
+/* Takes an operation with TRAIT_TRANSACTION. */
 void transactions_begin(struct shard *shard, const struct operation *operation, const struct origin *origin);
 /* Likewise, if it is known to use these keys besides those that it names. */
 void transactions_begin_with(struct shard *shard, const struct operation *operation, const struct origin *origin,

@@ -294,8 +294,7 @@ bool transfer_resume(struct shard *shard, struct transfer *transfer, const struc
 static void ask(struct shard *shard, struct transfer *transfer, uint32_t request, struct view key,
                 struct node_id target, struct view step) {
     const struct operation operation = {
-        .kind = OPERATION_INSPECT,
-        .flags = OPERATION_IN_STEPS,
+        .kind = OPERATION_TRANSFER_STEP,
         .key = key,
         .value = step,
         .deadline_ms = transfer->patience_ms,
@@ -482,7 +481,7 @@ void transfer_write_change(struct shard *shard, const struct transfer *transfer,
     const struct transfer_sources *sources = &transfer->sources;
     struct view elements = buffer_view(&sources->output);
     struct buffer value = {0};
-    struct operation write = {.kind = OPERATION_PUT, .flags = OPERATION_IN_STEPS};
+    struct operation write = {.kind = OPERATION_INSTALL};
     bool is_empty = transfer->staged_count == 0 && elements.size == 0;
     if (buffer_size(&sources->error) > 0 || (is_empty && !transfer->destination_exists)) {
         return;

@@ -196,7 +196,7 @@ static void advance(struct shard *shard, struct conversion *conversion) {
         submit_on_root(shard, conversion, CONVERSION_READING_ROOT, (struct operation){.kind = OPERATION_READ});
     } else if (conversion->walk == NULL) {
         submit_on_root(shard, conversion, CONVERSION_WRITING_LAST,
-                       (struct operation){.kind = OPERATION_PUT, .flags = OPERATION_CONVERTS | OPERATION_ON_KEYS});
+                       (struct operation){.kind = OPERATION_CONVERT, .transaction.on_keys = true});
     } else {
         enum page_walk_state state = page_walk_advance(conversion->walk);
         if (state == PAGE_WALK_READS) {

@@ -312,7 +312,7 @@ static bool count_entries(const struct running *running, size_t *ret_count) {
  * client's session runs it command by command, so it is refused early. */
 static void run_batch(struct running *running, struct buffer *reply) {
     const struct program_call *call = running->state->run.call;
-    const bool may_fall_back = (call->operation->flags & OPERATION_MAY_FALL_BACK) != 0;
+    const bool may_fall_back = call->operation->transaction.may_fall_back;
     struct reader reader = reader_of(running->message->text);
     struct batch_entry entry;
     size_t count;

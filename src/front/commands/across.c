@@ -147,9 +147,7 @@ static const struct pending_kind across_kind = {
     .gather = gather_across,
     .next = next_across,
     .finish = finish_across,
-    .operation = OPERATION_READ,
-    .operation_flags = OPERATION_WHOLE,
-    .operation_offset = SOURCE_WHOLE_BYTES_MAX,
+    .operation = {.kind = OPERATION_READ_WHOLE, .read_whole.bytes_max = SOURCE_WHOLE_BYTES_MAX},
     .is_alone = true,
 };
 
@@ -207,10 +205,8 @@ static void run_on_copies(struct call *call, const struct view *keys, uint32_t c
                                             .arguments = arguments,
                                             .argument_count = call->count,
                                             .protocol = call_protocol(call)});
-    const struct operation operation = {.kind = targets > 0 ? OPERATION_PUT : OPERATION_READ,
-                                        .flags = OPERATION_BY_RECIPE,
-                                        .key = keys[0],
-                                        .value = buffer_view(encoded)};
+    const struct operation operation = {
+        .kind = targets > 0 ? OPERATION_STORE : OPERATION_COMBINE, .key = keys[0], .value = buffer_view(encoded)};
     const struct result result = call_apply(call, &operation);
     if (call_check_reply(call, &result)) {
         resp_write_raw(call->reply, result.object);

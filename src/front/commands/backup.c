@@ -166,8 +166,7 @@ static void restore_elements(struct call *call) {
     const struct element_write write = recipe_changes((enum value_type)kind, call->arguments[2], call->turn->arena);
     buffer_clear(encoded);
     type_fill_encode(encoded, &write, expires_at_ms, call_is(call, 3, VIEW("nx")));
-    struct operation operation = {
-        .kind = OPERATION_PUT, .flags = OPERATION_ON_TYPE, .key = call->arguments[1], .value = buffer_view(encoded)};
+    struct operation operation = {.kind = OPERATION_UPDATE, .key = call->arguments[1], .value = buffer_view(encoded)};
     operation_backdate(&operation, time);
     call_submit(call, &elements_kind, 0, &operation);
 }
@@ -198,7 +197,8 @@ void run_gramme_restore(struct call *call) {
     }
     struct operation operation = {
         .kind = OPERATION_RESTORE,
-        .flags = (if_absent ? OPERATION_IF_ABSENT : 0) | (is_checked ? OPERATION_CHECKED : 0),
+        .flags = if_absent ? OPERATION_IF_ABSENT : 0,
+        .restore.is_checked = is_checked,
         .key = call->arguments[1],
         .value = call->arguments[2],
     };

@@ -47,7 +47,7 @@ void run_getbit(struct call *call) {
     }
 }
 
-enum { EDIT_FLAGS = OPERATION_EDIT | OPERATION_RETURN_OLD | OPERATION_KEEP_EXPIRY };
+enum { EDIT_FLAGS = OPERATION_RETURN_OLD | OPERATION_KEEP_EXPIRY };
 
 static void finish_setbit(struct answer *answer) {
     if (answer_is_good(answer)) {
@@ -73,9 +73,10 @@ void run_setbit(struct call *call) {
     buffer_clear(edit);
     edit_write_fields(edit);
     edit_write_step(edit, &step);
-    call_submit(call, &setbit_kind, 0,
-                &(struct operation){
-                    .kind = OPERATION_PUT, .flags = EDIT_FLAGS, .key = call->arguments[1], .value = buffer_view(edit)});
+    call_submit(
+        call, &setbit_kind, 0,
+        &(struct operation){
+            .kind = OPERATION_EDIT, .flags = EDIT_FLAGS, .key = call->arguments[1], .value = buffer_view(edit)});
 }
 
 /* ---- BITCOUNT, BITPOS ---- */
@@ -340,7 +341,7 @@ static void submit_fields(struct call *call, bool writes) {
     struct operation operation = {.kind = OPERATION_READ, .key = call->arguments[1]};
     struct view edit = buffer_view(&call->front->encoding);
     if (writes) {
-        operation.kind = OPERATION_PUT;
+        operation.kind = OPERATION_EDIT;
         operation.flags = EDIT_FLAGS;
         operation.value = edit;
         call_submit(call, &bitfield_kind, 0, &operation);

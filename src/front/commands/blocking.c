@@ -81,7 +81,8 @@ void blocking_set_arrival(const struct answer *answer, struct operation *operati
     const struct front_port *port = &answer->front->port;
     if (blocking->may_wait && blocking->turn == 0 && !blocking->has_met_new_items && session != NULL &&
         (blocking->own_keys & key_bit(operation->key)) == 0 && port->all_speak(port->self, PROTOCOL_WITH_REASONS)) {
-        operation->addend = (int64_t)session->last_input_wall.ms + (session->has_more ? 1 : 0);
+        ENSURE(operation->kind == OPERATION_UPDATE);
+        operation->update.arrival_ms = session->last_input_wall.ms + (session->has_more ? 1 : 0);
     }
 }
 
@@ -144,11 +145,10 @@ static bool pass_on(struct answer *answer, struct operation *ret_operation) {
         return false;
     }
     *ret_operation = (struct operation){
-        .kind = OPERATION_READ,
-        .flags = OPERATION_ON_TYPE | OPERATION_WAITS,
+        .kind = OPERATION_WAIT_FOR_ITEM,
         .key = arena_copy(answer->arena, blob_view(&told->key)),
         .value = arena_copy(answer->arena, blob_view(&told->extra)),
-        .addend = (int64_t)told->session_id,
+        .wait_for_item.waiter = (int64_t)told->session_id,
     };
     return true;
 }
@@ -194,11 +194,10 @@ void blocking_report_done(struct answer *answer, struct view key) {
         return;
     }
     const struct operation report = {
-        .kind = OPERATION_READ,
-        .flags = OPERATION_ON_TYPE | OPERATION_WAITS,
+        .kind = OPERATION_WAIT_FOR_ITEM,
         .key = key,
         .value = question(answer, blocking),
-        .addend = (int64_t)answer->pending->session_id,
+        .wait_for_item.waiter = (int64_t)answer->pending->session_id,
     };
     pending_submit(answer->front, pending_begin_apart(answer->front, &report_kind), 0, &report);
 }
@@ -251,12 +250,11 @@ bool blocking_begin_with(struct answer *answer, const struct view *keys, const s
         told->extra = blob_copy(&front->blobs, questions[i]);
         pending_submit(front, told, 0,
                        &(struct operation){
-                           .kind = OPERATION_READ,
-                           .flags = OPERATION_ON_TYPE | OPERATION_WAITS | for_move,
+                           .kind = OPERATION_WAIT_FOR_ITEM,
+                           .flags = for_move,
                            .key = keys[i],
                            .value = questions[i],
-                           .offset = time_ms,
-                           .addend = (int64_t)pending->session_id,
+                           .wait_for_item = {.timeout_ms = time_ms, .waiter = (int64_t)pending->session_id},
                        });
     }
     blocking->is_asking = false;

@@ -52,8 +52,7 @@ void run_on_type(struct call *call) {
     }
     call_submit(call, &on_type_kind, 0,
                 &(struct operation){
-                    .kind = command->use != TYPE_READS ? OPERATION_PUT : OPERATION_READ,
-                    .flags = OPERATION_ON_TYPE,
+                    .kind = command->use != TYPE_READS ? OPERATION_UPDATE : OPERATION_QUERY,
                     .key = arguments[1],
                     .value = buffer_view(encoded),
                 });

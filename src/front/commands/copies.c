@@ -70,7 +70,7 @@ static bool is_backdated(const struct front *front, struct view source) {
 static enum copy_end write_collection(struct call *call, const struct copy *copy, const struct object *source,
                                       const struct value *winner) {
     struct buffer *encoded = &call->front->encoding;
-    struct operation write = {.kind = OPERATION_PUT, .flags = OPERATION_ON_TYPE, .key = copy->target};
+    struct operation write = {.kind = OPERATION_UPDATE, .key = copy->target};
     buffer_clear(encoded);
     if (source->collection != NULL) {
         const bool backdates = is_backdated(call->front, call->arguments[1]);
@@ -79,7 +79,8 @@ static enum copy_end write_collection(struct call *call, const struct copy *copy
                                                 .source_count = 1,
                                                 .expires_at_ms = winner->expiry.at.ms,
                                                 .backdated_to = {backdates ? winner->time.value : 0}});
-        write.flags = OPERATION_BY_RECIPE | (copy->replaces ? 0 : OPERATION_IF_ABSENT);
+        write.kind = OPERATION_STORE;
+        write.flags = copy->replaces ? 0 : OPERATION_IF_ABSENT;
     } else {
         struct collection *collection = collection_of(source, value_kind(winner), call->turn->wall, call->turn->arena);
         if (!type_fill_fits(collection, call->front->options.command_bytes)) {

@@ -24,9 +24,7 @@ void read_whole_value(struct call *call, const struct pending_kind *kind, struct
     struct buffer *encoded = &call->front->encoding;
     buffer_clear(encoded);
     type_arguments_encode(encoded, (struct view[]){command, key}, 2, call_protocol(call));
-    call_submit(call, kind, 0,
-                &(struct operation){
-                    .kind = OPERATION_READ, .flags = OPERATION_ON_TYPE, .key = key, .value = buffer_view(encoded)});
+    call_submit(call, kind, 0, &(struct operation){.kind = OPERATION_QUERY, .key = key, .value = buffer_view(encoded)});
 }
 
 void run_dump(struct call *call) {
@@ -166,8 +164,8 @@ static struct operation recipe_of(const struct call *call, const struct restored
     buffer_release(&elements);
     if (call->session->is_on_copies) {
         return (struct operation){
-            .kind = OPERATION_PUT,
-            .flags = OPERATION_BY_RECIPE | (replaces ? 0 : OPERATION_IF_ABSENT),
+            .kind = OPERATION_STORE,
+            .flags = replaces ? 0 : OPERATION_IF_ABSENT,
             .key = call->arguments[1],
             .value = buffer_view(encoded),
         };
@@ -200,8 +198,7 @@ static struct operation write_of(const struct call *call, const struct restored 
     buffer_clear(encoded);
     type_fill_encode(encoded, &write, restored->expires_at_ms, !replaces);
     return (struct operation){
-        .kind = OPERATION_PUT,
-        .flags = OPERATION_ON_TYPE,
+        .kind = OPERATION_UPDATE,
         .key = call->arguments[1],
         .value = buffer_view(encoded),
     };
@@ -237,7 +234,7 @@ void run_restore(struct call *call) {
         operation = write_of(call, &restored, options.replaces);
         kind = restored.value.collection != NULL ? RESTORE_COLLECTION : kind;
     }
-    if ((operation.flags & OPERATION_BY_RECIPE) == 0 || call->session->is_on_copies) {
+    if (!operation_is(&operation, TRAIT_RECIPE) || call->session->is_on_copies) {
         call_submit(call, &restore_kind, kind, &operation);
     } else if (!call_must_wait_alone(call)) {
         call_submit(call, &restore_in_steps_kind, kind, &operation);

@@ -519,7 +519,7 @@ void run_gramme_explain(struct call *call) {
             const struct operation operation = {
                 .kind = OPERATION_INSPECT,
                 .key = key,
-                .offset = COMPARED_BYTES,
+                .inspect.cell_bytes = COMPARED_BYTES,
                 .target = placement.replicas[i].node,
             };
             pending_submit(front, pending, i, &operation);

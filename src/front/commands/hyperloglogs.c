@@ -4,7 +4,7 @@
 #include "types/type_call.h"
 #include "wire/edit.h"
 
-enum { EDIT_FLAGS = OPERATION_EDIT | OPERATION_RETURN_OLD | OPERATION_KEEP_EXPIRY };
+enum { EDIT_FLAGS = OPERATION_RETURN_OLD | OPERATION_KEEP_EXPIRY };
 
 /* ---- PFADD ---- */
 
@@ -21,9 +21,10 @@ static void run_pfadd(struct call *call) {
     struct buffer *edit = &call->front->encoding;
     buffer_clear(edit);
     edit_write_elements(edit, call->arguments + 2, call->count - 2);
-    call_submit(call, &pfadd_kind, 0,
-                &(struct operation){
-                    .kind = OPERATION_PUT, .flags = EDIT_FLAGS, .key = call->arguments[1], .value = buffer_view(edit)});
+    call_submit(
+        call, &pfadd_kind, 0,
+        &(struct operation){
+            .kind = OPERATION_EDIT, .flags = EDIT_FLAGS, .key = call->arguments[1], .value = buffer_view(edit)});
 }
 
 /* ---- PFCOUNT, PFMERGE ---- */
@@ -81,7 +82,7 @@ static void finish_pfcount(struct answer *answer) {
 static const struct pending_kind pfcount_kind = {
     .gather = gather_log,
     .finish = finish_pfcount,
-    .operation = OPERATION_READ,
+    .operation.kind = OPERATION_READ,
 };
 
 /* All keys are here: what they have seen goes into the first. */
@@ -97,7 +98,7 @@ static bool next_pfmerge(struct answer *answer, struct operation *ret_operation)
     buffer_clear(edit);
     edit_write_log(edit, &gathered->log);
     *ret_operation = (struct operation){
-        .kind = OPERATION_PUT,
+        .kind = OPERATION_EDIT,
         .flags = EDIT_FLAGS,
         .key = arena_copy(answer->arena, blob_view(&pending->key)),
         .value = buffer_view(edit),
@@ -115,7 +116,7 @@ static const struct pending_kind pfmerge_kind = {
     .gather = gather_log,
     .next = next_pfmerge,
     .finish = finish_pfmerge,
-    .operation = OPERATION_READ,
+    .operation.kind = OPERATION_READ,
     .is_alone = true,
 };
 

@@ -15,8 +15,7 @@ static void finish_del(struct answer *answer) {
 static const struct pending_kind del_kind = {
     .gather = answer_count,
     .finish = finish_del,
-    .operation = OPERATION_PUT,
-    .operation_flags = OPERATION_PLAIN | OPERATION_TOMBSTONE | OPERATION_IF_PRESENT,
+    .operation = {.kind = OPERATION_PUT, .flags = OPERATION_PLAIN | OPERATION_TOMBSTONE | OPERATION_IF_PRESENT},
 };
 
 void run_del(struct call *call) {
@@ -40,7 +39,7 @@ static void finish_exists(struct answer *answer) {
 static const struct pending_kind exists_kind = {
     .gather = gather_exists,
     .finish = finish_exists,
-    .operation = OPERATION_READ,
+    .operation.kind = OPERATION_READ,
 };
 
 void run_exists(struct call *call) {
@@ -114,10 +113,7 @@ static bool read_expire_options(struct call *call, uint32_t *ret_flags) {
     static const struct {
         const char *name;
         uint32_t flag;
-    } options[] = {{"nx", OPERATION_EXPIRY_NONE},
-                   {"xx", OPERATION_EXPIRY_SOME},
-                   {"gt", OPERATION_EXPIRY_LATER},
-                   {"lt", OPERATION_EXPIRY_EARLIER}};
+    } options[] = {{"nx", TTL_IF_NONE}, {"xx", TTL_IF_SOME}, {"gt", TTL_IF_LATER}, {"lt", TTL_IF_EARLIER}};
     uint32_t flags = 0;
     for (size_t i = 3; i < call->count; i++) {
         size_t at = 0;
@@ -131,9 +127,9 @@ static bool read_expire_options(struct call *call, uint32_t *ret_flags) {
         flags |= options[at].flag;
     }
     *ret_flags = flags;
-    if ((flags & OPERATION_EXPIRY_NONE) != 0 && flags != OPERATION_EXPIRY_NONE) {
+    if ((flags & TTL_IF_NONE) != 0 && flags != TTL_IF_NONE) {
         call_error(call, VIEW("ERR NX and XX, GT or LT options at the same time are not compatible"));
-    } else if ((flags & OPERATION_EXPIRY_LATER) != 0 && (flags & OPERATION_EXPIRY_EARLIER) != 0) {
+    } else if ((flags & TTL_IF_LATER) != 0 && (flags & TTL_IF_EARLIER) != 0) {
         call_error(call, VIEW("ERR GT and LT options at the same time are not compatible"));
     } else {
         return true;
@@ -166,7 +162,8 @@ static void submit_expire(struct call *call, unsigned form) {
     if (!read_expire_options(call, &flags) || !read_expire_time(call, form, &at_ms)) {
         return;
     }
-    struct operation operation = {.kind = OPERATION_EXPIRE, .flags = flags, .key = call->arguments[1]};
+    struct operation operation = {
+        .kind = OPERATION_EXPIRE, .ttl_conditions = (uint8_t)flags, .key = call->arguments[1]};
     if (at_ms > (int64_t)call->turn->wall.ms) {
         operation.expires_at_ms = (uint64_t)at_ms;
     } else {

@@ -93,7 +93,7 @@ _Static_assert(LCS_BITS_MOST == 134217728, "this number is said in words");
 static const struct pending_kind lcs_kind = {
     .gather = gather_lcs,
     .finish = finish_lcs,
-    .operation = OPERATION_READ,
+    .operation.kind = OPERATION_READ,
 };
 
 /* What is wrong with them, or NULL. */

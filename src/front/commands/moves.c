@@ -149,8 +149,7 @@ static struct operation command_on(struct answer *answer, struct view key, const
     buffer_clear(encoded);
     type_arguments_encode(encoded, arguments, count, answer->pending->protocol);
     return (struct operation){
-        .kind = OPERATION_PUT,
-        .flags = OPERATION_ON_TYPE,
+        .kind = OPERATION_UPDATE,
         .key = arena_copy(answer->arena, key),
         .value = arena_copy(answer->arena, buffer_view(encoded)),
     };
@@ -296,22 +295,22 @@ void run_smove(struct call *call) {
         return;
     }
     /* The reply is 1 or 0, or neither if the source does not exist. */
-    const struct result found = apply_to_member(call, OPERATION_READ, VIEW("gramme.has"), 1);
+    const struct result found = apply_to_member(call, OPERATION_QUERY, VIEW("gramme.has"), 1);
     const bool keys_differ = !view_equal(call->arguments[1], call->arguments[2]);
     if (!call_check_reply(call, &found)) {
         return;
     }
     const bool is_member = view_equal(found.object, VIEW(":1\r\n"));
     if (keys_differ && is_member) {
-        const struct result added = apply_to_member(call, OPERATION_PUT, VIEW("sadd"), 2);
+        const struct result added = apply_to_member(call, OPERATION_UPDATE, VIEW("sadd"), 2);
         if (call_check_reply(call, &added) &&
-            !outcome_is_good(apply_to_member(call, OPERATION_PUT, VIEW("srem"), 1).outcome)) {
+            !outcome_is_good(apply_to_member(call, OPERATION_UPDATE, VIEW("srem"), 1).outcome)) {
             call_fail(call, VIEW(SOURCE_REMAINS));
         }
     } else if (keys_differ && view_equal(found.object, VIEW(":0\r\n"))) {
         /* As in Redis, a destination of another type is an error even if nothing moves. */
         const struct result counted =
-            call_apply_command(call, OPERATION_READ, (struct view[]){VIEW("scard"), call->arguments[2]}, 2);
+            call_apply_command(call, OPERATION_QUERY, (struct view[]){VIEW("scard"), call->arguments[2]}, 2);
         (void)call_check_reply(call, &counted);
     }
     if (!call->has_failed) {

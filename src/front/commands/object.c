@@ -13,8 +13,7 @@ static bool next_encoding(struct answer *answer, struct operation *ret_operation
     }
     buffer_clear(encoded);
     type_arguments_encode(encoded, (struct view[]){VIEW("gramme.encoding"), key}, 2, answer->pending->protocol);
-    *ret_operation = (struct operation){
-        .kind = OPERATION_READ, .flags = OPERATION_ON_TYPE, .key = key, .value = buffer_view(encoded)};
+    *ret_operation = (struct operation){.kind = OPERATION_QUERY, .key = key, .value = buffer_view(encoded)};
     return true;
 }
 

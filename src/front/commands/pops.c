@@ -142,8 +142,7 @@ static void gather_pop(struct answer *answer) {
 
 static struct operation operation_on(struct answer *answer, struct view key, struct view command) {
     return (struct operation){
-        .kind = OPERATION_PUT,
-        .flags = OPERATION_ON_TYPE,
+        .kind = OPERATION_UPDATE,
         .key = arena_copy(answer->arena, key),
         .value = arena_copy(answer->arena, command),
     };

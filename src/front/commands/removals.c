@@ -15,10 +15,8 @@ static bool next_removal(struct answer *answer, struct operation *ret_operation)
         return false;
     }
     pending->option += removal.removed;
-    *ret_operation = (struct operation){.kind = OPERATION_PUT,
-                                        .flags = OPERATION_ON_TYPE,
-                                        .key = blob_view(&pending->key),
-                                        .value = arena_copy(answer->arena, removal.rest)};
+    *ret_operation = (struct operation){
+        .kind = OPERATION_UPDATE, .key = blob_view(&pending->key), .value = arena_copy(answer->arena, removal.rest)};
     return true;
 }
 
@@ -60,8 +58,7 @@ void run_range_removal(struct call *call) {
     buffer_clear(&front->encoding);
     type_arguments_encode(&front->encoding, arguments, sizeof(arguments) / sizeof(arguments[0]), call_protocol(call));
     call_submit_keeping(call, &removal_kind, call->arguments[1],
-                        &(struct operation){.kind = OPERATION_PUT,
-                                            .flags = OPERATION_ON_TYPE,
+                        &(struct operation){.kind = OPERATION_UPDATE,
                                             .key = call->arguments[1],
                                             .value = buffer_view(&front->encoding)});
 }

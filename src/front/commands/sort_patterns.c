@@ -333,7 +333,7 @@ static bool next_phase(struct answer *answer, struct operation *ret_operation) {
 static const struct pending_kind sort_kind = {.gather = gather_sort,
                                               .next = next_phase,
                                               .finish = finish_sort,
-                                              .operation = OPERATION_READ,
+                                              .operation.kind = OPERATION_READ,
                                               .has_values = true,
                                               .is_alone = true};
 
@@ -361,8 +361,7 @@ static struct operation read_of_elements(struct call *call, const struct sorting
     }
     buffer_clear(&call->front->encoding);
     type_arguments_encode(&call->front->encoding, arguments, count, 2);
-    return (struct operation){.kind = OPERATION_READ,
-                              .flags = OPERATION_ON_TYPE,
+    return (struct operation){.kind = OPERATION_QUERY,
                               .key = call->arguments[1],
                               .value = arena_copy(call->turn->arena, buffer_view(&call->front->encoding))};
 }

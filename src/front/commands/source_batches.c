@@ -72,8 +72,7 @@ static struct operation request(struct answer *answer, struct view *arguments, s
     struct buffer *encoded = &answer->front->encoding;
     buffer_clear(encoded);
     type_arguments_encode(encoded, arguments, count, 2);
-    return (struct operation){.kind = OPERATION_READ,
-                              .flags = OPERATION_ON_TYPE,
+    return (struct operation){.kind = OPERATION_QUERY,
                               .key = arena_copy(answer->arena, key),
                               .value = arena_copy(answer->arena, buffer_view(encoded))};
 }

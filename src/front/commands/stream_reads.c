@@ -149,13 +149,12 @@ static bool ask_next_key(struct answer *answer, struct reads *reads, struct oper
     }
     const struct read_key *key = &reads->keys[reads->next];
     *ret_operation = (struct operation){
-        .kind = has_group(reads) && !is_checking ? OPERATION_PUT : OPERATION_READ,
-        .flags = OPERATION_ON_TYPE,
+        .kind = has_group(reads) && !is_checking ? OPERATION_UPDATE : OPERATION_QUERY,
         .key = arena_copy(answer->arena, key->key),
         .value = is_checking ? check_command(answer, key, reads->blocking.turn > 0)
                              : read_command(answer, key, reads->options.limit),
     };
-    if (ret_operation->kind == OPERATION_PUT && view_equal(view_of(key->after, key->after_size), VIEW(">"))) {
+    if (ret_operation->kind == OPERATION_UPDATE && view_equal(view_of(key->after, key->after_size), VIEW(">"))) {
         blocking_set_arrival(answer, ret_operation);
     }
     return true;

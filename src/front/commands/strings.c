@@ -307,10 +307,10 @@ static const struct pending_kind add_kind = {.finish = finish_add};
 
 static void add(struct call *call, int64_t addend) {
     const struct operation operation = {
-        .kind = OPERATION_PUT,
-        .flags = OPERATION_ADD | OPERATION_RETURN_OLD,
+        .kind = OPERATION_INCREMENT,
+        .flags = OPERATION_RETURN_OLD,
         .key = call->arguments[1],
-        .addend = addend,
+        .increment.addend = addend,
     };
     call_submit_with(call, &add_kind, view_of(&addend, sizeof(addend)), &operation);
 }
@@ -361,8 +361,8 @@ void run_incrbyfloat(struct call *call) {
     buffer_clear(edit);
     edit_write_float(edit, call->arguments[2]);
     const struct operation operation = {
-        .kind = OPERATION_PUT,
-        .flags = OPERATION_EDIT | OPERATION_RETURN_OLD | OPERATION_KEEP_EXPIRY,
+        .kind = OPERATION_EDIT,
+        .flags = OPERATION_RETURN_OLD | OPERATION_KEEP_EXPIRY,
         .key = call->arguments[1],
         .value = buffer_view(edit),
     };
@@ -392,22 +392,22 @@ static void finish_setrange(struct answer *answer) {
 static const struct pending_kind append_kind = {.finish = finish_append};
 static const struct pending_kind setrange_kind = {.finish = finish_setrange};
 
-enum { SPLICE_FLAGS = OPERATION_SPLICE | OPERATION_RETURN_OLD | OPERATION_KEEP_EXPIRY };
+enum { SPLICE_FLAGS = OPERATION_RETURN_OLD | OPERATION_KEEP_EXPIRY };
 
 void run_append(struct call *call) {
     const struct operation operation = {
-        .kind = OPERATION_PUT,
+        .kind = OPERATION_SPLICE,
         .flags = SPLICE_FLAGS,
         .key = call->arguments[1],
         .value = call->arguments[2],
-        .offset = OPERATION_AT_END,
+        .splice.offset = OPERATION_AT_END,
     };
     call_submit(call, &append_kind, (uint32_t)operation.value.size, &operation);
 }
 
 void run_setrange(struct call *call) {
     struct operation operation = {
-        .kind = OPERATION_PUT, .flags = SPLICE_FLAGS, .key = call->arguments[1], .value = call->arguments[3]};
+        .kind = OPERATION_SPLICE, .flags = SPLICE_FLAGS, .key = call->arguments[1], .value = call->arguments[3]};
     int64_t offset;
     if (!call_integer(call, 2, &offset)) {
         return;
@@ -419,7 +419,7 @@ void run_setrange(struct call *call) {
     } else if (offset > LIMIT_VALUE_BYTES || (size_t)offset + operation.value.size > LIMIT_VALUE_BYTES) {
         refuse_of_string(call, TOO_LONG);
     } else {
-        operation.offset = (uint32_t)offset;
+        operation.splice.offset = (uint32_t)offset;
         call_submit(call, &setrange_kind, (uint32_t)((size_t)offset + operation.value.size), &operation);
     }
 }
@@ -493,7 +493,7 @@ static void finish_mget(struct answer *answer) {
 static const struct pending_kind mget_kind = {
     .gather = gather_mget,
     .finish = finish_mget,
-    .operation = OPERATION_READ,
+    .operation.kind = OPERATION_READ,
 };
 
 void run_mget(struct call *call) {
@@ -509,8 +509,7 @@ static void finish_mset(struct answer *answer) {
 static const struct pending_kind mset_kind = {
     .gather = answer_count,
     .finish = finish_mset,
-    .operation = OPERATION_PUT,
-    .operation_flags = OPERATION_PLAIN,
+    .operation = {.kind = OPERATION_PUT, .flags = OPERATION_PLAIN},
     .has_values = true,
 };
 

@@ -215,7 +215,7 @@ static bool read_scope(struct call *call, size_t argument, struct operation *ope
 
 /* `key`: as its contexts name it. */
 static bool read_write_options(struct call *call, size_t first, struct view key, struct operation *operation) {
-    bool may_expire = (operation->flags & (OPERATION_TOMBSTONE | OPERATION_ON_TYPE)) == 0;
+    bool may_expire = operation->kind == OPERATION_PUT && (operation->flags & OPERATION_TOMBSTONE) == 0;
     for (size_t i = first; i < call->count; i += 2) {
         bool is_good = false;
         if (i + 1 == call->count) {
@@ -257,7 +257,7 @@ void run_gramme_put(struct call *call) {
 }
 
 void run_gramme_hset(struct call *call) {
-    struct operation operation = {.kind = OPERATION_PUT, .flags = OPERATION_ON_TYPE, .key = call->arguments[1]};
+    struct operation operation = {.kind = OPERATION_UPDATE, .key = call->arguments[1]};
     struct view key = token_key(operation.key, call->arguments[2], call->turn->arena);
     struct buffer command;
     if (!read_write_options(call, 4, key, &operation)) {

@@ -57,7 +57,6 @@ static bool ask_for_copies(struct answer *answer, struct operation *ret_operatio
     wait->question.time_ms = left_ms < turn_ms ? (uint32_t)left_ms : turn_ms;
     *ret_operation = (struct operation){
         .kind = OPERATION_WAIT,
-        .flags = OPERATION_WAITS,
         .value = arena_copy(answer->arena, view_of(&wait->question, sizeof(wait->question))),
         .context = arena_copy(answer->arena, answer->result->context),
     };

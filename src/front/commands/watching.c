@@ -54,16 +54,14 @@ static void finish_watch(struct answer *answer) {
 static const struct pending_kind watch_kind = {
     .gather = gather_watch,
     .finish = finish_watch,
-    .operation = OPERATION_READ,
-    .operation_flags = OPERATION_AT_FIRST,
-    .operation_offset = OPERATION_OFFSET_WATCH,
+    .operation = {.kind = OPERATION_READ, .flags = OPERATION_AT_FIRST, .read.is_watch = true},
     .is_alone = true,
 };
 
 static const struct pending_kind watch_before_upgrade_kind = {
     .gather = gather_watch,
     .finish = finish_watch,
-    .operation = OPERATION_READ,
+    .operation.kind = OPERATION_READ,
     .is_alone = true,
 };
 

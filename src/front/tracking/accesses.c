@@ -32,11 +32,11 @@ void accesses_end_command(struct session *session, const struct command *command
 /* During a downgrade the operation stays unmarked, so its result has no version and is invalidated at once. */
 void accesses_prepare(struct front *front, uint64_t token, struct operation *operation) {
     struct flight *flight = flight_find(&front->flights, token);
-    if ((operation->flags & OPERATION_SCRIPT) != 0) {
+    if (operation->kind == OPERATION_PROGRAM) {
         flight->access = FLIGHT_RUNS_SCRIPT;
     } else if (operation_writes_key(operation)) {
         flight->access = FLIGHT_WRITES;
-    } else if (operation->kind == OPERATION_READ && flight->pending->tracking == PENDING_TRACKS_READS) {
+    } else if (operation_is_read(operation) && flight->pending->tracking == PENDING_TRACKS_READS) {
         flight->access = FLIGHT_READS;
     } else {
         return;

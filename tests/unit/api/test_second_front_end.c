@@ -109,11 +109,10 @@ static enum outcome transact(struct world *world, uint32_t node, uint32_t progra
                                                              .text = VIEW("receipt"),
                                                              .keys = (struct view[]){a, b},
                                                              .key_count = 2});
-    const enum outcome outcome = submit(world, node,
-                                        (struct operation){.kind = OPERATION_PUT,
-                                                           .flags = OPERATION_SCRIPT | OPERATION_ON_KEYS,
-                                                           .key = a,
-                                                           .value = buffer_view(&encoded)});
+    const enum outcome outcome =
+        submit(world, node,
+               (struct operation){
+                   .kind = OPERATION_PROGRAM, .transaction.on_keys = true, .key = a, .value = buffer_view(&encoded)});
     buffer_release(&encoded);
     return outcome;
 }

@@ -73,7 +73,7 @@ static void a_blocked_client_reads_one_replica(void **state) {
     const struct keyspace keyspace = {.read_quorum = 2, .write_quorum = 2, .primary_read_quorum = 2};
     struct quorum quorum = {0};
     (void)state;
-    quorum_set_sizes(&quorum, &(struct operation){.flags = OPERATION_WAITS}, &keyspace, 3, 0);
+    quorum_set_sizes(&quorum, &(struct operation){.kind = OPERATION_WAIT_FOR_ITEM}, &keyspace, 3, 0);
     assert_int_equal(quorum.read_quorum, 1);
     assert_int_equal(quorum.primary_read_quorum, 1);
 }

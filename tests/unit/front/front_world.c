@@ -113,7 +113,7 @@ static void do_splice(struct world *world, struct world_entry *entry, const stru
                       struct result *result) {
     struct object object = object_of(world, entry);
     struct view before = shows(world, &object) ? shown(world, &object)->bytes : (struct view){0};
-    size_t offset = operation->offset == OPERATION_AT_END ? before.size : operation->offset;
+    size_t offset = operation->splice.offset == OPERATION_AT_END ? before.size : operation->splice.offset;
     size_t end = offset + operation->value.size;
     size_t size = end > before.size ? end : before.size;
     uint8_t *bytes = arena_take(&world->arena, size + 1);
@@ -122,7 +122,8 @@ static void do_splice(struct world *world, struct world_entry *entry, const stru
     memcpy(bytes + offset, operation->value.data == NULL ? bytes : operation->value.data, operation->value.size);
     struct operation whole = *operation;
     whole.value = view_of(bytes, size);
-    whole.flags = (operation->flags & ~(uint32_t)OPERATION_SPLICE) | OPERATION_PLAIN;
+    whole.kind = OPERATION_PUT;
+    whole.flags = operation->flags | OPERATION_PLAIN;
     do_put(world, entry, &whole, result);
 }
 
@@ -138,7 +139,7 @@ static void do_add(struct world *world, struct world_entry *entry, const struct 
     }
     struct stamp stamp = next_stamp(world, entry);
     struct object written =
-        counter_add(&object, &stamp, operation->addend, world->wall, CONFLICT_SIBLINGS, &world->arena);
+        counter_add(&object, &stamp, operation->increment.addend, world->wall, CONFLICT_SIBLINGS, &world->arena);
     entry_write(entry, &written);
 }
 
@@ -146,10 +147,10 @@ static bool expiry_allows(struct world *world, const struct world_entry *entry, 
     struct object object = object_of(world, entry);
     uint64_t now_at = shows(world, &object) ? shown(world, &object)->expiry.at.ms : 0;
     uint64_t at = operation->expires_at_ms;
-    return ((operation->flags & OPERATION_EXPIRY_NONE) == 0 || now_at == 0) &&
-           ((operation->flags & OPERATION_EXPIRY_SOME) == 0 || now_at != 0) &&
-           ((operation->flags & OPERATION_EXPIRY_LATER) == 0 || (now_at != 0 && at > now_at)) &&
-           ((operation->flags & OPERATION_EXPIRY_EARLIER) == 0 || now_at == 0 || at < now_at);
+    return ((operation->ttl_conditions & TTL_IF_NONE) == 0 || now_at == 0) &&
+           ((operation->ttl_conditions & TTL_IF_SOME) == 0 || now_at != 0) &&
+           ((operation->ttl_conditions & TTL_IF_LATER) == 0 || (now_at != 0 && at > now_at)) &&
+           ((operation->ttl_conditions & TTL_IF_EARLIER) == 0 || now_at == 0 || at < now_at);
 }
 
 /* A command on a collection. False: its answer comes with world_tell(). */
@@ -180,7 +181,7 @@ static bool do_type(struct world *world, struct world_entry *entry, const struct
         return true;
     }
     result->object = arena_copy(&world->arena, buffer_view(&world->scratch));
-    return (operation->flags & OPERATION_WAITS) == 0 || operation->offset == 0 ||
+    return operation->kind != OPERATION_WAIT_FOR_ITEM || operation->wait_for_item.timeout_ms == 0 ||
            !view_equal(result->object, VIEW(":0\r\n"));
 }
 
@@ -296,7 +297,7 @@ static void operate(struct world *world, struct front *front, const struct opera
     struct world_entry none = {.object = {0}};
     struct world_entry *entry = has_key ? entry_of(world, operation->key) : &none;
     struct result result = {.outcome = OUTCOME_DONE};
-    bool has_reply = (operation->flags & (OPERATION_ON_TYPE | OPERATION_SCRIPT | OPERATION_BY_RECIPE)) != 0 &&
+    bool has_reply = operation_is(operation, TRAIT_COMMAND | TRAIT_TRANSACTION | TRAIT_RECIPE) &&
                      world->outcome == OUTCOME_UNCHANGED;
     bool fails = (world->failing == NULL || view_equal(operation->key, view_of_string(world->failing))) && !has_reply;
     result.object = arena_copy(&world->arena, buffer_view(&entry->object));
@@ -309,11 +310,11 @@ static void operate(struct world *world, struct front *front, const struct opera
         do_users(world, operation, &result);
     } else if (operation->kind == OPERATION_THREAD) {
         result.object = ask_thread(world, world->front, operation->value);
-    } else if ((operation->flags & OPERATION_BY_RECIPE) != 0) {
+    } else if (operation_is(operation, TRAIT_RECIPE)) {
         result.object = view_of_string(world->script_reply);
-    } else if ((operation->flags & OPERATION_SCRIPT) != 0) {
+    } else if (operation->kind == OPERATION_PROGRAM) {
         result.object = do_transaction(world, operation);
-    } else if ((operation->flags & OPERATION_ON_TYPE) != 0) {
+    } else if (operation_is(operation, TRAIT_COMMAND)) {
         if (!do_type(world, entry, operation, &result)) {
             assert_true(world->wait_count < WORLD_WAITS);
             world->waits[world->wait_count++] = token;
@@ -321,11 +322,11 @@ static void operate(struct world *world, struct front *front, const struct opera
         }
     } else if (!expiry_allows(world, entry, operation)) {
         result.outcome = OUTCOME_UNCHANGED;
-    } else if (operation->kind == OPERATION_PUT && (operation->flags & OPERATION_SPLICE) != 0) {
+    } else if (operation->kind == OPERATION_SPLICE) {
         do_splice(world, entry, operation, &result);
-    } else if (operation->kind == OPERATION_PUT && (operation->flags & OPERATION_ADD) != 0) {
+    } else if (operation->kind == OPERATION_INCREMENT) {
         do_add(world, entry, operation, &result);
-    } else if (operation->kind == OPERATION_PUT) {
+    } else if (operation_is(operation, TRAIT_WRITES_VALUE)) {
         do_put(world, entry, operation, &result);
     } else if (operation->kind == OPERATION_EXPIRE) {
         do_expire(world, entry, operation, &result);
@@ -342,7 +343,7 @@ static void port_submit_inside(void *self, const struct operation *operation, ui
 
 static void port_submit(void *self, const struct operation *operation, uint64_t token) {
     struct world *world = self;
-    if (world->refuses_pipelines && (operation->flags & OPERATION_MAY_FALL_BACK) != 0) {
+    if (world->refuses_pipelines && operation_transaction(operation).may_fall_back) {
         const struct result refusal = {.outcome = OUTCOME_REFUSED, .reason = REASON_LIMIT, .detail = VIEW("ERR limit")};
         front_complete(world->front, token, &refusal, world->now, world->wall, &world->arena);
         return;

@@ -6,58 +6,60 @@
 
 #include <stdio.h>
 
-enum { TOGETHER = OPERATION_SCRIPT | OPERATION_ON_KEYS };
+enum form { ONE_BY_ONE, ON_ONE_KEY, TOGETHER };
 
-/* The flags of the batch's operation if it is one, else 0. */
-static uint32_t flags_of(struct world *world, const char *commands) {
+static enum form form_of(struct world *world, const char *commands) {
     char text[512];
     size_t before = world->submitted;
     (void)snprintf(text, sizeof(text), "MULTI\r\n%sEXEC\r\n", commands);
     world_send(world, text);
     world_resume(world);
     (void)world_take(world);
-    return world->submitted == before + 1 ? world->last.flags & TOGETHER : 0;
+    if (world->submitted != before + 1 || world->last.kind != OPERATION_PROGRAM) {
+        return ONE_BY_ONE;
+    }
+    return world->last.transaction.on_keys ? TOGETHER : ON_ONE_KEY;
 }
 
 static void test_what_goes_as_one(void **state) {
     struct world *world = *state;
-    assert_int_equal(flags_of(world, "INCR a\r\nEXPIRE a 60\r\n"), OPERATION_SCRIPT);
-    assert_int_equal(flags_of(world, "GET a\r\nGET a\r\n"), OPERATION_SCRIPT);
-    assert_int_equal(flags_of(world, "SET {a}1 x\r\nSET {a}2 x\r\n"), TOGETHER);
-    assert_int_equal(flags_of(world, "INCR a\r\nINCR b\r\n"), TOGETHER);
-    assert_int_equal(flags_of(world, "SET a x\r\nSET b x EX 10\r\nGET c\r\n"), TOGETHER);
-    assert_int_equal(flags_of(world, "INCR a\r\nPUBLISH c x\r\n"), OPERATION_SCRIPT);
-    assert_int_equal(flags_of(world, "EVAL \"return 1\" 2 a b\r\nPING\r\n"), TOGETHER);
+    assert_int_equal(form_of(world, "INCR a\r\nEXPIRE a 60\r\n"), ON_ONE_KEY);
+    assert_int_equal(form_of(world, "GET a\r\nGET a\r\n"), ON_ONE_KEY);
+    assert_int_equal(form_of(world, "SET {a}1 x\r\nSET {a}2 x\r\n"), TOGETHER);
+    assert_int_equal(form_of(world, "INCR a\r\nINCR b\r\n"), TOGETHER);
+    assert_int_equal(form_of(world, "SET a x\r\nSET b x EX 10\r\nGET c\r\n"), TOGETHER);
+    assert_int_equal(form_of(world, "INCR a\r\nPUBLISH c x\r\n"), ON_ONE_KEY);
+    assert_int_equal(form_of(world, "EVAL \"return 1\" 2 a b\r\nPING\r\n"), TOGETHER);
 }
 
 static void test_what_does_not(void **state) {
     struct world *world = *state;
-    assert_int_equal(flags_of(world, ""), 0);
-    assert_int_equal(flags_of(world, "INCR a\r\n") & TOGETHER, 0);
-    assert_int_equal(flags_of(world, "INCR a\r\nDBSIZE\r\n"), 0);
-    assert_int_equal(flags_of(world, "PING\r\nECHO x\r\n"), 0);
+    assert_int_equal(form_of(world, ""), ONE_BY_ONE);
+    assert_int_equal(form_of(world, "INCR a\r\n"), ONE_BY_ONE);
+    assert_int_equal(form_of(world, "INCR a\r\nDBSIZE\r\n"), ONE_BY_ONE);
+    assert_int_equal(form_of(world, "PING\r\nECHO x\r\n"), ONE_BY_ONE);
 }
 
 /* Clients send the text once, also where that is in a transaction. */
 static void test_texts_are_kept(void **state) {
     struct world *world = *state;
     const char *name = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
-    assert_int_equal(flags_of(world, "EVAL \"return 1\" 1 a\r\nPING\r\n"), OPERATION_SCRIPT);
+    assert_int_equal(form_of(world, "EVAL \"return 1\" 1 a\r\nPING\r\n"), ON_ONE_KEY);
     assert_false(texts_find(&world->front->texts, view_of_string(name)).data == NULL);
 }
 
 static void test_watched(void **state) {
     struct world *world = *state;
     ask(world, "WATCH a b", "+OK\r\n");
-    assert_int_equal(flags_of(world, "SET a x\r\n"), TOGETHER);
+    assert_int_equal(form_of(world, "SET a x\r\n"), TOGETHER);
     ask(world, "WATCH a", "+OK\r\n");
     ask(world, "UNWATCH", "+OK\r\n");
-    assert_int_equal(flags_of(world, "SET a x\r\n") & TOGETHER, 0);
+    assert_int_equal(form_of(world, "SET a x\r\n"), ONE_BY_ONE);
     ask(world, "WATCH a", "+OK\r\n");
     ask(world, "MULTI", "+OK\r\n");
     ask(world, "WATCH b", "-ERR WATCH inside MULTI is not allowed\r\n");
     ask(world, "DISCARD", "+OK\r\n");
-    assert_int_equal(flags_of(world, "SET a x\r\n") & TOGETHER, 0);
+    assert_int_equal(form_of(world, "SET a x\r\n"), ONE_BY_ONE);
 }
 
 /* What can't run as one runs behind a look at the watched keys. */

@@ -43,7 +43,7 @@ static void test_waits_are_renewed_until_the_time_is_over(void **state) {
     world_tell(world, false);
     expect(world, "");
     assert_int_equal(world->wait_count, 1);
-    assert_int_equal(world->last.offset, 100);
+    assert_int_equal(world->last.wait_for_item.timeout_ms, 100);
     world->now.ns += 100 * NS_PER_MS;
     world_tell(world, false);
     expect(world, "*-1\r\n");
@@ -150,8 +150,8 @@ static void test_a_client_that_is_gone_takes_nothing(void **state) {
     uint32_t submitted = world->submitted;
     world_tell(world, true);
     assert_int_equal(world->submitted, submitted + 1);
-    assert_int_equal(world->last.flags, OPERATION_ON_TYPE | OPERATION_WAITS);
-    assert_int_equal(world->last.offset, 0);
+    assert_int_equal(world->last.kind, OPERATION_WAIT_FOR_ITEM);
+    assert_int_equal(world->last.wait_for_item.timeout_ms, 0);
     say(world, other, "LLEN q", ":1\r\n");
     world_send_to(world, other, VIEW("INFO clients\r\n"));
     assert_true(view_has(buffer_view(session_output(other)), "blocked_clients:0\r\n"));

@@ -55,7 +55,7 @@ static void test_texts_of_others(void **state) {
     ask(world, "EVALSHA " RETURN_1 " 0", "");
     assert_int_equal(world->submitted, 2);
     world_resume(world);
-    assert_int_equal(world->last.kind, OPERATION_PUT);
+    assert_int_equal(world->last.kind, OPERATION_PROGRAM);
     (void)world_take(world);
     ask(world, "SCRIPT EXISTS " RETURN_1 " x", "*2\r\n:1\r\n:0\r\n");
     world_send(world, "EVALSHA " RETURN_1 " 0\r\n");

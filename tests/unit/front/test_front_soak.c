@@ -62,7 +62,7 @@ static void append_command(struct rng *rng, struct buffer *request) {
 static bool is_script(const struct world_held *held) {
     struct reader reader = reader_of(buffer_view(&held->bytes));
     struct operation operation;
-    return operation_decode(&reader, &operation) && (operation.flags & OPERATION_SCRIPT) != 0;
+    return operation_decode(&reader, &operation) && operation.kind == OPERATION_PROGRAM;
 }
 
 static void release_some(struct world *world, struct rng *rng) {

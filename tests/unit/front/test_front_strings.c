@@ -195,7 +195,8 @@ static void test_hits(void **state) {
 static void test_counters(void **state) {
     struct world *world = *state;
     ask(world, "INCR a", ":1\r\n");
-    assert_int_equal(world->last.flags, OPERATION_ADD | OPERATION_RETURN_OLD);
+    assert_int_equal(world->last.kind, OPERATION_INCREMENT);
+    assert_int_equal(world->last.flags, OPERATION_RETURN_OLD);
     ask(world, "INCRBY a 41", ":42\r\n");
     ask(world, "DECR a", ":41\r\n");
     ask(world, "DECRBY a 50", ":-9\r\n");
@@ -221,7 +222,8 @@ static void test_counters(void **state) {
 static void test_parts_of_a_value(void **state) {
     struct world *world = *state;
     ask(world, "APPEND a Hello", ":5\r\n");
-    assert_int_equal(world->last.flags, OPERATION_SPLICE | OPERATION_RETURN_OLD | OPERATION_KEEP_EXPIRY);
+    assert_int_equal(world->last.kind, OPERATION_SPLICE);
+    assert_int_equal(world->last.flags, OPERATION_RETURN_OLD | OPERATION_KEEP_EXPIRY);
     ask(world, "EXPIRE a 100", ":1\r\n");
     ask(world, "APPEND a \" World\"", ":11\r\n");
     ask(world, "GET a", "$11\r\nHello World\r\n");

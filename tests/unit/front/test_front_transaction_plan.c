@@ -10,13 +10,19 @@
 
 #include <cmocka.h>
 
+/* A transaction's options, as bits above its flags. */
 enum {
-    ONE_KEY = OPERATION_SCRIPT,
-    KEYS = OPERATION_SCRIPT | OPERATION_ON_KEYS,
-    STEPS = KEYS | OPERATION_IN_STEPS,
-    SPLITS = KEYS | OPERATION_MAY_FALL_BACK,
-    RECIPE = OPERATION_BY_RECIPE | OPERATION_ON_KEYS | OPERATION_IN_STEPS,
+    ONE_KEY = 0,
+    KEYS = 1 << 16,
+    STEPS = KEYS | 1 << 17,
+    SPLITS = KEYS | 1 << 18,
 };
+
+static uint32_t options_of(const struct operation *operation) {
+    const struct transaction_options options = operation->transaction;
+    return operation->flags | (uint32_t)options.on_keys << 16 | (uint32_t)options.in_steps << 17 |
+           (uint32_t)options.may_fall_back << 18;
+}
 
 /* The planner looks only at the size of a payload. */
 #define LONGEST      .payload = {.size = LIMIT_VALUE_BYTES}
@@ -42,8 +48,8 @@ static const struct example {
     {"allow-oom", {.allows_oom = true}, TRANSACTION_FORWARDED, ONE_KEY | OPERATION_ALLOWS_OOM, false, 0},
     {"oversized, with WATCH", {OVERSIZED, .is_read_only = true}, TRANSACTION_LOCAL, STEPS, false, 0},
 
-    {"RESTORE", {RESTORE, .if_absent = true}, TRANSACTION_LOCAL, RECIPE | OPERATION_IF_ABSENT, false, 0},
-    {"RESTORE REPLACE", {RESTORE, OVERSIZED}, TRANSACTION_LOCAL, RECIPE, false, 0},
+    {"RESTORE", {RESTORE, .if_absent = true}, TRANSACTION_LOCAL, STEPS | OPERATION_IF_ABSENT, false, 0},
+    {"RESTORE REPLACE", {RESTORE, OVERSIZED}, TRANSACTION_LOCAL, STEPS, false, 0},
 
     {"EXEC", {SHORT_EXEC, NO_SCRIPTS, LONGEST}, TRANSACTION_FORWARDED, ONE_KEY, false, 0},
     {"EXEC of reads", {SHORT_EXEC, NO_SCRIPTS, .is_read_only = true}, TRANSACTION_FORWARDED, ONE_KEY, false, 0},
@@ -72,12 +78,12 @@ static void test_examples(void **state) {
         struct transaction_request request = example->request;
         request.key = VIEW("key");
         const struct transaction_plan plan = transaction_plan(&request);
-        if (plan.route != example->route || plan.operation.flags != example->flags ||
+        if (plan.route != example->route || options_of(&plan.operation) != example->flags ||
             plan.may_split != example->may_split || plan.operation.write_quorum != example->write_quorum) {
             fail_msg("%s: route %d, flags %#x, may_split %d, write quorum %d", example->name, (int)plan.route,
-                     plan.operation.flags, plan.may_split, plan.operation.write_quorum);
+                     options_of(&plan.operation), plan.may_split, plan.operation.write_quorum);
         }
-        assert_int_equal(plan.operation.kind, OPERATION_PUT);
+        assert_int_equal(plan.operation.kind, request.is_recipe ? OPERATION_STORE : OPERATION_PROGRAM);
         assert_true(view_equal(plan.operation.key, request.key));
         assert_int_equal(plan.operation.value.size, request.payload.size);
     }
@@ -85,15 +91,16 @@ static void test_examples(void **state) {
 
 static void test_a_group_is_as_strict_as_its_strictest_member(void **state) {
     (void)state;
-    const struct operation lenient = {.flags = SPLITS | OPERATION_MAY_SKIP_READ, .write_quorum = 1};
+    const struct transaction_options splits = {.on_keys = true, .may_fall_back = true};
+    const struct operation lenient = {.flags = OPERATION_MAY_SKIP_READ, .transaction = splits, .write_quorum = 1};
     struct operation group = lenient;
     transaction_plan_merge(&group, &lenient);
     assert_int_equal(group.flags, lenient.flags);
     assert_int_equal(group.write_quorum, 1);
 
-    transaction_plan_merge(&group, &(struct operation){.flags = SPLITS});
+    transaction_plan_merge(&group, &(struct operation){.transaction = splits});
     transaction_plan_merge(&group, &lenient);
-    assert_int_equal(group.flags, SPLITS);
+    assert_int_equal(options_of(&group), SPLITS);
     assert_int_equal(group.write_quorum, 0);
 }
 

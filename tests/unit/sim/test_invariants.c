@@ -110,8 +110,8 @@ static void a_broken_lock_is_found(void **state) {
     EXPECT_PROBLEM_IF(shard, waiter->deadline.timer.position, 0, "deadline");
     EXPECT_PROBLEM_IF(shard, waiter->id, UINT64_MAX, "order of arrival");
     EXPECT_PROBLEM_IF(shard, shard->coordinator->key_locks.size, 9, "has a holder");
-    waiter->operation.addend = INT64_MAX;
-    EXPECT_PROBLEM_IF(shard, waiter->operation.flags, OPERATION_HOLD, "younger");
+    waiter->operation.lock.age = INT64_MAX;
+    EXPECT_PROBLEM_IF(shard, waiter->operation.kind, OPERATION_LOCK, "younger");
 }
 
 static void a_broken_transaction_is_found(void **state) {

@@ -61,8 +61,7 @@ static void a_transaction_that_has_failed_over_may_stay_abroad_until_it_ends(voi
 }
 
 static void send_script_abroad(struct region_run *regions, struct view arguments) {
-    const struct operation script = {
-        .kind = OPERATION_PUT, .flags = OPERATION_SCRIPT, .key = VIEW("declared"), .value = arguments};
+    const struct operation script = {.kind = OPERATION_PROGRAM, .key = VIEW("declared"), .value = arguments};
     struct buffer frame = {0};
     message_encode_operation(&frame, &(struct message_operation){.operation = script});
     cross(regions, MESSAGE_OPERATION, &frame);

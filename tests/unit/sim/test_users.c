@@ -389,7 +389,7 @@ static void a_coordinator_that_is_behind_fetches_the_library(void **state) {
 
 static void sets(struct scene *scene, uint32_t node, uint64_t token, struct view pair) {
     struct operation operation = {
-        .kind = OPERATION_TABLE, .offset = TABLE_SETTINGS, .deadline_ms = 3000, .value = pair};
+        .kind = OPERATION_TABLE, .table.id = TABLE_SETTINGS, .deadline_ms = 3000, .value = pair};
     table_changes_begin(shard_of(scene, node, 0), &operation, &(struct origin){.token = token});
 }
 

@@ -148,16 +148,19 @@ static void changes_come_back(void **state) {
 /* A later version's operation must not be done in part. */
 static void changes_with_unknown_bits_do_not(void **state) {
     struct fixture *fixture = *state;
-    const struct operation strange[] = {
-        {.kind = OPERATION_PUT, .flags = UINT32_C(1) << 31},
-        {.kind = OPERATION_WAIT + 1},
-        {.kind = (enum operation_kind)0},
-    };
+    const struct {
+        uint8_t kind;
+        uint32_t flags;
+    } strange[] = {{2, UINT32_C(1) << 31}, {16, 0}, {0, 0}};
     for (size_t i = 0; i < sizeof(strange) / sizeof(strange[0]); i++) {
         struct operation read;
         uint64_t seed;
         buffer_clear(&fixture->bytes);
-        change_add(&fixture->bytes, 1, &strange[i]);
+        write_u64(&fixture->bytes, 1);
+        write_u8(&fixture->bytes, strange[i].kind);
+        write_bytes(&fixture->bytes, VIEW("\0\0\0\0\0"));
+        write_varint(&fixture->bytes, strange[i].flags);
+        write_bytes(&fixture->bytes, VIEW("\0\0\0"));
         struct reader reader = reader_of(buffer_view(&fixture->bytes));
         assert_false(change_read(&reader, VIEW("k"), &seed, &read));
         assert_false(reader_finished(&reader));

@@ -1,0 +1,50 @@
+/* Serves the operations that are not one request at a key's coordinator. The router (coordinator/router.h) has brought
+ * each of them to the shard that its kind calls for. */
+#include "coordinator/coordinator.h"
+#include "coordinator/node_reads.h"
+#include "core/steps.h"
+#include "members/flush.h"
+#include "members/keyspaces.h"
+#include "members/operator.h"
+#include "members/table_changes.h"
+#include "queries/census.h"
+#include "queries/remote_copies.h"
+#include "replica/redo_log.h"
+#include "shared/shard_state.h"
+#include "transactions/atomic_batch.h"
+#include "transactions/transactions.h"
+
+/* The answer has a buffer of its own, because a front end may submit an operation that uses the shard's. */
+static void ask_listeners(struct shard *shard, const struct operation *operation, const struct origin *origin) {
+    struct buffer answer = {0};
+    const bool is_known = listeners_ask(shard, operation->value, &answer);
+    const struct result result = {.outcome = is_known ? OUTCOME_DONE : OUTCOME_REFUSED, .object = buffer_view(&answer)};
+    origin_answer(shard, origin, &result);
+    buffer_release(&answer);
+}
+
+typedef void operation_server(struct shard *shard, const struct operation *operation, const struct origin *origin);
+
+static operation_server *const servers[OPERATION_KIND_COUNT] = {
+    [OPERATION_STORE] = transactions_begin,
+    [OPERATION_PROGRAM] = transactions_begin,
+    [OPERATION_CONVERT] = transactions_begin,
+    [OPERATION_INSPECT] = coordinator_begin_inspection,
+    [OPERATION_READ_CLOCK] = coordinator_read_clock,
+    [OPERATION_READ_NODES] = node_reads_answer,
+    [OPERATION_TRANSFER_STEP] = node_reads_answer,
+    [OPERATION_SETTLE] = atomic_batch_begin,
+    [OPERATION_REDO] = redo_log_serve,
+    [OPERATION_FLUSH] = flush_begin,
+    [OPERATION_KEYSPACES] = keyspaces_begin,
+    [OPERATION_MEMBERS] = members_asked,
+    [OPERATION_TABLE] = table_changes_begin,
+    [OPERATION_WAIT] = remote_copies_await,
+    [OPERATION_LIST] = census_asked,
+    [OPERATION_THREAD] = ask_listeners,
+};
+
+void shard_dispatch(struct shard *shard, const struct operation *operation, const struct origin *origin) {
+    ENSURE(servers[operation->kind] != NULL);
+    servers[operation->kind](shard, operation, origin);
+}

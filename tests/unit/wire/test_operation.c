@@ -1,0 +1,148 @@
+/* Every kind of operation has the encoding that release 0.3.0 gives it. The numbers below are that release's. */
+#include "wire/operation.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#define BIT(n) (UINT32_C(1) << (n))
+
+struct sent {
+    uint8_t kind;
+    uint32_t flags;
+    uint32_t offset;
+    uint64_t addend;
+    uint64_t expires_at_ms;
+};
+
+static const struct example {
+    struct operation operation;
+    struct sent sent;
+} examples[] = {
+    {{.kind = OPERATION_READ}, {.kind = 1}},
+    {{.kind = OPERATION_READ, .flags = OPERATION_AT_FIRST, .read.is_watch = true}, {1, BIT(20), 1, 0, 0}},
+    {{.kind = OPERATION_READ_WHOLE, .may_postpone = true, .read_whole = {9}}, {1, BIT(19) | BIT(22), 9, 0, 0}},
+    {{.kind = OPERATION_QUERY, .flags = OPERATION_DELEGATED}, {1, BIT(14) | BIT(28), 0, 0, 0}},
+    {{.kind = OPERATION_WAIT_FOR_ITEM, .flags = OPERATION_FOR_MOVE, .wait_for_item = {50, 7}},
+     {1, BIT(14) | BIT(15) | BIT(23), 50, 7, 0}},
+    {{.kind = OPERATION_COMBINE}, {1, BIT(30), 0, 0, 0}},
+    {{.kind = OPERATION_PUT, .flags = OPERATION_PLAIN | OPERATION_IF_ABSENT, .expires_at_ms = 5},
+     {2, BIT(0) | BIT(2), 0, 0, 5}},
+    {{.kind = OPERATION_PUT, .flags = OPERATION_EVICTS, .ttl_conditions = TTL_IF_SOME},
+     {2, BIT(1) | BIT(3) | BIT(8) | BIT(13), 0, 0, 0}},
+    {{.kind = OPERATION_SPLICE, .flags = OPERATION_KEEP_EXPIRY, .splice = {OPERATION_AT_END}},
+     {2, BIT(5) | BIT(6), UINT32_MAX, 0, 0}},
+    {{.kind = OPERATION_INCREMENT, .flags = OPERATION_RETURN_OLD, .increment = {-1}},
+     {2, BIT(4) | BIT(11), 0, UINT64_MAX, 0}},
+    {{.kind = OPERATION_EDIT}, {2, BIT(12), 0, 0, 0}},
+    {{.kind = OPERATION_UPDATE, .update.arrival_ms = 8}, {2, BIT(14), 0, 8, 0}},
+    {{.kind = OPERATION_UPDATE, .update.backdated_to = 8}, {2, BIT(5) | BIT(14), 0, 8, 0}},
+    {{.kind = OPERATION_STORE, .transaction = {true, true, false}}, {2, BIT(18) | BIT(29) | BIT(30), 0, 0, 0}},
+    {{.kind = OPERATION_PROGRAM, .flags = OPERATION_ALLOWS_OOM}, {2, BIT(16) | BIT(25), 0, 0, 0}},
+    {{.kind = OPERATION_PROGRAM, .transaction = {true, false, true}}, {2, BIT(16) | BIT(18) | BIT(24), 0, 0, 0}},
+    {{.kind = OPERATION_LOCK, .flags = OPERATION_MAY_SKIP_READ, .lock = {6, 300, true}},
+     {2, BIT(17) | BIT(21), 1, 6, 300}},
+    {{.kind = OPERATION_CONVERT, .transaction.on_keys = true}, {2, BIT(18) | BIT(26), 0, 0, 0}},
+    {{.kind = OPERATION_INSTALL, .update.backdated_to = 8}, {2, BIT(5) | BIT(29), 0, 8, 0}},
+    {{.kind = OPERATION_EXPIRE, .ttl_conditions = TTL_IF_NONE | TTL_IF_EARLIER, .expires_at_ms = 5},
+     {3, BIT(7) | BIT(10), 0, 0, 5}},
+    {{.kind = OPERATION_EXPIRE, .ttl_conditions = TTL_IF_LATER}, {3, BIT(9), 0, 0, 0}},
+    {{.kind = OPERATION_RESTORE, .restore = {true}}, {8, BIT(3), 0, 0, 0}},
+    {{.kind = OPERATION_MERGE, .merge = {4}}, {14, 0, 0, 4, 0}},
+    {{.kind = OPERATION_INSPECT, .inspect = {64}}, {4, 0, 64, 0, 0}},
+    {{.kind = OPERATION_READ_CLOCK, .clock = {4}}, {4, BIT(21), 0, 4, 0}},
+    {{.kind = OPERATION_READ_NODES}, {4, BIT(25), 0, 0, 0}},
+    {{.kind = OPERATION_TRANSFER_STEP}, {4, BIT(29), 0, 0, 0}},
+    {{.kind = OPERATION_SETTLE, .settle = {true}}, {11, 0, 1, 0, 0}},
+    {{.kind = OPERATION_REDO, .redo = {true}}, {13, 0, 1, 0, 0}},
+    {{.kind = OPERATION_FLUSH}, {.kind = 5}},
+    {{.kind = OPERATION_KEYSPACES}, {.kind = 6}},
+    {{.kind = OPERATION_MEMBERS}, {.kind = 7}},
+    {{.kind = OPERATION_TABLE, .table = {2}}, {12, 0, 2, 0, 0}},
+    {{.kind = OPERATION_WAIT}, {15, BIT(15), 0, 0, 0}},
+    {{.kind = OPERATION_LIST}, {.kind = 9}},
+    {{.kind = OPERATION_THREAD, .thread = {3}}, {10, 0, 3, 0, 0}},
+};
+
+enum { EXAMPLE_COUNT = sizeof(examples) / sizeof(examples[0]) };
+
+static void write_sent(struct buffer *bytes, const struct sent *sent) {
+    const bool has_target = sent->kind == 4 || sent->kind == 11 || sent->kind == 13;
+    const struct node_id nobody = {0};
+    write_u8(bytes, sent->kind);
+    write_u8(bytes, (uint8_t)((has_target ? 4 : 0) | (sent->expires_at_ms != 0 ? 8 : 0) | (sent->offset != 0 ? 16 : 0) |
+                              (sent->addend != 0 ? 32 : 0)));
+    write_u32(bytes, 0);
+    write_varint(bytes, sent->flags);
+    write_bytes(bytes, VIEW("\0\0\0"));
+    write_bytes(bytes, view_of(&nobody, has_target ? sizeof(nobody) : 0));
+    if (sent->expires_at_ms != 0) {
+        write_varint(bytes, sent->expires_at_ms);
+    }
+    if (sent->offset != 0) {
+        write_u32(bytes, sent->offset);
+    }
+    if (sent->addend != 0) {
+        write_u64(bytes, sent->addend);
+    }
+}
+
+static void assert_encodes_as(const struct operation *operation, struct view expected) {
+    struct buffer bytes = {0};
+    operation_encode(&bytes, operation);
+    assert_int_equal(buffer_size(&bytes), expected.size);
+    assert_memory_equal(buffer_view(&bytes).data, expected.data, expected.size);
+    buffer_release(&bytes);
+}
+
+static void each_kind_keeps_its_encoding(void **state) {
+    (void)state;
+    bool is_covered[OPERATION_KIND_COUNT] = {[OPERATION_NONE] = true, [OPERATION_UPKEEP] = true};
+    for (size_t i = 0; i < EXAMPLE_COUNT; i++) {
+        const struct operation *operation = &examples[i].operation;
+        struct buffer bytes = {0};
+        struct operation decoded;
+        write_sent(&bytes, &examples[i].sent);
+        assert_encodes_as(operation, buffer_view(&bytes));
+        struct reader reader = reader_of(buffer_view(&bytes));
+        assert_true(operation_decode(&reader, &decoded) && reader_finished(&reader));
+        assert_int_equal(decoded.kind, operation->kind);
+        assert_int_equal(decoded.flags, operation->flags);
+        assert_int_equal(decoded.expires_at_ms, operation->expires_at_ms);
+        assert_encodes_as(&decoded, buffer_view(&bytes));
+        is_covered[operation->kind] = true;
+        buffer_release(&bytes);
+    }
+    for (int kind = 0; kind < OPERATION_KIND_COUNT; kind++) {
+        assert_true(is_covered[kind]);
+    }
+}
+
+static void flags_that_contradict_each_other_are_refused(void **state) {
+    (void)state;
+    const struct sent invalid[] = {
+        {2, BIT(11) | BIT(17), 0, 0, 0}, /* an increment and a lock */
+        {1, BIT(16), 0, 0, 0},           /* a program as a read */
+        {2, BIT(18), 0, 0, 0},           /* a transaction without a program */
+        {2, BIT(27), 0, 0, 0},           /* upkeep, which is never sent */
+        {13, 0, 2, 0, 0},                /* a third thing to do with a redo record */
+    };
+    for (size_t i = 0; i < sizeof(invalid) / sizeof(invalid[0]); i++) {
+        struct buffer bytes = {0};
+        struct operation decoded;
+        write_sent(&bytes, &invalid[i]);
+        struct reader reader = reader_of(buffer_view(&bytes));
+        assert_false(operation_decode(&reader, &decoded));
+        buffer_release(&bytes);
+    }
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_kind_keeps_its_encoding),
+        cmocka_unit_test(flags_that_contradict_each_other_are_refused),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
