@@ -20,7 +20,7 @@ optimise(src/store memory_table)
 # The simulator.
 if(GRAMME_SANITIZE MATCHES "address|memory")
     optimise(sim network node world)
-    optimise(src/core greeting steps coordinator/router links/detector links/lane members/table_changes replica/due)
+    optimise(src/core greeting steps routing/router links/detector links/lane members/table_changes replica/due)
     optimise(src/front call command latency pending session)
     optimise(src/ring ring)
     optimise(src/store group_commit memory_leaf object_buffer record_cache store)

@@ -1,5 +1,5 @@
 /*
- * A forced removal (src/core/members/forced_removal.h), for one version of the membership log.
+ * A forced removal (src/core/admin/forced_removal.h), for one version of the membership log.
  *
  * Three nodes are modelled. The lost majority is one more bit in every exclusion: it has chosen another entry, and can
  * deliver it at any time. Operators may also name any of the three as lost, at several nodes at once. Announcements are

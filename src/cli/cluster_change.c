@@ -2,7 +2,7 @@
 #include "cli/cluster_state.h"
 
 #include "base/ensure.h"
-#include "members/stage.h"
+#include "admin/stage.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 #include "cli/cluster_inquiry.h"
 
 #include "cli/address.h"
-#include "members/operator.h"
+#include "admin/operator.h"
 #include "server/config_users.h"
 #include "server/joining.h"
 

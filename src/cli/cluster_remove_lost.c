@@ -1,5 +1,5 @@
 /* gramme cluster remove-lost: removes all unreachable members, even if they are a majority. The survivors declare them
- * dead (members/forced_removal.h), and an ordinary change then takes them out of the ring. If the command is
+ * dead (admin/forced_removal.h), and an ordinary change then takes them out of the ring. If the command is
  * interrupted between the two steps, running it again does the second. `region remove --lost` first checks that the
  * unreachable members are exactly one region. */
 #include "cli/cluster_call.h"

@@ -1,4 +1,4 @@
-/* Lists of findings (members/findings.h) for `gramme cluster status` and `check`. A list is a JSON array of objects
+/* Lists of findings (admin/findings.h) for `gramme cluster status` and `check`. A list is a JSON array of objects
  * with the keys name, severity, member, peer and text, as in the reply to GRAMME.MEMBERS. */
 #ifndef GRAMME_CLI_FINDINGS_H
 #define GRAMME_CLI_FINDINGS_H

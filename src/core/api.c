@@ -2,9 +2,9 @@
 #include "core/api.h"
 
 #include "coordinator/coordinator.h"
-#include "coordinator/expiry_announcer.h"
+#include "expiry/expiry_announcer.h"
 #include "coordinator/region_choice.h"
-#include "coordinator/router.h"
+#include "routing/router.h"
 #include "links/addresses.h"
 #include "links/detection.h"
 #include "links/detector.h"

@@ -1,11 +1,11 @@
-/* Serves the operations that are not one request at a key's coordinator. The router (coordinator/router.h) has brought
+/* Serves the operations that are not one request at a key's coordinator. The router (routing/router.h) has brought
  * each of them to the shard that its kind calls for. */
 #include "coordinator/coordinator.h"
 #include "coordinator/node_reads.h"
 #include "core/steps.h"
 #include "members/flush.h"
 #include "members/keyspaces.h"
-#include "members/operator.h"
+#include "admin/operator.h"
 #include "members/table_changes.h"
 #include "queries/census.h"
 #include "queries/remote_copies.h"

@@ -3,9 +3,9 @@
 
 #include "base/mutant.h"
 #include "coordinator/coordinator.h"
-#include "coordinator/eviction.h"
-#include "coordinator/expiry_announcer.h"
-#include "coordinator/router.h"
+#include "eviction/eviction.h"
+#include "expiry/expiry_announcer.h"
+#include "routing/router.h"
 #include "core/shard.h"
 #include "wire/text.h"
 #include "links/addresses.h"

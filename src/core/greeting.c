@@ -2,7 +2,7 @@
  * it does; what a knock is answered; and the way of each message from there on. */
 #include "base/limits.h"
 #include "base/mutant.h"
-#include "coordinator/read_batch.h"
+#include "routing/read_batch.h"
 #include "core/shard.h"
 #include "core/steps.h"
 #include "links/lane.h"
@@ -10,7 +10,7 @@
 #include "links/progress.h"
 #include "members/council.h"
 #include "members/flush.h"
-#include "members/forced_removal.h"
+#include "admin/forced_removal.h"
 #include "members/keyspaces.h"
 #include "members/member_records.h"
 #include "members/roster.h"
@@ -426,7 +426,7 @@ static void link_hear_contradiction(struct shard *shard, struct link *link, cons
     peer->knock_at = shard_now(shard);
 }
 
-/* ---- lost members (members/forced_removal.h) ---- */
+/* ---- lost members (admin/forced_removal.h) ---- */
 
 static const char being_removed[] = "an operator is removing the peer as lost";
 

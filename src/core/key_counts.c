@@ -1,7 +1,7 @@
 /* Counts the keys that a shard coordinates, without a scan. */
 #include "core/api.h"
 
-#include "coordinator/eviction.h"
+#include "eviction/eviction.h"
 #include "links/lane.h"
 #include "replica/due.h"
 #include "replica/trees.h"

@@ -2,12 +2,13 @@
 
 #include "coordinator/bundle.h"
 #include "coordinator/coordinator.h"
-#include "coordinator/delegation.h"
-#include "coordinator/eviction.h"
-#include "coordinator/expiry_announcer.h"
-#include "coordinator/old_formats.h"
+#include "routing/delegation.h"
+#include "eviction/eviction.h"
+#include "expiry/expiry_announcer.h"
+#include "routing/old_formats.h"
 #include "coordinator/region_choice.h"
-#include "coordinator/router.h"
+#include "routing/read_batch.h"
+#include "routing/router.h"
 #include "coordinator/router_choice.h"
 #include "coordinator/write_scope.h"
 #include "core/health.h"
@@ -22,17 +23,17 @@
 #include "members/data_loss.h"
 #include "members/everyone.h"
 #include "members/flush.h"
-#include "members/forced_removal.h"
+#include "admin/forced_removal.h"
 #include "members/keyspaces.h"
 #include "members/member_records.h"
 #include "members/roster.h"
-#include "members/stage.h"
+#include "admin/stage.h"
 #include "members/users.h"
 #include "members/witness.h"
 #include "regions/shipping.h"
 #include "replica/absences.h"
 #include "replica/collection_steps.h"
-#include "replica/expiry_queue.h"
+#include "expiry/expiry_queue.h"
 #include "replica/redo_log.h"
 #include "replica/staging.h"
 #include "transactions/redo.h"
@@ -83,6 +84,7 @@ static void peer_lost(struct shard *shard, struct member_index member) {
     shipping_peer_lost(shard, member);
     hints_peer_lost(shard, member);
     watchers_on_peer_lost(shard, member);
+    read_batches_peer_lost(shard);
     coordinator_peer_lost(shard, member);
     router_peer_lost(shard, member);
     redo_log_peer_lost(shard, member);
@@ -302,6 +304,7 @@ static struct shard_calls calls_up(void) {
 static void requests_init(struct shard *shard) {
     router_init(shard);
     coordinator_init(shard);
+    read_batches_init(shard);
     delegation_init(shard);
     write_scope_init(shard);
     remote_copies_init(shard);
@@ -417,6 +420,7 @@ void shard_free(struct shard *shard) {
     router_release(shard);
     delegation_release(shard);
     coordinator_release(shard);
+    read_batches_release(shard);
     write_scope_release(shard);
     remote_copies_release(shard);
     region_rings_clear(shard);

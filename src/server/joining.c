@@ -1,6 +1,6 @@
 #include "server/joining.h"
 
-#include "members/operator.h"
+#include "admin/operator.h"
 #include "server/client.h"
 #include "server/clock.h"
 #include "server/config_users.h"

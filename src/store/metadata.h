@@ -18,7 +18,7 @@
  *      "identity"          whose data this is: format, node, cluster
  *      "membership"        the membership log, as the node's first shard knows it, and more (members/roster.h)
  *      "promise"           what the node promised as an acceptor (members/consensus.h)
- *      "exclusion"         the members that the last forced removal was about (members/forced_removal.h)
+ *      "exclusion"         the members that the last forced removal was about (admin/forced_removal.h)
  *      "users"             the table of users, once it was changed (members/users.h)
  *      "users promise"     as "promise", of that table
  *      "setting table", "setting promise", "function table", "function promise"    likewise (members/shared_tables.h)

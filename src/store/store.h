@@ -101,7 +101,7 @@ struct store_birth {
     struct buffer promise;             /* of this node as an acceptor (members/consensus.h); owned */
     struct buffer tables[TABLE_COUNT]; /* with their versions (members/cluster_table.h); owned */
     struct buffer table_promises[TABLE_COUNT]; /* as `promise`, of those tables; owned */
-    struct buffer exclusion;                   /* members/forced_removal.h; empty: none; owned */
+    struct buffer exclusion;                   /* admin/forced_removal.h; empty: none; owned */
     struct buffer data_loss;                   /* the report of lost data (members/data_loss.h); empty: none; owned */
     struct summaries summaries;                /* owned */
 };

@@ -1,4 +1,4 @@
-/* The messages of a batched read (coordinator/read_batch.h).
+/* The messages of a batched read (routing/read_batch.h).
  *
  *     COMPARE  = varint batch, (u8 index, u16 partition, varint placement version, 16-byte digest, sized key)*
  *     COMPARED = varint batch, (u8 index, u8 confirmed)*

@@ -22,7 +22,7 @@ struct message_events {
     struct view records;
 };
 
-/* All of the partition's expiries up to this position (replica/expiry_queue.h) have been announced. */
+/* All of the partition's expiries up to this position (expiry/expiry_queue.h) have been announced. */
 struct message_expiry_progress {
     struct partition partition;
     uint64_t position;

@@ -1,4 +1,4 @@
-/* Every way in which a cluster can be unwell, with its name, severity and explanation. members/findings.h decides which
+/* Every way in which a cluster can be unwell, with its name, severity and explanation. admin/findings.h decides which
  * of them apply. The numbers are gossiped, so add new kinds at the end. */
 #ifndef GRAMME_WIRE_FINDING_H
 #define GRAMME_WIRE_FINDING_H

@@ -1,4 +1,4 @@
-/* What an operator, or a node that wants to join, asks of the members (members/operator.h): the value of an
+/* What an operator, or a node that wants to join, asks of the members (admin/operator.h): the value of an
  * OPERATION_MEMBERS, which begins with the question's number, and the answer to SEEK. */
 #ifndef GRAMME_WIRE_MEMBERS_MESSAGE_H
 #define GRAMME_WIRE_MEMBERS_MESSAGE_H

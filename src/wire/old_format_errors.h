@@ -1,4 +1,4 @@
-/* The errors for a paged collection of release 0.2.0 that has not been converted (coordinator/old_formats.h). */
+/* The errors for a paged collection of release 0.2.0 that has not been converted (routing/old_formats.h). */
 #ifndef GRAMME_WIRE_OLD_FORMAT_ERRORS_H
 #define GRAMME_WIRE_OLD_FORMAT_ERRORS_H
 

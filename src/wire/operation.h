@@ -42,7 +42,7 @@ enum operation_kind {
     /* Requests without a key. */
     OPERATION_FLUSH,     /* of all databases, or of those that have a bit in the two bytes of `value` */
     OPERATION_KEYSPACES, /* `value` changes the keyspaces (members/keyspaces.h) */
-    OPERATION_MEMBERS,   /* `value` is a question about the members, or a change (members/operator.h) */
+    OPERATION_MEMBERS,   /* `value` is a question about the members, or a change (admin/operator.h) */
     OPERATION_TABLE,     /* `value` changes a cluster table */
     OPERATION_WAIT,      /* `value` asks for the remote copies of writes (wire/wait_message.h) */
     OPERATION_LIST,      /* `value` asks for keys, or asks all threads (queries/census.h) */
@@ -61,7 +61,7 @@ enum operation_flag {
     OPERATION_AT_FIRST = 1 << 7,    /* a read that must go to the key's coordinator */
     /* The client moves an item to another list, and the reply to a push may be waiting (queues/held_replies.h). */
     OPERATION_FOR_MOVE = 1 << 8,
-    OPERATION_DELEGATED = 1 << 9, /* the key's coordinator has forwarded it (coordinator/delegation.h) */
+    OPERATION_DELEGATED = 1 << 9, /* the key's coordinator has forwarded it (routing/delegation.h) */
     /* PROGRAM, LOCK: the transaction only adds or replaces values, so it goes on if fewer than R copies can be read. */
     OPERATION_MAY_SKIP_READ = 1 << 10,
     OPERATION_ALLOWS_OOM = 1 << 11, /* PROGRAM, LOCK: `maxmemory` does not stop the transaction's writes */

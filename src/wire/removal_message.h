@@ -1,4 +1,4 @@
-/* The messages of a forced removal (members/forced_removal.h). */
+/* The messages of a forced removal (admin/forced_removal.h). */
 #ifndef GRAMME_WIRE_REMOVAL_MESSAGE_H
 #define GRAMME_WIRE_REMOVAL_MESSAGE_H
 

@@ -1,4 +1,4 @@
-/* What operators prepare, on its way between first shards (members/stage.h). */
+/* What operators prepare, on its way between first shards (admin/stage.h). */
 #ifndef GRAMME_WIRE_STAGE_MESSAGE_H
 #define GRAMME_WIRE_STAGE_MESSAGE_H
 
@@ -7,7 +7,7 @@
 
 enum stage_message_kind {
     MESSAGE_STAGE = 82,
-    MESSAGE_SEEKER = 83, /* body: a seeker (members/operator.h) who asked the sender just now */
+    MESSAGE_SEEKER = 83, /* body: a seeker (admin/operator.h) who asked the sender just now */
 };
 
 struct message_stage {

@@ -49,12 +49,17 @@ DEPENDS = {
     "queues": ["shared"],
     "regions": ["replica", "queues"],
     "repair": ["regions", "members"],
-    "coordinator": ["regions", "members"],
-    "queries": ["coordinator"],
+    "admin": ["members"],
+    "apply": ["types"],
+    "coordinator": ["apply", "regions", "members"],
+    "routing": ["coordinator"],
+    "queries": ["routing"],
     "transactions": ["queries"],
-    "upgrade": ["coordinator", "repair"],
+    "eviction": ["routing"],
+    "expiry": ["routing"],
+    "upgrade": ["routing", "repair"],
     "tracking": ["coordinator"],
-    "core": ["transactions", "upgrade", "tracking"],
+    "core": ["transactions", "eviction", "expiry", "upgrade", "tracking", "admin"],
     "store": ["shared"],
     "node": ["front", "core"],
     "rocksdb": ["store"],
@@ -65,13 +70,12 @@ DEPENDS = {
 }
 API = "core/api.h"  # a layer of its own, whose functions the core defines
 # The folders of src/core.
-ROOMS = ["shared", "links", "replica", "members", "repair", "queues", "regions", "coordinator", "queries",
-         "transactions", "upgrade", "tracking"]
-# The coordinator's other headers expose its requests. Only transactions, which extend the write path, may include them.
-COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "router", "router_choice", "apply", "bundle",
-                                                           "delegation", "eviction", "node_reads", "old_formats",
-                                                           "read_batch", "region_choice", "write_scope",
-                                                           "expiry_announcer", "large_reads")}
+ROOMS = ["shared", "links", "replica", "members", "admin", "repair", "queues", "regions", "apply", "coordinator",
+         "routing", "queries", "transactions", "eviction", "expiry", "upgrade", "tracking"]
+# The coordinator's other headers expose its requests. Only the folders that extend the write path may include them.
+COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "router_choice", "bundle", "node_reads",
+                                                           "region_choice", "write_scope", "large_reads")}
+COORDINATOR_FRIENDS = {"coordinator", "routing", "transactions", "eviction", "expiry"}
 CIRCLE_MOST = 6  # modules of one room that know each other, directly or by way of others
 PURE = ["base", "users", "http", "tree", "rdb", "ring", "version", "orset", "wire", "script", "types", "front", *ROOMS,
         "api", "core", "store", "node"]
@@ -186,7 +190,7 @@ def include_problems(root, layer):
                 yield f"{where}:{line}: include without its layer: {name}"
             elif first in DEPENDS and not is_system and first not in allowed:
                 yield f"{where}:{line}: {layer} may not use {first}: {name}"
-            elif first == "coordinator" and name not in COORDINATOR_PUBLIC and layer not in (first, "transactions"):
+            elif first == "coordinator" and name not in COORDINATOR_PUBLIC and layer not in COORDINATOR_FRIENDS:
                 yield f"{where}:{line}: {name} is private to the coordinator"
             elif not is_system and first not in DEPENDS:
                 yield f"{where}:{line}: no such layer: {name}"

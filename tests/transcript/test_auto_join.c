@@ -1,7 +1,7 @@
-/* When a member proposes the join of a waiting node by itself (members/auto_join.h). */
+/* When a member proposes the join of a waiting node by itself (admin/auto_join.h). */
 #include "core_harness.h"
 #include "members/council.h"
-#include "members/stage.h"
+#include "admin/stage.h"
 #include "shared/shard_state.h"
 
 static const struct member newcomer = {

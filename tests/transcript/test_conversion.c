@@ -1,5 +1,5 @@
-/* Collections of release 0.2.0: refusals (coordinator/old_formats.h), conversion
- * (upgrade/conversion.h), and purging (replica/old_pages.h). */
+/* Collections of release 0.2.0: refusals (routing/old_formats.h), conversion
+ * (upgrade/conversion.h), and purging (repair/old_pages.h). */
 #include "core_group.h"
 #include "links/lane.h"
 #include "replica/due.h"

@@ -1,4 +1,4 @@
-/* A coordinator that needs a long catch-up forwards the key's requests meanwhile (coordinator/delegation.h). */
+/* A coordinator that needs a long catch-up forwards the key's requests meanwhile (routing/delegation.h). */
 #include "coordinator/coordinator_state.h"
 #include "core_group.h"
 #include "links/lane.h"

@@ -1,5 +1,5 @@
-/* Budgets, policies, and eviction without tombstones (coordinator/eviction.h, replica/horizons.h). */
-#include "coordinator/eviction.h"
+/* Budgets, policies, and eviction without tombstones (eviction/eviction.h, replica/horizons.h). */
+#include "eviction/eviction.h"
 #include "core_group.h"
 #include "replica/horizons.h"
 #include "replica/replica.h"

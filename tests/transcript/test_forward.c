@@ -1,5 +1,5 @@
 /* Forwarding: a node that owns no replica of the key sends the operation once to the best owner in reach (Dynamo,
- * section 6.4; coordinator/router.h). A is outside, the owners are B, C and D. */
+ * section 6.4; routing/router.h). A is outside, the owners are B, C and D. */
 #include "core_harness.h"
 #include "links/lane.h"
 

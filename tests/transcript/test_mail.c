@@ -1,5 +1,5 @@
 /* A node of several shards: operations go by mail to the shard that has the key's partition, and results come back
- * (coordinator/router.h). The rig's shard is 0 of 2. */
+ * (routing/router.h). The rig's shard is 0 of 2. */
 #include "core_harness.h"
 #include "links/progress.h"
 

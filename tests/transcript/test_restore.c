@@ -1,5 +1,5 @@
 /* GRAMME.RESTORE: an object of another cluster is merged with what is there, and durable at W
- * (coordinator/apply.c).
+ * (apply/apply.c).
  */
 #include "core_harness.h"
 

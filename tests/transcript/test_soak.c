@@ -7,7 +7,7 @@
 #include "base/mutant.h"
 #include "base/rng.h"
 #include "coordinator/coordinator.h"
-#include "coordinator/router.h"
+#include "routing/router.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 #include "transactions/atomic_batch.h"

@@ -1,7 +1,7 @@
 /* What operators prepare is known to all first shards, the later list wins, and only what was seen is committed
- * (members/stage.h). */
+ * (admin/stage.h). */
 #include "core_harness.h"
-#include "members/stage.h"
+#include "admin/stage.h"
 #include "shared/shard_state.h"
 #include "wire/stage_message.h"
 

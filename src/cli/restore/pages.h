@@ -16,7 +16,7 @@ struct restore_pages {
 
 /* Whether the key has elements that only restore_pages_next() can supply. */
 bool restore_pages_are_needed(const struct backup_key *key);
-/* Whether the page has elements that a walk from its root does not reach (replica/old_pages.h). */
+/* Whether the page has elements that a walk from its root does not reach (repair/old_pages.h). */
 bool restore_pages_is_orphan(struct backup_reader *reader, const struct backup_key *page, struct arena *arena);
 
 /* Starts or continues the walk, and returns false with its last update. An update is valid until the next call. */

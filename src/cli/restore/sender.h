@@ -1,5 +1,5 @@
 /* Sends objects to a cluster: many at once, answered in order, sent again while nodes are busy or out of reach. What is
- * sent twice is there once (coordinator/apply.c), so nothing is lost by sending again. */
+ * sent twice is there once (apply/apply.c), so nothing is lost by sending again. */
 #ifndef GRAMME_CLI_RESTORE_SENDER_H
 #define GRAMME_CLI_RESTORE_SENDER_H
 

@@ -12,7 +12,6 @@
 #include "coordinator/node_reads.h"
 #include "coordinator/optimistic.h"
 #include "coordinator/read.h"
-#include "coordinator/read_batch.h"
 #include "coordinator/router_choice.h"
 #include "coordinator/versioning.h"
 #include "coordinator/write_leases.h"
@@ -39,7 +38,6 @@ void coordinator_init(struct shard *shard) {
     list_init(&coordinator->throttled);
     list_init(&coordinator->unversioned);
     list_init(&coordinator->behind_puts);
-    read_batches_init(shard);
     coordinator->next_step.ring = on_next_step;
     coordinator->handlers = (struct request_handlers){on_deadline, on_hedge, on_loaded};
     coordinator->hedge_credit = HEDGE_CREDIT_MAX;
@@ -52,7 +50,6 @@ void coordinator_release(struct shard *shard) {
            (node = list_take_first(&coordinator->locked)) != NULL) {
         ring_free(CONTAINER_OF(node, struct request, active)->ring);
     }
-    read_batches_release(shard);
     map_release(&coordinator->requests);
     map_release(&coordinator->key_locks);
     map_release(&coordinator->retired_actors);
@@ -235,7 +232,6 @@ static struct participant *find_asked(struct request *request, struct member_ind
 
 /* A request that ends may start or end others, so this collects their ids first. */
 void coordinator_peer_lost(struct shard *shard, struct member_index member) {
-    read_batches_peer_lost(shard);
     locks_peer_lost(shard, member);
     struct list *active = &shard->coordinator->active;
     uint64_t *ids = ARENA_ARRAY(&shard->scratch, uint64_t, shard->coordinator->requests.size);

@@ -11,7 +11,7 @@
 
 enum { CACHE_WRITE_BUCKETS = 4096, UNLOCKED_WRITE_BUCKETS = 1024 };
 
-/* See read_batch.h. */
+/* See routing/read_batch.h. */
 struct read_batches {
     struct map by_id;
     struct list all;

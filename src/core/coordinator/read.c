@@ -2,7 +2,7 @@
 
 #include "base/mutant.h"
 #include "coordinator/batch.h"
-#include "coordinator/field_read.h"
+#include "apply/field_read.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/lifetimes.h"
 #include "coordinator/locks.h"

@@ -37,7 +37,7 @@
 #ifndef GRAMME_CORE_COORDINATOR_REQUEST_H
 #define GRAMME_CORE_COORDINATOR_REQUEST_H
 
-#include "coordinator/apply.h"
+#include "apply/apply.h"
 #include "coordinator/coordinator_state.h"
 #include "coordinator/quorum.h"
 #include "coordinator/write_scope.h"

@@ -1,7 +1,7 @@
 #include "coordinator/request_events.h"
 
 #include "base/mutant.h"
-#include "coordinator/operation_events.h"
+#include "apply/operation_events.h"
 #include "links/notifications.h"
 
 void request_events_keep(struct shard *shard, struct request *request, const struct object *object,

@@ -4,7 +4,7 @@
 #ifndef GRAMME_CORE_COORDINATOR_REQUEST_EVENTS_H
 #define GRAMME_CORE_COORDINATOR_REQUEST_EVENTS_H
 
-#include "coordinator/apply.h"
+#include "apply/apply.h"
 #include "coordinator/request.h"
 
 /* Replaces the events of any earlier attempt. `object` is the key before the operation. */

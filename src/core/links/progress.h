@@ -19,7 +19,7 @@
  * may take as long again, and ends with BUSY.
  *
  * Nobody else is told of a longer deadline: a coordinator that was asked by another node stamps nothing after the time
- * that it was given (coordinator/router.h), however much moves. */
+ * that it was given (routing/router.h), however much moves. */
 #ifndef GRAMME_CORE_LINKS_PROGRESS_H
 #define GRAMME_CORE_LINKS_PROGRESS_H
 

@@ -2,7 +2,7 @@
 
 #include "base/mutant.h"
 #include "coordinator/region_choice.h"
-#include "coordinator/router.h"
+#include "routing/router.h"
 #include "wire/thread_question.h"
 #include "links/gateway.h"
 #include "links/lane.h"

@@ -9,10 +9,10 @@
 #include "replica/due.h"
 #include "replica/partial_expiry.h"
 #include "replica/label.h"
-#include "replica/old_pages.h"
+#include "repair/old_pages.h"
 #include "replica/replica.h"
 #include "replica/replica_answers.h"
-#include "replica/stable_point.h"
+#include "repair/stable_point.h"
 #include "replica/trees.h"
 #include "ring/page.h"
 #include "shared/shard_state.h"
@@ -191,7 +191,7 @@ static void tell_owners(struct shard *shard, enum fence_message_kind kind, const
 }
 
 /* The records of a paged collection cover each other's elements, so none may change until it has been converted. Its
- * pages are then purged whatever they hold, from the leaves up (replica/old_pages.h). */
+ * pages are then purged whatever they hold, from the leaves up (repair/old_pages.h). */
 static bool is_bound(struct shard *shard, struct partition partition, enum proof_aim aim, struct view key,
                      const struct object *object) {
     if (page_is(key) ? aim != PROOF_REAPS || !old_pages_is_converted(shard, partition, key)

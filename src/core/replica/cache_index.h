@@ -20,7 +20,7 @@ enum { CACHE_KEY_OVERHEAD_BYTES = 128, CACHE_NODE_OVERHEAD_BYTES = 96 };
 enum entry_state {
     ENTRY_PROTECTED, /* the policy does not allow its eviction */
     ENTRY_CANDIDATE,
-    ENTRY_QUEUED,  /* it was chosen, and waits for its check in other regions (coordinator/victim_checks.h) */
+    ENTRY_QUEUED,  /* it was chosen, and waits for its check in other regions (eviction/victim_checks.h) */
     ENTRY_LEAVING, /* it was chosen, and waits for the disk or for its deletion */
 };
 
@@ -39,7 +39,7 @@ struct cache_entry {
     uint8_t key[];
 };
 
-/* See coordinator/eviction.h. */
+/* See eviction/eviction.h. */
 enum gate_state { GATE_OPEN, GATE_CLOSED, GATE_STUCK };
 
 struct gate {
@@ -74,7 +74,7 @@ struct cache_index {
     struct map entries, trees, nodes;
     struct blobs memory; /* of all three */
     struct cache_scan scan;
-    struct alarm pressure; /* rings when a budget needs evictions (coordinator/eviction.h) */
+    struct alarm pressure; /* rings when a budget needs evictions (eviction/eviction.h) */
     struct rng rng;
     uint64_t delayed_writes;
 };

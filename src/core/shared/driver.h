@@ -106,7 +106,7 @@ struct shard_options {
     uint32_t deadline_ms;
     uint32_t extra_silence_ms;      /* added to the silence after which a peer is unreachable; only tests set it */
     uint32_t script_slice_us;       /* that a transaction works before others get a turn; 0: the default */
-    bool auto_join;                 /* members/auto_join.h */
+    bool auto_join;                 /* admin/auto_join.h */
     struct budget budget;           /* all zeros: that of a node without a memory limit */
     uint32_t max_requests;          /* operations under way at once; past it, BUSY (shared/load.h) */
     uint64_t prune_pause_ms;        /* between passes over a partition for the sake of vectors */

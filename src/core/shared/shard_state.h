@@ -36,7 +36,7 @@ struct mailbox {
 struct shard_calls {
     /* Answers an ORIGIN_MESSAGE. */
     void (*send_result)(struct shard *shard, const struct origin *origin, const struct result *result);
-    /* Asks the operation's sender to go on waiting for its result (coordinator/router.h). */
+    /* Asks the operation's sender to go on waiting for its result (routing/router.h). */
     void (*still_working)(struct shard *shard, const struct origin *origin);
     /* What kept requests from stamping may be over. */
     void (*stamp_again)(struct shard *shard);
@@ -66,8 +66,8 @@ struct shard_calls {
     /* A record has been stored with tree nodes of that generation (replica/staging.h). */
     void (*generation_stored)(struct shard *shard, uint64_t generation);
     /* Each of these three may send a request to another replica, and returns true if the request must not go on here:
-     * before it starts, when its read waits for a slow catch-up (coordinator/delegation.h), and when its key turns out
-     * to be paged (coordinator/old_formats.h). */
+     * before it starts, when its read waits for a slow catch-up (routing/delegation.h), and when its key turns out
+     * to be paged (routing/old_formats.h). */
     bool (*intercept_start)(struct shard *shard, struct request *request);
     bool (*intercept_lagging)(struct shard *shard, struct request *request, struct member_index ahead);
     bool (*intercept_paged)(struct shard *shard, struct request *request, const struct copy *copy);
@@ -78,7 +78,7 @@ struct shard_calls {
     void (*convert)(struct shard *shard, struct partition partition, struct view key);
     /* `options.keyspaces` has been replaced. */
     void (*keyspaces_changed)(struct shard *shard);
-    /* A record has changed while there is an expiry queue (replica/expiry_queue.h). */
+    /* A record has changed while there is an expiry queue (expiry/expiry_queue.h). */
     void (*expiry_changed)(struct shard *shard, struct partition partition, struct view key,
                            const struct object *before, struct view encoded);
     /* Takes over the ring, a successor of the present one, with all that follows from it. */

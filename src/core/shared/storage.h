@@ -46,7 +46,7 @@ enum storage_membership {
     STORAGE_MEMBERSHIP_LOG,
     STORAGE_MEMBERSHIP_PROMISE,
     STORAGE_MEMBERSHIP_DATA_LOSS, /* members/data_loss.h */
-    STORAGE_MEMBERSHIP_EXCLUSION, /* members/forced_removal.h */
+    STORAGE_MEMBERSHIP_EXCLUSION, /* admin/forced_removal.h */
     STORAGE_MEMBERSHIP_TABLES,    /* two records for each cluster table */
     STORAGE_MEMBERSHIP_COUNT = STORAGE_MEMBERSHIP_TABLES + 2 * TABLE_COUNT,
 };

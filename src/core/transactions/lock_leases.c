@@ -1,6 +1,6 @@
 #include "transactions/lock_leases.h"
 
-#include "coordinator/router.h"
+#include "routing/router.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
 #include "wire/transfer_message.h"

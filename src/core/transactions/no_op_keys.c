@@ -1,7 +1,7 @@
 #include "transactions/no_op_keys.h"
 
 #include "coordinator/no_ops.h"
-#include "coordinator/router.h"
+#include "routing/router.h"
 #include "coordinator/write_scope.h"
 #include "regions/shipping_types.h"
 #include "transactions/transaction_run.h"

@@ -1,7 +1,7 @@
 #include "transactions/recipes.h"
 
-#include "coordinator/apply_collection.h"
-#include "coordinator/operation_events.h"
+#include "apply/apply_collection.h"
+#include "apply/operation_events.h"
 #include "replica/collection_parts.h"
 #include "shared/shard_state.h"
 #include "transactions/transfer.h"

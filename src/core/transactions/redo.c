@@ -2,7 +2,7 @@
 
 #include "base/mutant.h"
 #include "coordinator/region_choice.h"
-#include "coordinator/router.h"
+#include "routing/router.h"
 #include "coordinator/write_scope.h"
 #include "links/lane.h"
 #include "links/progress.h"

@@ -2,7 +2,7 @@
 
 #include "base/mutant.h"
 #include "coordinator/commit.h"
-#include "coordinator/router.h"
+#include "routing/router.h"
 #include "coordinator/write_leases.h"
 #include "coordinator/write_scope.h"
 #include "links/progress.h"

@@ -4,7 +4,7 @@
 
 #include "base/blobs.h"
 #include "transactions/commit_state.h"
-#include "coordinator/apply.h"
+#include "apply/apply.h"
 #include "shared/origin.h"
 #include "transactions/transaction_table.h"
 #include "wire/group_message.h"

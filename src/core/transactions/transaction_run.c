@@ -1,6 +1,6 @@
 #include "transactions/transaction_run.h"
 
-#include "coordinator/router.h"
+#include "routing/router.h"
 #include "replica/collection_parts.h"
 #include "replica/collections.h"
 #include "shared/shard_state.h"

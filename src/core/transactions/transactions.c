@@ -4,7 +4,7 @@
 #include "coordinator/large_writes.h"
 #include "coordinator/locks.h"
 #include "coordinator/region_choice.h"
-#include "coordinator/router.h"
+#include "routing/router.h"
 #include "coordinator/write_scope.h"
 #include "links/lane.h"
 #include "links/notifications.h"

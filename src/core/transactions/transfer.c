@@ -1,8 +1,8 @@
 #include "transactions/transfer.h"
 
-#include "coordinator/apply_collection.h"
+#include "apply/apply_collection.h"
 #include "coordinator/region_choice.h"
-#include "coordinator/router.h"
+#include "routing/router.h"
 #include "coordinator/transfer_steps.h"
 #include "links/lane.h"
 #include "orset/part.h"

@@ -8,7 +8,7 @@
 #ifndef GRAMME_CORE_TRANSACTIONS_WORKSPACE_H
 #define GRAMME_CORE_TRANSACTIONS_WORKSPACE_H
 
-#include "coordinator/apply.h"
+#include "apply/apply.h"
 
 /* All zeros is an empty workspace. */
 struct workspace {

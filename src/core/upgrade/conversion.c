@@ -7,7 +7,7 @@
 #include "repair/fence.h"
 #include "replica/collections.h"
 #include "replica/label.h"
-#include "replica/old_pages.h"
+#include "repair/old_pages.h"
 #include "shared/shard_state.h"
 
 enum {

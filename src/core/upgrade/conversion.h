@@ -10,13 +10,13 @@
  * message of an older release is left then, so a read at all replicas finds every write of a page.
  *
  * A conversion that fails just ends. The reaper finds the key again, and the next attempt continues where this one
- * stopped. The reaper also purges the pages, once every replica has the converted root (replica/old_pages.h).
+ * stopped. The reaper also purges the pages, once every replica has the converted root (repair/old_pages.h).
  *
  * Counters are converted by a transaction with a redo record (transactions/redo.h). A replica drops its counters as
  * soon as it merges any later object of the key, which may be long before it has fetched their sums.
  *
  * Invariants:
- * - No command uses a paged collection before its part has all pages (coordinator/old_formats.h).
+ * - No command uses a paged collection before its part has all pages (routing/old_formats.h).
  * - A key with counters is served throughout. One write removes the counters and adds their sums to the part.
  * - No replica drops a counter for that write before W nodes have its sum.
  * - No conversion begins while the redo record of an earlier one of its key can be replayed. A record holds back the

@@ -1,4 +1,4 @@
-/* GRAMME.MEMBERS: the members of the cluster, told and changed (members/operator.h). */
+/* GRAMME.MEMBERS: the members of the cluster, told and changed (admin/operator.h). */
 #include "front/commands/commands.h"
 #include "wire/members_message.h"
 #include "wire/stage_message.h"

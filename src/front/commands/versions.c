@@ -74,7 +74,7 @@ static void finish_get(struct answer *answer) {
 
 static const struct pending_kind get_kind = {.finish = finish_get};
 
-/* The coordinator has read the field from a collection part (coordinator/field_read.h). */
+/* The coordinator has read the field from a collection part (apply/field_read.h). */
 static bool decode_siblings(struct answer *answer, struct siblings *siblings) {
     struct reader context = reader_of(answer->result->context);
     struct reader values = reader_of(answer->result->object);

@@ -1,6 +1,6 @@
-/* Forced removals (members/forced_removal.h) in random runs. The "lost" members are only cut off: they go on changing
+/* Forced removals (admin/forced_removal.h) in random runs. The "lost" members are only cut off: they go on changing
  * the membership, and come back at a random moment while survivors crash. GRAMME_SEEDS sets the number of runs. */
-#include "members/forced_removal.h"
+#include "admin/forced_removal.h"
 
 #include "links/lane.h"
 #include "members/data_loss.h"

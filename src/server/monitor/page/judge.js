@@ -1,4 +1,4 @@
-// Turns the node's findings into the page's headline. The node decides what is wrong (core/members/findings.h); this file
+// Turns the node's findings into the page's headline. The node decides what is wrong (core/admin/findings.h); this file
 // adds only what the node cannot report, namely that it does not answer.
 
 /**

@@ -1,0 +1,498 @@
+#include "admin/operator.h"
+
+#include "base/mutant.h"
+#include "links/addresses.h"
+#include "links/lane.h"
+#include "members/advance.h"
+#include "members/council.h"
+#include "members/data_loss.h"
+#include "admin/forced_removal.h"
+#include "admin/findings.h"
+#include "members/member_records.h"
+#include "members/region_reports.h"
+#include "members/roster.h"
+#include "admin/stage.h"
+#include "members/troubles.h"
+#include "members/users.h"
+#include "shared/shard_state.h"
+
+/* ---- JSON: names and values here have nothing in them that would have to be escaped ---- */
+
+static void add_text(struct buffer *text, const char *bytes) {
+    buffer_append_view(text, view_of_string(bytes));
+}
+
+static void add_number(struct buffer *text, const char *name, uint64_t number) {
+    char digits[24];
+    size_t at = sizeof(digits);
+    do {
+        digits[--at] = (char)('0' + number % 10);
+        number /= 10;
+    } while (number > 0);
+    add_text(text, "\"");
+    add_text(text, name);
+    add_text(text, "\":");
+    buffer_append(text, digits + at, sizeof(digits) - at);
+}
+
+static void add_view(struct buffer *text, const char *name, struct view value) {
+    add_text(text, "\"");
+    add_text(text, name);
+    add_text(text, "\":\"");
+    for (size_t i = 0; i < value.size; i++) {
+        if (value.data[i] == '"' || value.data[i] == '\\') {
+            buffer_append_byte(text, '\\');
+        }
+        buffer_append_byte(text, value.data[i]);
+    }
+    add_text(text, "\"");
+}
+
+static void add_string(struct buffer *text, const char *name, const char *value) {
+    add_view(text, name, view_of_string(value));
+}
+
+static void add_bool(struct buffer *text, const char *name, bool value) {
+    add_text(text, "\"");
+    add_text(text, name);
+    add_text(text, value ? "\":true" : "\":false");
+}
+
+/* ---- what there is ---- */
+
+static const char *phase_text(enum ring_phase phase) {
+    switch (phase) {
+    case RING_REST:
+        return "rest";
+    case RING_GATHERING:
+        return "gathering";
+    case RING_JOINT:
+        return "joint";
+    case RING_COMMITTED:
+        return "committed";
+    case RING_SETTLING:
+        return "settling";
+    }
+    return "unknown";
+}
+
+/* Coming: it is in the placement that is not asked yet. Going: in the one that is not asked any more, or in none. */
+static const char *state_text(const struct ring *ring, struct member_index member) {
+    /* The preference list has only one region's members. */
+    bool is_read = ring_replica_owned_count(ring, member) > 0 ||
+                   (ring_phase(ring) != RING_COMMITTED && ring_is_voter(ring, member));
+    for (size_t place = 0; place < ring_preference_length(ring); place++) {
+        is_read = is_read || member_index_equal(ring_preference(ring, (struct partition){0})[place], member);
+    }
+    bool is_other = ring_is_in_other(ring, member);
+    if (ring_is_excused(ring, member)) {
+        return "dead";
+    }
+    if ((ring_phase(ring) == RING_JOINT || ring_phase(ring) == RING_GATHERING) && is_other != is_read) {
+        return is_other ? "joining" : "leaving";
+    }
+    if (ring_phase(ring) == RING_COMMITTED && is_other != is_read) {
+        return is_other ? "leaving" : "joining";
+    }
+    return is_read ? "member" : "leaving";
+}
+
+static void add_troubles(struct buffer *text, uint64_t troubles) {
+    const char *separator = "\"";
+    add_text(text, ",\"troubles\":[");
+    for (uint32_t nth = 0; nth < TROUBLE_COUNT; nth++) {
+        if ((troubles >> nth & 1) != 0) {
+            add_text(text, separator);
+            add_text(text, finding_name(nth));
+            add_text(text, "\"");
+            separator = ",\"";
+        }
+    }
+    add_text(text, "]");
+}
+
+static void add_finding(void *text, const struct finding *finding) {
+    struct view written = buffer_view(text);
+    struct buffer sentence;
+    buffer_init(&sentence);
+    finding_explain(finding, &sentence);
+    add_text(text, written.data[written.size - 1] == '[' ? "{" : ",{");
+    add_string(text, "name", finding_name(finding->kind));
+    add_text(text, ",");
+    add_string(text, "severity", severity_name(finding_severity(finding->kind)));
+    add_text(text, ",");
+    add_view(text, "member", finding->member);
+    add_text(text, ",");
+    add_view(text, "peer", finding->peer);
+    add_text(text, ",");
+    add_view(text, "text", buffer_view(&sentence));
+    add_text(text, "}");
+    buffer_release(&sentence);
+}
+
+static void add_region_of(const struct shard *shard, struct buffer *text, struct member_index member) {
+    if (ring_has_regions(shard->ring)) {
+        add_text(text, ",");
+        add_string(text, "region", ring_region_name(shard->ring, ring_region_of(shard->ring, member)));
+    }
+}
+
+static void add_member(const struct shard *shard, struct buffer *text, struct member_index index) {
+    const struct member *member = ring_member(shard->ring, index);
+    const struct message_report *report = &shard->advance->of[index.value];
+    char id[NODE_ID_TEXT_SIZE];
+    node_id_to_text(member->id, id);
+    add_text(text, "{");
+    add_string(text, "id", id);
+    add_text(text, ",");
+    add_string(text, "client", addresses_client(shard, index));
+    add_text(text, ",");
+    add_string(text, "peer", addresses_peer(shard, index));
+    add_text(text, ",");
+    add_string(text, "zone", member->zone);
+    add_text(text, ",");
+    add_number(text, "weight", member->weight);
+    add_text(text, ",");
+    add_string(text, "state", state_text(shard->ring, index));
+    add_text(text, ",");
+    add_bool(text, "reachable", peer_is_alive(shard, index));
+    add_text(text, ",");
+    struct release release = peer_release(shard, index);
+    add_string(text, "version", release_name(&release));
+    add_text(text, ",");
+    add_number(text, "first-owned", ring_first_owned_count(shard->ring, index));
+    add_text(text, ",");
+    add_number(text, "replicas", ring_replica_owned_count(shard->ring, index));
+    add_text(text, ",");
+    add_number(text, "drained", report->drained);
+    add_text(text, ",");
+    add_number(text, "filled", report->filled);
+    add_text(text, ",");
+    add_number(text, "clean", report->clean);
+    add_text(text, ",");
+    add_number(text, "to-fill", report->to_fill);
+    add_text(text, ",");
+    add_number(text, "former", report->former);
+    add_text(text, ",");
+    add_number(text, "disk-percent", records_health_of(shard, index).disk_percent);
+    add_region_of(shard, text, index);
+    add_troubles(text, troubles_of(shard, index));
+    add_text(text, "}");
+}
+
+/* ---- regions ---- */
+
+static const char *region_state_text(const struct ring *ring, struct region region) {
+    if (ring_region_state(ring, region) == REGION_SERVING) {
+        return "serving";
+    }
+    for (size_t nth = 0; nth < ring_present_count(ring); nth++) {
+        struct member_index member = ring_nth_by_id(ring, nth);
+        if (ring_region_of(ring, member).value == region.value && ring_is_awaited(ring, member)) {
+            return state_text(ring, member);
+        }
+    }
+    return "dead";
+}
+
+static void add_regions(const struct shard *shard, struct buffer *text) {
+    const char *opening = "{";
+    add_text(text, ",\"regions\":[");
+    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+        struct region_members members = region_members_of(shard, region);
+        if (members.present == 0) {
+            continue;
+        }
+        add_text(text, opening);
+        add_string(text, "name", ring_region_name(shard->ring, region));
+        add_text(text, ",");
+        add_string(text, "state", region_state_text(shard->ring, region));
+        add_text(text, ",");
+        add_number(text, "replicas", ring_region_configured_replicas(shard->ring, region));
+        add_text(text, ",");
+        add_number(text, "members", members.present);
+        add_text(text, ",");
+        add_number(text, "reachable", members.reachable);
+        add_text(text, "}");
+        opening = ",{";
+    }
+    add_text(text, "]");
+}
+
+static void add_figure(struct buffer *text, const char *name, uint64_t value) {
+    if (value == REGION_FIGURE_UNKNOWN) {
+        add_text(text, ",\"");
+        add_text(text, name);
+        add_text(text, "\":null");
+    } else {
+        add_text(text, ",");
+        add_number(text, name, value);
+    }
+}
+
+static void add_region_links(const struct shard *shard, struct buffer *text) {
+    const struct region_links links = region_links_of(shard);
+    add_text(text, ",\"region-links\":[");
+    for (const struct region_link *link = links.items; link < links.items + links.count; link++) {
+        add_text(text, link == links.items ? "{" : ",{");
+        add_string(text, "from", ring_region_name(shard->ring, link->from));
+        add_text(text, ",");
+        add_string(text, "to", ring_region_name(shard->ring, link->to));
+        add_figure(text, "round-trip-us", link->round_trip_us);
+        add_figure(text, "lag-ms", link->lag_ms);
+        add_figure(text, "last-lag-ms", link->last_lag_ms);
+        add_figure(text, "backlog-bytes", link->backlog_bytes);
+        add_figure(text, "bytes-per-second", link->bytes_per_s);
+        add_text(text, "}");
+    }
+    add_text(text, "]");
+}
+
+/* ---- what is staged ---- */
+
+static const char *change_text(const struct membership_event *event) {
+    switch (event->kind) {
+    case MEMBERSHIP_JOIN:
+        return membership_changes_zone(event) ? "zone" : membership_replaces(event) ? "replace" : "join";
+    case MEMBERSHIP_LEAVE:
+        return "leave";
+    case MEMBERSHIP_WEIGHT:
+        return "weight";
+    case MEMBERSHIP_EXCUSE:
+        return "dead";
+    case MEMBERSHIP_REPLICAS:
+        return "replicas";
+    case MEMBERSHIP_REGION:
+        return "region";
+    default:
+        return "unknown";
+    }
+}
+
+static void add_record(struct buffer *text, const struct member *member, bool has_record) {
+    char id[NODE_ID_TEXT_SIZE];
+    node_id_to_text(member->id, id);
+    add_string(text, "id", id);
+    add_text(text, ",");
+    add_number(text, "weight", member->weight);
+    if (has_record) {
+        add_text(text, ",");
+        add_string(text, "client", member->client_address);
+        add_text(text, ",");
+        add_string(text, "peer", member->peer_address);
+        add_text(text, ",");
+        add_string(text, "zone", member->zone);
+    }
+}
+
+static void add_staged(const struct shard *shard, struct buffer *text) {
+    const struct membership *list = &shard->stage->list;
+    char id[NODE_ID_TEXT_SIZE];
+    char digest[NODE_ID_TEXT_SIZE];
+    struct node_id bytes = {{0}};
+    uint64_t value = htobe64(stage_digest(shard));
+    memcpy(bytes.bytes, &value, sizeof(value));
+    node_id_to_text(bytes, digest);
+    digest[16] = '\0';
+    add_string(text, "digest", digest);
+    add_text(text, ",\"staged\":[");
+    for (size_t index = 0; index < list->count; index++) {
+        const struct membership_event *event = &list->events[index];
+        add_text(text, index == 0 ? "{" : ",{");
+        add_string(text, "change", change_text(event));
+        add_text(text, ",");
+        if (event->kind == MEMBERSHIP_REGION) {
+            add_string(text, "name", event->member.zone);
+            add_text(text, ",");
+        }
+        if (membership_sets_replicas(event->kind)) {
+            add_number(text, "replicas", event->replica_count);
+        } else {
+            add_record(text, &event->member, event->kind == MEMBERSHIP_JOIN);
+        }
+        if (membership_replaces(event)) {
+            node_id_to_text(event->replaces, id);
+            add_text(text, ",");
+            add_string(text, "replaces", id);
+        }
+        add_text(text, "}");
+    }
+    add_text(text, "],\"waiting\":[");
+    for (uint32_t index = 0; index < shard->stage->seeker_count; index++) {
+        add_text(text, index == 0 ? "{" : ",{");
+        add_record(text, &shard->stage->seekers[index].member, true);
+        add_text(text, "}");
+    }
+    add_text(text, "]");
+}
+
+void members_describe(const struct shard *shard, struct buffer *text) {
+    struct member_index waited;
+    char id[NODE_ID_TEXT_SIZE];
+    char digest[NODE_ID_TEXT_SIZE];
+    struct digest ring = ring_digest(shard->ring);
+    struct node_id bytes;
+    memcpy(bytes.bytes, &ring.low, sizeof(ring.low));
+    memcpy(bytes.bytes + sizeof(ring.low), &ring.high, sizeof(ring.high));
+    node_id_to_text(bytes, digest);
+    add_text(text, "{");
+    add_string(text, "ring", digest);
+    add_text(text, ",");
+    add_number(text, "version", roster_version(shard));
+    add_text(text, ",");
+    add_string(text, "phase", phase_text(ring_phase(shard->ring)));
+    add_text(text, ",");
+    add_bool(text, "settled", advance_is_over(shard));
+    add_text(text, ",");
+    add_number(text, "partitions", ring_partition_count(shard->ring));
+    add_text(text, ",");
+    add_number(text, "replicas", ring_configured_replica_count(shard->ring));
+    add_text(text, ",");
+    add_number(text, "replicas-at-birth", ring_options_at_birth(shard->ring).replica_count);
+    add_text(text, ",");
+    add_number(text, "zone-violations", ring_zone_violation_count(shard->ring));
+    if (ring_phase(shard->ring) != RING_REST && advance_waits_for(shard, &waited)) {
+        node_id_to_text(ring_member(shard->ring, waited)->id, id);
+        add_text(text, ",");
+        add_string(text, "waits-for", id);
+    }
+    node_id_to_text(ring_member(shard->ring, shard->self)->id, id);
+    add_text(text, ",");
+    add_string(text, "self", id);
+    add_text(text, ",");
+    add_staged(shard, text);
+    if (ring_has_regions(shard->ring)) {
+        add_region_of(shard, text, shard->self);
+        add_regions(shard, text);
+        add_region_links(shard, text);
+    }
+    add_text(text, ",\"members\":[");
+    for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
+        add_text(text, nth == 0 ? "" : ",");
+        add_member(shard, text, ring_nth_by_id(shard->ring, nth));
+    }
+    add_text(text, "],\"findings\":[");
+    findings_each(shard, add_finding, text);
+    add_text(text, "]}");
+}
+
+static void answer_text(struct shard *shard, const struct origin *origin, struct buffer *text) {
+    struct result result = {.outcome = OUTCOME_DONE, .object = buffer_view(text)};
+    origin_answer(shard, origin, &result);
+    buffer_release(text);
+}
+
+/* ---- who wants to join ---- */
+
+static bool is_proved(const struct secret *secret, const struct members_seeker *seeker) {
+    uint8_t proof[16];
+    members_prove(secret, seeker, proof);
+    return memcmp(proof, seeker->proof, sizeof(proof)) == 0;
+}
+
+/* Users that come from the configuration are not sent to other nodes, so a new node with other users would let clients
+ * bypass them. A member that is refilling is not checked, or a rolling restart could not change a password. */
+static bool lacks_users(const struct shard *shard, const struct members_seeker *seeker, struct view users_hash) {
+    const struct token_secrets *secrets = &shard->options.secrets;
+    struct member_index member;
+    uint8_t own[16];
+    if (users_hash.size == 0 || shard->users->table->version > 0 || users_table(shard).size == 0 ||
+        (ring_find_member(shard->ring, seeker->member.id, &member) && ring_phase(shard->ring) != RING_GATHERING)) {
+        return false;
+    }
+    members_hash_users(is_proved(&secrets->current, seeker) ? &secrets->current : &secrets->previous,
+                       users_table(shard), own);
+    return !view_equal(users_hash, view_of(own, sizeof(own)));
+}
+
+static const char *seeker_problem(const struct shard *shard, const struct members_seeker *seeker,
+                                  struct view users_hash) {
+    const struct token_secrets *secrets = &shard->options.secrets;
+    if (memcmp(&seeker->cluster, &secrets->cluster, sizeof(seeker->cluster)) != 0) {
+        return "WRONGCLUSTER this node belongs to another cluster (cluster-id differs)";
+    }
+    if (!is_proved(&secrets->current, seeker) && !(secrets->has_previous && is_proved(&secrets->previous, seeker))) {
+        return "WRONGCLUSTER this node has a different cluster-secret";
+    }
+    return lacks_users(shard, seeker, users_hash) ? MEMBERS_OTHER_USERS : NULL;
+}
+
+static void seek(struct shard *shard, struct reader *reader, const struct origin *origin) {
+    struct members_seeker seeker;
+    struct buffer events;
+    struct buffer text;
+    const struct view users_hash = read_sized(reader);
+    const char *problem =
+        members_read_seeker(reader, &seeker) ? seeker_problem(shard, &seeker, users_hash) : "ERR syntax error";
+    if (problem != NULL) {
+        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, problem);
+        return;
+    }
+    buffer_init(&events);
+    buffer_init(&text);
+    if (!node_id_equal(seeker.member.id, MEMBERS_INQUIRY_ID)) {
+        stage_heard(shard, &seeker.member);
+    }
+    membership_encode(&events, &shard->roster->log, 0);
+    struct members_found found = {
+        .shape = ring_options_at_birth(shard->ring),
+        .keyspaces_version = shard->options.keyspaces->version,
+        .keyspaces = keyspace_table_digest(shard->options.keyspaces),
+        .is_staged = stage_has(shard, seeker.member.id),
+        .events = buffer_view(&events),
+    };
+    members_write_found(&text, &found);
+    answer_text(shard, origin, &text);
+    buffer_release(&events);
+}
+
+static void answer_problem(struct shard *shard, const struct origin *origin, const char *problem) {
+    buffer_clear(&shard->encoded);
+    buffer_append_view(&shard->encoded, VIEW("ERR "));
+    buffer_append_view(&shard->encoded, view_of_string(problem == NULL ? "" : problem));
+    struct result result = {.outcome = problem == NULL ? OUTCOME_DONE : OUTCOME_REFUSED};
+    if (problem != NULL) {
+        result.detail = arena_copy(&shard->scratch, buffer_view(&shard->encoded));
+    }
+    origin_answer(shard, origin, &result);
+}
+
+static void commit(struct shard *shard, struct reader *reader, const struct origin *origin) {
+    bool has_digest = read_u8(reader) != 0;
+    uint64_t digest = read_u64(reader);
+    stage_commit(shard, has_digest ? &digest : NULL, origin);
+}
+
+void members_asked(struct shard *shard, const struct operation *operation, const struct origin *origin) {
+    struct reader reader = reader_of(operation->value);
+    struct buffer text;
+    buffer_init(&text);
+    uint8_t question = read_u8(&reader);
+    if (question == MEMBERS_STATUS) {
+        members_describe(shard, &text);
+        answer_text(shard, origin, &text);
+    } else if (question == MEMBERS_LOG) {
+        membership_encode(&text, &shard->roster->log, read_u64(&reader));
+        answer_text(shard, origin, &text);
+    } else if (question == MEMBERS_CHANGE) {
+        council_asked(shard, read_bytes(&reader, reader_left(&reader)), operation->deadline_ms, origin);
+    } else if (question == MEMBERS_FORCE) {
+        answer_problem(shard, origin, forced_removal_begin(shard, read_bytes(&reader, reader_left(&reader))));
+    } else if (question == MEMBERS_STAGE) {
+        answer_problem(shard, origin, stage_add(shard, read_bytes(&reader, reader_left(&reader))));
+    } else if (question == MEMBERS_UNSTAGE) {
+        struct node_id id;
+        read_into(&reader, id.bytes, sizeof(id.bytes));
+        answer_problem(shard, origin, stage_remove(shard, id));
+    } else if (question == MEMBERS_COMMIT) {
+        commit(shard, &reader, origin);
+    } else if (question == MEMBERS_ACKNOWLEDGE_LOSS) {
+        data_loss_acknowledge(shard);
+        answer_problem(shard, origin, NULL);
+    } else if (question == MEMBERS_SEEK) {
+        seek(shard, &reader, origin);
+    } else {
+        origin_answer_outcome(shard, origin, OUTCOME_REFUSED,
+                              "ERR the request is malformed, or this node's version does not support it");
+    }
+}

@@ -1,0 +1,50 @@
+#include "routing/old_formats.h"
+
+#include "base/mutant.h"
+#include "coordinator/lifecycle.h"
+#include "routing/router.h"
+#include "coordinator/router_choice.h"
+#include "replica/collections.h"
+#include "ring/page.h"
+
+/* The root alone answers GET, EXISTS, TYPE and TTL. */
+static bool needs_only_record(const struct request *request) {
+    return request->operation.kind == OPERATION_READ && request->operation.value.size == 0;
+}
+
+static struct operation remaining_operation(const struct shard *shard, const struct request *request) {
+    struct operation operation = request->operation;
+    operation.deadline_ms = request_left_ms(shard, request, operation.deadline_ms);
+    operation.stamp_ms = request_left_ms(shard, request, operation.stamp_ms);
+    return operation;
+}
+
+/* Any replica coordinates a read or a plain SET, but only the first one can start the conversion. */
+static void await_conversion(struct shard *shard, struct request *request) {
+    if (request_reads_before_writing(request) || request_has(request, OPERATION_AT_FIRST) ||
+        router_is_first(shard, request->partition)) {
+        shard->up.convert(shard, request->partition, request->operation.key);
+        request_refuse_because(shard, request, REASON_BEING_CONVERTED, VIEW(OLD_FORMAT_BEING_CONVERTED));
+        return;
+    }
+    struct operation operation = remaining_operation(shard, request);
+    operation.flags |= OPERATION_AT_FIRST;
+    router_route(shard, &operation, &request->origin);
+    request_leave(shard, request);
+}
+
+bool old_formats_intercept(struct shard *shard, struct request *request, const struct copy *copy) {
+    bool is_paged = object_awaits_pages(&copy->object) || page_is(request->operation.key);
+    if (!is_paged || origin_has(&request->origin, REQUESTER_TAKES_PAGES) || needs_only_record(request) ||
+        MUTANT(PAGED_KEY_IS_SERVED)) {
+        return false;
+    }
+    if (request->write.round > 0) {
+        request_fail(shard, request); /* an EXPIRE has learnt of the pages between its rounds */
+    } else if (collections_use_trees(shard)) {
+        await_conversion(shard, request);
+    } else {
+        request_refuse_because(shard, request, REASON_AWAITS_UPGRADE, VIEW(OLD_FORMAT_AWAITS_UPGRADE));
+    }
+    return true;
+}

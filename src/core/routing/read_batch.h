@@ -1,0 +1,40 @@
+/* Batched reads: a shortcut for plain reads that reach a shard together, such as the keys of an MGET or a pipeline of
+ * GETs. A batch has one timer, and sends one message to each replica that it asks.
+ *
+ *     gathered --> own copy loaded --> COMPARE to R-1 replicas --> all confirm: answered with the own copy
+ *         |               |                     |
+ *         +---------------+---------------------+--> anything else: an ordinary read (read.h)
+ *
+ * Invariants:
+ * - A batch answers a read only if R replicas that are in sync, this one included, had the same copy after the read
+ *   arrived. An ordinary read that asked those replicas would give the same answer.
+ * - A batch never merges, repairs or reports an error. It sends no objects, so it delays no garbage-collection epoch.
+ * - A batch answers only while its ring is the shard's current one, so no membership change has to wait for it.
+ * - A read spends at most a quarter of its deadline in a batch, and counts towards `max-requests` meanwhile. */
+#ifndef GRAMME_CORE_ROUTING_READ_BATCH_H
+#define GRAMME_CORE_ROUTING_READ_BATCH_H
+
+#include "shared/alarm.h"
+#include "shared/origin.h"
+
+enum {
+    READ_BATCH_KEYS_MIN = 4,
+    READ_BATCH_KEY_BYTES_MAX = 256, /* keeps a COMPARE off the bulk channel */
+    READ_BATCH_OBJECT_BYTES_MAX = 2048,
+};
+
+void read_batches_init(struct shard *shard);
+void read_batches_release(struct shard *shard);
+
+/* These two enclose the handling of one piece of input. The second starts the reads that were gathered in between. */
+void read_batches_gather(struct shard *shard);
+void read_batches_start(struct shard *shard);
+/* Returns true if it has gathered the operation. `is_forwarded`: another node sent it. */
+bool read_batches_take(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                       struct partition partition, bool is_forwarded);
+
+void read_batches_on_answer(struct shard *shard, const struct source *source, struct view body);
+/* Ends all batches at the next tick, because only an ordinary read can replace a replica with a fallback. */
+void read_batches_peer_lost(struct shard *shard);
+
+#endif

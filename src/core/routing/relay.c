@@ -1,0 +1,693 @@
+#include "routing/relay.h"
+
+#include "coordinator/coordinator.h"
+#include "coordinator/large_reads.h"
+#include "coordinator/large_writes.h"
+#include "coordinator/region_choice.h"
+#include "routing/router.h"
+#include "coordinator/router_choice.h"
+#include "coordinator/write_scope.h"
+#include "links/lane.h"
+#include "links/progress.h"
+#include "regions/shipping.h"
+#include "shared/kept_operation.h"
+#include "wire/edit.h"
+#include "wire/group_message.h"
+#include "wire/old_reasons.h"
+
+enum { RELAY_TRIES = 3, RELAY_GRACE_MS = 50, LINE_MOST = 8 };
+
+struct relay {
+    struct map_node node;
+    struct list_node active;
+    struct map_node write;  /* in router.writes while it leads the writes of its key */
+    struct list waiting;    /* relays of later writes of the key */
+    struct list_node waits; /* in another's list, or among the ready */
+    bool leads;
+    bool is_crowded; /* it leads, and who wants the key now need not wait for it */
+    bool counts;     /* towards what may be under way: who only waits for a push keeps nobody busy */
+    struct alarm alarm;
+    struct origin origin;
+    uint64_t id;
+    struct instant deadline;
+    uint32_t distance_ms;       /* the round trips between regions that its answer takes */
+    struct operation operation; /* its views lie in `bytes` */
+    struct blob bytes;
+    struct partition partition;
+    struct ring *ring; /* retained: places are those of its lists */
+    bool by_mail;
+    bool hopped;                /* came over a link before the mail */
+    uint32_t to_shard;          /* mail */
+    struct member_index target; /* link */
+    uint32_t tries;
+    /* Tries by place in the preference list, bit i for the i-th: sent at all; sent, and neither answered nor lost. */
+    uint64_t tried;
+    uint64_t open;
+    bool is_uncertain;  /* a try was lost, or ended in doubt: it may have landed */
+    bool met_full_disk; /* of an owner, that turned it away */
+};
+
+static alarm_handler on_alarm;
+
+void router_init(struct shard *shard) {
+    struct router *router = shard->router;
+    map_init(&router->relays, 256);
+    map_init(&router->writes, 64);
+    list_init(&router->active);
+    list_init(&router->ready);
+    pool_init(&router->relay_pool, sizeof(struct relay), 128);
+    write_lines_init(shard);
+}
+
+void router_release(struct shard *shard) {
+    struct list_node *node;
+    while ((node = list_take_first(&shard->router->active)) != NULL) {
+        ring_free(CONTAINER_OF(node, struct relay, active)->ring);
+    }
+    write_lines_release(shard);
+    map_release(&shard->router->relays);
+    map_release(&shard->router->writes);
+    pool_release(&shard->router->relay_pool);
+}
+
+/* ---- relays ---- */
+
+static struct relay *relay_new(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                               struct partition partition) {
+    struct router *router = shard->router;
+    struct relay *relay = pool_take(&router->relay_pool);
+    relay->id = shard->next_request++;
+    relay->origin = *origin;
+    relay->partition = partition;
+    relay->ring = ring_retain(shard->ring);
+    relay->alarm.ring = on_alarm;
+    relay->counts = !operation_is(operation, TRAIT_SLEEPS);
+    list_init(&relay->waiting);
+    relay->deadline = instant_after_ms(shard_now(shard), operation->deadline_ms);
+    relay->bytes = operation_keep(shard, operation, &relay->operation);
+    if (relay->counts) {
+        load_began(shard, relay->bytes.size);
+    }
+    map_insert(&router->relays, &relay->node, relay->id);
+    list_push_back(&router->active, &relay->active);
+    return relay;
+}
+
+/* A coordinator cannot see the least delay of a link in a message's age, so the sender allows for it. */
+static void relay_allow_for_distance(const struct shard *shard, struct relay *relay, struct region region) {
+    relay->distance_ms =
+        region_round_trip_ms(shard, region, relay->partition) + write_scope_delay_ms(shard, &relay->operation);
+    relay->deadline = instant_after_ms(relay->deadline, relay->distance_ms);
+}
+
+static bool relay_leaves_region(const struct shard *shard, const struct relay *relay) {
+    return ring_home(relay->ring).value != ring_home(shard->ring).value;
+}
+
+/* Tries by place, bit i for the i-th, that are over: answered, lost or given up. */
+static void relay_close(struct shard *shard, struct relay *relay, uint64_t tries) {
+    const struct member_index *list = ring_preference(relay->ring, relay->partition);
+    for (uint64_t left = relay->open & tries; left != 0; left &= left - 1) {
+        shard->peers[list[__builtin_ctzll(left)].value].relays_open--;
+    }
+    relay->open &= ~tries;
+}
+
+static void relay_free(struct shard *shard, struct relay *relay) {
+    struct router *router = shard->router;
+    relay_close(shard, relay, UINT64_MAX);
+    map_remove(&router->relays, &relay->node);
+    list_remove(&relay->active);
+    timers_cancel(&shard->timers, &relay->alarm.timer);
+    if (relay->counts) {
+        load_ended(shard, relay->bytes.size);
+    }
+    ring_free(relay->ring);
+    blob_give(&shard->blobs, &relay->bytes);
+    pool_give(&router->relay_pool, relay);
+}
+
+static void relay_try(struct shard *shard, struct relay *relay);
+
+/* The next write of the key that this relay led takes its place, and the others stay behind it. */
+static void relay_pass_on(struct shard *shard, struct relay *relay) {
+    struct router *router = shard->router;
+    map_remove(&router->writes, &relay->write);
+    struct list_node *node = list_take_first(&relay->waiting);
+    if (node == NULL) {
+        return;
+    }
+    struct relay *next = CONTAINER_OF(node, struct relay, waits);
+    list_append(&next->waiting, &relay->waiting);
+    next->leads = true;
+    map_insert(&router->writes, &next->write, relay->write.hash);
+    list_push_back(&router->ready, node);
+}
+
+/* One after the other, since one that ends at once makes the next ready: thousands may wait for a hot key. */
+static void router_send_ready(struct shard *shard) {
+    struct router *router = shard->router;
+    struct list_node *node;
+    if (router->is_sending) {
+        return;
+    }
+    router->is_sending = true;
+    while ((node = list_take_first(&router->ready)) != NULL) {
+        relay_try(shard, CONTAINER_OF(node, struct relay, waits));
+    }
+    router->is_sending = false;
+}
+
+/* It waits alone: the writes of others on its key go on by another owner. */
+static void relay_step_aside(struct shard *shard, struct relay *relay) {
+    if (relay->leads) {
+        relay_pass_on(shard, relay);
+        relay->leads = false;
+        router_send_ready(shard);
+    }
+}
+
+static void relay_leave(struct shard *shard, struct relay *relay) {
+    if (list_node_linked(&relay->waits)) {
+        list_remove(&relay->waits);
+    }
+    if (relay->leads) {
+        relay_pass_on(shard, relay);
+    }
+    relay_free(shard, relay);
+}
+
+static void relay_finish(struct shard *shard, struct relay *relay, const struct result *result) {
+    struct origin origin = relay->origin;
+    bool is_dropped = large_reads_intercept(shard, &relay->operation, &origin, result);
+    relay_leave(shard, relay);
+    if (!is_dropped) {
+        origin_answer(shard, &origin, result);
+    }
+    router_send_ready(shard);
+}
+
+static struct relay *relay_find(const struct shard *shard, uint64_t id) {
+    struct map_node *node = map_first(&shard->router->relays, id);
+    return node == NULL ? NULL : CONTAINER_OF(node, struct relay, node);
+}
+
+/* A read may be at several replicas at once, unless it blocks a client there. */
+static bool may_hedge(const struct relay *relay) {
+    return !relay->by_mail && operation_is_read(&relay->operation) && !operation_is(&relay->operation, TRAIT_SLEEPS);
+}
+
+static uint64_t relay_left_ms(const struct shard *shard, const struct relay *relay) {
+    uint64_t now = shard_now(shard).ns;
+    return relay->deadline.ns > now ? (relay->deadline.ns - now) / NS_PER_MS : 0;
+}
+
+/* A coordinator's deadline leaves out the margin that its answer needs, unless no more than that is left. */
+static uint32_t coordinator_deadline_ms(const struct shard *shard, const struct relay *relay) {
+    uint64_t left_ms = relay_left_ms(shard, relay);
+    return (uint32_t)(left_ms > relay->distance_ms ? left_ms - relay->distance_ms : left_ms);
+}
+
+/* Each owner gets one: all but the last may decline. */
+static bool relay_has_tries_left(const struct relay *relay) {
+    return relay->tries < RELAY_TRIES || relay->tries < ring_replica_count(relay->ring);
+}
+
+/* When to look at the relay again if no answer comes. */
+static void relay_arm(struct shard *shard, struct relay *relay) {
+    struct instant due = instant_after_ms(relay->deadline, relay->by_mail ? RELAY_GRACE_MS : 0);
+    struct instant next = instant_after_ms(shard_now(shard), RELAY_PATIENCE_MS + relay->distance_ms);
+    if (may_hedge(relay) && relay_has_tries_left(relay) && next.ns < due.ns) {
+        due = next;
+    }
+    timers_schedule(&shard->timers, &relay->alarm.timer, due);
+}
+
+/* False when the target is out of reach after all. */
+static bool relay_send(struct shard *shard, struct relay *relay) {
+    struct operation operation = relay->operation;
+    operation.deadline_ms = coordinator_deadline_ms(shard, relay);
+    if ((large_reads_may_postpone(shard, &operation, &relay->origin) ||
+         large_writes_may_postpone(shard, &operation, &relay->origin)) &&
+        (relay->by_mail || shard->peers[relay->target.value].version >= PROTOCOL_WITH_POSTPONED_READS)) {
+        operation.may_postpone = true;
+    }
+    bool lets_go = operation.kind == OPERATION_SETTLE && settle_lets_go(operation.value);
+    /* Delegated operations must keep their order, so large ones do not take the bulk channel. */
+    size_t bytes = (operation.flags & OPERATION_DELEGATED) != 0 ? 0 : relay->bytes.size;
+    struct buffer *output = relay->by_mail ? mail_output(shard, relay->to_shard)
+                            : lets_go      ? lane_output_even_silent(shard, relay->target, relay->partition)
+                                           : lane_output(shard, relay->target, relay->partition, bytes);
+    if (output == NULL) {
+        return false;
+    }
+    struct message_operation message = {
+        .request = relay->id,
+        .hopped = relay->hopped || !relay->by_mail,
+        .placement_mark = ring_placement_mark(relay->ring, relay->partition),
+        .sent = shard_now(shard),
+        .operation = operation,
+    };
+    message_encode_operation(output, &message);
+    relay->tries++;
+    relay_arm(shard, relay);
+    return true;
+}
+
+/* Nobody waits for its answer any more, or ever did. */
+static bool is_disowned(const struct relay *relay) {
+    return relay->origin.kind == ORIGIN_NOBODY;
+}
+
+struct result relay_refusal(const struct shard *shard, const struct operation *operation, bool met_full_disk) {
+    if (met_full_disk || !load_fits_disk(shard, operation)) {
+        return result_refused(REASON_DISK_FULL, VIEW(DISK_FULL_DETAIL));
+    }
+    bool lacks_region = write_scope_is_unreachable(shard, operation);
+    return (struct result){.outcome = OUTCOME_NOREPLICAS,
+                           .detail = lacks_region ? VIEW(WRITE_SCOPE_REFUSAL) : VIEW("")};
+}
+
+/* The relay's operation cannot be carried further. */
+static void relay_give_up(struct shard *shard, struct relay *relay) {
+    struct result result = {.outcome = OUTCOME_INDOUBT};
+    if (!operation_is_write(&relay->operation)) {
+        result.outcome = OUTCOME_NOQUORUM;
+    } else if (relay->is_uncertain || relay->open != 0) {
+        shard->router->in_doubt += is_disowned(relay) ? 0 : 1;
+    } else {
+        result = relay_refusal(shard, &relay->operation, relay->met_full_disk);
+    }
+    relay_finish(shard, relay, &result);
+}
+
+/* The best owner left is this node: of a SET NX whose first owner could not coordinate, say. */
+static void relay_end_here(struct shard *shard, struct relay *relay) {
+    struct origin origin = relay->origin;
+    struct operation operation = relay->operation;
+    operation.deadline_ms = coordinator_deadline_ms(shard, relay);
+    coordinator_begin(shard, &operation, &origin, relay->partition);
+    relay_leave(shard, relay);
+    router_send_ready(shard);
+}
+
+static bool relay_may_end_as_fallback(const struct shard *shard, const struct relay *relay) {
+    return !relay_leaves_region(shard, relay) && router_may_stand_in(shard, &relay->operation, relay->partition);
+}
+
+/* The owners that it knows of were tried, and no try is open: those of a later ring may be others. A replica may be
+ * asked again, so the relay takes a new id, which a duplicate of an earlier refusal does not have. */
+static bool relay_takes_later_ring(struct shard *shard, struct relay *relay) {
+    struct ring *latest = region_ring(shard, ring_home(relay->ring));
+    if (relay->ring == latest || relay->open != 0 || (relay->operation.flags & OPERATION_DELEGATED) != 0) {
+        return false;
+    }
+    ring_free(relay->ring);
+    relay->ring = ring_retain(latest);
+    relay->tried = 0;
+    relay->id = shard->next_request++;
+    map_remove(&shard->router->relays, &relay->node);
+    map_insert(&shard->router->relays, &relay->node, relay->id);
+    return true;
+}
+
+/* Sends the relay to the best owner not tried yet. Without one it waits for the tries that are open, or ends. */
+static void relay_try(struct shard *shard, struct relay *relay) {
+    struct operation operation = relay->operation;
+    bool is_retry = relay->tries > 0;
+    if (relay->tried == 0) {
+        (void)relay_takes_later_ring(shard, relay); /* it may have waited in line */
+    }
+    while (relay_has_tries_left(relay) && relay_left_ms(shard, relay) > relay->distance_ms) {
+        int place = router_choose_owner(shard, relay->ring, &operation, relay->partition, relay->tried);
+        if (place < 0 && relay_takes_later_ring(shard, relay)) {
+            continue;
+        }
+        if (place < 0) {
+            break;
+        }
+        relay->tried |= UINT64_C(1) << place;
+        relay->target = ring_preference(relay->ring, relay->partition)[place];
+        bool is_certain = (relay->open == 0 && !relay->is_uncertain) || !operation_is_write(&operation);
+        if (is_certain && member_index_equal(relay->target, shard->self)) {
+            relay_end_here(shard, relay);
+            return;
+        }
+        if (relay_send(shard, relay)) {
+            relay->open |= UINT64_C(1) << place;
+            shard->peers[relay->target.value].relays_open++;
+            shard->router->retried += is_retry ? 1 : 0;
+            return;
+        }
+    }
+    bool is_certain = relay->open == 0 && !relay->is_uncertain;
+    if (relay->open != 0 && relay_left_ms(shard, relay) > 0) {
+        timers_schedule(&shard->timers, &relay->alarm.timer, relay->deadline);
+    } else if (relay_left_ms(shard, relay) > 0 && (is_certain || !operation_is_write(&operation)) &&
+               relay_may_end_as_fallback(shard, relay)) {
+        relay_end_here(shard, relay);
+    } else {
+        relay_give_up(shard, relay);
+    }
+}
+
+/* The bit of a member's try that is open, or 0. */
+static uint64_t relay_open_try(const struct relay *relay, struct member_index member) {
+    const struct member_index *list = ring_preference(relay->ring, relay->partition);
+    for (uint32_t place = 0; place < ring_replica_count(relay->ring); place++) {
+        if (member_index_equal(list[place], member)) {
+            return relay->open & (UINT64_C(1) << place);
+        }
+    }
+    return 0;
+}
+
+/* An inspection was sent to the member, which is in no preference list that counts. */
+static bool relay_inspects(const struct relay *relay, struct member_index member) {
+    return relay->tries > 0 && relay->tried == 0 && member_index_equal(relay->target, member);
+}
+
+/* Who was to hold a key, and has fallen silent, may hold it yet when it goes on: the relay stays, to let go of it. */
+static void relay_disown(struct shard *shard, struct relay *relay) {
+    struct origin origin = relay->origin;
+    relay->origin = (struct origin){.kind = ORIGIN_NOBODY};
+    origin_answer_outcome(shard, &origin, OUTCOME_INDOUBT, "");
+}
+
+static void let_go(struct shard *shard, const struct relay *relay, const struct result *result) {
+    struct held_message held;
+    struct buffer message;
+    struct view key = relay->operation.key;
+    if (result->outcome != OUTCOME_DONE || !held_message_decode(result->object, &shard->scratch, &held)) {
+        return;
+    }
+    buffer_init(&message);
+    settle_begin(&message, shard_wall(shard));
+    settle_add(&message, &(struct settle_part){.hold = held.hold, .key = key});
+    const struct operation operation = {
+        .kind = OPERATION_SETTLE,
+        .key = key,
+        .value = buffer_view(&message),
+        .deadline_ms = shard->options.deadline_ms,
+        .target = held.holder,
+    };
+    router_route(shard, &operation, &(struct origin){.kind = ORIGIN_NOBODY});
+    buffer_release(&message);
+}
+
+/* A try came to nothing that is known of: another now, later, or never. */
+static void relay_lost(struct shard *shard, struct relay *relay, uint64_t try) {
+    struct operation operation = relay->operation;
+    if (operation.kind == OPERATION_LOCK && peer_is_silent(shard, relay->target, relay->partition)) {
+        relay_disown(shard, relay);
+        return;
+    }
+    relay_close(shard, relay, try);
+    relay->is_uncertain = true;
+    if (operation_is_read(&operation)) {
+        relay_try(shard, relay);
+    } else {
+        relay_give_up(shard, relay);
+    }
+}
+
+/* ---- forwarding ---- */
+
+static struct relay *write_under_way(const struct shard *shard, struct view key) {
+    for (struct map_node *node = map_first(&shard->router->writes, hash64(key, 0)); node != NULL;
+         node = map_next(node)) {
+        struct relay *relay = CONTAINER_OF(node, struct relay, write);
+        if (view_equal(relay->operation.key, key)) {
+            return relay;
+        }
+    }
+    return NULL;
+}
+
+/* So many writes of the key stand in line behind the first, or did so a moment ago. */
+static bool is_crowded(const struct relay *leader) {
+    uint32_t count = 0;
+    for (const struct list_node *node = list_first(&leader->waiting); node != NULL && count < LINE_MOST;
+         node = list_next(&leader->waiting, node)) {
+        count++;
+    }
+    return leader->is_crowded || count == LINE_MOST;
+}
+
+/* Sends all writes that wait in line, and then this one. The last to go leads, so the crowd lasts for as long as others
+ * come while it is under way. */
+static void relay_join_crowd(struct shard *shard, struct relay *leader, struct relay *relay) {
+    struct router *router = shard->router;
+    list_append(&router->ready, &leader->waiting);
+    leader->leads = false;
+    map_remove(&router->writes, &leader->write);
+    relay->leads = true;
+    relay->is_crowded = true;
+    map_insert(&router->writes, &relay->write, leader->write.hash);
+    list_push_back(&router->ready, &relay->waits);
+    router_send_ready(shard);
+}
+
+/* Forwards the writes of one key one after the other, so that only the first is in doubt if the coordinator dies. If
+ * many wait for the same key they all go at once, and the coordinator batches them.
+ * What is to hold the key stands in line there, where all can see who waits for whom.
+ * A step of a move skips the line, because the push at its head may be waiting for that move (held_replies.h). */
+void relay_to_replica(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                      struct partition partition, struct ring *ring) {
+    if (operation_is_repeatable_write(operation)) {
+        write_lines_add(shard, operation, origin, partition, ring);
+        return;
+    }
+    struct relay *relay = relay_new(shard, operation, origin, partition);
+    if (shipping_is_on(shard)) {
+        ring_free(relay->ring);
+        relay->ring = ring_retain(ring);
+        relay_allow_for_distance(shard, relay, region_serving(ring));
+    }
+    relay->deadline = instant_after_ms(relay->deadline, progress_pace_ms(relay->bytes.size));
+    shard->router->forwarded++;
+    if (!operation_is_write(operation) || operation->kind == OPERATION_MERGE || operation->kind == OPERATION_LOCK ||
+        (operation->flags & OPERATION_FOR_MOVE) != 0 || relay->distance_ms > 0) {
+        relay_try(shard, relay);
+        return;
+    }
+    struct relay *leader = write_under_way(shard, operation->key);
+    if (leader != NULL && is_crowded(leader)) {
+        relay_join_crowd(shard, leader, relay);
+        return;
+    }
+    if (leader != NULL) {
+        list_push_back(&leader->waiting, &relay->waits);
+        timers_schedule(&shard->timers, &relay->alarm.timer, relay->deadline);
+        return;
+    }
+    relay->leads = true;
+    map_insert(&shard->router->writes, &relay->write, hash64(operation->key, 0));
+    relay_try(shard, relay);
+}
+
+void router_forward_to(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                       struct partition partition, struct member_index replica) {
+    const struct member_index *replicas = ring_preference(shard->ring, partition);
+    struct relay *relay = relay_new(shard, operation, origin, partition);
+    relay->deadline = instant_after_ms(relay->deadline, progress_pace_ms(relay->bytes.size));
+    relay->tried = UINT64_MAX;
+    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
+        relay->tried ^= member_index_equal(replicas[place], replica) ? UINT64_C(1) << place : 0;
+    }
+    shard->router->forwarded++;
+    relay_try(shard, relay);
+}
+
+void relay_to_member(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                     struct partition partition, struct member_index member) {
+    struct relay *relay = relay_new(shard, operation, origin, partition);
+    relay->target = member;
+    relay_allow_for_distance(shard, relay, ring_region_of(shard->ring, member));
+    if (!relay_send(shard, relay)) {
+        relay_give_up(shard, relay);
+    }
+}
+
+void relay_to_shard(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                    struct partition partition, uint32_t to_shard, bool hopped) {
+    struct relay *relay = relay_new(shard, operation, origin, partition);
+    relay->by_mail = true;
+    relay->hopped = hopped;
+    relay->to_shard = to_shard;
+    relay_send(shard, relay);
+}
+
+/* ---- answers ---- */
+
+static bool outcome_did_nothing(enum outcome outcome) {
+    return outcome == OUTCOME_NOREPLICAS || outcome == OUTCOME_BUSY || outcome == OUTCOME_REFUSED;
+}
+
+/* The answer of one try: "nothing was done" is true of that try alone. */
+static void relay_take_result(struct shard *shard, struct relay *relay, uint64_t try, const struct result *result) {
+    struct operation operation = relay->operation;
+    bool is_write = operation_is_write(&operation);
+    relay_close(shard, relay, try);
+    bool needs_no_lock = is_disowned(relay) || origin_has(&relay->origin, REQUESTER_IS_BARRIER);
+    if (needs_no_lock && operation.kind == OPERATION_LOCK) {
+        let_go(shard, relay, result);
+        relay_finish(shard, relay, result);
+        return;
+    }
+    bool did_nothing = outcome_did_nothing(result->outcome) || result->outcome == OUTCOME_NOQUORUM;
+    bool is_in_doubt = is_write && result->outcome == OUTCOME_INDOUBT;
+    relay->is_uncertain = relay->is_uncertain || is_in_doubt;
+    bool is_done = !did_nothing && !is_in_doubt;
+    if (is_done) {
+        relay_finish(shard, relay, result);
+    } else if (relay->open != 0) {
+        return; /* another try may still succeed */
+    } else if (result->outcome == OUTCOME_NOREPLICAS && (!relay->is_uncertain || may_hedge(relay))) {
+        relay->met_full_disk = relay->met_full_disk || result->reason == REASON_DISK_FULL;
+        if (relay_takes_later_ring(shard, relay)) {
+            relay->tries = 1; /* whom it asked may be an owner no more */
+        }
+        relay_try(shard, relay);
+    } else if (is_write && relay->is_uncertain) {
+        relay_give_up(shard, relay);
+    } else {
+        relay_finish(shard, relay, result);
+    }
+}
+
+void router_on_result(struct shard *shard, const struct source *source, struct view body) {
+    struct message_result message;
+    if (!message_decode_result(body, &message)) {
+        return;
+    }
+    if (source->lane == NULL) {
+        large_reads_mail_received(shard, &message.result);
+    }
+    const struct peer *peer = source->lane != NULL ? source->lane->peer : NULL;
+    if (peer != NULL && peer->version < PROTOCOL_WITH_REASONS && message.result.outcome > OUTCOME_UNCHANGED) {
+        message.result.reason = reason_of_error_text(message.result.detail);
+    }
+    if (peer != NULL && message.result.regions == 0 && !ring_is_local(shard->ring, peer->member)) {
+        message.result.regions = (uint8_t)(1U << ring_region_of(shard->ring, peer->member).value);
+    }
+    struct relay *relay = relay_find(shard, message.request);
+    if (relay == NULL && peer != NULL) {
+        write_lines_on_result(shard, peer->member, message.request, &message.result);
+    }
+    if (relay == NULL || relay->by_mail != (peer == NULL)) {
+        return;
+    }
+    bool is_single = relay->by_mail || relay_inspects(relay, source->lane->peer->member);
+    uint64_t try = is_single ? 0 : relay_open_try(relay, source->lane->peer->member);
+    if (is_single) {
+        relay_finish(shard, relay, &message.result); /* mail, or an inspection: asked once, of one */
+    } else if (try != 0) {
+        relay_take_result(shard, relay, try, &message.result);
+    }
+}
+
+void router_ask_for_time(struct shard *shard, const struct origin *origin, uint32_t extra_ms) {
+    struct buffer *output = origin->kind == ORIGIN_MESSAGE ? source_output(shard, &origin->source, 0) : NULL;
+    if (output != NULL) {
+        message_encode_still_working(output, origin->token, extra_ms);
+    }
+}
+
+void router_send_still_working(struct shard *shard, const struct origin *origin) {
+    router_ask_for_time(shard, origin, 0);
+}
+
+static void relay_renew(struct shard *shard, struct relay *relay, uint64_t extra_ms) {
+    struct instant renewed =
+        instant_after_ms(shard_now(shard), extra_ms + relay->operation.deadline_ms + relay->distance_ms);
+    if (renewed.ns > relay->deadline.ns) {
+        relay->deadline = renewed;
+        timers_schedule(&shard->timers, &relay->alarm.timer, renewed);
+    }
+}
+
+/* The writes that wait in line here have not been sent, so they can wait longer too, unless another node sent them. */
+void router_on_still_working(struct shard *shard, const struct source *source, struct view body) {
+    uint64_t id;
+    uint32_t extra_ms;
+    struct relay *relay = message_decode_still_working(body, &id, &extra_ms) ? relay_find(shard, id) : NULL;
+    if (relay == NULL || relay->by_mail != (source->lane == NULL) || may_hedge(relay)) {
+        return;
+    }
+    relay_renew(shard, relay, extra_ms);
+    router_ask_for_time(shard, &relay->origin, extra_ms);
+    for (struct list_node *node = list_first(&relay->waiting); node != NULL; node = list_next(&relay->waiting, node)) {
+        struct relay *waiting = CONTAINER_OF(node, struct relay, waits);
+        if (waiting->operation.stamp_ms == 0) {
+            relay_renew(shard, waiting, 0);
+        }
+    }
+}
+
+/* A write that cannot be tried elsewhere, at a member that has fallen silent: it may be done yet, until its deadline.
+ * (To hold a key writes nothing.) Its client is told no end before, or the write would come behind what that client
+ * does next, a DEL behind a SET. A write that follows a redo record has its version, so it may arrive at any time. */
+static bool may_be_done_yet(const struct shard *shard, const struct relay *relay, struct member_index member) {
+    struct operation operation = relay->operation;
+    bool is_hold = operation.kind == OPERATION_LOCK;
+    bool is_decided =
+        operation.kind == OPERATION_MERGE || (operation.kind == OPERATION_SETTLE && operation.settle.is_decided);
+    return operation_is_write(&operation) && !is_hold && !is_decided && relay_left_ms(shard, relay) > 0 &&
+           peer_is_silent(shard, member, relay->partition);
+}
+
+void router_peer_lost(struct shard *shard, struct member_index member) {
+    write_lines_peer_lost(shard, member);
+    /* An ending relay may start others: by id, from a list made first. */
+    struct router *router = shard->router;
+    uint64_t *ids = ARENA_ARRAY(&shard->scratch, uint64_t, router->relays.size);
+    size_t count = 0;
+    for (struct list_node *node = list_first(&router->active); node != NULL; node = list_next(&router->active, node)) {
+        struct relay *relay = CONTAINER_OF(node, struct relay, active);
+        bool is_asked = !relay->by_mail && (relay_inspects(relay, member) || relay_open_try(relay, member) != 0);
+        if (is_asked && !peer_still_answers(shard, member, relay->partition)) {
+            ids[count++] = relay->id;
+        }
+    }
+    for (size_t index = 0; index < count; index++) {
+        struct relay *relay = relay_find(shard, ids[index]);
+        if (relay != NULL && may_be_done_yet(shard, relay, member)) {
+            relay_step_aside(shard, relay);
+        } else if (relay != NULL) {
+            relay_lost(shard, relay, relay_open_try(relay, member));
+        }
+    }
+}
+
+/* Another shard of this process always answers: by the rule of links/progress.h, which knows what moves there. */
+static bool relay_is_being_done(const struct shard *shard, const struct relay *relay,
+                                const struct operation *operation) {
+    uint64_t most_ms = 3 * DEADLINES_MOST * (uint64_t)operation->deadline_ms + 2 * progress_pace_ms(relay->bytes.size);
+    return relay->by_mail && shard_now(shard).ns < instant_after_ms(relay->deadline, most_ms).ns;
+}
+
+static void on_alarm(struct shard *shard, struct alarm *alarm) {
+    struct relay *relay = CONTAINER_OF(alarm, struct relay, alarm);
+    struct operation operation = relay->operation;
+    if (relay_is_being_done(shard, relay, &operation)) {
+        timers_schedule(&shard->timers, &relay->alarm.timer, instant_after_ms(shard_now(shard), PROGRESS_LOOK_MS));
+        return;
+    }
+    bool is_over = shard_now(shard).ns >= relay->deadline.ns;
+    relay->is_uncertain = relay->by_mail || relay->tries > 0;
+    if (!is_over && may_hedge(relay)) {
+        relay_try(shard, relay);
+    } else {
+        relay_give_up(shard, relay);
+    }
+}
+
+/* ---- for those who look ---- */
+
+void router_figures(const struct shard *shard, const struct figure_list *list) {
+    const struct router *router = shard->router;
+    figure_count(list, VIEW("gramme_forwarded"), router->forwarded);
+    figure_count(list, VIEW("gramme_forward_retries"), router->retried);
+    figure_count(list, VIEW("gramme_error_indoubt"), shard->coordinator->in_doubt + router->in_doubt);
+}

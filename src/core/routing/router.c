@@ -1,0 +1,247 @@
+#include "routing/router.h"
+
+#include "coordinator/coordinator.h"
+#include "coordinator/handover.h"
+#include "coordinator/large_reads.h"
+#include "routing/read_batch.h"
+#include "coordinator/region_choice.h"
+#include "routing/relay.h"
+#include "coordinator/router_choice.h"
+#include "coordinator/write_obstacle.h"
+#include "links/lane.h"
+#include "links/progress.h"
+#include "regions/shipping.h"
+
+void router_send_result(struct shard *shard, const struct origin *origin, const struct result *result) {
+    struct buffer *output = source_output(shard, &origin->source, result->object.size);
+    if (output != NULL) {
+        struct message_result message = {.request = origin->token, .result = *result};
+        if (origin->source.lane != NULL && origin->source.lane->peer->version < PROTOCOL_WITH_REASONS) {
+            message.result.reason = REASON_NONE;
+            message.result.absent_since = 0;
+        }
+        message_encode_result(output, &message);
+        if (origin->source.lane == NULL) {
+            large_reads_mail_sent(shard, result);
+        }
+    }
+}
+
+static void route_to_target(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                            struct partition partition, bool hopped) {
+    struct member_index target;
+    if (!ring_find_member(shard->ring, operation->target, &target)) {
+        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, "ERR no such node");
+    } else if (member_index_equal(target, shard->self)) {
+        shard->up.serve(shard, operation, origin);
+    } else if (hopped) {
+        origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS, "");
+    } else {
+        relay_to_member(shard, operation, origin, partition, target);
+    }
+}
+
+void router_ask_shard(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                      uint32_t to_shard) {
+    relay_to_shard(shard, operation, origin, (struct partition){0}, to_shard, false);
+}
+
+/* Any partition of this shard names a link to the member: to the shard that has it there. */
+void router_ask_member(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                       struct member_index member) {
+    struct partition way = {0};
+    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
+        struct partition partition = {(uint16_t)index};
+        if (shard_of_partition(shard, partition) == shard->options.shard_index &&
+            peer_is_reachable(shard, member, partition)) {
+            way = partition;
+            break;
+        }
+    }
+    relay_to_member(shard, operation, origin, way, member);
+}
+
+static struct member_index first_awaited(const struct shard *shard) {
+    for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
+        struct member_index member = ring_nth_by_id(shard->ring, nth);
+        if (ring_is_awaited(shard->ring, member)) {
+            return member;
+        }
+    }
+    return shard->self;
+}
+
+/* The keyspaces are changed at the first member, and everything else at the node that was asked. */
+static void route_in_first_shard(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                                 bool hopped) {
+    const struct member_index first = operation->kind == OPERATION_KEYSPACES ? first_awaited(shard) : shard->self;
+    if (member_index_equal(shard->self, first)) {
+        shard->up.serve(shard, operation, origin);
+    } else if (hopped || !peer_is_reachable(shard, first, (struct partition){0})) {
+        origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS, "");
+    } else {
+        /* Partition 0 is the first shard's on any node. */
+        relay_to_member(shard, operation, origin, (struct partition){0}, first);
+    }
+}
+
+/* To an owner of its key that can take it: this node, another, or a stand-in where none can. */
+static void route_by_owner(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                           struct partition partition) {
+    int place = router_choose_owner(shard, shard->ring, operation, partition, 0);
+    /* A later replica that coordinates a SET keeps it in a line, because the first may be back for the next SET.
+     * So does the first replica during a membership change, which may send the next SET to another node. */
+    const bool may_move = place > 0 || (place == 0 && ring_phase(shard->ring) != RING_REST);
+    if (operation_is_repeatable_write(operation) && (may_move || write_lines_have(shard, operation->key))) {
+        write_lines_add(shard, operation, origin, partition, shard->ring);
+        return;
+    }
+    if (place < 0 && router_may_stand_in(shard, operation, partition)) {
+        coordinator_begin(shard, operation, origin, partition);
+        return;
+    }
+    if (place < 0 && operation_is_write(operation) && shard->has_failed_store) {
+        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, STORE_FAILED_DETAIL);
+        return;
+    }
+    if (place < 0 && !load_fits_disk(shard, operation)) {
+        origin_answer_because(shard, origin, OUTCOME_REFUSED, REASON_DISK_FULL, DISK_FULL_DETAIL);
+        return;
+    }
+    if (place < 0) {
+        enum outcome outcome = operation_is_write(operation) ? OUTCOME_NOREPLICAS : OUTCOME_NOQUORUM;
+        origin_answer_outcome(shard, origin, outcome, "");
+        return;
+    }
+    if (member_index_equal(ring_preference(shard->ring, partition)[place], shard->self)) {
+        coordinator_begin(shard, operation, origin, partition);
+        return;
+    }
+    relay_to_replica(shard, operation, origin, partition, shard->ring);
+}
+
+void router_route_key(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                      struct partition partition, bool hopped) {
+    if (operation_place(operation) == PLACE_TARGET) {
+        route_to_target(shard, operation, origin, partition, hopped);
+        return;
+    }
+    if (!hopped) {
+        route_by_owner(shard, operation, origin, partition);
+    } else if (router_may_take_over(shard, operation, partition) && !handover_refuses(shard, operation, partition)) {
+        coordinator_begin(shard, operation, origin, partition);
+    } else if (load_fits_disk(shard, operation)) {
+        origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS, "");
+    } else {
+        origin_answer_because(shard, origin, OUTCOME_NOREPLICAS, REASON_DISK_FULL, DISK_FULL_DETAIL);
+    }
+}
+
+#define HOME_IS_UNREACHABLE "the region that coordinates this key (home-region) is unreachable"
+
+/* A transaction that also names keys of other regions runs here, and locks each key in its own region. */
+static void route_to_region(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                            struct partition partition, struct ring *ring) {
+    if (operation_transaction(operation).on_keys && !region_has_transaction(shard, ring, operation)) {
+        coordinator_begin(shard, operation, origin, partition);
+    } else if (shard_of_partition(shard, partition) != shard->options.shard_index) {
+        relay_to_shard(shard, operation, origin, partition, shard_of_partition(shard, partition), false);
+    } else if (router_choose_owner(shard, ring, operation, partition, 0) >= 0) {
+        relay_to_replica(shard, operation, origin, partition, ring);
+    } else if (operation_is_write(operation)) {
+        origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS,
+                              "NOREPLICAS " HOME_IS_UNREACHABLE "; nothing was done");
+    } else {
+        origin_answer_outcome(shard, origin, OUTCOME_NOQUORUM, "NOQUORUM " HOME_IS_UNREACHABLE);
+    }
+}
+
+/* Whether the operation is only valid within the node or the shard that it was submitted to. */
+static bool has_come_too_far(const struct shard *shard, const struct operation *operation,
+                             const struct origin *origin) {
+    if (operation->kind == OPERATION_THREAD || operation->kind == OPERATION_WAIT) {
+        return origin->source.lane != NULL;
+    }
+    return operation_is(operation, TRAIT_RECIPE) || operation->kind == OPERATION_INSTALL ||
+           (operation_transaction(operation).in_steps && !shipping_is_on(shard));
+}
+
+/* `hopped`: the operation came over a link, and may not go over another. */
+static void route(struct shard *shard, const struct operation *operation, const struct origin *origin, bool hopped) {
+    const struct partition partition = ring_partition_of_key(shard->ring, operation->key);
+    const enum operation_place place = operation_place(operation);
+    const struct transaction_options transaction = operation_transaction(operation);
+    const uint32_t to_shard = place == PLACE_FIRST_SHARD ? 0
+                              : place == PLACE_HERE      ? shard->options.shard_index
+                              : place == PLACE_THREAD    ? operation->thread.index % shard->options.shard_count
+                                                         : shard_of_partition(shard, partition);
+    if (origin->kind == ORIGIN_MESSAGE && has_come_too_far(shard, operation, origin)) {
+        origin_answer_outcome(shard, origin, OUTCOME_REFUSED,
+                              "ERR internal error: this request cannot be sent by another node");
+        return;
+    }
+    if (!load_admits(shard, operation)) {
+        bool is_full = shard->load.memory_is_short &&
+                       (origin->kind == ORIGIN_CLIENT || (hopped && operation_is_repeatable_write(operation)));
+        origin_answer_because(shard, origin, OUTCOME_BUSY, is_full ? REASON_MEMORY_FULL : REASON_NONE,
+                              is_full ? MEMORY_FULL_ADVICE : "");
+        return;
+    }
+    struct ring *ring = hopped ? shard->ring : region_choose(shard, operation);
+    if (ring != shard->ring) {
+        shard->region_rings->asked_at[region_serving(ring).value] = shard_now(shard);
+        route_to_region(shard, operation, origin, partition, ring);
+    } else if (transaction.in_steps || transaction.may_fall_back) {
+        coordinator_begin(shard, operation, origin, partition);
+    } else if (to_shard != shard->options.shard_index) {
+        relay_to_shard(shard, operation, origin, partition, to_shard, hopped);
+    } else if (place == PLACE_FIRST_SHARD) {
+        route_in_first_shard(shard, operation, origin, hopped);
+    } else if (place == PLACE_THREAD || place == PLACE_HERE) {
+        shard->up.serve(shard, operation, origin);
+    } else if (!read_batches_take(shard, operation, origin, partition, hopped)) {
+        router_route_key(shard, operation, origin, partition, hopped);
+    }
+}
+
+void router_route(struct shard *shard, const struct operation *operation, const struct origin *origin) {
+    route(shard, operation, origin, false);
+}
+
+/* Within a process clocks are one; but its shards may have been stopped between writing and reading. */
+static uint64_t mail_age_ns(const struct shard *shard, struct instant sent) {
+    return shard_now(shard).ns > sent.ns ? shard_now(shard).ns - sent.ns : 0;
+}
+
+void router_on_operation(struct shard *shard, const struct source *source, struct view body) {
+    struct message_operation message;
+    if (!message_decode_operation(body, &message)) {
+        return; /* its sender's deadline answers */
+    }
+    struct origin origin = {.source = *source, .token = message.request};
+    bool is_mail = source->lane == NULL;
+    if (message.operation.may_postpone) {
+        origin.may_postpone = is_mail || source->lane->peer->version >= PROTOCOL_WITH_POSTPONED_READS;
+        message.operation.may_postpone = false;
+    }
+    if (message.hopped || is_mail) {
+        struct operation *operation = &message.operation;
+        uint64_t age_ms =
+            (is_mail ? mail_age_ns(shard, message.sent) : peer_age_ns(shard, source->lane->peer, message.sent)) /
+            NS_PER_MS;
+        /* A shard of this process waits for its answer, and lets it have its whole time: that may lie behind megabytes.
+         */
+        uint64_t most_ms = operation->deadline_ms * (uint64_t)(message.hopped ? 1 : DEADLINES_MOST);
+        if (age_ms >= most_ms || (operation->stamp_ms != 0 && age_ms >= operation->stamp_ms)) {
+            /* It lay somewhere until its sender had given it up, and perhaps done it elsewhere. */
+            origin_answer_outcome(shard, &origin, OUTCOME_NOREPLICAS, "");
+            return;
+        }
+        if (message.hopped && operation->stamp_ms == 0) {
+            operation->stamp_ms = operation->deadline_ms; /* whoever forwarded it tells its client an end by then */
+        }
+        operation->deadline_ms -= message.hopped ? (uint32_t)age_ms : 0;
+        operation->stamp_ms -= operation->stamp_ms == 0 ? 0 : (uint32_t)age_ms;
+    }
+    route(shard, &message.operation, &origin, message.hopped);
+}
