@@ -30,7 +30,6 @@ static operation_server *const servers[OPERATION_KIND_COUNT] = {
     [OPERATION_PROGRAM] = transactions_begin,
     [OPERATION_CONVERT] = transactions_begin,
     [OPERATION_INSPECT] = coordinator_begin_inspection,
-    [OPERATION_READ_CLOCK] = coordinator_read_clock,
     [OPERATION_READ_NODES] = node_reads_answer,
     [OPERATION_TRANSFER_STEP] = node_reads_answer,
     [OPERATION_SETTLE] = atomic_batch_begin,

@@ -1,6 +1,5 @@
 /* Greeting: how a link comes up (links/lane.h), and everything that the two ends tell each other for all modules when
  * it does; what a knock is answered; and the way of each message from there on. */
-#include "base/limits.h"
 #include "base/mutant.h"
 #include "routing/read_batch.h"
 #include "core/shard.h"
@@ -22,7 +21,6 @@
 #include "replica/collection_parts.h"
 #include "replica/due.h"
 #include "replica/label.h"
-#include "replica/replica.h"
 #include "replica/replica_answers.h"
 #include "shared/shard_state.h"
 #include "tracking/tracking.h"

@@ -1,7 +1,6 @@
 #include "core/health.h"
 
 #include "core/shard.h"
-#include "links/lane.h"
 #include "members/advance.h"
 #include "members/data_loss.h"
 #include "members/region_reports.h"

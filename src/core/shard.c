@@ -38,7 +38,6 @@
 #include "replica/staging.h"
 #include "transactions/redo.h"
 #include "upgrade/conversion.h"
-#include "queries/census.h"
 #include "queries/listing.h"
 #include "queries/publish.h"
 #include "queries/remote_copies.h"
@@ -133,138 +132,75 @@ static void adopt(struct shard *shard, struct ring *ring) {
 
 /* ---- life ---- */
 
-/* A shard and its modules lie side by side. */
-struct whole {
-    struct shard shard;
-    struct roster roster;
-    struct council council;
-    struct records records;
-    struct everyone everyone;
-    struct stage stage;
-    struct flush flush;
-    struct keyspaces keyspaces;
-    struct cluster_tables tables;
-    struct users users;
-    struct witness witness;
-    struct data_loss data_loss;
-    struct forced_removal forced_removal;
-    struct addresses addresses;
-    struct detection detection;
-    struct progress progress;
-    struct replica replica;
-    struct heads heads;
-    struct label label;
-    struct hint_count hint_count;
-    struct redo_log redo_log;
-    struct due due;
-    struct horizons horizons;
-    struct absences absences;
-    struct cache_index cache_index;
-    struct eviction eviction;
-    struct informed informed;
-    struct trees trees;
-    struct hints hints;
-    struct exchange exchange;
-    struct flush_sweep flush_sweep;
-    struct tree_nodes tree_nodes;
-    struct catch_ups catch_ups;
-    struct collection_work collection_work;
-    struct long_tasks long_tasks;
-    struct unsynced_batches unsynced_batches;
-    struct node_sweep node_sweep;
-    struct filling filling;
-    struct farewell farewell;
-    struct moves moves;
-    struct recovery recovery;
-    struct readiness readiness;
-    struct advance advance;
-    struct fence fence;
-    struct reaper reaper;
-    struct router router;
-    struct coordinator coordinator;
-    struct waits waits;
-    struct held_replies held_replies;
-    struct item_leases item_leases;
-    struct runners runners;
-    struct atomic_batches atomic_batches;
-    struct bundle bundle;
-    struct transactions transactions;
-    struct redos redos;
-    struct listing listing;
-    struct publish publish;
-    struct notifications notifications;
-    struct conversions conversions;
-    struct region_rings region_rings;
-    struct scoped_replies scoped_replies;
-    struct remote_copies remote_copies;
-};
+static void *take_zeroed(struct arena *arena, size_t size) {
+    return memset(arena_take(arena, size), 0, size);
+}
 
-static struct shard *take_whole(struct arena *permanent) {
-    struct whole *whole = arena_take(permanent, sizeof(*whole));
-    memset(whole, 0, sizeof(*whole));
-    struct shard *shard = &whole->shard;
-    shard->roster = &whole->roster;
-    shard->council = &whole->council;
-    shard->records = &whole->records;
-    shard->everyone = &whole->everyone;
-    shard->stage = &whole->stage;
-    shard->flush = &whole->flush;
-    shard->keyspaces = &whole->keyspaces;
-    shard->tables = &whole->tables;
-    shard->users = &whole->users;
-    shard->witness = &whole->witness;
-    shard->data_loss = &whole->data_loss;
-    shard->forced_removal = &whole->forced_removal;
-    shard->addresses = &whole->addresses;
-    shard->detection = &whole->detection;
-    shard->progress = &whole->progress;
-    shard->replica = &whole->replica;
-    shard->heads = &whole->heads;
-    shard->label = &whole->label;
-    shard->hint_count = &whole->hint_count;
-    shard->redo_log = &whole->redo_log;
-    shard->due = &whole->due;
-    shard->horizons = &whole->horizons;
-    shard->absences = &whole->absences;
-    shard->cache_index = &whole->cache_index;
-    shard->eviction = &whole->eviction;
-    shard->informed = &whole->informed;
-    shard->trees = &whole->trees;
-    shard->hints = &whole->hints;
-    shard->exchange = &whole->exchange;
-    shard->flush_sweep = &whole->flush_sweep;
-    shard->tree_nodes = &whole->tree_nodes;
-    shard->catch_ups = &whole->catch_ups;
-    shard->collection_work = &whole->collection_work;
-    shard->long_tasks = &whole->long_tasks;
-    shard->unsynced_batches = &whole->unsynced_batches;
-    shard->node_sweep = &whole->node_sweep;
-    shard->filling = &whole->filling;
-    shard->farewell = &whole->farewell;
-    shard->moves = &whole->moves;
-    shard->recovery = &whole->recovery;
-    shard->readiness = &whole->readiness;
-    shard->advance = &whole->advance;
-    shard->fence = &whole->fence;
-    shard->reaper = &whole->reaper;
-    shard->router = &whole->router;
-    shard->coordinator = &whole->coordinator;
-    shard->waits = &whole->waits;
-    shard->held_replies = &whole->held_replies;
-    shard->item_leases = &whole->item_leases;
-    shard->runners = &whole->runners;
-    shard->atomic_batches = &whole->atomic_batches;
-    shard->bundle = &whole->bundle;
-    shard->transactions = &whole->transactions;
-    shard->redos = &whole->redos;
-    shard->listing = &whole->listing;
-    shard->publish = &whole->publish;
-    shard->notifications = &whole->notifications;
-    shard->conversions = &whole->conversions;
-    shard->region_rings = &whole->region_rings;
-    shard->scoped_replies = &whole->scoped_replies;
-    shard->remote_copies = &whole->remote_copies;
-    return shard;
+static void allocate_modules(struct shard *shard) {
+#define ALLOCATE(module) shard->module = take_zeroed(&shard->permanent, sizeof(*shard->module))
+    ALLOCATE(roster);
+    ALLOCATE(council);
+    ALLOCATE(records);
+    ALLOCATE(everyone);
+    ALLOCATE(stage);
+    ALLOCATE(flush);
+    ALLOCATE(keyspaces);
+    ALLOCATE(tables);
+    ALLOCATE(users);
+    ALLOCATE(witness);
+    ALLOCATE(data_loss);
+    ALLOCATE(forced_removal);
+    ALLOCATE(addresses);
+    ALLOCATE(detection);
+    ALLOCATE(progress);
+    ALLOCATE(replica);
+    ALLOCATE(heads);
+    ALLOCATE(label);
+    ALLOCATE(hint_count);
+    ALLOCATE(redo_log);
+    ALLOCATE(due);
+    ALLOCATE(horizons);
+    ALLOCATE(absences);
+    ALLOCATE(cache_index);
+    ALLOCATE(eviction);
+    ALLOCATE(informed);
+    ALLOCATE(trees);
+    ALLOCATE(hints);
+    ALLOCATE(exchange);
+    ALLOCATE(flush_sweep);
+    ALLOCATE(tree_nodes);
+    ALLOCATE(catch_ups);
+    ALLOCATE(collection_work);
+    ALLOCATE(long_tasks);
+    ALLOCATE(unsynced_batches);
+    ALLOCATE(node_sweep);
+    ALLOCATE(filling);
+    ALLOCATE(farewell);
+    ALLOCATE(moves);
+    ALLOCATE(recovery);
+    ALLOCATE(readiness);
+    ALLOCATE(advance);
+    ALLOCATE(fence);
+    ALLOCATE(reaper);
+    ALLOCATE(router);
+    ALLOCATE(coordinator);
+    ALLOCATE(waits);
+    ALLOCATE(held_replies);
+    ALLOCATE(item_leases);
+    ALLOCATE(runners);
+    ALLOCATE(atomic_batches);
+    ALLOCATE(bundle);
+    ALLOCATE(transactions);
+    ALLOCATE(redos);
+    ALLOCATE(listing);
+    ALLOCATE(publish);
+    ALLOCATE(notifications);
+    ALLOCATE(conversions);
+    ALLOCATE(region_rings);
+    ALLOCATE(scoped_replies);
+    ALLOCATE(remote_copies);
+    ALLOCATE(parking);
+#undef ALLOCATE
 }
 
 static void absorbed(struct shard *shard, uint64_t request, enum answer_status status) {
@@ -348,8 +284,9 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     /* The shard lies in its own permanent arena: its first allocation, and its last release. */
     struct arena permanent;
     arena_init(&permanent);
-    struct shard *shard = take_whole(&permanent);
+    struct shard *shard = take_zeroed(&permanent, sizeof(*shard));
     shard->permanent = permanent;
+    allocate_modules(shard);
     ENSURE(options->run != 0 && options->shard_index < options->shard_count);
     shard->options = *options;
     shard->ring = ring_seen_from(options->ring, ring_region_of(options->ring, options->self));
@@ -480,7 +417,7 @@ uint32_t shard_requests_under_way(const struct shard *shard) {
 }
 
 bool shard_has_left(const struct shard *shard) {
-    return shard->is_leaving && shard->load.requests == 0 && shard->replica->parked.size == 0 &&
+    return shard->is_leaving && shard->load.requests == 0 && shard->parking->parked.size == 0 &&
            shard->progress->answers_owed == 0 && shard->held_replies->groups.size == 0 && leaving_is_heard(shard);
 }
 

@@ -3,9 +3,9 @@
  * calls on `struct shard_driver` and `struct storage`, which return at once and never call back. Two drivers run it:
  * the server for real, the simulator for virtual time.
  *
- *      front ends --operations--> dispatcher --> router --+--> coordinator --+--> replica --> storage
- *      (core/api.h)                                       |                  |
- *                                                         +---- lanes -------+---> other shards and nodes
+ *      front ends --operations--> router --+--> coordinator --+--> replica --> storage
+ *      (core/api.h)                        |                  |
+ *                                          +---- lanes -------+---> other shards and nodes
  *
  * Every step is told the time. A turn is some steps and then shard outputs flushed: outputs of a turn leave together.
  */

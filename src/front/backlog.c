@@ -96,6 +96,6 @@ static void take_memory_limit(void *context, struct view name, struct view value
 void backlogs_look_at_limit(struct front *front) {
     if (!front->backlogs.has_asked) {
         front->backlogs.has_asked = true;
-        front->port.configuration(front->port.self, take_memory_limit, front);
+        front_list_settings(front, take_memory_limit, front);
     }
 }

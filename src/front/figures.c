@@ -23,8 +23,8 @@ static void tell_figure(void *self, struct view name, enum figure_kind kind, uin
 /* Ends with a name of no letters. */
 static void tell_of_shard(const struct front *front, struct buffer *text) {
     struct figure_list list = {.self = text, .take = tell_figure};
-    if (front->port.figures != NULL) {
-        front->port.figures(front->port.self, &list);
+    if (front->port.core != NULL) {
+        core_list_metrics(front->port.core, &list);
     }
     write_sized(text, VIEW(""));
 }
@@ -33,8 +33,8 @@ void figures_tell(const struct front *front, struct buffer *text) {
     struct key_counts keys = {0};
     const uint64_t numbers[] = {count_blocked(front), front->pending_pool.in_use};
     const struct tracking_counts tracking = cache_clients_count(front);
-    if (front->port.count_keys != NULL) {
-        front->port.count_keys(front->port.self, &keys);
+    if (front->port.core != NULL) {
+        core_count_keys(front->port.core, &keys);
     }
     keys.expired -= front->expired_before;
     keys.evicted -= front->evicted_before;
@@ -53,8 +53,8 @@ void figures_tell(const struct front *front, struct buffer *text) {
 
 void figures_forget(struct front *front) {
     struct key_counts keys = {0};
-    if (front->port.count_keys != NULL) {
-        front->port.count_keys(front->port.self, &keys);
+    if (front->port.core != NULL) {
+        core_count_keys(front->port.core, &keys);
     }
     front->expired_before = keys.expired;
     front->evicted_before = keys.evicted;

@@ -3,6 +3,7 @@
 #include "front/pending.h"
 #include "front/tracking/cache_clients.h"
 #include "front/users.h"
+#include "ring/regions.h"
 #include "script/script.h"
 
 enum { SESSIONS_PER_SLAB = 64, PENDING_PER_SLAB = 128, BATCHES_PER_SLAB = 16 };
@@ -77,6 +78,22 @@ void front_free(struct front *front) {
     buffer_release(&front->report.entries);
     struct pool memory = front->memory;
     pool_release(&memory);
+}
+
+void front_list_settings(const struct front *front, void (*emit)(void *context, struct view name, struct view value),
+                         void *context) {
+    if (front->port.driver.configuration != NULL) {
+        front->port.driver.configuration(front->port.driver.self, emit, context);
+    }
+}
+
+bool front_has_other_regions(const struct front *front) {
+    const struct ring *ring = front->port.core != NULL ? core_cluster(front->port.core).ring : NULL;
+    uint32_t count = 0;
+    for (struct region region = {0}; ring != NULL && region.value < ring_region_count(ring); region.value++) {
+        count += ring_region_state(ring, region) != REGION_EMPTY ? 1 : 0;
+    }
+    return count > 1;
 }
 
 uint32_t front_deliver(struct front *front, bool is_sharded, struct view channel, struct view payload) {

@@ -24,85 +24,72 @@
 struct front;
 struct function_index;
 struct session;
-struct tracking_port;
 
-/* Things that the front asks of the shard around it. */
-struct front_port {
+enum password_outcome {
+    PASSWORD_ANSWERED, /* the answer has been appended */
+    PASSWORD_LATER,    /* in a later step */
+    PASSWORD_BUSY      /* too many wait */
+};
+
+/* What only the server or the simulator can do. All functions but the first are optional. */
+struct front_driver {
     void *self;
-    /* The operation's views are borrowed for the call. Exactly one front_complete() with the token follows, at the
-     * latest at the operation's deadline; it may come before submit() returns. */
-    void (*submit)(void *self, const struct operation *operation, uint64_t token);
-    /* An operation on that stored key will come soon, perhaps. NULL: nobody wants to know. */
-    void (*expect)(void *self, struct view key);
-    /* Much is under way: a session that has commands in flight waits for those before it begins others. NULL: never. */
-    bool (*is_crowded)(void *self);
-    /* Asks for a call of reservations_poll() and postponed_poll() soon. Needed only with a memory budget. */
-    void (*poll_memory)(void *self);
     /* The session's output went from empty to non-empty, it wants to be closed after its output (session_output()), or
      * it can go on with input that it kept (front_resume()). */
     void (*session_wake)(void *self, struct session *session);
-    /* The state of the connection at this moment, even if its input is not being read. May be NULL. */
+    /* The state of the connection at this moment, even if its input is not being read. */
     enum client_presence (*session_presence)(void *self, const struct session *session);
-    /* INFO sections and CLUSTER replies come from the shard, which knows the ring: appends a complete RESP reply
-     * (cluster; the arguments begin with CLUSTER) or "name:value\r\n" lines (information). False: no such subcommand.
-     */
+    /* CONFIG GET: passes every setting to `emit`, in order. */
+    void (*configuration)(void *self, void (*emit)(void *context, struct view name, struct view value), void *context);
+    /* These two return an error, or NULL. CONFIG REWRITE stores lines of settings, and CONFIG SET reads the
+     * certificate's files again. */
+    const char *(*rewrite)(void *self, struct view settings);
+    const char *(*renew)(void *self);
+    void (*sleep)(void *self, uint64_t ms); /* DEBUG SLEEP */
+    /* Appends the lines of an INFO section that only the driver knows, such as those about memory. */
+    void (*information)(void *self, struct view section, struct buffer *text);
+    /* Returns an error for the client; or NULL, and front_complete() follows with the reply as the result's detail. */
+    const char *(*backup)(void *self, enum backup_kind kind, struct view argument, uint64_t token);
+    /* Takes a question of users/password.h. A later answer is the object of a result. */
+    enum password_outcome (*ask_password)(void *self, struct view question, uint64_t token, struct buffer *ret_answer);
+    void (*draw)(void *self, uint8_t *ret_bytes, size_t size); /* random bytes that nobody can guess */
+    void (*script_log)(int level, struct view text);           /* redis.log(), with Redis' level */
+    void (*flush_log)(const struct flush_report *report);
+};
+
+/* Where a front's operations go: to its shard's core, to a transaction's copies, or to a test. */
+struct front_port {
+    void *self;
+    struct shard *core; /* NULL in a front for a transaction's commands, and in tests */
+    struct front_driver driver;
+    /* The operation's views are borrowed for the call. Exactly one front_complete() with the token follows, at the
+     * latest at the operation's deadline; it may come before submit() returns. */
+    void (*submit)(void *self, const struct operation *operation, uint64_t token);
+    /* An operation on that stored key will probably come soon. May be NULL. */
+    void (*expect)(void *self, struct view key);
+    /* CLUSTER: appends the whole reply, or returns false if there is no such subcommand. */
     bool (*cluster_command)(void *self, const struct view *arguments, size_t count, uint32_t port_offset, int protocol,
                             struct buffer *reply);
-    /* Sessions that redirect: true when this node is no owner of the key, and another is in reach: "slot host:port" of
-     * that one is appended. */
+    /* Appends "slot host:port" and returns true if a session that redirects should be sent elsewhere for the key. */
     bool (*moved)(void *self, struct view key, uint32_t port_offset, struct buffer *text);
+    /* Appends "name:value\r\n" lines to a section of INFO. */
     void (*information)(void *self, struct view section, struct buffer *text);
-    /* INFO: of the keys that this thread shows. NULL: none. */
-    void (*count_keys)(void *self, struct key_counts *ret_counts);
-    /* INFO: what the shard tells of itself. NULL: nothing. */
-    void (*figures)(void *self, const struct figure_list *list);
-    /* CONFIG GET: all name/value pairs, in order, through `emit`; the front keeps those that were asked for. */
-    void (*configuration)(void *self, void (*emit)(void *context, struct view name, struct view value), void *context);
-    /* CONFIG REWRITE: lines of settings, to stand in the configuration from now on. Not NULL: why not, an error line.
-     */
-    const char *(*rewrite)(void *self, struct view settings);
-    /* CONFIG SET: the certificate's files are to be read anew. Not NULL: why they are no good. NULL: there are none. */
-    const char *(*renew)(void *self);
-    /* DEBUG SLEEP: the thread does nothing for so long. NULL: not allowed. */
-    void (*sleep)(void *self, uint64_t ms);
-    /* Every member, as far as it is known, speaks that version of the protocol between nodes (wire/message.h). */
+    /* Whether every member is known to support that version of the protocol between nodes. */
     bool (*all_speak)(void *self, uint16_t protocol);
     /* WAIT: the least write quorum of all keyspaces. */
     uint8_t (*least_write_quorum)(void *self);
-    bool (*has_other_regions)(void *self); /* NULL: never */
-    /* WAITAOF: whether every keyspace has `durability sync`. NULL: no. */
-    bool (*all_keyspaces_sync)(void *self);
     /* GRAMME.KEYSPACES: appends the whole reply. */
     void (*keyspaces)(void *self, int protocol, struct buffer *reply);
-    /* CONFIG GET and SET of maxmemory and its policy. NULL in a front without a shard. */
-    const struct keyspace *(*default_keyspace)(void *self);
-    /* Like submit(), but without a deadline. The reply is the result's detail. */
-    void (*backup)(void *self, enum backup_kind kind, struct view argument, uint64_t token);
-    /* A question about a password (users/password.h), which takes its time; the answer is the result's object. BUSY:
-     * too many wait already. */
-    void (*ask_password)(void *self, struct view question, uint64_t token);
-    /* Random bytes that nobody can guess. */
-    void (*draw)(void *self, uint8_t *ret_bytes, size_t size);
-    /* PUBLISH: to all other shards and nodes; those who listen at this front were told. NULL: there are none. */
+    /* PUBLISH: to all other shards and nodes; this front has served its own subscribers. May be NULL. */
     void (*publish)(void *self, bool is_sharded, struct view channel, struct view payload);
-    /* MONITOR: a line for those who monitor at another thread of the node, or, empty, word that nobody does at this one
-     * (front_shown()). */
+    /* MONITOR: a line for another thread of the node (front_shown()). An empty one says that this has no monitors. */
     void (*show)(void *self, uint32_t thread, struct view line);
-    /* redis.log() of a script that a client of this front ran, with Redis' level. NULL: there is no log. */
-    void (*script_log)(int level, struct view text);
-    void (*flush_log)(const struct flush_report *report); /* NULL: there is no log */
     /* SCRIPT KILL: stops this thread's long scripts, and returns whether there were any. NULL: it runs none. */
     bool (*kill_scripts)(void *self, bool of_functions);
     /* FUNCTION STATS: a call that has run for long in this thread, or NULL. NULL: it runs none. */
     const struct script_message *(*long_function)(void *self, uint64_t *ret_ran_ms);
-    /* Nanoseconds that advance within a step, for the time limit of FUNCTION LOAD. NULL: there is no limit. */
-    uint64_t (*work_clock)(void *self);
-    /* GRAMME.EXPLAIN: placement as known here; the front gathers the replicas' records through INSPECT operations to
-     * each of the nodes that this lists. Returns their number. */
+    /* GRAMME.EXPLAIN: finds the key's replicas, and returns their number. */
     size_t (*placement)(void *self, struct view key, struct placement *ret_placement);
-    /* front_slow_us() or front_script_time_limit_ms() may have changed. May be NULL. */
-    void (*time_limits_changed)(void *self);
-    const struct tracking_port *tracking; /* front/tracking/port.h; may be NULL */
 };
 
 struct front_options {
@@ -189,8 +176,6 @@ bool front_has_command(const struct front *front, const struct view *arguments, 
 /* The stored names of the keys that a call names, in the arena. The call must have passed front_call()'s checks. */
 struct view *front_keys_of_call(const struct front *front, const struct front_call *called, struct arena *arena,
                                 size_t *ret_count);
-/* busy-reply-threshold; 0: no limit. */
-uint32_t front_script_time_limit_ms(const struct front *front);
 /* A user with such rights may run it. */
 bool front_permits(struct front *front, struct session *session, struct view rights, const struct view *arguments,
                    size_t count);
@@ -214,8 +199,8 @@ uint64_t front_oldest_watched_epoch(struct front *front, uint64_t epoch, struct 
 /* Another thread of the node asks (front/threads.h): appends the answer. False when it is nothing known. */
 bool front_asked(struct front *front, struct view question, struct instant now, struct wall_time wall,
                  struct arena *arena, struct buffer *answer);
-/* Operations that take so long tell where their time went; UINT64_MAX: none does. */
-uint64_t front_slow_us(const struct front *front);
+/* Gives the core the thresholds of the slow log and of scripts. */
+void front_share_time_limits(const struct front *front);
 
 /* Somebody published it elsewhere. Returns how many were told. */
 uint32_t front_deliver(struct front *front, bool is_sharded, struct view channel, struct view payload);

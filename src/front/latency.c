@@ -150,13 +150,15 @@ void latency_set(struct front *front, enum latency_setting setting, int64_t numb
         latency->tracked_keys = (uint32_t)number;
         latency->tracked_keys_was_set = true;
     }
-    if (front->port.time_limits_changed != NULL) {
-        front->port.time_limits_changed(front->port.self);
-    }
+    front_share_time_limits(front);
 }
 
-uint32_t front_script_time_limit_ms(const struct front *front) {
-    return front->latency.script_ms;
+void front_share_time_limits(const struct front *front) {
+    const struct latency *latency = &front->latency;
+    if (front->port.core != NULL) {
+        core_set_time_limits(front->port.core, latency->slow_us < 0 ? UINT64_MAX : (uint64_t)latency->slow_us,
+                             latency->script_ms);
+    }
 }
 
 /* ---- histograms ---- */

@@ -30,7 +30,21 @@ static void ask(struct call *call, const struct password_question *question) {
     pending->submitted = 1;
     buffer_clear(encoded);
     password_question_write(encoded, question);
-    front->port.ask_password(front->port.self, buffer_view(encoded), flight_begin(&front->flights, pending, 0));
+    const struct front_driver *driver = &front->port.driver;
+    const uint64_t token = flight_begin(&front->flights, pending, 0);
+    struct buffer answer = {0};
+    enum password_outcome outcome = PASSWORD_ANSWERED;
+    if (driver->ask_password != NULL) {
+        outcome = driver->ask_password(driver->self, buffer_view(encoded), token, &answer);
+    } else {
+        password_answer_write(question, &password_means_of_nothing, &answer);
+    }
+    if (outcome != PASSWORD_LATER) {
+        const struct result result = {.outcome = outcome == PASSWORD_BUSY ? OUTCOME_BUSY : OUTCOME_DONE,
+                                      .object = buffer_view(&answer)};
+        front_complete(front, token, &result, call->turn->now, call->turn->wall, call->turn->arena);
+    }
+    buffer_release(&answer);
 }
 
 static size_t count_known(const struct session *session, size_t count, struct password_answer *ret_answers) {

@@ -79,7 +79,7 @@ bool postponed_release(struct front *front, struct flight *flight) {
     *total_of(front, flight) -= flight->reserved_bytes;
     flight->reserved_bytes = 0;
     if (flight->reserves_for_write) {
-        front->port.poll_memory(front->port.self); /* the write may have no session that would report this */
+        core_poll_memory(front->port.core); /* the write may have no session that would report this */
     }
     return true;
 }
@@ -141,7 +141,7 @@ bool postponed_add(struct front *front, uint64_t token, const struct operation *
         .kind = kind, .token = token, .bytes = cost, .operation = blob_copy(&front->blobs, buffer_view(&encoded))};
     buffer_release(&encoded);
     list_push_back(&front->reservations.postponed, &postponed->link);
-    front->port.poll_memory(front->port.self);
+    core_poll_memory(front->port.core);
     return true;
 }
 

@@ -66,8 +66,8 @@ void report_deliver(struct answer *answer) {
     (void)script_report_decode(answer->result->object, &bytes);
     struct reader entries = reader_of(bytes);
     while (report_entry_decode(&entries, &entry)) {
-        if (entry.kind == REPORT_LOG && front->port.script_log != NULL) {
-            front->port.script_log(entry.code, entry.text);
+        if (entry.kind == REPORT_LOG && front->port.driver.script_log != NULL) {
+            front->port.driver.script_log(entry.code, entry.text);
         } else if (entry.kind == REPORT_DENIAL && session != NULL) {
             denials_add_from_script(front, session, answer->wall, entry.code, entry.text);
         } else if (entry.kind == REPORT_COMMAND && entry.text.size > 0) {

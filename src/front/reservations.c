@@ -128,7 +128,7 @@ static void begin_wait(struct front *front, struct session *session, enum memory
         list_remove(&own->link);
     }
     relink(front, session);
-    front->port.poll_memory(front->port.self);
+    core_poll_memory(front->port.core);
 }
 
 /* ---- input ---- */
@@ -173,7 +173,7 @@ void reservations_settle(struct front *front, struct session *session) {
         begin_wait(front, session, MEMORY_WAIT_INPUT);
     }
     if (report_clients(front) > budget->tight_bytes && list_node_linked(&own->link)) {
-        front->port.poll_memory(front->port.self);
+        core_poll_memory(front->port.core);
     }
 }
 
@@ -310,7 +310,7 @@ static bool poll_session(struct front *front, struct session *session) {
     } else {
         return true;
     }
-    front->port.session_wake(front->port.self, session);
+    front->port.driver.session_wake(front->port.driver.self, session);
     return false;
 }
 
@@ -328,7 +328,7 @@ void reservations_poll(struct front *front, struct instant now) {
     bool is_tight = report_clients(front) > front->options.memory->tight_bytes;
     if (has_waiters || !list_empty(&all->postponed) ||
         (is_tight && !list_empty(&all->sessions) && !reservations_are_stalled(front))) {
-        front->port.poll_memory(front->port.self);
+        core_poll_memory(front->port.core);
     }
 }
 

@@ -76,8 +76,7 @@ static bool session_may_begin(const struct front *front, const struct session *s
     if (session->head != NULL && session->head->kind != NULL && session->head->kind->is_alone) {
         return false;
     }
-    bool is_crowded =
-        session->in_flight > 0 && front->port.is_crowded != NULL && front->port.is_crowded(front->port.self);
+    bool is_crowded = session->in_flight > 0 && front->port.core != NULL && core_is_crowded(front->port.core);
     return !is_crowded && session->in_flight < front->options.max_pipelined &&
            backlog_allows(front, session, input_bytes);
 }
@@ -242,7 +241,7 @@ static void session_settle(struct front *front, struct session *session, bool ha
     session->refused_input = !session_wants_input(session);
     if ((has_output && !had_output) || (wants_close && !session->was_told_to_close) || goes_on || reads_on) {
         session->was_told_to_close = wants_close;
-        front->port.session_wake(front->port.self, session);
+        front->port.driver.session_wake(front->port.driver.self, session);
     }
 }
 
@@ -253,7 +252,7 @@ void session_kill(struct front *front, struct session *session, bool is_asker) {
     }
     session_drop(front, session);
     session->was_told_to_close = true;
-    front->port.session_wake(front->port.self, session);
+    front->port.driver.session_wake(front->port.driver.self, session);
 }
 
 void session_told(struct front *front, struct session *session, bool had_output) {
@@ -411,7 +410,7 @@ void front_wake_paused(struct front *front) {
         struct session *session = CONTAINER_OF(node, struct session, link);
         if (session->waits_paused) {
             session->waits_paused = false;
-            front->port.session_wake(front->port.self, session);
+            front->port.driver.session_wake(front->port.driver.self, session);
         }
     }
 }

@@ -340,6 +340,9 @@ struct buffer *session_reply_buffer(struct front *front, struct session *session
 void session_hold_reply(struct front *front, struct session *session);
 /* By the others of the session on its key; that the session has to wait for them is noted. */
 enum key_turn session_turn(struct front *front, struct session *session, const struct operation *operation);
+void front_list_settings(const struct front *front, void (*emit)(void *context, struct view name, struct view value),
+                         void *context);
+bool front_has_other_regions(const struct front *front);
 void front_wake_paused(struct front *front);
 /* CLIENT PAUSE holds such commands back, ... */
 bool front_holds(const struct front *front, bool is_write);

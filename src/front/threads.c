@@ -208,7 +208,3 @@ bool front_asked(struct front *front, struct view bytes, struct instant now, str
     }
     return true;
 }
-
-uint64_t front_slow_us(const struct front *front) {
-    return front->latency.slow_us < 0 ? UINT64_MAX : (uint64_t)front->latency.slow_us;
-}

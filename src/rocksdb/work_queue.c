@@ -91,10 +91,3 @@ void work_queue_stop(struct work_queue *queue) {
     pthread_mutex_unlock(&queue->mutex);
     pthread_cond_broadcast(&queue->filled);
 }
-
-bool work_queue_is_over(struct work_queue *queue) {
-    pthread_mutex_lock(&queue->mutex);
-    bool over = queue->stopped && queue->list.first == NULL;
-    pthread_mutex_unlock(&queue->mutex);
-    return over;
-}

@@ -37,7 +37,6 @@ void work_queue_push(struct work_queue *queue, struct work_item *item);
 bool work_queue_take(struct work_queue *queue, struct instant deadline, size_t most, struct work_list *ret_list);
 /* Once it is empty, nobody waits for it any more. */
 void work_queue_stop(struct work_queue *queue);
-bool work_queue_is_over(struct work_queue *queue);
 
 /* CLOCK_MONOTONIC. */
 struct instant instant_now(void);

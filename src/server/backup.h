@@ -13,7 +13,7 @@
 
 #define BACKUP_MANIFEST "gramme.backup"
 
-/* As driver->backup (front/binding/binding.h): NULL, and its result follows; or why not. One at a time.
+/* As driver->backup (front/front.h): NULL, and its result follows; or why not. One at a time.
  * The argument is an absolute path, the decimal id of a checkpoint to stage, or such an id, one digit with the
  * manifest's marks, and the path to move that checkpoint to (rocksdb/backup/staged_checkpoint.h). */
 const char *backup_begin(struct loop *loop, struct view argument, uint64_t token);

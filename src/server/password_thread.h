@@ -4,7 +4,7 @@
 #ifndef GRAMME_SERVER_PASSWORD_THREAD_H
 #define GRAMME_SERVER_PASSWORD_THREAD_H
 
-#include "front/binding/binding.h"
+#include "front/front.h"
 
 struct loop;
 struct password_thread;

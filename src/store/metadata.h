@@ -21,7 +21,7 @@
  *      "exclusion"         the members that the last forced removal was about (admin/forced_removal.h)
  *      "users"             the table of users, once it was changed (members/users.h)
  *      "users promise"     as "promise", of that table
- *      "setting table", "setting promise", "function table", "function promise"    likewise (members/shared_tables.h)
+ *      "setting table", "setting promise", "function table", "function promise"    likewise (members/cluster_table.h)
  *      "rolled back"       present once others have said so of this store (members/witness.h)
  *      "runs"              the processes that ran on this store (version/lineage.h)
  *

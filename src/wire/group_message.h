@@ -7,7 +7,7 @@
 #include "base/codec.h"
 #include "version/object.h"
 
-/* The answer to HOLD: the key as it was read. */
+/* The answer to LOCK: the key as it was read. */
 struct held_message {
     uint64_t hold;
     struct node_id holder;

@@ -57,7 +57,6 @@ enum wire_flag {
     WIRE_WHOLE = 1 << 19,
     WIRE_AT_FIRST = 1 << 20,
     WIRE_MAY_SKIP_READ = 1 << 21,
-    WIRE_ON_CLOCK = WIRE_MAY_SKIP_READ, /* of a WIRE_INSPECT */
     WIRE_MAY_POSTPONE = 1 << 22,
     WIRE_FOR_MOVE = 1 << 23,
     WIRE_MAY_FALL_BACK = 1 << 24,
@@ -99,7 +98,6 @@ const struct operation_kind_row operation_kinds[OPERATION_KIND_COUNT] = {
     [OPERATION_RESTORE] = {WRITES, PLACE_COORDINATOR, WIRE_RESTORE, 0},
     [OPERATION_MERGE] = {TRAIT_HAS_EFFECT, PLACE_COORDINATOR, WIRE_MERGE, 0},
     [OPERATION_INSPECT] = {TRAIT_INSPECTS, PLACE_TARGET, WIRE_INSPECT, 0},
-    [OPERATION_READ_CLOCK] = {TRAIT_INSPECTS, PLACE_TARGET, WIRE_INSPECT, WIRE_ON_CLOCK},
     [OPERATION_READ_NODES] = {TRAIT_INSPECTS, PLACE_TARGET, WIRE_INSPECT, WIRE_OF_NODES},
     [OPERATION_TRANSFER_STEP] = {TRAIT_INSPECTS, PLACE_TARGET, WIRE_INSPECT, WIRE_IN_STEPS},
     [OPERATION_SETTLE] = {TRAIT_HAS_EFFECT, PLACE_TARGET, WIRE_SETTLE, 0},
@@ -175,8 +173,6 @@ static struct wire_fields wire_fields_of(const struct operation *operation) {
         return (struct wire_fields){flags, 0, operation->merge.locked_at, at_ms};
     case OPERATION_INSPECT:
         return (struct wire_fields){flags, operation->inspect.cell_bytes, 0, at_ms};
-    case OPERATION_READ_CLOCK:
-        return (struct wire_fields){flags, 0, operation->clock.must_pass, at_ms};
     case OPERATION_SETTLE:
         return (struct wire_fields){flags, operation->settle.is_decided, 0, at_ms};
     case OPERATION_REDO:
@@ -244,7 +240,7 @@ static enum operation_kind take_kind(uint8_t wire_kind, uint32_t *flags) {
                    WIRE_WHOLE | WIRE_CONVERTS | WIRE_UPKEEP | WIRE_BY_RECIPE,
     };
     const uint32_t mask = OF_KINDS | ((*flags & WIRE_ON_KEYS) == 0 ? WIRE_IN_STEPS : 0U) |
-                          (wire_kind == WIRE_INSPECT ? WIRE_ON_CLOCK | WIRE_OF_NODES : 0U);
+                          (wire_kind == WIRE_INSPECT ? WIRE_MAY_SKIP_READ | WIRE_OF_NODES : 0U);
     const uint32_t naming = *flags & mask;
     *flags &= ~mask;
     for (int kind = wire_kind == WIRE_READ ? OPERATION_READ : OPERATION_PUT; kind < OPERATION_KIND_COUNT; kind++) {
@@ -317,9 +313,6 @@ static void take_numbers(struct operation *operation, const struct wire_fields *
         break;
     case OPERATION_INSPECT:
         operation->inspect.cell_bytes = fields->offset;
-        break;
-    case OPERATION_READ_CLOCK:
-        operation->clock.must_pass = fields->addend;
         break;
     case OPERATION_SETTLE:
         operation->settle.is_decided = fields->offset == 1;

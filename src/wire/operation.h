@@ -34,7 +34,6 @@ enum operation_kind {
     OPERATION_MERGE,     /* `value` is the delta of a redo record, and `context` its epoch (transactions/redo.h) */
     /* Requests to the one node that `target` names. */
     OPERATION_INSPECT,       /* its own record of the key */
-    OPERATION_READ_CLOCK,    /* its time; UNCHANGED if its clock would fall behind `clock.must_pass` at a restart */
     OPERATION_READ_NODES,    /* `value` asks for tree nodes (coordinator/node_reads.h) */
     OPERATION_TRANSFER_STEP, /* `value` is a step of a transfer or a renewal of locks (wire/transfer_message.h) */
     OPERATION_SETTLE,        /* `value` commits or releases locks (wire/group_message.h); `key` is one of their keys */
@@ -152,9 +151,6 @@ struct operation {
             uint32_t cell_bytes; /* of a collection part's first cells, which come in the result's context */
         } inspect;
         struct {
-            uint64_t must_pass;
-        } clock;
-        struct {
             bool is_decided; /* the changes are in a redo record */
         } settle;
         struct {
@@ -184,7 +180,7 @@ struct result {
     enum reason reason; /* of the error in `detail`, or of the reply of a command on a collection */
     uint8_t regions;  /* a bit for each region that has coordinated a part of it; 0: only that of the answering node */
     bool has_written; /* for an operation with a `client`: it has certainly changed its key */
-    uint64_t absent_since; /* of a WATCH or a HOLD: a timestamp from replica/absences.h, or 0 */
+    uint64_t absent_since; /* of a WATCH or a LOCK: a timestamp from replica/absences.h, or 0 */
     /* Only in a cluster with regions (coordinator/no_ops.h): */
     struct key_filter no_ops;
     uint64_t sole_holders; /* the nodes that may have the only copy of what was read, by sole_holder_bit() */

@@ -51,7 +51,7 @@ enum { PEER_RUN = 1000 /* the incarnation of A, as its peers see it; those of th
 
 enum { RIG_OUTLINE_BYTES = 4096 };
 
-enum { RIG_HOLD_REQUEST = 1000 /* the id of a peer's first HOLD; those that follow count on */ };
+enum { RIG_HOLD_REQUEST = 1000 /* the id of a peer's first LOCK; those that follow count on */ };
 
 struct rig_options {
     uint32_t members;          /* 3 */
@@ -262,7 +262,7 @@ struct object disk_object(struct rig *rig, const char *key);
  *     "stored"  "stored, keeps b1 c2"  "stored, uninformed"  "object b1=v"  "same"  "absent"  "absent, uninformed"
  * "refused"  "failed" and operations: "done"  "done b1=v"  "unchanged"  "noreplicas"  "indoubt"  "noquorum"  "busy"
  * and of those on collections: "done, replies :1\r\n"
- * and of those HOLD: "held b1=v, next b2" */
+ * and of those LOCK: "held b1=v, next b2" */
 void answer(struct rig *rig, char peer, const char *text);
 /* The same for the n-th request to the peer since the test began, from 0; it may have been answered before. */
 void answer_nth(struct rig *rig, char peer, size_t number, const char *text);
@@ -302,7 +302,7 @@ void peer_reads_whole(struct rig *rig, char peer, const char *key);
 /* "get k", "set k v", "append k v", "put k v", "del k", "setnx k v", "expire k 5000", "inspect k B",
  * "restore k b1=v" */
 void peer_operates(struct rig *rig, char peer, bool hopped, const char *text);
-/* HOLD, for a transaction of that age (the lesser, the older), and SETTLE of what is held for the peer: the operations
+/* LOCK, for a transaction of that age (the lesser, the older), and SETTLE of what is held for the peer: the operations
  * that changed the keys, as above, or "leave k". */
 void peer_holds(struct rig *rig, char peer, const char *key, int64_t age);
 void peer_holds_alone(struct rig *rig, char peer, const char *key, int64_t age); /* with nothing else in its hands */

@@ -246,7 +246,7 @@ static void print_read_answer(struct rig *rig, struct view body) {
     }
 }
 
-/* The answer to a peer's HOLD: the key as it was read, and the dot of what will be written. */
+/* The answer to a peer's LOCK: the key as it was read, and the dot of what will be written. */
 static void print_held(struct rig *rig, struct view bytes, struct rig_hold *hold) {
     struct held_message held;
     assert_true(held_message_decode(bytes, &rig->notation.arena, &held));

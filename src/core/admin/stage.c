@@ -273,7 +273,7 @@ void stage_heard(struct shard *shard, const struct member *member) {
         return;
     }
     heard->told = shard_now(shard);
-    for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
+    for (uint16_t index = 0; index < (uint16_t)ring_member_count(shard->ring); index++) {
         struct member_index other = {index};
         struct buffer *output = is_other_member(shard, other) ? lane_first_output(shard, other) : NULL;
         if (output != NULL) {

@@ -121,11 +121,6 @@ static bool conditions_hold(const struct operation *operation, const struct obje
     return !has(operation, shown != NULL ? OPERATION_IF_ABSENT : OPERATION_IF_PRESENT);
 }
 
-bool apply_conditions_hold(const struct operation *operation, const struct object *object, struct wall_time now,
-                           struct arena *arena) {
-    return conditions_hold(operation, object, object_shown(object, now, arena), now);
-}
-
 struct operation apply_without_conditions(const struct operation *operation) {
     struct operation unconditional = *operation;
     unconditional.flags &= ~(uint32_t)(CONDITIONS | OPERATION_RETURN_OLD);

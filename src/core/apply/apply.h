@@ -101,9 +101,6 @@ static inline bool operation_changes_string(const struct operation *operation) {
            operation->kind == OPERATION_EDIT;
 }
 
-/* Whether the operation's conditions hold: NX, XX, and those of EXPIRE. */
-bool apply_conditions_hold(const struct operation *operation, const struct object *object, struct wall_time now,
-                           struct arena *arena);
 /* The operation without its conditions and its check of the key's type. An EXPIRE still needs the key to exist. */
 struct operation apply_without_conditions(const struct operation *operation);
 

@@ -3,7 +3,6 @@
 #include "base/mutant.h"
 #include "base/name_index.h"
 #include "orset/merge.h"
-#include "orset/part_values.h"
 #include "orset/read.h"
 #include "orset/upkeep.h"
 #include "types/orset_source.h"

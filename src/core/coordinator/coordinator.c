@@ -16,7 +16,6 @@
 #include "coordinator/versioning.h"
 #include "coordinator/write_leases.h"
 #include "links/progress.h"
-#include "members/clock_bound.h"
 
 /* A write is slow once it has taken this fraction of its deadline. */
 enum { SLOW_DEADLINE_DIVISOR = 4 };
@@ -109,14 +108,6 @@ void coordinator_write_upkeep(struct shard *shard, struct partition partition, s
     if (ring_is_owner(shard->ring, partition, shard->self) && router_may_stamp(shard)) {
         coordinator_begin(shard, &operation, &(struct origin){.kind = ORIGIN_NOBODY}, partition);
     }
-}
-
-void coordinator_read_clock(struct shard *shard, const struct operation *operation, const struct origin *origin) {
-    bool has_passed = clock_bound_pass(shard, (struct hybrid_time){operation->clock.must_pass});
-    uint64_t time = htole64(shard_time(shard).value);
-    struct result result = {.outcome = has_passed ? OUTCOME_DONE : OUTCOME_UNCHANGED,
-                            .object = view_of(&time, sizeof(time))};
-    origin_answer(shard, origin, &result);
 }
 
 void coordinator_inspect(struct shard *shard, const struct operation *operation, const struct origin *origin,

@@ -31,9 +31,8 @@ void coordinator_begin(struct shard *shard, const struct operation *operation, c
  * by then. It reads all replicas for that, because any of them may know of a longer TTL. */
 void coordinator_write_upkeep(struct shard *shard, struct partition partition, struct view key,
                               struct wall_time reclaims_until);
-/* These serve an OPERATION_INSPECT and an OPERATION_READ_CLOCK at their target. */
+/* Serves an OPERATION_INSPECT at its target. */
 void coordinator_begin_inspection(struct shard *shard, const struct operation *operation, const struct origin *origin);
-void coordinator_read_clock(struct shard *shard, const struct operation *operation, const struct origin *origin);
 /* Answers with this node's own record of the key, or with BUSY if that is not in memory. */
 void coordinator_inspect(struct shard *shard, const struct operation *operation, const struct origin *origin,
                          struct partition partition);

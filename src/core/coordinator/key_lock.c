@@ -76,7 +76,7 @@ static bool is_older_transaction(const struct request *request, const struct ope
 }
 
 /* This is wait-die (Rosenkrantz, Stearns and Lewis, 1978): a transaction that holds locks waits only for younger ones.
- * Otherwise it releases its locks and asks again with `offset` set, which says that it holds none. */
+ * Otherwise it releases its locks and asks again with `may_wait`. */
 bool key_lock_admits_transaction(const struct shard *shard, const struct key_lock *lock,
                                  const struct operation *operation) {
     bool meets_older = is_older_transaction(request_find(shard, lock->holder), operation);

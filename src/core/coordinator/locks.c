@@ -14,7 +14,6 @@
 #include "replica/cache_index.h"
 #include "links/progress.h"
 #include "queues/item_leases.h"
-#include "ring/page.h"
 #include "wire/group_message.h"
 
 /* Long enough for a keeper to store a redo record again and to send its deltas. */

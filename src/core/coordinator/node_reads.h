@@ -5,7 +5,7 @@
  * header has not changed, that means damage, and the replica looks for it.
  *
  * GRAMME.EXPLAIN reads nodes too. Its OPERATION_INSPECT asks for some bytes of a collection part's first cells,
- * which the result's `context` carries as an update (orset/update.h). Older releases ignore `offset`.
+ * which the result's `context` carries as an update (orset/update.h).
  *
  * The steps of a transfer (transfer_steps.h) come this way too, because they wait for the disk in the same way. */
 #ifndef GRAMME_CORE_COORDINATOR_NODE_READS_H

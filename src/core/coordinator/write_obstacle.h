@@ -1,5 +1,5 @@
 /* What would keep a lock holder from writing its key. It reports this in one byte, as the context of its answer to a
- * HOLD, because a transaction cannot be refused any more once it has stored a redo record. */
+ * LOCK, because a transaction cannot be refused any more once it has stored a redo record. */
 #ifndef GRAMME_CORE_COORDINATOR_WRITE_OBSTACLE_H
 #define GRAMME_CORE_COORDINATOR_WRITE_OBSTACLE_H
 

@@ -7,7 +7,6 @@
 #include "coordinator/request.h"
 #include "links/lane.h"
 #include "links/progress.h"
-#include "regions/shipping.h"
 
 struct scoped_reply {
     struct map_node node;

@@ -36,12 +36,6 @@ void clock_bound_keep(struct shard *shard) {
     }
 }
 
-bool clock_bound_pass(struct shard *shard, struct hybrid_time time) {
-    clock_observe(&shard->clock, shard_wall(shard), time);
-    clock_bound_keep(shard);
-    return shard->clock.last.value >= time.value && shard->clock.bound.value > time.value;
-}
-
 static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
     (void)id;
     shard->bound_pending = false;

@@ -9,7 +9,5 @@ struct shard;
 
 /* Asks storage for a later one when the present one comes near. */
 void clock_bound_keep(struct shard *shard);
-/* Nothing is stamped at or below that time from now on. False: not yet after a restart, or it is too far ahead. */
-bool clock_bound_pass(struct shard *shard, struct hybrid_time time);
 
 #endif

@@ -1,6 +1,6 @@
 /* A cluster table is a byte string with a version, of which every shard of every member has a copy: the users
- * (users.h), the shared settings and the function libraries. Version 0 comes from each node's
- * configuration. The members choose every later version by Paxos (table_changes.h), and keep only the latest.
+ * (users.h), the shared settings and the function libraries. Version 0 comes from each node's configuration. The
+ * members choose every later version by Paxos (table_changes.h), and keep only the latest.
  *
  * A node's first shard stores the table, passes it to the other shards, and reports its progress to the other nodes'
  * first shards. They send the table to any member that is behind.

@@ -2,7 +2,6 @@
 
 #include "links/lane.h"
 #include "repair/exchange.h"
-#include "replica/replica.h"
 #include "replica/replica_answers.h"
 #include "replica/trees.h"
 #include "shared/hash_tree.h"

@@ -1,7 +1,6 @@
 /* What an owner sends to others that fill themselves (repair/filling.h): one parcel at a time, each scanned when it is
  * asked for. */
 #include "links/lane.h"
-#include "repair/exchange.h"
 #include "repair/filling.h"
 #include "replica/label.h"
 #include "replica/replica.h"

@@ -2,7 +2,6 @@
 
 #include "replica/replica.h"
 #include "replica/tree_nodes.h"
-#include "ring/page.h"
 #include "shared/cleanup.h"
 #include "shared/shard_state.h"
 

@@ -1,31 +1,31 @@
 #include "replica/parking.h"
 
-#include "replica/replica.h"
+#include "base/hash.h"
 #include "shared/shard_state.h"
 
 void replica_parking_init(struct shard *shard) {
-    map_init(&shard->replica->parked, 64);
-    map_init(&shard->replica->frozen, 0);
-    pool_init(&shard->replica->parked_pool, sizeof(struct parked), 64);
+    map_init(&shard->parking->parked, 64);
+    map_init(&shard->parking->frozen, 0);
+    pool_init(&shard->parking->pool, sizeof(struct parked), 64);
 }
 
 void replica_parking_release(struct shard *shard) {
-    map_release(&shard->replica->parked);
-    map_release(&shard->replica->frozen);
-    pool_release(&shard->replica->parked_pool);
+    map_release(&shard->parking->parked);
+    map_release(&shard->parking->frozen);
+    pool_release(&shard->parking->pool);
 }
 
 void replica_freeze(struct shard *shard, struct frozen_key *frozen) {
     frozen->has_owner = false;
-    map_insert(&shard->replica->frozen, &frozen->node, hash64(frozen->key, 0));
+    map_insert(&shard->parking->frozen, &frozen->node, hash64(frozen->key, 0));
 }
 
 void replica_thaw(struct shard *shard, struct frozen_key *frozen) {
-    map_remove(&shard->replica->frozen, &frozen->node);
+    map_remove(&shard->parking->frozen, &frozen->node);
 }
 
 static struct frozen_key *find_frozen(const struct shard *shard, struct view key) {
-    const struct map *frozen = &shard->replica->frozen;
+    const struct map *frozen = &shard->parking->frozen;
     struct map_node *node = frozen->size == 0 ? NULL : map_first(frozen, hash64(key, 0));
     while (node != NULL && !view_equal(CONTAINER_OF(node, struct frozen_key, node)->key, key)) {
         node = map_next(node);
@@ -38,8 +38,8 @@ bool replica_is_frozen(const struct shard *shard, struct view key) {
 }
 
 struct parked *replica_park(struct shard *shard, struct view key, parked_handler *resume, uint64_t id) {
-    struct replica *replica = shard->replica;
-    struct parked *parked = pool_take(&replica->parked_pool);
+    ENSURE(resume != NULL);
+    struct parked *parked = pool_take(&shard->parking->pool);
     struct frozen_key *frozen = find_frozen(shard, key);
     parked->resume = resume;
     parked->id = id;
@@ -48,7 +48,7 @@ struct parked *replica_park(struct shard *shard, struct view key, parked_handler
         frozen->has_owner = true;
     }
     parked->key = blob_copy(&shard->blobs, key);
-    map_insert(&replica->parked, &parked->node, hash64(key, 0));
+    map_insert(&shard->parking->parked, &parked->node, hash64(key, 0));
     return parked;
 }
 
@@ -65,7 +65,7 @@ void replica_park_message(struct shard *shard, struct view key, message_handler 
 }
 
 bool replica_is_awaited(const struct shard *shard, struct view key) {
-    const struct map *parked = &shard->replica->parked;
+    const struct map *parked = &shard->parking->parked;
     struct map_node *node = parked->size == 0 ? NULL : map_first(parked, hash64(key, 0));
     while (node != NULL && !view_equal(blob_view(&CONTAINER_OF(node, struct parked, node)->key), key)) {
         node = map_next(node);
@@ -80,11 +80,11 @@ static void unpark(struct shard *shard, struct view key, struct list *ret_ready)
     bool is_frozen = replica_is_frozen(shard, key);
     list_init(ret_ready);
     list_init(&others);
-    for (struct map_node *node = map_first(&shard->replica->parked, hash64(key, 0)); node != NULL; node = next) {
+    for (struct map_node *node = map_first(&shard->parking->parked, hash64(key, 0)); node != NULL; node = next) {
         struct parked *parked = CONTAINER_OF(node, struct parked, node);
         next = map_next(node);
         if (view_equal(blob_view(&parked->key), key) && !(is_frozen && parked->has_frozen_key)) {
-            map_remove(&shard->replica->parked, node);
+            map_remove(&shard->parking->parked, node);
             list_push_front(parked->has_frozen_key ? ret_ready : &others, &parked->ready);
         }
     }
@@ -100,7 +100,7 @@ bool replica_wake(struct shard *shard, struct view key) {
         parked->resume(shard, parked);
         blob_give(&shard->blobs, &parked->key);
         blob_give(&shard->blobs, &parked->body);
-        pool_give(&shard->replica->parked_pool, parked);
+        pool_give(&shard->parking->pool, parked);
     }
     return replica_is_awaited(shard, key);
 }

@@ -5,6 +5,7 @@
 #include "base/blobs.h"
 #include "base/list.h"
 #include "base/map.h"
+#include "base/pool.h"
 #include "shared/origin.h"
 
 struct parked;
@@ -25,6 +26,15 @@ struct parked {
     bool has_frozen_key; /* see replica_freeze() */
 };
 
+struct parking {
+    struct map parked; /* struct parked by the hash of its key */
+    struct map frozen; /* struct frozen_key, likewise */
+    struct pool pool;
+};
+
+void replica_parking_init(struct shard *shard);
+void replica_parking_release(struct shard *shard);
+
 /* The caller may set `source` and `body` in the result. */
 struct parked *replica_park(struct shard *shard, struct view key, parked_handler *resume, uint64_t id);
 /* The message is copied, and received again. */
@@ -32,5 +42,20 @@ void replica_park_message(struct shard *shard, struct view key, message_handler 
                           struct view body);
 /* Resumes whatever is parked on the key. Returns whether anything is parked there again. */
 bool replica_wake(struct shard *shard, struct view key);
+/* Whether something is parked on the key. Later work must then park too. */
+bool replica_is_awaited(const struct shard *shard, struct view key);
+
+/* replica_load() returns PENDING for a frozen key, so that its copy stays as it is. The caller of replica_freeze() must
+ * be the next to park on the key. It stays parked until the key is thawed and woken, and then runs before all others,
+ * which could change the copy again. */
+struct frozen_key {
+    struct map_node node;
+    struct view key;
+    bool has_owner; /* the caller of replica_freeze() has parked */
+};
+
+void replica_freeze(struct shard *shard, struct frozen_key *frozen);
+void replica_thaw(struct shard *shard, struct frozen_key *frozen);
+bool replica_is_frozen(const struct shard *shard, struct view key);
 
 #endif

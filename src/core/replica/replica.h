@@ -33,9 +33,6 @@ struct replica {
     uint32_t former;
     bool former_is_closed; /* everybody has drained the end of the move: these take and tell nothing any more */
     bool *is_filling;      /* by partition: an owner to come, that holds less than reads need */
-    struct map parked;     /* struct parked by hash of key */
-    struct map frozen;     /* struct frozen_key by hash of key */
-    struct pool parked_pool;
     struct pool write_pool;
     bool *is_lost;    /* by partition: lacks some of what it held, until it has met all other owners again */
     uint32_t *losses; /* by partition: how often it lost something in this run: what was read before is not known now */
@@ -74,18 +71,6 @@ struct digest replica_digest(struct shard *shard, struct view object_bytes);
 enum storage_status replica_load(struct shard *shard, struct partition partition, struct view key,
                                  struct copy *ret_copy);
 
-/* replica_load() returns PENDING for a frozen key, so that its copy stays as it is. The caller of replica_freeze() must
- * be the next to park on the key. It stays parked until the key is thawed and woken, and then runs before all others,
- * which could change the copy again. */
-struct frozen_key {
-    struct map_node node;
-    struct view key;
-    bool has_owner; /* the caller of replica_freeze() has parked */
-};
-
-void replica_freeze(struct shard *shard, struct frozen_key *frozen);
-void replica_thaw(struct shard *shard, struct frozen_key *frozen);
-bool replica_is_frozen(const struct shard *shard, struct view key);
 /* Like replica_load(), for a caller that will not change the copy. It loads a frozen key too. */
 enum storage_status replica_load_to_read(struct shard *shard, struct partition partition, struct view key,
                                          struct copy *ret_copy);
@@ -98,9 +83,6 @@ bool replica_load_head(struct shard *shard, struct partition partition, struct v
  * FOUND. A damaged copy is discarded, and DAMAGED. */
 enum storage_status replica_load_bytes(struct shard *shard, struct partition partition, struct view key,
                                        struct view *ret_object);
-
-/* Somebody waits for storage to read the key; who comes later waits too. */
-bool replica_is_awaited(const struct shard *shard, struct view key);
 
 /* The ring changed from that version: roles follow. `was_filled`: by partition, that this owner to come had all that
  * reads need in the phase that ends. */
@@ -223,7 +205,5 @@ void replica_trace_stored(struct shard *shard, struct view key, const struct obj
 /* The object after merging; false when the copy has everything already. The caller asks whether it context_fits(). */
 bool replica_merged(struct shard *shard, struct view key, const struct copy *copy, const struct object *incoming,
                     struct object *ret_merged);
-void replica_parking_init(struct shard *shard);
-void replica_parking_release(struct shard *shard);
 
 #endif

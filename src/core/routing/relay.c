@@ -11,7 +11,6 @@
 #include "links/progress.h"
 #include "regions/shipping.h"
 #include "shared/kept_operation.h"
-#include "wire/edit.h"
 #include "wire/group_message.h"
 #include "wire/old_reasons.h"
 

@@ -11,7 +11,7 @@
  * - Any other write is tried once. It is in doubt at once if the connection breaks. If the target is only silent, the
  *   reply waits for the deadline, so that the write cannot take effect after the client's next one. Meanwhile other
  *   writes of the key use another replica.
- * - A HOLD is answered as soon as its target is silent. Its relay stays, to release a lock that is granted later. */
+ * - A LOCK is answered as soon as its target is silent. Its relay stays, to release a lock that is granted later. */
 #ifndef GRAMME_CORE_ROUTING_ROUTER_H
 #define GRAMME_CORE_ROUTING_ROUTER_H
 

@@ -6,7 +6,6 @@
 #include "routing/router.h"
 #include "coordinator/router_choice.h"
 #include "coordinator/write_leases.h"
-#include "coordinator/write_obstacle.h"
 #include "coordinator/write_scope.h"
 #include "links/lane.h"
 #include "links/progress.h"

@@ -1,6 +1,5 @@
 #include "shared/load.h"
 
-#include "ring/page.h"
 #include "shared/shard_state.h"
 #include "wire/listing_message.h"
 #include "wire/share_message.h"

@@ -26,7 +26,7 @@ enum origin_kind {
 /* How the coordinator treats the operations of a module. */
 enum requester_trait {
     REQUESTER_SERVES_CLIENT = 1 << 0, /* a client is waiting for them, as for its own */
-    REQUESTER_IS_UNCOUNTED = 1 << 1,  /* they are no use of their keys */
+    REQUESTER_IS_UNCOUNTED = 1 << 1,  /* they do not count as a use of their keys */
     REQUESTER_BATCHES_READS = 1 << 2, /* they may join a read batch (routing/read_batch.h) */
     REQUESTER_TAKES_PAGES = 1 << 3,   /* they work on this replica's records of release 0.2.0, as those are */
     REQUESTER_IS_BARRIER = 1 << 4,    /* they only wait for the key's lock (routing/delegation.h) */

@@ -151,6 +151,7 @@ struct shard {
     struct detection *detection;
     struct progress *progress;
     struct replica *replica;
+    struct parking *parking;
     struct heads *heads;
     struct tree_nodes *tree_nodes;
     struct catch_ups *catch_ups;

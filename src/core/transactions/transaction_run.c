@@ -2,7 +2,6 @@
 
 #include "routing/router.h"
 #include "replica/collection_parts.h"
-#include "replica/collections.h"
 #include "shared/shard_state.h"
 #include "transactions/lock_leases.h"
 #include "transactions/locked_nodes.h"

@@ -2,13 +2,11 @@
 
 #include "coordinator/large_reads.h"
 #include "coordinator/large_writes.h"
-#include "coordinator/locks.h"
 #include "coordinator/region_choice.h"
 #include "routing/router.h"
 #include "coordinator/write_scope.h"
 #include "links/lane.h"
 #include "links/notifications.h"
-#include "links/progress.h"
 #include "members/flush.h"
 #include "shared/kept_operation.h"
 #include "shared/shard_state.h"

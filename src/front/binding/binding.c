@@ -192,11 +192,9 @@ void binding_init(struct binding *binding, struct shard *core, struct front_opti
     options.command_bytes = facts.command_bytes;
     options.tracking_bytes = facts.tracking_bytes;
     *binding = (struct binding){.core = core,
-                                .driver = *driver,
                                 .client = {.self = binding, .complete = binding_complete, .memory = &client_memory}};
-    const struct front_port port = binding_port(binding);
-    binding->front = front_new(options, port);
-    port.time_limits_changed(binding);
+    binding->front = front_new(options, binding_port(binding, driver));
+    front_share_time_limits(binding->front);
     redis_program_init(binding);
     core_set_table_editor(core, TABLE_SETTINGS, shared_settings_apply);
     core_set_table_editor(core, TABLE_FUNCTIONS, function_table_apply);

@@ -169,7 +169,7 @@ static void reply_shards(struct shard *shard, uint32_t port_offset, int protocol
     struct slot_range *ranges;
     size_t count = slot_ranges(shard, &ranges);
     resp_write_array(reply, count_members(shard, is_listed_and_alive));
-    for (uint16_t index = 0; index < ring_member_count(core_cluster(shard).ring); index++) {
+    for (uint16_t index = 0; index < (uint16_t)ring_member_count(core_cluster(shard).ring); index++) {
         struct member_index member = {index};
         if (is_listed_and_alive(shard, member)) {
             reply_shard(shard, member, ranges, count, port_offset, protocol, reply);
@@ -216,7 +216,7 @@ static void reply_nodes(struct shard *shard, uint32_t port_offset, int protocol,
     struct slot_range *ranges;
     size_t count = slot_ranges(shard, &ranges);
     struct buffer text = {0};
-    for (uint16_t index = 0; index < ring_member_count(core_cluster(shard).ring); index++) {
+    for (uint16_t index = 0; index < (uint16_t)ring_member_count(core_cluster(shard).ring); index++) {
         if (is_listed(shard, (struct member_index){index})) {
             append_node_line(shard, (struct member_index){index}, ranges, count, port_offset, &text);
         }

@@ -400,7 +400,7 @@ static void *new_state(void *self) {
     const struct front_port port = {.self = state,
                                     .submit = submit,
                                     .expect = expect,
-                                    .session_wake = session_wake,
+                                    .driver.session_wake = session_wake,
                                     .all_speak = all_speak,
                                     .publish = publish};
     const struct client_ends no_ends = {.address = "", .local_address = "", .descriptor = -1};

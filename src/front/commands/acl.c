@@ -165,7 +165,13 @@ void run_acl_genpass(struct call *call) {
     }
     struct buffer *text = &call->front->encoding;
     size_t digits = ((size_t)bits + 3) / 4;
-    call->front->port.draw(call->front->port.self, bytes, sizeof(bytes));
+    const struct front_port *port = &call->front->port;
+    if (port->driver.draw != NULL) {
+        port->driver.draw(port->driver.self, bytes, sizeof(bytes));
+    }
+    for (size_t i = 0; port->driver.draw == NULL && i < sizeof(bytes); i++) {
+        bytes[i] = (uint8_t)core_random(port->core);
+    }
     buffer_clear(text);
     hexadecimal_write(bytes, sizeof(bytes), text);
     resp_write_bulk(call->reply, view_slice(buffer_view(text), 0, digits));

@@ -60,7 +60,14 @@ static void submit_backup(struct call *call, enum backup_kind kind, struct view 
     }
     struct pending *pending = pending_begin(front, call->session, &backup_kind, 1);
     pending->submitted = 1;
-    front->port.backup(front->port.self, kind, argument, flight_begin(&front->flights, pending, 0));
+    const struct front_driver *driver = &front->port.driver;
+    const uint64_t token = flight_begin(&front->flights, pending, 0);
+    const char *refusal = driver->backup != NULL ? driver->backup(driver->self, kind, argument, token)
+                                                 : "ERR this node has no data on disk to back up";
+    if (refusal != NULL) {
+        const struct result result = result_refused(REASON_NONE, view_of_string(refusal));
+        front_complete(front, token, &result, call->turn->now, call->turn->wall, call->turn->arena);
+    }
 }
 
 static void finish_poll(struct answer *answer) {

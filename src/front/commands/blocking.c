@@ -51,7 +51,8 @@ bool blocking_skips_reply(struct answer *answer) {
 
 enum client_presence blocking_client_presence(const struct front *front, const struct pending *pending) {
     const struct front_port *port = &front->port;
-    return port->session_presence != NULL ? port->session_presence(port->self, pending->session) : CLIENT_CONNECTED;
+    return port->driver.session_presence != NULL ? port->driver.session_presence(port->driver.self, pending->session)
+                                                 : CLIENT_CONNECTED;
 }
 
 static bool has_lost_client(const struct front *front, struct pending *pending) {
@@ -262,7 +263,7 @@ bool blocking_begin_with(struct answer *answer, const struct view *keys, const s
         blocking->turn++;
         pending->is_asleep = false;
     } else {
-        front->port.session_wake(front->port.self, pending->session); /* maybe it is to end */
+        front->port.driver.session_wake(front->port.driver.self, pending->session); /* maybe it is to end */
     }
     return !blocking->was_woken;
 }

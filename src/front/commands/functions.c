@@ -33,7 +33,7 @@ struct loading {
 static bool has_time(void *self, const char **ret_error) {
     struct loading *loading = self;
     const struct front_port *port = &loading->call->front->port;
-    uint64_t now_ns = port->work_clock != NULL ? port->work_clock(port->self) : 0;
+    uint64_t now_ns = port->core != NULL ? core_work_clock(port->core) : 0;
     uint64_t gap_ns = loading->polled_ns != 0 ? now_ns - loading->polled_ns : 0;
     (void)ret_error;
     loading->polled_ns = now_ns;
@@ -43,8 +43,8 @@ static bool has_time(void *self, const char **ret_error) {
 
 static void write_log(void *self, int level, struct view text) {
     const struct loading *loading = self;
-    if (loading->call->front->port.script_log != NULL) {
-        loading->call->front->port.script_log(level, text);
+    if (loading->call->front->port.driver.script_log != NULL) {
+        loading->call->front->port.driver.script_log(level, text);
     }
 }
 

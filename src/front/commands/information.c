@@ -34,8 +34,8 @@ static void emit_setting(void *context, struct view name, struct view value) {
 static void emit_current(void *context, struct view name, struct view value) {
     const struct front_port *port = &((struct settings *)context)->call->front->port;
     uint8_t digits[DECIMAL_BYTES_MOST];
-    if (port->default_keyspace != NULL && is_budget_setting(name)) {
-        const struct keyspace *keyspace = port->default_keyspace(port->self);
+    if (port->core != NULL && is_budget_setting(name)) {
+        const struct keyspace *keyspace = &core_cluster(port->core).keyspaces->keyspaces[0];
         if (!view_equal(name, VIEW("maxmemory"))) {
             value = view_of_string(policy_names[keyspace->policy]);
         } else if (keyspace->max_bytes != 0) {
@@ -52,7 +52,7 @@ void run_config_get(struct call *call) {
     struct front *front = call->front;
     struct settings settings = {call, &front->encoding, 0, pattern_budget_for_short_names()};
     buffer_clear(settings.reply);
-    front->port.configuration(front->port.self, emit_current, &settings);
+    front_list_settings(front, emit_current, &settings);
     for (unsigned i = 0; i < LATENCY_SETTINGS; i++) {
         uint8_t text[1 + DECIMAL_BYTES_MOST];
         const uint8_t *end = decimal_store_signed(text, latency_get(front, i));
@@ -105,7 +105,7 @@ static void know_name(void *context, struct view name, struct view value) {
 
 static void refuse_setting(struct call *call, struct view name) {
     struct known_name known = {.name = name};
-    call->front->port.configuration(call->front->port.self, know_name, &known);
+    front_list_settings(call->front, know_name, &known);
     if (view_equal_ignoring_case(name, VIEW(NOTIFY_SETTING))) {
         call_error(call, VIEW("ERR CONFIG SET failed - " NOTIFY_SETTING
                               " applies to the whole cluster; change it in a separate command"));
@@ -132,7 +132,7 @@ static void compare_setting(void *context, struct view name, struct view value) 
 /* Frameworks set what they need, whether it is so or not. */
 static bool is_so_already(struct call *call, size_t argument) {
     struct wanted_setting wanted = {.name = call->arguments[argument], .value = call->arguments[argument + 1]};
-    call->front->port.configuration(call->front->port.self, compare_setting, &wanted);
+    front_list_settings(call->front, compare_setting, &wanted);
     uint32_t flags;
     return wanted.is_so || (call_is(call, argument, VIEW(NOTIFY_SETTING)) && notify_flags_parse(wanted.value, &flags) &&
                             flags == front_notify_setting(call->front));
@@ -147,7 +147,7 @@ static bool is_renewed(struct view name) {
 
 static bool renew_files(struct call *call) {
     const struct front_port *port = &call->front->port;
-    const char *problem = port->renew == NULL ? NULL : port->renew(port->self);
+    const char *problem = port->driver.renew == NULL ? NULL : port->driver.renew(port->driver.self);
     if (problem != NULL) {
         CALL_ERROR_OF(call, VIEW("ERR CONFIG SET failed - "), view_of_string(problem), VIEW(""));
     }
@@ -171,7 +171,7 @@ static void set_password(struct call *call) {
 static bool set_budget(struct call *call) {
     const struct front_port *port = &call->front->port;
     const struct keyspace current =
-        port->default_keyspace != NULL ? *port->default_keyspace(port->self) : (struct keyspace){0};
+        port->core != NULL ? core_cluster(port->core).keyspaces->keyspaces[0] : (struct keyspace){0};
     struct keyspace wanted = current;
     bool changes_others = false;
     unsigned mentions[2] = {0}; /* of the policy and of the budget */
@@ -278,7 +278,9 @@ void run_config_rewrite(struct call *call) {
         buffer_append(text, number, (size_t)(end - number));
         buffer_append_byte(text, '\n');
     }
-    const char *problem = front->port.rewrite(front->port.self, buffer_view(text));
+    const struct front_driver *driver = &front->port.driver;
+    const char *problem = driver->rewrite != NULL ? driver->rewrite(driver->self, buffer_view(text))
+                                                  : "ERR The server is running without a config file";
     if (problem != NULL) {
         call_error(call, view_of_string(problem));
     } else {

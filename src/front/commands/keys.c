@@ -207,8 +207,8 @@ void run_persist(struct call *call) {
 /* ---- FLUSHALL, FLUSHDB ---- */
 
 static void report_flush(const struct front *front, const struct session *session, bool is_of_all, struct view error) {
-    if (front->port.flush_log != NULL && !session->is_on_copies) {
-        front->port.flush_log(&(struct flush_report){
+    if (front->port.driver.flush_log != NULL && !session->is_on_copies) {
+        front->port.driver.flush_log(&(struct flush_report){
             .is_of_all = is_of_all,
             .database = session->database,
             .user = session_user_name(session),

@@ -467,13 +467,13 @@ static bool read_ms(struct view seconds, uint64_t *ret_ms) {
 void run_debug_sleep(struct call *call) {
     const struct front_port *port = &call->front->port;
     uint64_t ms;
-    if (port->sleep == NULL) {
+    if (port->driver.sleep == NULL) {
         call_error(call, VIEW("ERR DEBUG command not allowed: add 'debug-commands yes-i-know' to the node's "
                               "configuration and restart it"));
     } else if (!read_ms(call->arguments[2], &ms)) {
         call_error(call, VIEW("ERR DEBUG SLEEP takes a number of seconds from 0 to 600, such as 0.5"));
     } else {
-        port->sleep(port->self, ms);
+        port->driver.sleep(port->driver.self, ms);
         call_ok(call);
     }
 }

@@ -153,7 +153,7 @@ static bool check_prefixes(struct call *call, struct tracking_options *options) 
 /* The target may be connected to any node, so the command runs again when that node has answered. */
 static bool find_target(struct call *call, struct cache_client *client, int64_t target) {
     const struct front_port *port = &call->front->port;
-    if (!call->session->has_looked_up && target > 0 && port->tracking->find_client(port->self, (uint64_t)target)) {
+    if (!call->session->has_looked_up && target > 0 && core_find_client(port->core, (uint64_t)target)) {
         client->wanted_redirect = (uint64_t)target;
         return !call_must_sync(call);
     }
@@ -164,7 +164,7 @@ static bool find_target(struct call *call, struct cache_client *client, int64_t 
 
 static void turn_on(struct call *call, struct tracking_options *options) {
     struct front *front = call->front;
-    if (front->port.tracking == NULL) {
+    if (front->port.core == NULL) {
         (void)refuse(call, "ERR CLIENT TRACKING is not available on this connection");
         return;
     }

@@ -204,12 +204,11 @@ static bool read_context(struct call *call, size_t argument, struct view key, st
 
 /* A request can widen its keyspace's scope, but not narrow it. */
 static bool read_scope(struct call *call, size_t argument, struct operation *operation) {
-    const struct front_port *port = &call->front->port;
     if (!call_is(call, argument, view_of_string(write_scope_names[WRITE_SCOPE_ALL_REGIONS]))) {
         call_error(call, VIEW("ERR SCOPE must be all-regions"));
         return false;
     }
-    operation->awaits_all_regions = port->has_other_regions != NULL && port->has_other_regions(port->self);
+    operation->awaits_all_regions = front_has_other_regions(call->front);
     return true;
 }
 

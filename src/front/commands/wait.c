@@ -128,7 +128,6 @@ static bool read_timeout(struct call *call, int64_t *ret_ms) {
 }
 
 void run_wait(struct call *call) {
-    const struct front_port *port = &call->front->port;
     int64_t replicas;
     int64_t timeout_ms;
     if (!call_integer(call, 1, &replicas) || !read_timeout(call, &timeout_ms) || call_must_wait_alone(call)) {
@@ -137,8 +136,7 @@ void run_wait(struct call *call) {
     const uint32_t write_quorum = least_write_quorum(call);
     const uint64_t time_ns = (uint64_t)timeout_ms > UINT64_MAX / NS_PER_MS ? 0 : (uint64_t)timeout_ms * NS_PER_MS;
     const struct blocking blocking = blocking_for(call, time_ns, VALUE_STRING);
-    if (replicas >= write_quorum && blocking.may_wait && port->has_other_regions != NULL &&
-        port->has_other_regions(port->self)) {
+    if (replicas >= write_quorum && blocking.may_wait && front_has_other_regions(call->front)) {
         wait_for_regions(call, &blocking, write_quorum, replicas - (write_quorum - 1));
     } else {
         resp_write_integer(call->reply, write_quorum - 1);
@@ -152,10 +150,15 @@ static void find_memory_storage(void *context, struct view name, struct view val
 }
 
 /* A session does not record which keyspaces it has written to, so all of them must sync. */
-static bool writes_are_synced(const struct front_port *port) {
+static bool writes_are_synced(const struct front *front) {
+    const struct keyspace_table *table = front->port.core != NULL ? core_cluster(front->port.core).keyspaces : NULL;
     bool is_in_memory = false;
-    port->configuration(port->self, find_memory_storage, &is_in_memory);
-    return !is_in_memory && port->all_keyspaces_sync != NULL && port->all_keyspaces_sync(port->self);
+    front_list_settings(front, find_memory_storage, &is_in_memory);
+    bool all_sync = table != NULL && !is_in_memory;
+    for (size_t index = 0; all_sync && index < table->count; index++) {
+        all_sync = table->keyspaces[index].durability == DURABILITY_SYNC;
+    }
+    return all_sync;
 }
 
 /* The first of a write's W copies counts as the local one, whichever node has it. */
@@ -177,7 +180,7 @@ void run_waitaof(struct call *call) {
     if (!read_timeout(call, &timeout_ms) || call_must_wait_alone(call)) {
         return;
     }
-    const bool is_synced = writes_are_synced(&call->front->port);
+    const bool is_synced = writes_are_synced(call->front);
     if (!is_synced && (local > 0 || replicas > 0)) {
         call_error(call, VIEW("ERR WAITAOF cannot confirm that the writes are on disk: it needs disk storage, and "
                               "'durability sync' in every keyspace"));

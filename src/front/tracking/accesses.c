@@ -130,7 +130,7 @@ void accesses_sync(struct front *front, struct session *session, bool confirms) 
         confirms ? pending_begin(front, session, &sync_kind, 1) : pending_begin_ahead(front, session, &sync_kind);
     pending->option = confirms ? 1 : 0;
     pending->submitted = 1;
-    front->port.tracking->sync(front->port.self, flight_begin(&front->flights, pending, 0));
+    core_sync_caches(front->port.core, flight_begin(&front->flights, pending, 0));
 }
 
 bool call_must_sync(struct call *call) {

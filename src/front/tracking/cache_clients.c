@@ -56,7 +56,7 @@ void cache_client_add_prefix(struct front *front, struct cache_client *client, s
     list_push_back(&client->prefixes, &prefix->of_client);
     prefix_table_add(&front->caches->prefixes, &prefix->subscription, text);
     if (prefix_subscription_is_alone(&prefix->subscription)) {
-        front->port.tracking->subscribe(front->port.self, text);
+        core_subscribe(front->port.core, text);
     }
 }
 
@@ -65,7 +65,7 @@ static void remove_prefixes(struct front *front, struct cache_client *client) {
     while ((node = list_take_first(&client->prefixes)) != NULL) {
         struct client_prefix *prefix = CONTAINER_OF(node, struct client_prefix, of_client);
         if (prefix_subscription_is_alone(&prefix->subscription)) {
-            front->port.tracking->unsubscribe(front->port.self, prefix->subscription.prefix->text);
+            core_unsubscribe(front->port.core, prefix->subscription.prefix->text);
         }
         prefix_table_remove(&front->caches->prefixes, &prefix->subscription);
         pool_give(&front->caches->prefix_pool, prefix);

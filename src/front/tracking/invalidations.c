@@ -138,7 +138,7 @@ static void send_queue(struct front *front, struct session *session, struct inva
     }
     for (struct reader messages = reader_of(buffer_view(&queue->messages)); reader_left(&messages) > 0;) {
         if (redirect != 0) {
-            front->port.tracking->redirect(front->port.self, redirect, read_sized(&messages));
+            core_redirect(front->port.core, redirect, read_sized(&messages));
         } else {
             write_message(session, read_sized(&messages));
         }

@@ -82,7 +82,7 @@ static void invalidate(struct front *front, struct tracked_key *key) {
         free_interest(table, interest);
     }
     if (key->stream != 0) {
-        front->port.tracking->unwatch(front->port.self, key->stream, key->node.hash, key->watch);
+        core_unwatch(front->port.core, key->stream, key->node.hash, key->watch);
     }
     table->name_bytes -= key->name.size;
     timers_cancel(&table->expiries, &key->expiry);
@@ -195,7 +195,7 @@ static struct tracked_key *watch_key(struct front *front, const struct key_acces
     if (key != NULL) {
         invalidate(front, key);
     }
-    uint64_t stream = front->port.tracking->watch(front->port.self, read->key, ++table->last_id, read->version);
+    uint64_t stream = core_watch(front->port.core, read->key, ++table->last_id, read->version);
     if (stream == 0) {
         return NULL;
     }

@@ -7,17 +7,6 @@
 #include "front/front.h"
 #include "wire/tracking_message.h"
 
-/* These take the `self` of the front's port, and stand for core_watch() and the functions after it in core/api.h. */
-struct tracking_port {
-    uint64_t (*watch)(void *self, struct view key, uint64_t watch, uint64_t version);
-    void (*unwatch)(void *self, uint64_t stream, uint64_t key_hash, uint64_t watch);
-    void (*subscribe)(void *self, struct view prefix);
-    void (*unsubscribe)(void *self, struct view prefix);
-    bool (*find_client)(void *self, uint64_t client);
-    void (*redirect)(void *self, uint64_t client, struct view keys);
-    void (*sync)(void *self, uint64_t token); /* front_complete() follows */
-};
-
 /* Ends the watch. Returns false if the front had cancelled it already. */
 bool front_key_changed(struct front *front, uint64_t key_hash, uint64_t watch);
 /* Invalidates the key for BCAST clients. `writer` is the only client that changed it, or 0. */

@@ -133,7 +133,7 @@ struct tiny_cluster *tiny_cluster_new(void) {
     cluster->moment = (struct moment){.now = {NS_PER_S}, .wall = {UINT64_C(1800000000000)}};
     cluster->keyspaces = (struct keyspace_table){.count = 1, .keyspaces = {{.read_quorum = 2, .write_quorum = 2}}};
     make_ring(cluster);
-    for (uint16_t i = 0; i < TINY_NODES; i++) {
+    for (uint16_t i = 0; i < (uint16_t)TINY_NODES; i++) {
         start_node(cluster, i);
     }
     tiny_cluster_run(cluster, START_MS);

@@ -479,18 +479,15 @@ static size_t port_placement(void *self, struct view key, struct placement *ret_
     return world->replica_count;
 }
 
-static void port_ask_password(void *self, struct view question, uint64_t token) {
+static enum password_outcome port_ask_password(void *self, struct view question, uint64_t token,
+                                               struct buffer *ret_answer) {
     struct world *world = self;
     struct password_question asked;
-    struct buffer answer;
-    struct result result = {.outcome = world->passwords_are_busy ? OUTCOME_BUSY : OUTCOME_DONE};
-    buffer_init(&answer);
+    (void)token;
     assert_true(password_question_read(question, &asked));
-    password_answer_write(&asked, &password_means_of_nothing, &answer);
-    result.object = buffer_view(&answer);
+    password_answer_write(&asked, &password_means_of_nothing, ret_answer);
     world->passwords_asked++;
-    front_complete(world->front, token, &result, world->now, world->wall, &world->arena);
-    buffer_release(&answer);
+    return world->passwords_are_busy ? PASSWORD_BUSY : PASSWORD_ANSWERED;
 }
 
 static void port_draw(void *self, uint8_t *ret_bytes, size_t size) {
@@ -498,10 +495,11 @@ static void port_draw(void *self, uint8_t *ret_bytes, size_t size) {
     memset(ret_bytes, 0xa5, size);
 }
 
-static void port_backup(void *self, enum backup_kind kind, struct view argument, uint64_t token) {
+static const char *port_backup(void *self, enum backup_kind kind, struct view argument, uint64_t token) {
     (void)kind;
     (void)argument;
     world_complete(self, token, OUTCOME_BUSY);
+    return NULL;
 }
 
 /* ---- the world ---- */
@@ -510,24 +508,25 @@ int world_setup(void **state) {
     struct world *world = calloc(1, sizeof(*world));
     struct front_port port = {
         .self = world,
+        .driver = {.self = world,
+                   .session_wake = port_session_wake,
+                   .session_presence = port_session_presence,
+                   .configuration = port_configuration,
+                   .rewrite = port_rewrite,
+                   .sleep = port_sleep,
+                   .ask_password = port_ask_password,
+                   .draw = port_draw,
+                   .backup = port_backup},
         .submit = port_submit,
-        .session_wake = port_session_wake,
-        .session_presence = port_session_presence,
         .cluster_command = port_cluster_command,
         .moved = port_moved,
         .information = port_information,
-        .configuration = port_configuration,
-        .rewrite = port_rewrite,
-        .sleep = port_sleep,
         .all_speak = port_all_speak,
         .least_write_quorum = port_least_write_quorum,
         .keyspaces = port_keyspaces,
         .placement = port_placement,
         .publish = port_publish,
         .show = port_show,
-        .ask_password = port_ask_password,
-        .draw = port_draw,
-        .backup = port_backup,
     };
     struct front_options options = {
         .deadline_ms = 1000, .max_pipelined = 64, .shard_count = 1, .slow_us = 10000, .slow_most = 128};

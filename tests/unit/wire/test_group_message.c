@@ -30,7 +30,7 @@ static int teardown(void **state) {
     return 0;
 }
 
-/* ---- the answer to HOLD ---- */
+/* ---- the answer to LOCK ---- */
 
 static struct held_message held_with(const struct view *reserved, size_t count) {
     return (struct held_message){

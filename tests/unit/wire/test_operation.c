@@ -52,7 +52,6 @@ static const struct example {
     {{.kind = OPERATION_RESTORE, .restore = {true}}, {8, BIT(3), 0, 0, 0}},
     {{.kind = OPERATION_MERGE, .merge = {4}}, {14, 0, 0, 4, 0}},
     {{.kind = OPERATION_INSPECT, .inspect = {64}}, {4, 0, 64, 0, 0}},
-    {{.kind = OPERATION_READ_CLOCK, .clock = {4}}, {4, BIT(21), 0, 4, 0}},
     {{.kind = OPERATION_READ_NODES}, {4, BIT(25), 0, 0, 0}},
     {{.kind = OPERATION_TRANSFER_STEP}, {4, BIT(29), 0, 0, 0}},
     {{.kind = OPERATION_SETTLE, .settle = {true}}, {11, 0, 1, 0, 0}},
@@ -127,6 +126,7 @@ static void flags_that_contradict_each_other_are_refused(void **state) {
         {1, BIT(16), 0, 0, 0},           /* a program as a read */
         {2, BIT(18), 0, 0, 0},           /* a transaction without a program */
         {2, BIT(27), 0, 0, 0},           /* upkeep, which is never sent */
+        {4, BIT(21), 0, 4, 0},           /* a question for the clock, which only release 0.2.0 sent */
         {13, 0, 2, 0, 0},                /* a third thing to do with a redo record */
     };
     for (size_t i = 0; i < sizeof(invalid) / sizeof(invalid[0]); i++) {
