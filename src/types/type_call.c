@@ -19,9 +19,13 @@ void type_error(struct type_call *call, struct view text) {
     }
 }
 
-void type_limit_error(struct type_call *call, struct view text) {
-    call->reason = call->has_failed ? call->reason : REASON_LIMIT;
+static void fail_because(struct type_call *call, enum reason reason, struct view text) {
+    call->reason = call->has_failed ? call->reason : reason;
     type_error(call, text);
+}
+
+void type_limit_error(struct type_call *call, struct view text) {
+    fail_because(call, REASON_LIMIT, text);
 }
 
 void type_syntax_error(struct type_call *call) {
@@ -84,7 +88,7 @@ bool type_key_exists(const struct type_call *call) {
 static struct collection *open_key(struct type_call *call, struct key_contents key, enum value_type kind) {
     enum value_type held = kind_of(call, key);
     if (held != VALUE_TOMBSTONE && held != kind) {
-        type_error(call, VIEW(TYPE_WRONG));
+        fail_because(call, REASON_WRONG_TYPE, VIEW(TYPE_WRONG));
         return NULL;
     }
     if (key.stored == NULL) {

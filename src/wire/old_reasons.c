@@ -31,7 +31,7 @@ static const char *const phrases[] = {
     "SORT with patterns and STORE can read",
 };
 
-/* How release 0.3.0 begins the other errors that have a reason. */
+/* How release 0.3.0 begins the other errors that have a reason. The first match counts. */
 static const char *const beginnings[REASON_COUNT] = {
     [REASON_NEEDS_STEPS] = "ERR internal error: the command must run in several steps",
     [REASON_AWAITS_UPGRADE] = "BUSY this large collection is in the format of release 0.2.0, and is converted",
@@ -39,6 +39,8 @@ static const char *const beginnings[REASON_COUNT] = {
     [REASON_DISK_FULL] = "IOERR the disk is full",
     [REASON_MEMORY_FULL] = "BUSY the node is full: it has reached its memory-limit",
     [REASON_STALE_REDO] = "ERR the redo record is older",
+    [REASON_WRONG_TYPE] = "WRONGTYPE ",
+    [REASON_STORE_FAILED] = "IOERR ",
 };
 
 static bool contains(struct view text, struct view phrase) {
@@ -63,4 +65,11 @@ enum reason reason_of_error_text(struct view text) {
         }
     }
     return REASON_NONE;
+}
+
+enum reason reason_of_old_result(const struct result *result) {
+    if (result->outcome > OUTCOME_UNCHANGED) {
+        return reason_of_error_text(result->detail);
+    }
+    return view_starts_with(result->object, VIEW("-WRONGTYPE ")) ? REASON_WRONG_TYPE : REASON_NONE;
 }

@@ -4,8 +4,11 @@
 #define GRAMME_WIRE_OLD_REASONS_H
 
 #include "base/view.h"
+#include "wire/operation.h"
 #include "wire/reason.h"
 
 enum reason reason_of_error_text(struct view text);
+/* A command on a collection reports its error as its reply, in a result that has succeeded. */
+enum reason reason_of_old_result(const struct result *result);
 
 #endif

@@ -18,6 +18,8 @@ enum reason {
     REASON_MEMORY_FULL = 7,     /* likewise, because of its memory-limit */
     REASON_STALE_REDO = 8,      /* the epoch of the redo record has passed */
     REASON_NEW_ITEMS = 9,       /* see operation_arrival_ms() */
+    REASON_WRONG_TYPE = 10,     /* the key holds another type of value */
+    REASON_STORE_FAILED = 11,   /* the node cannot read or write its copy, and another replica may */
     REASON_COUNT,
 };
 

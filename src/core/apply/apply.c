@@ -167,13 +167,9 @@ static const char *increment_error(const struct operation *operation, const stru
                : NULL;
 }
 
-/* Returns the error if the key's value does not suit the operation, or NULL. */
-static const char *string_error(const struct operation *operation, const struct value *shown) {
+static bool is_wrong_type(const struct operation *operation, const struct value *shown) {
     const bool needs_string = has(operation, OPERATION_RETURN_OLD) || operation_changes_string(operation);
-    if (needs_string && shown != NULL && value_is_element(shown)) {
-        return TYPE_WRONG;
-    }
-    return operation->kind == OPERATION_INCREMENT ? increment_error(operation, shown) : NULL;
+    return needs_string && shown != NULL && value_is_element(shown);
 }
 
 /* Which values a new value replaces. A script has locked its keys and may be replayed with other dots, so its deletes
@@ -261,7 +257,10 @@ static struct result evaluate_write(const struct object *object, const struct op
     if (!conditions_hold(operation, object, shown, env->now)) {
         return write_result(OUTCOME_UNCHANGED, object, operation, env);
     }
-    const char *error = string_error(operation, shown);
+    if (is_wrong_type(operation, shown)) {
+        return result_refused(REASON_WRONG_TYPE, VIEW(TYPE_WRONG));
+    }
+    const char *error = operation->kind == OPERATION_INCREMENT ? increment_error(operation, shown) : NULL;
     if (error != NULL) {
         return refused(error);
     }

@@ -108,7 +108,7 @@ static bool awaits_nodes(struct shard *shard, struct request *request, struct co
     if (collections_recover(access) == STORAGE_PENDING) {
         request_await_disk(shard, request, WAIT_DISK);
     } else {
-        request_refuse(shard, request, VIEW(UNREADABLE_COPY_ERROR));
+        request_refuse_because(shard, request, REASON_STORE_FAILED, VIEW(UNREADABLE_COPY_ERROR));
     }
     return true;
 }
@@ -261,8 +261,9 @@ static enum step_outcome prepare_single(struct shard *shard, struct batch *batch
     if (request->state == REQUEST_READING && !admit(shard, request)) {
         return STEP_LEFT;
     }
-    if (effect->grows && commit_growth_error(shard, request) != NULL) {
-        return refuse(commit_growth_error(shard, request), ret_result);
+    if (effect->grows && !commit_has_room_to_grow(shard, request)) {
+        *ret_result = commit_growth_refusal(shard, request);
+        return STEP_REFUSED;
     }
     if (request->keyspace->max_bytes != 0 && request->write.round == 0 && stores_value(effect) &&
         cache_index_is_full(shard, request->operation.key)) {
@@ -461,13 +462,15 @@ static void run_series(struct shard *shard, struct batch *batch) {
     if (outcome == STEP_LEFT || awaits_nodes(shard, leader, batch->access)) {
         return;
     }
-    const char *error =
-        outcome == STEP_APPLIED ? commit_size_error(shard, leader, batch->copy, &batch->draft.object) : NULL;
-    if (outcome == STEP_REFUSED || error != NULL) {
-        request_refuse_because(shard, leader, result.reason, error != NULL ? view_of_string(error) : result.detail);
+    if (outcome == STEP_APPLIED && !commit_fits(shard, leader, batch->copy, &batch->draft.object)) {
+        result = commit_growth_refusal(shard, leader);
+        outcome = STEP_REFUSED;
+    }
+    if (outcome == STEP_REFUSED) {
+        request_refuse_because(shard, leader, result.reason, result.detail);
         return;
     }
-    if (commit_growth_error(shard, leader) == NULL) {
+    if (commit_has_room_to_grow(shard, leader)) {
         apply_followers(shard, batch);
     }
     if (batch->draft.is_changed) {
@@ -513,7 +516,7 @@ static void run(struct shard *shard, struct request *leader, struct copy *copy) 
 }
 
 void batch_after_read(struct shard *shard, struct request *request, struct copy *copy) {
-    if (request->write.round == 0 && may_share(request) && commit_growth_error(shard, request) == NULL &&
+    if (request->write.round == 0 && may_share(request) && commit_has_room_to_grow(shard, request) &&
         next_follower(shard, request, NULL) != NULL) {
         request->write.mode = WRITE_SHARED;
     }
@@ -585,7 +588,7 @@ void batch_begin(struct shard *shard, struct request *request) {
     if (status == STORAGE_PENDING) {
         request_await_disk(shard, request, WAIT_DISK);
     } else if (status == STORAGE_DAMAGED || status == STORAGE_ERROR) {
-        request_refuse(shard, request, VIEW(UNREADABLE_COPY_ERROR));
+        request_refuse_because(shard, request, REASON_STORE_FAILED, VIEW(UNREADABLE_COPY_ERROR));
     } else {
         run_on_loaded(shard, request, &copy);
     }
@@ -594,13 +597,14 @@ void batch_begin(struct shard *shard, struct request *request) {
 /* ---- long writes ---- */
 
 static void commit_long(struct shard *shard, struct request *request, struct copy *copy, struct long_write *write) {
-    const char *error = write->effect.grows ? commit_growth_error(shard, request) : NULL;
     if (shard->notify_flags != 0) {
         request_events_keep(shard, request, &copy->object, write->result.outcome, &write->effect);
     }
-    if (write->result.outcome == OUTCOME_REFUSED || error != NULL) {
-        request_refuse_because(shard, request, write->result.reason,
-                               error != NULL ? view_of_string(error) : write->result.detail);
+    if (write->effect.grows && !commit_has_room_to_grow(shard, request)) {
+        const struct result refusal = commit_growth_refusal(shard, request);
+        request_refuse_because(shard, request, refusal.reason, refusal.detail);
+    } else if (write->result.outcome == OUTCOME_REFUSED) {
+        request_refuse_because(shard, request, write->result.reason, write->result.detail);
     } else if (!write->draft.is_changed) {
         request->write.has_no_op = operation_was_no_op(shard, &request->operation, &copy->object, &write->result);
         request_finish(shard, request, &write->result);

@@ -23,14 +23,20 @@ static struct view encode(struct shard *shard, const struct object *object) {
     return buffer_view(&shard->encoded);
 }
 
-const char *commit_growth_error(const struct shard *shard, const struct request *request) {
+static bool is_over_budget(const struct shard *shard, const struct request *request) {
+    return cache_index_is_full(shard, request->operation.key) && !request_has(request, OPERATION_ALLOWS_OOM);
+}
+
+bool commit_has_room_to_grow(const struct shard *shard, const struct request *request) {
+    return !shard->load.disk_is_full && !is_over_budget(shard, request) && !shard->load.memory_is_short;
+}
+
+struct result commit_growth_refusal(const struct shard *shard, const struct request *request) {
     if (shard->load.disk_is_full) {
-        return DISK_FULL_DETAIL;
+        return result_refused(REASON_DISK_FULL, VIEW(DISK_FULL_DETAIL));
     }
-    if (cache_index_is_full(shard, request->operation.key) && !request_has(request, OPERATION_ALLOWS_OOM)) {
-        return BUDGET_FULL_DETAIL;
-    }
-    return shard->load.memory_is_short ? MEMORY_SHORT_DETAIL : NULL;
+    return result_refused(REASON_NONE,
+                          is_over_budget(shard, request) ? VIEW(BUDGET_FULL_DETAIL) : VIEW(MEMORY_SHORT_DETAIL));
 }
 
 static bool has_added_to_part(const struct object *before, const struct object *after) {
@@ -50,10 +56,9 @@ bool commit_grows(struct shard *shard, const struct object *before, const struct
     return encode(shard, after).size > bytes_before;
 }
 
-const char *commit_size_error(struct shard *shard, const struct request *request, const struct copy *copy,
-                              const struct object *object) {
-    const char *error = commit_growth_error(shard, request);
-    return error != NULL && commit_grows(shard, &copy->object, object) ? error : NULL;
+bool commit_fits(struct shard *shard, const struct request *request, const struct copy *copy,
+                 const struct object *object) {
+    return commit_has_room_to_grow(shard, request) || !commit_grows(shard, &copy->object, object);
 }
 
 /* ---- tracing ---- */
@@ -431,7 +436,7 @@ static void fail_unstored(struct shard *shard, struct request *request) {
     } else if (request->origin.source.lane != NULL) {
         request_finish_with(shard, request, OUTCOME_NOREPLICAS, "");
     } else if (shard->has_failed_store) {
-        request_finish_with(shard, request, OUTCOME_REFUSED, STORE_FAILED_DETAIL);
+        request_refuse_because(shard, request, REASON_STORE_FAILED, VIEW(STORE_FAILED_DETAIL));
     } else {
         request_finish_with(shard, request, OUTCOME_BUSY, "");
     }

@@ -29,13 +29,14 @@ void write_log_init(struct shard *shard, struct write_log *log, uint32_t capacit
 void write_log_add(struct shard *shard, struct write_log *log, struct dot dot, const struct object *object,
                    const struct effect *effect);
 
-/* Returns the error if this node has no room for keys to grow, or NULL. */
-const char *commit_growth_error(const struct shard *shard, const struct request *request);
+bool commit_has_room_to_grow(const struct shard *shard, const struct request *request);
+/* Why this node has no room for the key to grow. */
+struct result commit_growth_refusal(const struct shard *shard, const struct request *request);
 /* Whether a write needs more room. */
 bool commit_grows(struct shard *shard, const struct object *before, const struct object *after);
-/* Returns that error only if the object is larger than the copy. A write that frees space is never refused. */
-const char *commit_size_error(struct shard *shard, const struct request *request, const struct copy *copy,
-                              const struct object *object);
+/* Whether there is room for the object in place of the copy. A write that frees space always fits. */
+bool commit_fits(struct shard *shard, const struct request *request, const struct copy *copy,
+                 const struct object *object);
 
 /* Commits a draft that was made from the copy in this step, with the request's version. `effect` is the one that the
  * version was assigned to, or NULL for a series. The request must have passed participants_suffice_to_write(). */

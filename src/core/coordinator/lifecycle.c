@@ -197,7 +197,8 @@ void request_inspect(struct shard *shard, struct request *request) {
             status == STORAGE_FOUND && !request->write.has_no_op ? copy.record.object_bytes : (struct view){0};
         request_finish(shard, request, &(struct result){.outcome = OUTCOME_DONE, .object = object});
     } else {
-        request_refuse(shard, request, VIEW("IOERR this node cannot read its copy of the key"));
+        request_refuse_because(shard, request, REASON_STORE_FAILED,
+                               VIEW("IOERR this node cannot read its copy of the key"));
     }
 }
 

@@ -194,8 +194,7 @@ static void note_sole_holder(const struct shard *shard, struct request *request)
  * One that has no time to sleep is leaving, and passes its turn on to the next blocked client. */
 static void finish_wait(struct shard *shard, struct request *request, const struct result *result) {
     const struct operation *operation = &request->operation;
-    bool has_items =
-        !view_equal(result->object, VIEW(":0\r\n")) && !view_starts_with(result->object, VIEW("-" TYPE_WRONG));
+    bool has_items = !view_equal(result->object, VIEW(":0\r\n")) && result->reason != REASON_WRONG_TYPE;
     if (operation->wait_for_item.timeout_ms > 0 && !has_items) {
         waits_begin(shard, operation, &request->origin);
         request_leave(shard, request);
@@ -329,7 +328,8 @@ static enum storage_status load_merged(struct shard *shard, const struct request
 }
 
 static void refuse_unreadable(struct shard *shard, struct request *request) {
-    request_refuse(shard, request, VIEW("IOERR this node cannot read its copy of the key"));
+    request_refuse_because(shard, request, REASON_STORE_FAILED,
+                           VIEW("IOERR this node cannot read its copy of the key"));
 }
 
 static void end_phase(struct shard *shard, struct request *request) {

@@ -564,8 +564,8 @@ void router_on_result(struct shard *shard, const struct source *source, struct v
         large_reads_mail_received(shard, &message.result);
     }
     const struct peer *peer = source->lane != NULL ? source->lane->peer : NULL;
-    if (peer != NULL && peer->version < PROTOCOL_WITH_REASONS && message.result.outcome > OUTCOME_UNCHANGED) {
-        message.result.reason = reason_of_error_text(message.result.detail);
+    if (peer != NULL && peer->version < PROTOCOL_WITH_REASONS) {
+        message.result.reason = reason_of_old_result(&message.result);
     }
     if (peer != NULL && message.result.regions == 0 && !ring_is_local(shard->ring, peer->member)) {
         message.result.regions = (uint8_t)(1U << ring_region_of(shard->ring, peer->member).value);

@@ -101,7 +101,7 @@ static void route_by_owner(struct shard *shard, const struct operation *operatio
         return;
     }
     if (place < 0 && operation_is_write(operation) && shard->has_failed_store) {
-        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, STORE_FAILED_DETAIL);
+        origin_answer_because(shard, origin, OUTCOME_REFUSED, REASON_STORE_FAILED, STORE_FAILED_DETAIL);
         return;
     }
     if (place < 0 && !load_fits_disk(shard, operation)) {

@@ -482,7 +482,7 @@ static void decide(struct shard *shard, struct line_write *write, enum write_ver
 static bool is_failure_of_node(const struct line_write *write, const struct result *result) {
     return result->outcome == OUTCOME_NOREPLICAS ||
            (result->outcome == OUTCOME_INDOUBT && write->state != WRITE_RENEWED) ||
-           (result->outcome == OUTCOME_REFUSED && view_starts_with(result->detail, VIEW("IOERR")));
+           result->reason == REASON_DISK_FULL || result->reason == REASON_STORE_FAILED;
 }
 
 void write_lines_on_result(struct shard *shard, struct member_index from, uint64_t id, const struct result *result) {

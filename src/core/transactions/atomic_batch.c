@@ -26,7 +26,6 @@ struct atomic_batch {
     bool is_committing;
     bool is_in_doubt;
     enum outcome failure;
-    enum reason reason; /* of a refusal */
 };
 
 static void on_answer(struct shard *shard, uint64_t id, const struct result *result);
@@ -60,14 +59,13 @@ static struct reader parts_of(struct view message) {
 
 /* ---- ending ---- */
 
-static void end(struct shard *shard, struct atomic_batch *batch, enum outcome outcome, const char *error) {
+static void end(struct shard *shard, struct atomic_batch *batch, struct result result) {
     struct origin origin = batch->origin;
-    const enum reason reason = batch->reason;
     map_remove(&shard->atomic_batches->map, &batch->node);
     blob_give(&shard->blobs, &batch->message);
     blob_give(&shard->blobs, &batch->fingerprints);
     pool_give(&shard->atomic_batches->pool, batch);
-    origin_answer_because(shard, &origin, outcome, reason, error);
+    origin_answer(shard, &origin, &result);
 }
 
 /* A redo record has no delta for a key that is only read, or that gets a staged tree. */
@@ -94,7 +92,7 @@ static void unlock(struct shard *shard, struct request *request, const struct se
 }
 
 /* Unlocks all keys of a batch that has written nothing. */
-static void fail(struct shard *shard, struct atomic_batch *batch, enum outcome outcome, const char *error) {
+static void fail_with(struct shard *shard, struct atomic_batch *batch, struct result result) {
     struct reader parts = parts_of(arena_copy(&shard->scratch, blob_view(&batch->message)));
     struct settle_part part;
     while (settle_read(&parts, &part)) {
@@ -104,7 +102,11 @@ static void fail(struct shard *shard, struct atomic_batch *batch, enum outcome o
             unlock(shard, request, &part, batch->fingerprints.size > 0);
         }
     }
-    end(shard, batch, outcome, error);
+    end(shard, batch, result);
+}
+
+static void fail(struct shard *shard, struct atomic_batch *batch, enum outcome outcome) {
+    fail_with(shard, batch, (struct result){.outcome = outcome});
 }
 
 static void on_answer(struct shard *shard, uint64_t id, const struct result *result) {
@@ -122,7 +124,8 @@ static void on_answer(struct shard *shard, uint64_t id, const struct result *res
     if (wrote_all) {
         unsynced_batches_on_quorum(shard, id);
     }
-    end(shard, batch, wrote_all ? OUTCOME_DONE : wrote_nothing ? batch->failure : OUTCOME_INDOUBT, "");
+    const enum outcome outcome = wrote_all ? OUTCOME_DONE : wrote_nothing ? batch->failure : OUTCOME_INDOUBT;
+    end(shard, batch, (struct result){.outcome = outcome});
 }
 
 /* ---- writing ---- */
@@ -145,11 +148,11 @@ static bool load(struct shard *shard, struct atomic_batch *batch, struct change 
     }
     request->state = REQUEST_APPLYING;
     if (locks_is_broken(shard, request)) {
-        fail(shard, batch, OUTCOME_UNCHANGED, "");
+        fail(shard, batch, OUTCOME_UNCHANGED);
         return false;
     }
     if (shard_now(shard).ns >= request->version_until.ns || !participants_suffice_to_write(shard, request)) {
-        fail(shard, batch, OUTCOME_NOREPLICAS, "");
+        fail(shard, batch, OUTCOME_NOREPLICAS);
         return false;
     }
     /* Another coordinator's batch may have written the key under the lock. */
@@ -160,7 +163,7 @@ static bool load(struct shard *shard, struct atomic_batch *batch, struct change 
     if (status == STORAGE_PENDING) {
         request_await_disk(shard, request, WAIT_DISK);
     } else if (status == STORAGE_DAMAGED || status == STORAGE_ERROR) {
-        fail(shard, batch, OUTCOME_REFUSED, UNREADABLE_COPY_ERROR);
+        fail_with(shard, batch, result_refused(REASON_STORE_FAILED, VIEW(UNREADABLE_COPY_ERROR)));
     }
     return status == STORAGE_FOUND || status == STORAGE_ABSENT;
 }
@@ -266,9 +269,11 @@ static bool replay_change(struct shard *shard, struct atomic_batch *batch, const
     if (status == STORAGE_PENDING) {
         request_await_disk(shard, request, WAIT_DISK);
     } else if (status == STORAGE_ERROR) {
-        fail(shard, batch, OUTCOME_REFUSED, UNREADABLE_COPY_ERROR);
+        fail_with(shard, batch, result_refused(REASON_STORE_FAILED, VIEW(UNREADABLE_COPY_ERROR)));
     } else if (!is_replayed) {
-        fail(shard, batch, OUTCOME_REFUSED, "ERR internal error: the transaction's changes to a key are malformed");
+        fail_with(
+            shard, batch,
+            result_refused(REASON_NONE, VIEW("ERR internal error: the transaction's changes to a key are malformed")));
     }
     return status == STORAGE_FOUND && is_replayed;
 }
@@ -289,7 +294,7 @@ static bool install_staged_tree(struct shard *shard, struct atomic_batch *batch,
     } else if (status == STORAGE_PENDING) {
         request_await_disk(shard, request, WAIT_DISK);
     } else {
-        fail(shard, batch, OUTCOME_UNCHANGED, "");
+        fail(shard, batch, OUTCOME_UNCHANGED);
     }
     return status == STORAGE_FOUND;
 }
@@ -321,7 +326,7 @@ static bool make_draft(struct shard *shard, struct atomic_batch *batch, struct w
         .object = read, .stamp = request->write.version.stamp, .rule = request_conflict_rule(shard, request)};
     if (!is_same_actor(&change->copy.record.local, &request->write.version.before) || was_rewritten(&read, stored) ||
         !has_same_part(&read, stored)) {
-        fail(shard, batch, OUTCOME_UNCHANGED, "");
+        fail(shard, batch, OUTCOME_UNCHANGED);
         return false;
     }
     if (!replay_change(shard, batch, &granted, wall, change)) {
@@ -330,21 +335,22 @@ static bool make_draft(struct shard *shard, struct atomic_batch *batch, struct w
     bool has_converted = stored->collection == NULL && draft->object.collection != NULL;
     bool lacks_new_elements = has_converted && !context_equal(&read.context, &stored->context);
     if (lacks_new_elements || differs_from_record(batch, change)) {
-        fail(shard, batch, OUTCOME_UNCHANGED, "");
+        fail(shard, batch, OUTCOME_UNCHANGED);
         return false;
     }
     draft->object = object_merge(&draft->object, stored, draft->rule, &shard->scratch);
     if (change->staged_tree != 0 && !install_staged_tree(shard, batch, change)) {
         return false;
     }
-    const char *error = context_fits(&draft->object.context)
-                            ? commit_size_error(shard, request, &change->copy, &draft->object)
-                            : LIMIT_ERROR_HISTORY;
-    if (error != NULL) {
-        batch->reason = context_fits(&draft->object.context) ? REASON_NONE : REASON_LIMIT;
-        fail(shard, batch, OUTCOME_REFUSED, error);
+    if (!context_fits(&draft->object.context)) {
+        fail_with(shard, batch, result_refused(REASON_LIMIT, VIEW(LIMIT_ERROR_HISTORY)));
+        return false;
     }
-    return error == NULL;
+    if (!commit_fits(shard, request, &change->copy, &draft->object)) {
+        fail_with(shard, batch, commit_growth_refusal(shard, request));
+        return false;
+    }
+    return true;
 }
 
 /* The keys were locked at different times, and a flush may have happened between them. */
@@ -414,7 +420,7 @@ static void try_to_commit(struct shard *shard, struct atomic_batch *batch) {
         }
     }
     if (flush_may_tear(shard, changes, count)) {
-        fail(shard, batch, OUTCOME_UNCHANGED, "");
+        fail(shard, batch, OUTCOME_UNCHANGED);
         return;
     }
     commit_all(shard, batch, changes, count);
@@ -424,7 +430,7 @@ void atomic_batch_continue(struct shard *shard, uint64_t id, bool is_overdue) {
     struct atomic_batch *batch = find(shard, id);
     ENSURE(!batch->is_committing);
     if (is_overdue) {
-        fail(shard, batch, OUTCOME_NOREPLICAS, "");
+        fail(shard, batch, OUTCOME_NOREPLICAS);
     } else {
         try_to_commit(shard, batch);
     }

@@ -147,9 +147,8 @@ bool single_key_apply(struct shard *shard, struct request *request, const struct
         return is_follower;
     }
     /* The batch checks this too, but only after the messages would have been published. */
-    const char *error = commit_size_error(shard, request, copy, &key->copy.object);
-    if (error != NULL) {
-        ret_result->detail = view_of_string(error);
+    if (!commit_fits(shard, request, copy, &key->copy.object)) {
+        *ret_result = commit_growth_refusal(shard, request);
         return true;
     }
     publish_committed(shard, buffer_view(&execution->published));

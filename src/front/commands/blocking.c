@@ -44,7 +44,7 @@ static bool is_late(const struct front *front, const struct blocking *blocking) 
 }
 
 bool blocking_skips_reply(struct answer *answer) {
-    return blocking_of(answer->pending)->turn > 0 && view_starts_with(answer->result->object, VIEW("-" TYPE_WRONG));
+    return blocking_of(answer->pending)->turn > 0 && answer->result->reason == REASON_WRONG_TYPE;
 }
 
 /* ---- clients that have left ---- */

@@ -126,7 +126,7 @@ static void take_value(struct answer *answer) {
         if (value != NULL && !value_is_element(value)) {
             (void)answer_keep(answer, value->bytes);
         }
-    } else if (kind == READ_FIELD && !view_starts_with(reply, VIEW("-WRONGTYPE"))) {
+    } else if (kind == READ_FIELD && answer->result->reason != REASON_WRONG_TYPE) {
         answer_count(answer);
         if (!refuse_if_error(answer) && replies_read_bulk(reply, &field)) {
             (void)answer_keep(answer, field);

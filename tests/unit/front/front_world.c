@@ -181,6 +181,7 @@ static bool do_type(struct world *world, struct world_entry *entry, const struct
         return true;
     }
     result->object = arena_copy(&world->arena, buffer_view(&world->scratch));
+    result->reason = call.reason;
     return operation->kind != OPERATION_WAIT_FOR_ITEM || operation->wait_for_item.timeout_ms == 0 ||
            !view_equal(result->object, VIEW(":0\r\n"));
 }
