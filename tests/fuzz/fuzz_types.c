@@ -32,7 +32,7 @@ struct replica {
     struct view reserved; /* an item that is being moved; empty: none */
 };
 
-struct program {
+struct fuzzed_program {
     struct reader input;
     struct arena arena;
     struct rng rng;
@@ -73,12 +73,12 @@ static const char *const words[] = {
 
 enum { WORD_COUNT = sizeof(words) / sizeof(words[0]), LONG_TEXT = 254, MANY_NUMBERS = 255 };
 
-static struct view number_text(struct program *program, uint64_t number) {
+static struct view number_text(struct fuzzed_program *program, uint64_t number) {
     uint8_t *text = arena_take(&program->arena, DECIMAL_BYTES_MOST);
     return view_of(text, (size_t)(decimal_store(text, number) - text));
 }
 
-static struct view read_argument(struct program *program, uint8_t mark) {
+static struct view read_argument(struct fuzzed_program *program, uint8_t mark) {
     if (mark < WORD_COUNT) {
         return view_of_string(words[mark]);
     }
@@ -91,7 +91,7 @@ static struct view read_argument(struct program *program, uint8_t mark) {
 }
 
 /* At least so many; of a command that takes any number maybe more. */
-static void read_arguments(struct program *program, struct statement *statement, size_t least, size_t more) {
+static void read_arguments(struct fuzzed_program *program, struct statement *statement, size_t least, size_t more) {
     statement->arguments = ARENA_ARRAY(&program->arena, struct view, ARGUMENTS_MOST + UINT8_MAX);
     statement->arguments[0] = view_of_string(statement->command->info.name);
     statement->arguments[1] = VIEW("key");
@@ -163,7 +163,7 @@ static const struct type_command *command_numbered(uint8_t number) {
 }
 
 /* False: there is nothing to run. */
-static bool read_statement(struct program *program, struct statement *ret) {
+static bool read_statement(struct fuzzed_program *program, struct statement *ret) {
     *ret = (struct statement){.command = command_numbered(read_u8(&program->input))};
     struct view name = view_of_string(ret->command->info.name);
     const struct command *typed = find_typed(name);
@@ -209,7 +209,7 @@ static void check_marks(struct view reply, int protocol) {
     }
 }
 
-static const struct resp_reply *read_reply(struct program *program, int protocol) {
+static const struct resp_reply *read_reply(struct fuzzed_program *program, int protocol) {
     struct resp_reader reader = {0};
     const struct resp_reply *reply;
     size_t consumed;
@@ -220,7 +220,7 @@ static const struct resp_reply *read_reply(struct program *program, int protocol
     return reply;
 }
 
-static void check_object(struct program *program, const struct object *object) {
+static void check_object(struct fuzzed_program *program, const struct object *object) {
     struct object decoded;
     ENSURE(object_is_valid(object) && object_is_whole(object));
     buffer_clear(&program->bytes);
@@ -230,7 +230,7 @@ static void check_object(struct program *program, const struct object *object) {
 }
 
 /* What the command made of the collection is what the next one finds. */
-static void check_written(struct program *program, const struct replica *replica, const struct type_call *call) {
+static void check_written(struct fuzzed_program *program, const struct replica *replica, const struct type_call *call) {
     const struct collection *made = call->collection;
     struct collection *found = collection_of(&replica->object, made->kind, replica->now, &program->arena);
     if (made->kind == VALUE_ITEM && !made->replaces_all) {
@@ -257,7 +257,7 @@ static struct stamp next_stamp(const struct replica *replica) {
     };
 }
 
-static void write_elements(struct program *program, struct replica *replica, struct element_write *write) {
+static void write_elements(struct fuzzed_program *program, struct replica *replica, struct element_write *write) {
     struct stamp stamp = next_stamp(replica);
     struct object before = replica->object;
     struct object alone;
@@ -271,7 +271,7 @@ static void write_elements(struct program *program, struct replica *replica, str
 }
 
 /* What another replica would be told of the field: maybe not all that there is, or more. */
-static const struct context *follow_other(struct program *program, const struct statement *statement) {
+static const struct context *follow_other(struct fuzzed_program *program, const struct statement *statement) {
     const struct replica *other = &program->replicas[statement->protocol % REPLICAS];
     struct siblings siblings = siblings_of_field(&other->object, statement->arguments[2], other->now, &program->arena);
     struct context *context = ARENA_ARRAY(&program->arena, struct context, 1);
@@ -279,7 +279,7 @@ static const struct context *follow_other(struct program *program, const struct 
     return context;
 }
 
-static struct type_call begin_call(struct program *program, const struct replica *replica,
+static struct type_call begin_call(struct fuzzed_program *program, const struct replica *replica,
                                    const struct statement *statement) {
     struct object *sources = ARENA_ARRAY(&program->arena, struct object, statement->sources);
     for (size_t i = 0; i < statement->sources; i++) {
@@ -314,7 +314,7 @@ static void keep_reserved(struct replica *replica, const struct type_call *call)
 }
 
 /* A command on one key. */
-static const struct resp_reply *run(struct program *program, struct replica *replica,
+static const struct resp_reply *run(struct fuzzed_program *program, struct replica *replica,
                                     const struct statement *statement) {
     struct element_write write;
     struct type_call call = begin_call(program, replica, statement);
@@ -332,7 +332,7 @@ static const struct resp_reply *run(struct program *program, struct replica *rep
     return reply;
 }
 
-static void put(struct program *program, struct replica *replica, enum value_type type, struct view bytes) {
+static void put(struct fuzzed_program *program, struct replica *replica, enum value_type type, struct view bytes) {
     struct stamp stamp = next_stamp(replica);
     struct context past = object_past(&replica->object, &program->arena);
     struct value value = {.type = type, .format = VALUE_FORMAT, .hash = hash128(bytes), .bytes = bytes};
@@ -341,7 +341,7 @@ static void put(struct program *program, struct replica *replica, enum value_typ
 }
 
 /* A command on several keys, which are the replicas; what it stores is written as the replica's owner is sent it. */
-static void run_across(struct program *program, struct replica *replica, const struct statement *statement) {
+static void run_across(struct fuzzed_program *program, struct replica *replica, const struct statement *statement) {
     struct element_write write;
     struct type_call call = begin_call(program, replica, statement);
     bool has_elements = type_run(&call, statement->command, &write);
@@ -371,8 +371,8 @@ static void run_across(struct program *program, struct replica *replica, const s
 
 /* ---- what commands tell ---- */
 
-static const struct resp_reply *ask(struct program *program, struct replica *replica, const char *name, size_t count,
-                                    const struct view *more) {
+static const struct resp_reply *ask(struct fuzzed_program *program, struct replica *replica, const char *name,
+                                    size_t count, const struct view *more) {
     struct view *arguments = ARENA_ARRAY(&program->arena, struct view, count + 2);
     struct statement statement = {
         .command = type_command_find(view_of_string(name)),
@@ -389,7 +389,7 @@ static const struct resp_reply *ask(struct program *program, struct replica *rep
 }
 
 /* Each name of a hash or a set, asked for by itself, has what was told of all. */
-static void check_each(struct program *program, struct replica *replica, const char *asking,
+static void check_each(struct fuzzed_program *program, struct replica *replica, const char *asking,
                        const struct resp_reply *all, size_t step) {
     size_t count = all->count / step;
     struct view *names = ARENA_ARRAY(&program->arena, struct view, count);
@@ -404,7 +404,7 @@ static void check_each(struct program *program, struct replica *replica, const c
     }
 }
 
-static void check_order(struct program *program, struct replica *replica, const struct resp_reply *all) {
+static void check_order(struct fuzzed_program *program, struct replica *replica, const struct resp_reply *all) {
     for (size_t i = 0; i + 3 < all->count; i += 2) {
         double score;
         double next;
@@ -416,7 +416,7 @@ static void check_order(struct program *program, struct replica *replica, const 
     ENSURE(ask(program, replica, "zrevrank", 1, &all->items[2 * last].text)->integer == 0);
 }
 
-static void check_places(struct program *program, struct replica *replica, const struct resp_reply *all) {
+static void check_places(struct fuzzed_program *program, struct replica *replica, const struct resp_reply *all) {
     const size_t places[] = {0, all->count / 2, all->count - 1};
     for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
         struct view place = number_text(program, places[i]);
@@ -445,7 +445,7 @@ static const struct {
     {VALUE_ENTRY, "xrange", "xlen", 1, 2, {{(const uint8_t *)"-", 1}, {(const uint8_t *)"+", 1}}},
 };
 
-static void check_told(struct program *program, struct replica *replica) {
+static void check_told(struct fuzzed_program *program, struct replica *replica) {
     const struct value *shown = object_shown(&replica->object, replica->now, &program->arena);
     for (size_t i = 0; shown != NULL && i < sizeof(readings) / sizeof(readings[0]); i++) {
         if (readings[i].kind != value_kind(shown)) {
@@ -477,7 +477,7 @@ static void check_told(struct program *program, struct replica *replica) {
 
 /* ---- instructions ---- */
 
-static void do_command(struct program *program, struct replica *replica) {
+static void do_command(struct fuzzed_program *program, struct replica *replica) {
     struct statement statement;
     if (!read_statement(program, &statement)) {
         return;
@@ -489,7 +489,7 @@ static void do_command(struct program *program, struct replica *replica) {
     }
 }
 
-static void do_merge(struct program *program, struct replica *replica) {
+static void do_merge(struct fuzzed_program *program, struct replica *replica) {
     const struct object *other = &program->replicas[read_u8(&program->input) % REPLICAS].object;
     struct object here = object_merge(&replica->object, other, CONFLICT_SIBLINGS, &program->arena);
     struct object there = object_merge(other, &replica->object, CONFLICT_SIBLINGS, &program->arena);
@@ -499,12 +499,12 @@ static void do_merge(struct program *program, struct replica *replica) {
 }
 
 /* By milliseconds, or by more than anybody waits for anything. */
-static void do_wait(struct program *program, struct replica *replica) {
+static void do_wait(struct fuzzed_program *program, struct replica *replica) {
     uint64_t steps = read_u8(&program->input);
     replica->now.ms += steps * steps * steps;
 }
 
-static void do_expire(struct program *program, struct replica *replica) {
+static void do_expire(struct fuzzed_program *program, struct replica *replica) {
     uint64_t steps = read_u8(&program->input);
     struct expiry expiry = {
         .at = {steps == 0 ? 0 : replica->now.ms + steps * steps},
@@ -514,7 +514,7 @@ static void do_expire(struct program *program, struct replica *replica) {
 }
 
 /* SET, INCRBY or DEL. */
-static void do_whole(struct program *program, struct replica *replica) {
+static void do_whole(struct fuzzed_program *program, struct replica *replica) {
     uint8_t choice = read_u8(&program->input);
     const struct value *shown = object_shown(&replica->object, replica->now, &program->arena);
     if (choice % 4 == 0) {
@@ -530,7 +530,7 @@ static void do_whole(struct program *program, struct replica *replica) {
 }
 
 /* The rest of the input, as if another node had sent it: no reply is promised to a stranger, but the node stays up. */
-static void do_received(struct program *program, struct replica *replica) {
+static void do_received(struct fuzzed_program *program, struct replica *replica) {
     struct view bytes = read_bytes(&program->input, reader_left(&program->input));
     struct element_write write;
     struct type_call call = {
@@ -553,7 +553,7 @@ static void do_received(struct program *program, struct replica *replica) {
     }
 }
 
-static void (*const instructions[])(struct program *program, struct replica *replica) = {
+static void (*const instructions[])(struct fuzzed_program *program, struct replica *replica) = {
     do_command, do_command, do_command, do_command, do_command,  do_command,
     do_merge,   do_wait,    do_expire,  do_whole,   do_received,
 };
@@ -561,8 +561,8 @@ static void (*const instructions[])(struct program *program, struct replica *rep
 enum { INSTRUCTION_KINDS = sizeof(instructions) / sizeof(instructions[0]) };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    static struct program program;
-    program = (struct program){.input = reader_of(view_of(data, size))};
+    static struct fuzzed_program program;
+    program = (struct fuzzed_program){.input = reader_of(view_of(data, size))};
     arena_init(&program.arena);
     buffer_init(&program.bytes);
     rng_init(&program.rng, 1);
