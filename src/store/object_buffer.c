@@ -86,7 +86,7 @@ static void unlink_entry(struct object_entry *entry) {
 }
 
 static void drop_entry(struct object_buffer *buffer, struct object_entry *entry) {
-    ENSURE(!entry->dirty && !entry->reading);
+    ENSURE(!entry->dirty && !entry->reading && entry->pins == 0);
     unlink_entry(entry);
     map_remove(&buffer->map, &entry->node);
     blob_give(&buffer->blobs, &entry->record);
@@ -160,14 +160,26 @@ void object_buffer_settle(struct object_buffer *buffer, uint64_t batch) {
     }
 }
 
+void object_buffer_unpin(struct object_buffer *buffer, struct object_entry *entry) {
+    ENSURE(entry->pins > 0);
+    if (--entry->pins == 0 && !entry->reading && !list_node_linked(&entry->link)) {
+        list_push_back(&buffer->held, &entry->link);
+    }
+}
+
 void object_buffer_evict(struct object_buffer *buffer, struct object_entry *entry) {
-    if (entry->state == OBJECT_FOUND && !entry->dirty && !entry->reading) {
+    if (entry->state == OBJECT_FOUND && !entry->dirty && !entry->reading && entry->pins == 0) {
         drop_entry(buffer, entry);
     }
 }
 
 void object_buffer_end_turn(struct object_buffer *buffer) {
     for (struct list_node *node = list_first(&buffer->held); node != NULL; node = list_first(&buffer->held)) {
-        drop_entry(buffer, CONTAINER_OF(node, struct object_entry, link));
+        struct object_entry *entry = CONTAINER_OF(node, struct object_entry, link);
+        if (entry->pins == 0) {
+            drop_entry(buffer, entry);
+        } else {
+            list_remove(node);
+        }
     }
 }

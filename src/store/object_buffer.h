@@ -5,7 +5,8 @@
  *         |                          |           ^
  *         +--- written or removed ---+--> dirty -+ the engine has taken its latest batch
  *
- * An entry stays for as long as a read of it is in flight, because the completion looks for it. */
+ * An entry stays for as long as a read of it is in flight, because the completion looks for it, and while it is pinned.
+ */
 #ifndef GRAMME_STORE_OBJECT_BUFFER_H
 #define GRAMME_STORE_OBJECT_BUFFER_H
 
@@ -25,8 +26,9 @@ struct object_entry {
     struct blob record;
     uint64_t batch;      /* dirty: the latest batch that carries it */
     uint32_t leaf_bytes; /* of leaf_key */
-    uint8_t state;       /* enum object_state */
-    uint8_t family;      /* enum leaf_family */
+    uint32_t pins;
+    uint8_t state;  /* enum object_state */
+    uint8_t family; /* enum leaf_family */
     bool dirty;
     bool reading; /* a completion will come */
     uint8_t leaf_key[];
@@ -58,7 +60,9 @@ void object_buffer_remove(struct object_buffer *buffer, struct object_entry *ent
 void object_buffer_read_over(struct object_buffer *buffer, struct object_entry *entry);
 /* All batches up to this one rest in the leaf. */
 void object_buffer_settle(struct object_buffer *buffer, uint64_t batch);
-/* Drops a FOUND entry unless it is dirty or being read. */
+/* Takes back one of the entry's `pins`. */
+void object_buffer_unpin(struct object_buffer *buffer, struct object_entry *entry);
+/* Drops a FOUND entry unless it is dirty, pinned or being read. */
 void object_buffer_evict(struct object_buffer *buffer, struct object_entry *entry);
 void object_buffer_end_turn(struct object_buffer *buffer);
 

@@ -153,6 +153,35 @@ static enum storage_status read_record(void *self, enum storage_family of, struc
     return answer(entry, ret_record);
 }
 
+static bool pin(void *self, enum storage_family family, struct partition partition, struct view key) {
+    struct store *store = self;
+    struct view record;
+    const enum storage_status status = read_record(self, family, partition, key, &record);
+    if (status != STORAGE_FOUND && status != STORAGE_ABSENT) {
+        return false;
+    }
+    const struct record_name name = name_of(store, family, partition, key);
+    struct object_entry *entry = object_buffer_find(&store->objects, &name);
+    if (entry == NULL) {
+        entry = object_buffer_add(&store->objects, &name);
+        if (status == STORAGE_FOUND) {
+            object_buffer_fill(&store->objects, entry, record);
+        } else {
+            object_buffer_hold(&store->objects, entry, OBJECT_ABSENT);
+        }
+    }
+    entry->pins++;
+    return true;
+}
+
+static void unpin(void *self, enum storage_family family, struct partition partition, struct view key) {
+    struct store *store = self;
+    const struct record_name name = name_of(store, family, partition, key);
+    struct object_entry *entry = object_buffer_find(&store->objects, &name);
+    ENSURE(entry != NULL);
+    object_buffer_unpin(&store->objects, entry);
+}
+
 static void expect(void *self, enum storage_family family, struct partition partition, struct view key) {
     struct store *store = self;
     uint64_t hash = hash64(key, store->options.hash_seed);
@@ -595,6 +624,8 @@ struct storage store_storage(struct store *store) {
         .write_again = write_again,
         .forget = forget,
         .evict = evict,
+        .pin = store->port->synchronous ? NULL : pin,
+        .unpin = unpin,
         .begin_atomic = begin_atomic,
         .end_atomic = end_atomic,
         .scan = scan,

@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "links/lane.h"
 #include "links/progress.h"
+#include "replica/batch_pins.h"
 #include "replica/catch_ups.h"
 #include "replica/hint_count.h"
 #include "replica/hint_record.h"
@@ -425,6 +426,25 @@ static enum storage_status load_for_group(struct shard *shard, const struct mess
     return status;
 }
 
+static bool decode_own_put(struct shard *shard, struct view body, struct message_put *ret_put) {
+    return message_decode_put(body, ret_put) &&
+           placement_holds(shard, ret_put->key, ret_put->partition, ret_put->placement_mark) &&
+           replica_role(shard, ret_put->partition) != ROLE_NONE;
+}
+
+/* The group's first `loaded` puts have been loaded, and the next one waits for the disk. */
+static void park_group(struct shard *shard, const struct source *source, struct view body, struct view awaited,
+                       uint32_t loaded) {
+    struct reader reader = reader_of(body);
+    struct message_put put;
+    replica_park_message(shard, awaited, replica_on_group, source, body);
+    for (uint32_t i = 0; i < loaded; i++) {
+        if (decode_own_put(shard, read_bytes(&reader, read_u32(&reader)), &put)) {
+            batch_pin_key(shard, awaited, put.partition, put.key);
+        }
+    }
+}
+
 /* One that is not at hand keeps all of them waiting, and where there is no room for all none is taken: else half of a
  * group would be here. */
 void replica_on_group(struct shard *shard, const struct source *source, struct view body) {
@@ -436,13 +456,10 @@ void replica_on_group(struct shard *shard, const struct source *source, struct v
     bool can_store_all = true;
     uint32_t count = 0;
     for (; reader_left(&reader) > 0 && !reader.failed; count++) {
-        struct view one = read_bytes(&reader, read_u32(&reader));
-        bool is_ours = message_decode_put(one, &put) &&
-                       placement_holds(shard, put.key, put.partition, put.placement_mark) &&
-                       replica_role(shard, put.partition) != ROLE_NONE;
+        bool is_ours = decode_own_put(shard, read_bytes(&reader, read_u32(&reader)), &put);
         enum storage_status status = is_ours ? load_for_group(shard, &put, &copy, &lacks_tree) : STORAGE_ERROR;
         if (status == STORAGE_PENDING) {
-            replica_park_message(shard, put.key, replica_on_group, source, body);
+            park_group(shard, source, body, put.key, count);
             return;
         }
         bool lacks_room =

@@ -18,6 +18,7 @@ struct pin_owner {
     size_t largest_bytes; /* of the nodes that have arrived */
     bool is_kept;
     struct instant woken;
+    struct instant held_until; /* see tree_nodes_hold() */
 };
 
 struct pin {
@@ -157,12 +158,16 @@ static void drop_unused(struct shard *shard, struct pin_owner *owner, bool drops
     }
 }
 
+static bool is_held(const struct shard *shard, const struct pin_owner *owner) {
+    return shard_now(shard).ns < owner->held_until.ns;
+}
+
 void tree_nodes_beat(struct shard *shard) {
     struct map_cursor cursor = {0};
     struct map_node *node;
     while (shard->tree_nodes->owners.size > 0 && (node = map_each(&shard->tree_nodes->owners, &cursor)) != NULL) {
         struct pin_owner *owner = CONTAINER_OF(node, struct pin_owner, node);
-        if (owner->reading == 0 && !owner->is_kept &&
+        if (owner->reading == 0 && !owner->is_kept && !is_held(shard, owner) &&
             shard_now(shard).ns > instant_after_ms(owner->woken, PIN_IDLE_MS).ns) {
             drop_unused(shard, owner, true);
         }
@@ -179,6 +184,13 @@ void tree_nodes_keep(struct shard *shard, uint64_t generation, bool keeps) {
     struct pin_owner *owner = find_owner(shard, generation);
     if (owner != NULL) {
         owner->is_kept = keeps;
+    }
+}
+
+void tree_nodes_hold(struct shard *shard, uint64_t generation) {
+    struct pin_owner *owner = find_owner(shard, generation);
+    if (owner != NULL) {
+        owner->held_until = instant_after_ms(shard_now(shard), PIN_IDLE_MS);
     }
 }
 
@@ -291,7 +303,7 @@ void tree_nodes_on_read(struct shard *shard, struct view key) {
     owner->woken = shard_now(shard);
     bool still_waits = replica_wake(shard, blob_view(&owner->key));
     if (!owner->is_kept) {
-        drop_unused(shard, owner, !still_waits);
+        drop_unused(shard, owner, !still_waits && !is_held(shard, owner));
     }
 }
 

@@ -51,6 +51,8 @@ enum forest_status tree_nodes_load(struct shard *shard, struct node_owner owner,
 size_t tree_nodes_read_ahead(uint32_t rounds, size_t largest_bytes);
 /* While `keeps` is set, the generation's nodes that were waited for stay in memory even if no command uses them. */
 void tree_nodes_keep(struct shard *shard, uint64_t generation, bool keeps);
+/* Keeps those nodes for a short time, because a command that has loaded them is now waiting for another key. */
+void tree_nodes_hold(struct shard *shard, uint64_t generation);
 bool tree_nodes_are_reading(const struct shard *shard, uint64_t generation);
 /* In the same turn as the header, which must have been accepted. */
 void tree_nodes_store(struct shard *shard, struct node_owner owner, const struct forest_change *changes, uint32_t count,

@@ -118,6 +118,11 @@ struct storage {
      * what read() has shown of it. NULL: memory keeps no records. */
     void (*evict)(void *self, enum storage_family family, struct partition partition, struct view key);
 
+    /* Until unpin(), read() answers for the key at once. Returns false and does nothing if it would not now, or only
+     * with an error. Pins of one key add up. NULL: read() always answers at once. */
+    bool (*pin)(void *self, enum storage_family family, struct partition partition, struct view key);
+    void (*unpin)(void *self, enum storage_family family, struct partition partition, struct view key);
+
     /* Asks for the records of a partition whose keys' places lie in [hash_from, hash_last], in that order, until about
      * so many records or bytes, all keys of one place together. PENDING: shard_storage_scanned() with the token
      * follows, and shows what is there in that step, written or not yet durable; or ERROR. */

@@ -7,6 +7,7 @@
 #include "coordinator/participants.h"
 #include "members/flush.h"
 #include "orset/staged.h"
+#include "replica/batch_pins.h"
 #include "replica/collections.h"
 #include "replica/staging.h"
 #include "replica/unsynced_batches.h"
@@ -391,12 +392,22 @@ static void commit_all(struct shard *shard, struct atomic_batch *batch, struct c
     }
 }
 
+/* If the batch has not failed, it waits for the disk to read something of `awaited`. */
+static void pin_loaded_keys(struct shard *shard, uint64_t id, const struct change *changes, uint32_t loaded,
+                            const struct change *awaited) {
+    const bool is_waiting = map_first(&shard->atomic_batches->map, id) != NULL;
+    for (uint32_t i = 0; is_waiting && i < loaded; i++) {
+        batch_pin_key(shard, awaited->part.key, changes[i].request->partition, changes[i].part.key);
+    }
+}
+
 /* Commits all keys in this step. If one of them must wait, everything is done again afterwards. */
 static void try_to_commit(struct shard *shard, struct atomic_batch *batch) {
     struct change *changes = ARENA_ARRAY(&shard->scratch, struct change, batch->count);
     struct reader reader = reader_of(arena_copy(&shard->scratch, blob_view(&batch->message)));
     struct reader fingerprints = reader_of(blob_view(&batch->fingerprints));
     struct wall_time wall = settle_read_time(&reader);
+    const uint64_t id = batch->id;
     struct settle_part part;
     uint32_t count = 0;
     while (count < batch->count && settle_read(&reader, &part)) {
@@ -405,6 +416,7 @@ static void try_to_commit(struct shard *shard, struct atomic_batch *batch) {
                 .request = request_find(shard, part.hold), .part = part, .fingerprint = read_u64(&fingerprints)};
             ENSURE(changes[count].request != NULL);
             if (!load(shard, batch, &changes[count])) {
+                pin_loaded_keys(shard, id, changes, count, &changes[count]);
                 return;
             }
             count++;
@@ -416,6 +428,7 @@ static void try_to_commit(struct shard *shard, struct atomic_batch *batch) {
     }
     for (uint32_t i = 0; i < count; i++) {
         if (!make_draft(shard, batch, wall, &changes[i])) {
+            pin_loaded_keys(shard, id, changes, count, &changes[i]);
             return;
         }
     }

@@ -268,6 +268,33 @@ static void a_write_overtakes_a_read_that_is_under_way(void **state) {
     rig_free(&rig);
 }
 
+static void a_pinned_record_stays_in_memory_and_follows_writes(void **state) {
+    (void)state;
+    struct rig rig = rig_new(MEMORY_LEAF_SIMULATED, 0);
+    const struct storage *storage = &rig.storage;
+    struct view record;
+    assert_false(storage->pin(storage->self, STORAGE_OBJECTS, somewhere, VIEW("k"))); /* it is being read */
+    memory_leaf_complete_all(rig.leaf);
+    gives_read(&rig, STORAGE_ABSENT, VIEW("k"));
+    assert_true(storage->pin(storage->self, STORAGE_OBJECTS, somewhere, VIEW("k")));
+    assert_true(storage->pin(storage->self, STORAGE_OBJECTS, somewhere, VIEW("k")));
+    store_end_turn(rig.store);
+    assert_int_equal(read_at(&rig, VIEW("k"), &record), STORAGE_ABSENT);
+    write_at(&rig, VIEW("k"), VIEW("v"), DURABILITY_SYNC, 1);
+    store_end_turn(rig.store);
+    memory_leaf_complete_all(rig.leaf);
+    gives(&rig, STORAGE_FOUND, 1);
+    for (int pins = 2; pins > 0; pins--) {
+        storage->evict(storage->self, STORAGE_OBJECTS, somewhere, VIEW("k"));
+        store_end_turn(rig.store);
+        reads_as(&rig, VIEW("k"), VIEW("v"));
+        storage->unpin(storage->self, STORAGE_OBJECTS, somewhere, VIEW("k"));
+    }
+    store_end_turn(rig.store);
+    assert_int_equal(read_at(&rig, VIEW("k"), &record), STORAGE_PENDING);
+    rig_free(&rig);
+}
+
 static void damage_is_told_of_and_never_an_absence(void **state) {
     (void)state;
     struct rig rig = rig_new(MEMORY_LEAF_SIMULATED_FAST, 0);
@@ -594,6 +621,7 @@ int main(void) {
         cmocka_unit_test(a_disk_that_hangs_fills_no_memory),
         cmocka_unit_test(reads_of_a_key_are_joined),
         cmocka_unit_test(a_write_overtakes_a_read_that_is_under_way),
+        cmocka_unit_test(a_pinned_record_stays_in_memory_and_follows_writes),
         cmocka_unit_test(damage_is_told_of_and_never_an_absence),
         cmocka_unit_test(a_failed_read_is_an_error_until_asked_again),
         cmocka_unit_test(a_failed_batch_ends_acknowledgements_for_good),
