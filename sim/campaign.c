@@ -3,8 +3,7 @@
 #include "base/ensure.h"
 #include "sim/ceilings.h"
 #include "sim/mutant_runs.h"
-#include "sim/regions/region_plan.h"
-#include "sim/scenarios.h"
+#include "sim/name_lists.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -60,13 +59,8 @@ static void print_workload(const struct run_options *options) {
     printf("%s%s", options->is_combined ? " --combined" : "", options->has_functions ? " --functions" : "");
     printf("%s", options->has_field_ttls ? " --field-ttls" : "");
     printf("%s", options->checks_events ? " --events" : "");
-    const char *before = " --scenarios ";
-    for (int scenario = 0; scenario < SCENARIO_KINDS; scenario++) {
-        if ((options->scenarios >> scenario & 1) != 0) {
-            printf("%s%s", before, scenario_name((enum scenario)scenario));
-            before = ",";
-        }
-    }
+    name_list_print(&serial_workload_names, options->serial_workloads);
+    name_list_print(&scenario_names, options->scenarios);
 }
 
 static void print_replay(const struct run_options *options) {
@@ -82,21 +76,9 @@ static void print_replay(const struct run_options *options) {
            (unsigned long long)options->operations_per_s, (unsigned long long)(options->time_ns / 1000000000));
     print_workload(options);
     printf("%s", options->is_quiet_network ? " --no-faults" : "");
-    const char *before = " --faults ";
-    for (int fault = 0; fault < FAULT_CLASSES; fault++) {
-        if ((options->faults >> fault & 1) != 0) {
-            printf("%s%s", before, fault_text((enum fault_class)fault));
-            before = ",";
-        }
-    }
+    name_list_print(&fault_names, options->faults);
     printf("%s", options->has_regions ? " --regions" : "");
-    before = " --region-faults ";
-    for (int fault = 0; fault < REGION_FAULTS; fault++) {
-        if ((options->region_faults >> fault & 1) != 0) {
-            printf("%s%s", before, region_fault_name((enum region_fault)fault));
-            before = ",";
-        }
-    }
+    name_list_print(&region_fault_names, options->region_faults);
     if (options->mutant != MUTANT_NONE) {
         printf(" --mutant %s", mutant_name(options->mutant));
     }

@@ -1,8 +1,8 @@
 /* gramme-sim: the whole cluster in one process and in virtual time. */
 #include "sim/campaign.h"
+#include "sim/name_lists.h"
 #include "sim/regions/region_plan.h"
 #include "sim/run.h"
-#include "sim/scenarios.h"
 
 #include <getopt.h>
 #include <stdio.h>
@@ -62,6 +62,9 @@ static const char *const usage_text =
     "  --events         keyspace notifications\n"
     "  --field-ttls     hashes with field TTLs\n"
     "  --functions      FCALL on keys in two slots\n"
+    "  --serial A,B     no faults; the history must be that of one Redis server. Clients send writes, and any of: "
+    "reads,\n"
+    "                   multi-key, transactions, watch, scripts, blocking, pubsub, pipelines, or all\n"
     "  --combined       let the seed choose features (1/2), --regions (1/3), --upgrade and --reconfigure\n"
     "\n";
 
@@ -148,6 +151,7 @@ enum option_code {
     OPTION_EVENTS,
     OPTION_FUNCTIONS,
     OPTION_COMBINED,
+    OPTION_SERIAL,
     OPTION_REGIONS,
     OPTION_REGION_FAULTS,
     OPTION_LONG_TASKS,
@@ -210,6 +214,7 @@ static const struct option long_options[] = {
     {"cache", no_argument, NULL, OPTION_CACHE},
     {"functions", no_argument, NULL, OPTION_FUNCTIONS},
     {"combined", no_argument, NULL, OPTION_COMBINED},
+    {"serial", required_argument, NULL, OPTION_SERIAL},
     {"events", no_argument, NULL, OPTION_EVENTS},
     {"upgrade", no_argument, NULL, OPTION_UPGRADE},
     {"long-tasks", no_argument, NULL, OPTION_LONG_TASKS},
@@ -342,6 +347,21 @@ static bool take_workload_option(struct run_options *run, int option) {
     }
 }
 
+static bool take_names(struct run_options *run, int option, const char *value) {
+    switch (option) {
+    case OPTION_FAULTS:
+        return name_list_parse(&fault_names, value, &run->faults);
+    case OPTION_REGION_FAULTS:
+        run->has_regions = true;
+        return name_list_parse(&region_fault_names, value, &run->region_faults);
+    case OPTION_SCENARIOS:
+        return name_list_parse(&scenario_names, value, &run->scenarios);
+    default:
+        run->is_quiet_network = true;
+        return name_list_parse(&serial_workload_names, value, &run->serial_workloads);
+    }
+}
+
 /* NULL, or what is wrong. */
 static const char *take_option(struct command *command, int option, const char *value) {
     struct run_options *run = &command->campaign.run;
@@ -362,16 +382,14 @@ static const char *take_option(struct command *command, int option, const char *
     case OPTION_NO_FAULTS:
         run->is_quiet_network = true;
         return NULL;
-    case OPTION_FAULTS:
-        return faults_parse(value, &run->faults) ? NULL : "--faults takes names such as wipe,partition";
     case OPTION_REGIONS:
         run->has_regions = true;
         return NULL;
+    case OPTION_FAULTS:
     case OPTION_REGION_FAULTS:
-        run->has_regions = true;
-        return region_faults_parse(value, &run->region_faults) ? NULL : "--region-faults takes names such as link,add";
     case OPTION_SCENARIOS:
-        return scenarios_parse(value, &run->scenarios) ? NULL : "--scenarios takes all, or names such as expiry,bundle";
+    case OPTION_SERIAL:
+        return take_names(run, option, value) ? NULL : "unknown name in a list";
     case OPTION_TRACE:
         run->trace_path = value;
         return NULL;
@@ -449,6 +467,11 @@ int main(int count, char **arguments) {
     }
     if (run_has_features(run) && (run->region_faults & ~REGION_FAULT_BIT(WIPE)) >= REGION_FAULT_BIT(ADD)) {
         return usage_error("features cannot be used with the region faults add, remove and lose", NULL);
+    }
+    if (run->serial_workloads != 0 && (run->has_regions || run->has_upgrade || run->is_combined || run->is_cache ||
+                                       run->checks_events || run->faults != 0)) {
+        return usage_error("--serial cannot be used with faults, --regions, --upgrade, --combined, --cache or --events",
+                           NULL);
     }
     if (command.helps) {
         printf("%s%s", usage_text, running_text);

@@ -2,6 +2,7 @@
 
 #include "sim/regions/region_plan.h"
 #include "sim/scenarios.h"
+#include "sim/serial/requests.h"
 
 enum { NODES = 4, BUSIER = 3, SHORTER = 3 };
 
@@ -22,7 +23,8 @@ enum workload_kind {
     OUTAGE,
     BANK,
     GROUPS,
-    TTLS
+    TTLS,
+    SERIAL_ORDER
 };
 
 enum trait {
@@ -75,7 +77,7 @@ static const struct mutant_run {
     [MUTANT_ALONE_FORGETS] = {1, OLD_ELEMENTS, NO_FAULTS, 3, LONG},
     [MUTANT_CHANGE_OF_ANOTHER] = {4, OLD_ELEMENTS, FAULT_BIT(MEMORY), 3, STRICT | MANY_FAULTS},
     [MUTANT_KEY_UNHELD] = {3, TRANSACTIONS, NO_FAULTS, 5, STRICT},
-    [MUTANT_HOLD_ENDS_EARLY] = {9, TRANSACTIONS, NO_FAULTS, 3, 0},
+    [MUTANT_HOLD_ENDS_EARLY] = {1, SERIAL_ORDER, NO_FAULTS, 3, 0},
     [MUTANT_GROUP_IN_PIECES] = {2, TRANSACTIONS, 0, 0, 0},
     [MUTANT_HOLD_OUTLIVES_ITSELF] = {41, TRANSACTIONS, FAULT_BIT(STOP) | FAULT_BIT(SLOW), 3, 0},
     [MUTANT_RIDERS_TOLD_EARLY] = {11, ELEMENTS, FAULT_BIT(SLOW) | FAULT_BIT(LOSS), 3, MANY_FAULTS},
@@ -222,6 +224,7 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.checks_events = workload == EVENTS;
     run.has_outage = workload == OUTAGE;
     run.has_field_ttls = workload == FIELD_TTLS;
+    run.serial_workloads = workload == SERIAL_ORDER ? 1U << SERIAL_TRANSACTIONS : 0;
     run.has_long_tasks = (row->traits & LONG_TASKS) != 0;
     run.has_upgrade = workload == OLD_ELEMENTS || (row->traits & UPGRADE) != 0;
     run.hashes = workload == ELEMENTS || workload == OLD_ELEMENTS ? HASHES_ALONE : HASHES_NONE;

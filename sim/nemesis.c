@@ -15,23 +15,6 @@ const char *fault_text(enum fault_class fault) {
     return texts[fault];
 }
 
-bool faults_parse(const char *text, uint32_t *ret_faults) {
-    *ret_faults = 0;
-    do {
-        struct view name = view_of(text, strcspn(text, ","));
-        int fault = 0;
-        while (fault < FAULT_CLASSES && !view_equal(name, view_of_string(fault_text((enum fault_class)fault)))) {
-            fault++;
-        }
-        if (fault == FAULT_CLASSES) {
-            return false;
-        }
-        *ret_faults |= UINT32_C(1) << fault;
-        text += name.size;
-    } while (*text++ == ',');
-    return true;
-}
-
 static void mend(struct world *world, struct world_event *event);
 static void strike(struct world *world, struct world_event *event);
 static void leave_on(struct world *world, struct world_event *event);

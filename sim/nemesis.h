@@ -86,8 +86,6 @@ struct nemesis {
 };
 
 const char *fault_text(enum fault_class fault);
-/* Names with commas between them. False when one is no fault's. */
-bool faults_parse(const char *text, uint32_t *ret_faults);
 /* The node runs on what its disk once was, and nobody has told it so yet. */
 bool nemesis_tries(const struct nemesis *nemesis, const struct node *node);
 void nemesis_release(struct nemesis *nemesis);

@@ -44,10 +44,11 @@ struct run_options {
     bool has_client_caches;
     bool checks_events;
     bool has_functions;
-    bool has_outage;        /* sim/outage.h */
-    bool reconfigures;      /* sim/cluster.h */
-    bool has_regions;       /* sim/regions/region_run.h */
-    uint32_t region_faults; /* sim/regions/region_plan.h; 0: drawn */
+    uint32_t serial_workloads; /* sim/serial/requests.h; 0: the serial order is not checked */
+    bool has_outage;           /* sim/outage.h */
+    bool reconfigures;         /* sim/cluster.h */
+    bool has_regions;          /* sim/regions/region_run.h */
+    uint32_t region_faults;    /* sim/regions/region_plan.h; 0: drawn */
     bool has_strict_quorums;
     bool has_frequent_faults;
     bool has_frequent_flushes;
@@ -69,7 +70,7 @@ struct run_options {
 
 static inline bool run_has_features(const struct run_options *options) {
     return options->has_field_ttls || options->is_cache || options->has_client_caches || options->checks_events ||
-           options->has_functions;
+           options->has_functions || options->serial_workloads != 0;
 }
 
 struct run_result {

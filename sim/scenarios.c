@@ -339,23 +339,6 @@ const char *scenario_name(enum scenario scenario) {
     return kinds[scenario].name;
 }
 
-bool scenarios_parse(const char *text, uint32_t *ret_scenarios) {
-    *ret_scenarios = 0;
-    do {
-        struct view name = view_of(text, strcspn(text, ","));
-        uint32_t named = view_equal(name, VIEW("all")) ? SCENARIOS_ALL : 0;
-        for (int scenario = 0; scenario < SCENARIO_KINDS; scenario++) {
-            named |= view_equal(name, view_of_string(kinds[scenario].name)) ? UINT32_C(1) << scenario : 0;
-        }
-        if (named == 0) {
-            return false;
-        }
-        *ret_scenarios |= named;
-        text += name.size;
-    } while (*text++ == ',');
-    return true;
-}
-
 static void add_copy(struct history *history, enum scenario scenario, bool is_apart) {
     const struct scenario_kind *kind = &kinds[scenario];
     const uint32_t first = history->key_count;

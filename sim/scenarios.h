@@ -57,8 +57,6 @@ struct scenario_client {
 };
 
 const char *scenario_name(enum scenario scenario);
-/* Parses names with commas between them into a set of scenarios. Returns false for an unknown name. */
-bool scenarios_parse(const char *text, uint32_t *ret_scenarios);
 void scenarios_add_keys(struct history *history, uint32_t scenarios);
 
 /* Sends the client's next operation. */

@@ -226,6 +226,7 @@ static void set_up(struct feature_run *run) {
     add_feature(run, options->checks_events, &events_feature);
     add_feature(run, options->has_functions, &functions_feature);
     add_feature(run, options->has_field_ttls, &field_ttls_feature);
+    add_feature(run, options->serial_workloads != 0, &serial_order_feature);
     add_feature(run, options->is_cache, &cache_feature);
     enter(run, FEATURE_CONFIGURE);
     cluster_init(&run->cluster, &run->world, run->cluster_options, &run->keyspaces, rng_split(&run->rng));

@@ -8,7 +8,7 @@
 #include "sim/regions/link_faults.h"
 #include "sim/upgrades.h"
 
-enum { FEATURE_RUN_SETTLE_S_MAX = 180, FEATURES_MAX = 5 };
+enum { FEATURE_RUN_SETTLE_S_MAX = 180, FEATURES_MAX = 6 };
 
 struct feature_run;
 
@@ -38,6 +38,7 @@ extern const struct feature client_caches_feature;
 extern const struct feature events_feature;
 extern const struct feature field_ttls_feature;
 extern const struct feature functions_feature;
+extern const struct feature serial_order_feature;
 
 struct feature_run {
     const struct run_options *options;

@@ -10,21 +10,6 @@ const char *region_fault_name(enum region_fault fault) {
     return names[fault];
 }
 
-bool region_faults_parse(const char *text, uint32_t *ret_faults) {
-    uint32_t names = 0;
-    *ret_faults = 0;
-    do {
-        const struct view name = view_of(text, strcspn(text, ","));
-        for (int fault = 0; fault < REGION_FAULTS; fault++) {
-            *ret_faults |= (uint32_t)view_equal(name, view_of_string(region_fault_name((enum region_fault)fault)))
-                           << fault;
-        }
-        names++;
-        text += name.size;
-    } while (*text++ == ',');
-    return (uint32_t)__builtin_popcount(*ret_faults) == names;
-}
-
 static bool one_in(struct region_plan *plan, uint64_t count) {
     return rng_below(&plan->rng, count) == 0;
 }

@@ -30,8 +30,6 @@ struct region_plan {
 };
 
 const char *region_fault_name(enum region_fault fault);
-/* Names with commas between them. */
-bool region_faults_parse(const char *text, uint32_t *ret_faults);
 
 /* Also takes out of `run` what cannot be combined with these regions. */
 struct region_plan region_plan_draw(const struct run_options *options, struct run_plan *run);
