@@ -66,7 +66,7 @@ static const char *disk_divergence(struct cluster *cluster) {
             return survey.problem;
         }
     }
-    for (struct partition partition = {0}; partition.value < partitions; partition.value++) {
+    for (struct partition partition = {0}; partition.value < (uint16_t)partitions; partition.value++) {
         struct member_index replicas[ALL_REPLICAS_MAX];
         const uint32_t count = ring_all_replicas(cluster->ring, partition, replicas);
         const uint64_t *of_partition = &sums[partition.value];

@@ -107,6 +107,13 @@ struct operation {
     uint64_t client;
     /* Only the member that is named after the kind is valid. */
     union {
+        /* Also of an INSTALL. The largest member is first, so that an initializer that names none clears them all. */
+        struct {
+            uint64_t arrival_ms; /* see operation_arrival_ms() */
+            /* Unless this is 0, the elements get the earliest possible timestamp from then on, so that they lose to a
+             * client's concurrent write. It excludes `arrival_ms`. */
+            uint64_t backdated_to;
+        } update;
         struct {
             bool is_watch; /* it begins a WATCH, and has AT_FIRST. From PROTOCOL_WITH_ABSENT_WATCHES on */
         } read;
@@ -123,13 +130,6 @@ struct operation {
         struct {
             int64_t addend;
         } increment;
-        /* Also of an INSTALL. */
-        struct {
-            uint64_t arrival_ms; /* see operation_arrival_ms() */
-            /* Unless this is 0, the elements get the earliest possible timestamp from then on, so that they lose to a
-             * client's concurrent write. It excludes `arrival_ms`. */
-            uint64_t backdated_to;
-        } update;
         struct transaction_options transaction;
         struct {
             int64_t age;       /* of the transaction: a smaller one is older */

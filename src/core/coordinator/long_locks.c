@@ -29,10 +29,10 @@ bool long_locks_renew(struct shard *shard, struct view ids, uint32_t lease_ms) {
 }
 
 bool long_locks_outlast_deadline(struct shard *shard, struct request *request) {
-    struct instant end = instant_after_ms(request->lock.since, request->operation.lock.lease_ms);
     if (!belongs_to_transaction(request)) {
         return false;
     }
+    struct instant end = instant_after_ms(request->lock.since, request->operation.lock.lease_ms);
     if (end.ns > shard_now(shard).ns) {
         timers_schedule(&shard->timers, &request->deadline.timer, end);
     } else {

@@ -62,7 +62,8 @@ static bool is_listed_and_alive(const struct shard *shard, struct member_index m
 
 static uint32_t count_members(const struct shard *shard, bool (*counts)(const struct shard *, struct member_index)) {
     uint32_t count = 0;
-    for (struct member_index member = {0}; member.value < ring_member_count(core_cluster(shard).ring); member.value++) {
+    const uint16_t members = (uint16_t)ring_member_count(core_cluster(shard).ring);
+    for (struct member_index member = {0}; member.value < members; member.value++) {
         count += counts(shard, member) ? 1 : 0;
     }
     return count;
