@@ -387,6 +387,7 @@ void shard_free(struct shard *shard) {
     filling_release(shard);
     listing_release(shard);
     reaper_release(shard);
+    flush_release(shard);
     council_release(shard);
     cluster_tables_release(shard);
     records_release(shard);

@@ -28,9 +28,9 @@ static bool all_first_shards_are_reachable(struct shard *shard) {
     return are_reachable;
 }
 
-bool everyone_begin(struct shard *shard, const struct operation *operation, const struct origin *origin) {
+bool everyone_begin(struct shard *shard, struct instant deadline, const struct origin *origin) {
     struct everyone *everyone = shard->everyone;
-    if (everyone->attempt != 0) {
+    if (everyone_is_busy(everyone)) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED,
                               "BUSY another cluster-wide change is in progress; nothing was done. Retry shortly");
         return false;
@@ -41,7 +41,7 @@ bool everyone_begin(struct shard *shard, const struct operation *operation, cons
     }
     everyone->attempt = shard->next_request++;
     everyone->origin = *origin;
-    everyone->ends = instant_after_ms(shard_now(shard), operation->deadline_ms);
+    everyone->ends = deadline;
     timers_schedule(&shard->timers, &everyone->deadline.timer, everyone->ends);
     return true;
 }
@@ -50,7 +50,9 @@ void everyone_finish(struct shard *shard, enum outcome outcome, const char *deta
     struct everyone *everyone = shard->everyone;
     everyone->attempt = 0;
     timers_cancel(&shard->timers, &everyone->deadline.timer);
-    origin_answer_outcome(shard, &everyone->origin, outcome, detail);
+    const struct origin origin = everyone->origin;
+    origin_answer_outcome(shard, &origin, outcome, detail);
+    flush_begin_waiting(shard);
 }
 
 /* A member that was asked for the last thing may have done it, and then it is done everywhere by and by. */
@@ -122,18 +124,32 @@ static void act(struct shard *shard, const struct message_question *message, uin
     }
 }
 
-/* With none left, the oldest: whoever asked it has long given it up. */
-static struct everyone_part *free_part(struct everyone *everyone) {
-    struct everyone_part *chosen = &everyone->parts[0];
-    for (uint32_t index = 1; index < EVERYONE_PARTS_MOST && chosen->is_used; index++) {
+/* Each member asks one question at a time. Any further open questions belong to attempts that have failed. */
+static bool may_add_slot(const struct shard *shard, uint32_t count) {
+    enum { SPARE_SLOTS = 8 };
+    return count < ring_member_count(shard->ring) + SPARE_SLOTS;
+}
+
+/* Returns an unused part, or the oldest one if there may be no more. */
+static struct everyone_part *free_part(struct shard *shard) {
+    struct everyone *everyone = shard->everyone;
+    struct everyone_part *oldest = everyone->parts;
+    for (uint32_t index = 0; index < everyone->part_count; index++) {
         struct everyone_part *part = &everyone->parts[index];
-        chosen = !part->is_used || part->id < chosen->id ? part : chosen;
+        if (!part->is_used) {
+            return part;
+        }
+        oldest = part->id < oldest->id ? part : oldest;
     }
-    return chosen;
+    if (!may_add_slot(shard, everyone->part_count)) {
+        return oldest;
+    }
+    everyone->parts = arena_grow(&shard->permanent, everyone->parts, everyone->part_count, sizeof(*oldest));
+    return &everyone->parts[everyone->part_count++];
 }
 
 static struct everyone_part *find_part(struct everyone *everyone, uint64_t id) {
-    for (uint32_t index = 0; index < EVERYONE_PARTS_MOST; index++) {
+    for (uint32_t index = 0; index < everyone->part_count; index++) {
         if (everyone->parts[index].is_used && everyone->parts[index].id == id) {
             return &everyone->parts[index];
         }
@@ -143,7 +159,7 @@ static struct everyone_part *find_part(struct everyone *everyone, uint64_t id) {
 
 static void part_begin(struct shard *shard, const struct source *source, const struct message_question *message) {
     uint64_t id = shard->next_request++;
-    *free_part(shard->everyone) = (struct everyone_part){
+    *free_part(shard) = (struct everyone_part){
         .is_used = true,
         .question = message->question,
         .source = *source,
@@ -192,20 +208,24 @@ void everyone_answer(struct shard *shard, enum question question, uint64_t id, s
     }
 }
 
-void everyone_owe(struct everyone_debt debts[EVERYONE_PARTS_MOST], uint64_t id, struct hybrid_time time) {
-    struct everyone_debt *chosen = &debts[0];
-    for (uint32_t index = 1; index < EVERYONE_PARTS_MOST && chosen->id != 0; index++) {
-        chosen = debts[index].id < chosen->id ? &debts[index] : chosen; /* 0, or the oldest */
+void everyone_owe(struct shard *shard, struct everyone_debts *debts, struct everyone_debt debt) {
+    uint32_t chosen = 0; /* an unused slot, or else the oldest */
+    for (uint32_t index = 1; index < debts->count; index++) {
+        chosen = debts->slots[index].id < debts->slots[chosen].id ? index : chosen;
     }
-    *chosen = (struct everyone_debt){id, time};
+    if (debts->count == 0 || (debts->slots[chosen].id != 0 && may_add_slot(shard, debts->count))) {
+        debts->slots = arena_grow(&shard->permanent, debts->slots, debts->count, sizeof(debt));
+        chosen = debts->count++;
+    }
+    debts->slots[chosen] = debt;
 }
 
-void everyone_settle(struct shard *shard, enum question question, struct everyone_debt debts[EVERYONE_PARTS_MOST],
+void everyone_settle(struct shard *shard, enum question question, struct everyone_debts *debts,
                      struct hybrid_time time) {
-    for (uint32_t index = 0; index < EVERYONE_PARTS_MOST; index++) {
-        struct everyone_debt debt = debts[index];
+    for (uint32_t index = 0; index < debts->count; index++) {
+        struct everyone_debt debt = debts->slots[index];
         if (debt.id != 0 && debt.time.value <= time.value) {
-            debts[index].id = 0;
+            debts->slots[index].id = 0;
             everyone_answer(shard, question, debt.id, debt.time);
         }
     }

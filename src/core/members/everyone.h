@@ -20,8 +20,6 @@
 struct shard;
 struct source;
 
-enum { EVERYONE_PARTS_MOST = 8 };
-
 /* A question that came, until all shards of this node have answered it. */
 struct everyone_part {
     bool is_used;
@@ -37,6 +35,12 @@ struct everyone_part {
 struct everyone_debt {
     uint64_t id; /* of the part; 0: nothing */
     struct hybrid_time time;
+    uint16_t databases; /* of a flush; a bit for each */
+};
+
+struct everyone_debts {
+    struct everyone_debt *slots;
+    uint32_t count;
 };
 
 /* First shards only. */
@@ -49,20 +53,24 @@ struct everyone {
     struct instant ends;
     bool *has_answered; /* by member */
     uint32_t missing;   /* members */
-    struct everyone_part parts[EVERYONE_PARTS_MOST];
+    struct everyone_part *parts;
+    uint32_t part_count;
 };
 
 void everyone_init(struct shard *shard);
+static inline bool everyone_is_busy(const struct everyone *everyone) {
+    return everyone->attempt != 0;
+}
 /* False, with an answer given, when something else is under way or a member is out of reach: nothing was done. */
-bool everyone_begin(struct shard *shard, const struct operation *operation, const struct origin *origin);
+bool everyone_begin(struct shard *shard, struct instant deadline, const struct origin *origin);
 void everyone_ask(struct shard *shard, enum question question, struct hybrid_time time, struct view payload);
 void everyone_finish(struct shard *shard, enum outcome outcome, const char *detail);
 /* A shard has done what a question asked of it. */
 void everyone_answer(struct shard *shard, enum question question, uint64_t id, struct hybrid_time time);
 /* To be answered later, when what was asked is durable up to `time`. */
-void everyone_owe(struct everyone_debt debts[EVERYONE_PARTS_MOST], uint64_t id, struct hybrid_time time);
+void everyone_owe(struct shard *shard, struct everyone_debts *debts, struct everyone_debt debt);
 /* Answers those that are. */
-void everyone_settle(struct shard *shard, enum question question, struct everyone_debt debts[EVERYONE_PARTS_MOST],
+void everyone_settle(struct shard *shard, enum question question, struct everyone_debts *debts,
                      struct hybrid_time time);
 /* QUESTION and REPLY. */
 void everyone_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);

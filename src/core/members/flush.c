@@ -17,15 +17,20 @@ void flush_init(struct shard *shard) {
     flush->carried = shard->options.clock_floor;
 }
 
+void flush_release(struct shard *shard) {
+    buffer_release(&shard->flush->running);
+    buffer_release(&shard->flush->waiting);
+}
+
 /* ---- the floors ---- */
 
 /* DOs whose floor is durable. */
 static void settle_done(struct shard *shard) {
     struct flush *flush = shard->flush;
-    for (uint32_t index = 0; index < EVERYONE_PARTS_MOST; index++) {
-        struct flush_debt debt = flush->done[index];
+    for (uint32_t index = 0; index < flush->done.count; index++) {
+        struct everyone_debt debt = flush->done.slots[index];
         if (debt.id != 0 && floors_reach(&flush->durable, debt.databases, debt.time)) {
-            flush->done[index].id = 0;
+            flush->done.slots[index].id = 0;
             everyone_answer(shard, question_of(debt.databases), debt.id, debt.time);
         }
     }
@@ -102,7 +107,7 @@ void flush_beat(struct shard *shard) {
 void flush_clock_extended(struct shard *shard) {
     struct flush *flush = shard->flush;
     struct hybrid_time before_bound = {shard->clock.bound.value == 0 ? 0 : shard->clock.bound.value - 1};
-    everyone_settle(shard, QUESTION_FLUSH_HOLD, flush->held, before_bound);
+    everyone_settle(shard, QUESTION_FLUSH_HOLD, &flush->held, before_bound);
 }
 
 bool flush_is_asked(const struct shard *shard) {
@@ -173,24 +178,15 @@ static void hold(struct shard *shard, uint64_t id, struct hybrid_time time, uint
     raise_told(flush, databases, time);
     clock_observe(&shard->clock, shard_wall(shard), time);
     shard->up.stamp_again(shard);
-    everyone_owe(shard->flush->held, id, time);
+    everyone_owe(shard, &flush->held, (struct everyone_debt){id, time, databases});
     clock_bound_keep(shard);
     flush_clock_extended(shard);
-}
-
-/* With none left it takes the place of the oldest: whoever asked that has long given it up. */
-static void owe_done(struct flush *flush, const struct flush_debt *debt) {
-    struct flush_debt *chosen = &flush->done[0];
-    for (uint32_t index = 1; index < EVERYONE_PARTS_MOST && chosen->id != 0; index++) {
-        chosen = flush->done[index].id < chosen->id ? &flush->done[index] : chosen;
-    }
-    *chosen = *debt;
 }
 
 static void do_flush(struct shard *shard, uint64_t id, struct hybrid_time time, uint16_t databases) {
     flush_hear(shard, floors_at(MUTANT(FLUSH_TAKES_ALL) ? DATABASES_ALL : databases, time));
     shard->flush->undone -= shard->flush->undone > 0 ? 1 : 0;
-    owe_done(shard->flush, &(struct flush_debt){id, time, databases});
+    everyone_owe(shard, &shard->flush->done, (struct everyone_debt){id, time, databases});
     settle_done(shard);
 }
 
@@ -216,15 +212,68 @@ static void ask(struct shard *shard, enum question question, struct hybrid_time 
     everyone_ask(shard, question, time, is_all ? (struct view){0} : view_of(&databases, sizeof(databases)));
 }
 
-void flush_begin(struct shard *shard, const struct operation *operation, const struct origin *origin) {
-    struct reader reader = reader_of(operation->value);
-    const uint16_t databases = operation->value.size == 0 ? DATABASES_ALL : read_u16(&reader);
-    if (databases == 0) {
-        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, "ERR internal error: the flush names no database");
-    } else if (everyone_begin(shard, operation, origin)) {
-        shard->flush->begun = databases;
+struct flush_request {
+    struct origin origin;
+    struct instant deadline;
+    uint16_t databases;
+};
+
+static bool take_request(struct buffer *requests, struct flush_request *ret) {
+    if (buffer_size(requests) == 0) {
+        return false;
+    }
+    memcpy(ret, buffer_view(requests).data, sizeof(*ret));
+    buffer_consume(requests, sizeof(*ret));
+    return true;
+}
+
+/* A client may send another flush as soon as it has its answer. That request waits until all have been answered. */
+static void answer_running(struct shard *shard, uint64_t token, const struct result *result) {
+    (void)token;
+    struct flush *flush = shard->flush;
+    for (struct flush_request request; take_request(&flush->running, &request);) {
+        origin_answer(shard, &request.origin, result);
+    }
+    flush->begun = 0;
+}
+
+static const struct requester shared_flush = {.answer = answer_running};
+
+/* The flush ends at the earliest deadline of its requests, so it starts no deletion after one has failed. */
+static void begin_shared(struct shard *shard) {
+    struct flush *flush = shard->flush;
+    struct instant deadline = {UINT64_MAX};
+    for (struct flush_request request; take_request(&flush->waiting, &request);) {
+        flush->begun |= request.databases;
+        deadline.ns = request.deadline.ns < deadline.ns ? request.deadline.ns : deadline.ns;
+        buffer_append(&flush->running, &request, sizeof(request));
+    }
+    const struct origin origin = origin_of(&shared_flush, 0);
+    if (everyone_begin(shard, deadline, &origin)) {
         ask(shard, QUESTION_FLUSH_ASK, (struct hybrid_time){0});
     }
+}
+
+void flush_begin_waiting(struct shard *shard) {
+    const struct flush *flush = shard->flush;
+    while (buffer_size(&flush->waiting) > 0 && flush->begun == 0 && !everyone_is_busy(shard->everyone)) {
+        begin_shared(shard);
+    }
+}
+
+void flush_begin(struct shard *shard, const struct operation *operation, const struct origin *origin) {
+    struct reader reader = reader_of(operation->value);
+    const struct flush_request request = {
+        .origin = *origin,
+        .deadline = instant_after_ms(shard_now(shard), operation->deadline_ms),
+        .databases = operation->value.size == 0 ? DATABASES_ALL : read_u16(&reader),
+    };
+    if (request.databases == 0) {
+        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, "ERR internal error: the flush names no database");
+        return;
+    }
+    buffer_append(&shard->flush->waiting, &request, sizeof(request));
+    flush_begin_waiting(shard);
 }
 
 void flush_all_answered(struct shard *shard, enum question question, struct hybrid_time time) {

@@ -15,6 +15,9 @@
  * below the floor and lose what it acknowledged. Until DO nothing has happened. After the first DO the floor spreads by
  * itself, with greetings and the words of fences, so a flush that lost its asker is in doubt, but never half done.
  *
+ * A node runs one flush at a time. The requests that arrive meanwhile share the next one, which covers all their
+ * databases. They cannot join the running flush, because its floor may lie below writes that preceded them.
+ *
  * What is stamped lies above the floor that its shard keeps, too: a store that was wiped, and hears of the floor again,
  * has forgotten that it held it.
  *
@@ -56,13 +59,6 @@ enum {
     FLUSH_ASKED_MS = 1000,
 };
 
-/* A flush that is to be answered once its floor is durable. */
-struct flush_debt {
-    uint64_t id; /* 0: none */
-    struct hybrid_time time;
-    uint16_t databases; /* a bit for each */
-};
-
 struct flush {
     struct floors told;          /* for each database, the highest time that a flush of it may remove */
     struct hybrid_time carried;  /* of the latest addition whose sum contains earlier ones, or of this shard's start */
@@ -76,15 +72,20 @@ struct flush {
     struct floors durable;
     struct floors wanted; /* on its way to the disk, if ... */
     bool is_wanted;
-    struct everyone_debt held[EVERYONE_PARTS_MOST]; /* HOLDs, to be answered when the clock's bound is beyond them */
-    struct flush_debt done[EVERYONE_PARTS_MOST];    /* DOs, when the floor is durable */
-    uint16_t begun;                                 /* databases of the flush that this node asks for */
+    struct everyone_debts held; /* HOLDs, to be answered when the clock's bound is beyond them */
+    struct everyone_debts done; /* DOs, when the floor is durable */
+    uint16_t begun;             /* databases of the flush that this node asks for; 0: none */
+    struct buffer running;      /* the requests that this flush serves */
+    struct buffer waiting;      /* the requests that the next one will serve */
     uint64_t flushes;
 };
 
 void flush_init(struct shard *shard);
+void flush_release(struct shard *shard);
 /* OPERATION_FLUSH, at the node's first shard. */
 void flush_begin(struct shard *shard, const struct operation *operation, const struct origin *origin);
+/* Starts one flush for all waiting requests, unless the node is still asking for another change. */
+void flush_begin_waiting(struct shard *shard);
 /* A question to this shard, and all answers to one that its node asked (members/everyone.h). */
 void flush_asked(struct shard *shard, enum question question, uint64_t id, struct hybrid_time time,
                  struct view payload);

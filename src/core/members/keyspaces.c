@@ -42,7 +42,7 @@ static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
     if (!keyspaces->is_replaced) {
         keyspaces->durable = kept;
         shard->has_unsaved_keyspaces = kept != shard->options.keyspaces->version;
-        everyone_settle(shard, QUESTION_KEYSPACES, keyspaces->done, (struct hybrid_time){kept});
+        everyone_settle(shard, QUESTION_KEYSPACES, &keyspaces->done, (struct hybrid_time){kept});
     }
     keep(shard); /* a later one may have come meanwhile */
 }
@@ -102,7 +102,7 @@ void keyspaces_asked(struct shard *shard, uint64_t id, struct view bytes) {
     if (is_kept && keyspaces->durable == table.version) {
         everyone_answer(shard, QUESTION_KEYSPACES, id, (struct hybrid_time){0});
     } else if (is_kept) {
-        everyone_owe(keyspaces->done, id, (struct hybrid_time){table.version});
+        everyone_owe(shard, &keyspaces->done, (struct everyone_debt){.id = id, .time = {table.version}});
     }
 }
 
@@ -140,7 +140,7 @@ void keyspaces_begin(struct shard *shard, const struct operation *operation, con
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, problem);
         return;
     }
-    if (!everyone_begin(shard, operation, origin)) {
+    if (!everyone_begin(shard, instant_after_ms(shard_now(shard), operation->deadline_ms), origin)) {
         return;
     }
     table.version = shard->options.keyspaces->version + 1;
