@@ -103,6 +103,7 @@ acceptance: dependencies build
 	@ACCEPTANCE_SECONDS=$(ACCEPTANCE_SECONDS) /usr/bin/python3 tests/cluster/acceptance.py $(RUNS)
 
 differential: dependencies build
+	@scripts/install-redis
 	@/usr/bin/python3 tests/clients/differential.py --commands $(COMMANDS)
 
 namespaces: dependencies build

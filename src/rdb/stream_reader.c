@@ -151,8 +151,10 @@ static struct rdb_group read_group(struct rdb_reader *reader, uint8_t type) {
     read_pending(reader, &group);
     for (uint64_t left = rdb_read_length(reader); left > 0 && rdb_spend(reader, RECORD_COST_BYTES); left--) {
         size_t consumer = rdb_group_add_consumer(&group, rdb_read_string(reader), reader->scratch);
-        group.consumers[consumer].seen_at_ms = rdb_read_fixed(reader, 8);
-        (void)rdb_read_bytes(reader, type >= RDB_TYPE_STREAM_ACTIVE_TIMES ? 8 : 0);
+        const uint64_t seen_ms = rdb_read_fixed(reader, 8);
+        const uint64_t active_ms = type >= RDB_TYPE_STREAM_ACTIVE_TIMES ? rdb_read_fixed(reader, 8) : seen_ms;
+        group.consumers[consumer].seen_at_ms = seen_ms;
+        group.consumers[consumer].active_at_ms = active_ms == UINT64_MAX ? 0 : active_ms;
         read_owned_ids(reader, &group, consumer, rdb_read_length(reader));
     }
     uint64_t released = type >= RDB_TYPE_STREAM_RELEASED ? rdb_read_length(reader) : 0;

@@ -42,6 +42,7 @@ struct rdb_pending {
 struct rdb_consumer {
     struct view name;
     uint64_t seen_at_ms;
+    uint64_t active_at_ms; /* 0: never. The writer leaves it out, as Redis 7.0 does */
 };
 
 struct rdb_group {

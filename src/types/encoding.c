@@ -1,5 +1,7 @@
 /* OBJECT ENCODING reports the encoding that Redis would use for a value. The client's node can work that out from the
  * key's object, unless the elements are in a collection part. It then asks the coordinator with gramme.encoding. */
+#include "types/encoding.h"
+
 #include "types/commands.h"
 #include "version/shown.h"
 
@@ -12,23 +14,56 @@ static struct view string_encoding(struct view bytes) {
     return bytes.size <= EMBEDDED_BYTES_MAX ? VIEW("embstr") : VIEW("raw");
 }
 
-/* Whether Redis, with its default settings, would use a listpack or an intset for this hash, set or sorted set. */
+enum { HASH_OR_INTSET_COUNT_MAX = 512, LISTPACK_COUNT_MAX = 128, ELEMENT_BYTES_MAX = 64 };
+
+static bool is_integer(struct view bytes) {
+    int64_t number;
+    return view_to_int64(bytes, &number);
+}
+
+uint32_t encoding_compact_count_max(enum value_type kind) {
+    return kind == VALUE_SCORE ? LISTPACK_COUNT_MAX : HASH_OR_INTSET_COUNT_MAX;
+}
+
+bool encoding_fits_compact(enum value_type kind, uint32_t count, struct view name, struct view bytes) {
+    if (kind == VALUE_MEMBER && count > LISTPACK_COUNT_MAX) {
+        return is_integer(name);
+    }
+    return name.size <= ELEMENT_BYTES_MAX && bytes.size <= ELEMENT_BYTES_MAX;
+}
+
 static bool is_compact(const struct collection *collection) {
-    enum { HASH_OR_SET_COUNT_MAX = 512, SORTED_SET_COUNT_MAX = 128, ELEMENT_BYTES_MAX = 64 };
-    if (collection->count > (collection->kind == VALUE_SCORE ? SORTED_SET_COUNT_MAX : HASH_OR_SET_COUNT_MAX)) {
+    if (collection->count > encoding_compact_count_max(collection->kind)) {
         return false;
     }
     struct collection_cursor cursor = collection_walk(collection);
     for (const struct item *item; (item = collection_next(&cursor)) != NULL;) {
-        int64_t number;
-        bool fits = collection->kind == VALUE_MEMBER
-                        ? view_to_int64(item->name, &number)
-                        : item->name.size <= ELEMENT_BYTES_MAX && item->bytes.size <= ELEMENT_BYTES_MAX;
-        if (!fits) {
+        if (!encoding_fits_compact(collection->kind, collection->count, item->name, item->bytes)) {
             return false;
         }
     }
     return true;
+}
+
+static bool is_set_of_integers(const struct collection *collection) {
+    struct collection_cursor cursor = collection_walk(collection);
+    for (const struct item *item; collection->kind == VALUE_MEMBER && (item = collection_next(&cursor)) != NULL;) {
+        if (!is_integer(item->name)) {
+            return false;
+        }
+    }
+    return collection->kind == VALUE_MEMBER;
+}
+
+/* The size is an estimate, because a listpack stores numbers in fewer bytes than their digits. */
+static bool is_compact_list(const struct collection *list) {
+    enum { LISTPACK_BYTES_MAX = 8192, ITEM_OVERHEAD_BYTES = 2 };
+    size_t bytes = (size_t)list->count * ITEM_OVERHEAD_BYTES;
+    struct collection_cursor cursor = collection_walk(list);
+    for (const struct item *item; bytes < LISTPACK_BYTES_MAX && (item = collection_next(&cursor)) != NULL;) {
+        bytes += item->bytes.size;
+    }
+    return bytes < LISTPACK_BYTES_MAX;
 }
 
 static bool has_field_ttls(const struct collection *collection) {
@@ -42,14 +77,17 @@ static bool has_field_ttls(const struct collection *collection) {
 }
 
 static struct view collection_encoding(const struct collection *collection) {
-    if (collection->kind == VALUE_ITEM || collection->kind == VALUE_ENTRY) {
-        return collection->kind == VALUE_ITEM ? VIEW("quicklist") : VIEW("stream");
+    if (collection->kind == VALUE_ENTRY) {
+        return VIEW("stream");
+    }
+    if (collection->kind == VALUE_ITEM) {
+        return is_compact_list(collection) ? VIEW("listpack") : VIEW("quicklist");
     }
     if (is_compact(collection)) {
         if (has_field_ttls(collection)) {
             return VIEW("listpackex");
         }
-        return collection->kind == VALUE_MEMBER ? VIEW("intset") : VIEW("listpack");
+        return is_set_of_integers(collection) ? VIEW("intset") : VIEW("listpack");
     }
     return collection->kind == VALUE_SCORE ? VIEW("skiplist") : VIEW("hashtable");
 }

@@ -251,7 +251,7 @@ static uint64_t wanted_of(int64_t count) {
 
 static void type_lrem(struct type_call *call) {
     int64_t count;
-    if (!type_integer(call, 2, &count)) {
+    if (!type_signed_count(call, 2, &count)) {
         return;
     }
     struct collection *list = open_list(call);
@@ -286,7 +286,7 @@ static bool read_search_number(struct type_call *call, size_t argument, struct v
 }
 
 static bool read_rank(struct type_call *call, size_t argument, int64_t *ret) {
-    if (!type_integer(call, argument, ret)) {
+    if (!type_signed_count(call, argument, ret)) {
         return false;
     }
     if (*ret == 0) {

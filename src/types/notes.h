@@ -23,9 +23,7 @@
     "you need one."
 #define NOTE_REMOVES_SEEN                                                                                              \
     "Removes only what the coordinator has read. An element that is written concurrently elsewhere survives."
-#define NOTE_SCAN                                                                                                      \
-    "A hash or set of up to 512 elements, or a sorted set of up to 128, is returned in one reply, regardless of "      \
-    "`COUNT`."
+#define NOTE_SCAN "As in Redis, `COUNT` is ignored if `OBJECT ENCODING` reports a listpack or an intset."
 #define NOTE_POPS                                                                                                      \
     "Each element goes to one client while all nodes agree on the key's coordinator. During a failure or a network "   \
     "partition, two clients can receive the same element. If the reply is lost or is `-INDOUBT`, the element can be "  \

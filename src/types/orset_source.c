@@ -5,9 +5,8 @@
 #include "orset/client_context.h"
 #include "orset/read.h"
 #include "orset/scores.h"
+#include "types/encoding.h"
 
-/* Redis returns a collection in its compact encoding in one batch, whatever COUNT says, and clients rely on that. */
-enum { SCANNED_WHOLE_MAX = 128, SCANNED_WHOLE_SET_MAX = 512, SCANNED_WHOLE_BYTES_MAX = 128 * 1024 };
 enum { SORTED_CHANGES_MIN = 256 };
 
 static struct item item_of(struct view name, const struct shown_element *shown) {
@@ -73,24 +72,25 @@ static uint32_t rank_of_hash(struct element_source *source, uint64_t hash) {
     return below < stored_count(source) ? (uint32_t)below : stored_count(source);
 }
 
-/* A few elements can still be too long for one reply. The reads double, so few of those are loaded to find out. */
+/* Clients rely on getting a compact collection in one batch. The reads double, so few long elements are loaded. */
 static bool is_scanned_whole(struct element_source *source) {
     struct orset *set = source->set;
-    if (source->count > (source->kind == VALUE_SCORE ? SCANNED_WHOLE_MAX : SCANNED_WHOLE_SET_MAX)) {
+    if (source->count > encoding_compact_count_max(source->kind)) {
         return false;
     }
     struct named_element *elements = ARENA_ARRAY(set->arena, struct named_element, source->count);
-    size_t bytes = 0;
-    for (uint32_t rank = 0; rank < source->count && bytes <= SCANNED_WHOLE_BYTES_MAX; rank = 2 * rank + 1) {
+    for (uint32_t rank = 0; rank < source->count; rank = 2 * rank + 1) {
         uint32_t wanted = rank + 1 < source->count - rank ? rank + 1 : source->count - rank;
         if (orset_read(set, source->kind, ORDER_OF_LIVE, rank, wanted, elements) < wanted) {
             return false;
         }
         for (uint32_t i = 0; i < wanted; i++) {
-            bytes += elements[i].name.size + elements[i].shown.bytes.size;
+            if (!encoding_fits_compact(source->kind, source->count, elements[i].name, elements[i].shown.bytes)) {
+                return false;
+            }
         }
     }
-    return bytes <= SCANNED_WHOLE_BYTES_MAX;
+    return true;
 }
 
 /* The cursor is the hash at which the batch starts. Names with the same hash are in the same batch. */

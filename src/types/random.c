@@ -67,12 +67,7 @@ static void write_repeating(struct type_call *call, const struct collection *col
 }
 
 static bool read_count(struct type_call *call, struct view with, int64_t *ret_count, bool *ret_with_value) {
-    if (!type_integer(call, 2, ret_count)) {
-        return false;
-    }
-    if (*ret_count == INT64_MIN) {
-        type_error(call, VIEW("ERR value is out of range, value must between -9223372036854775807 and "
-                              "9223372036854775807"));
+    if (!type_signed_count(call, 2, ret_count)) {
         return false;
     }
     *ret_with_value = call->count == 4 && type_is(call, 3, with);

@@ -119,7 +119,8 @@ static bool add_group(struct builder *builder, const struct rdb_group *from) {
         if (!reserve_records(builder, 1, group.name, from->consumers[i].name)) {
             return false;
         }
-        group_set_consumer(&group, (struct group_consumer){from->consumers[i].name, from->consumers[i].seen_at_ms});
+        group_set_consumer(&group, (struct group_consumer){from->consumers[i].name, from->consumers[i].seen_at_ms,
+                                                           from->consumers[i].active_at_ms});
     }
     for (size_t i = 0; i < from->pending_count; i++) {
         const struct rdb_pending *pending = &from->pending[i];

@@ -40,8 +40,15 @@ static bool read_options(struct type_call *call, struct scan_options *options) {
     return true;
 }
 
-/* Redis uses strtoul(), which accepts a sign and reads an empty string as 0. */
+/* Redis refuses a plain negative number. It gives other text to strtoull(), which accepts spaces and a sign. */
 bool scan_read_cursor(struct view text, uint64_t *ret) {
+    int64_t number;
+    if (view_to_int64(text, &number) && number < 0) {
+        return false;
+    }
+    while (text.size > 0 && (text.data[0] == ' ' || (text.data[0] >= '\t' && text.data[0] <= '\r'))) {
+        text = view_slice(text, 1, text.size - 1);
+    }
     bool is_negative = text.size > 1 && text.data[0] == '-';
     if (is_negative || (text.size > 1 && text.data[0] == '+')) {
         text = view_slice(text, 1, text.size - 1);
@@ -49,8 +56,7 @@ bool scan_read_cursor(struct view text, uint64_t *ret) {
     while (text.size > 1 && text.data[0] == '0') {
         text = view_slice(text, 1, text.size - 1);
     }
-    *ret = 0;
-    if (text.size > 0 && !view_to_uint64(text, ret)) {
+    if (!view_to_uint64(text, ret)) {
         return false;
     }
     *ret = is_negative ? 0 - *ret : *ret;

@@ -335,12 +335,14 @@ static void type_xsetid(struct type_call *call) {
     if (!read_new_last(call, &last) || !stream_open_existing(call, VIEW("ERR no such key"), &stream)) {
         return;
     }
-    if (stream_id_compare(last.id, stream.newest) < 0) {
+    struct stream_statistics statistics = stream_statistics_of(stream.elements);
+    if (stream_id_compare(last.id, statistics.max_deleted) < 0) {
+        type_error(call, VIEW("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id"));
+    } else if (stream_id_compare(last.id, stream.newest) < 0) {
         type_error(call, VIEW("ERR The ID specified in XSETID is smaller than the target stream top item"));
     } else if (last.added >= 0 && last.added < span_count(stream.entries)) {
         type_error(call, VIEW("ERR The entries_added specified in XSETID is smaller than the target stream length"));
     } else if (stream_require_records(call)) {
-        struct stream_statistics statistics = stream_statistics_of(stream.elements);
         if (last.added >= 0) {
             statistics.removed = (uint64_t)last.added - span_count(stream.entries);
         }

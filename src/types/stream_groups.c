@@ -3,7 +3,7 @@
 #include "types/orset_source.h"
 
 /* The values are stored. */
-enum section { SECTION_CONSUMERS = 'c', SECTION_INDEX = 'i', SECTION_PENDING = 'p' };
+enum section { SECTION_ACTIVITY = 'a', SECTION_CONSUMERS = 'c', SECTION_INDEX = 'i', SECTION_PENDING = 'p' };
 
 /* ---- names ---- */
 
@@ -20,9 +20,9 @@ static struct buffer group_prefix(const struct stream_group *group, size_t more_
     return name;
 }
 
-static struct view consumer_name(const struct stream_group *group, struct view consumer) {
+static struct view consumer_name(const struct stream_group *group, enum section section, struct view consumer) {
     struct buffer name = group_prefix(group, 1 + consumer.size);
-    write_u8(&name, SECTION_CONSUMERS);
+    write_u8(&name, (uint8_t)section);
     write_bytes(&name, consumer);
     return buffer_view(&name);
 }
@@ -106,30 +106,30 @@ void group_restore(const struct stream_group *group, struct stream_id last_deliv
 
 /* ---- entries-read and lag ---- */
 
-/* Clients expect Redis' figures, which are unknown while XDEL has left a hole ahead of the group. */
+/* Clients expect the figures of Redis 7.4, which are unknown while XDEL has left a hole ahead of the group. */
 struct counting {
     const struct stream *stream;
     uint64_t added;
+    uint32_t length;
     struct stream_id first;
-    struct stream_id last_hole; /* the greatest deleted id, if it is after the first entry */
-    bool has_holes;
+    struct stream_id max_deleted; /* or 0-0 */
 };
 
 static struct counting counting_of(const struct stream *stream) {
     const struct stream_statistics statistics = stream_statistics_of(stream->elements);
-    const struct stream_id first = stream_first_id(stream);
-    return (struct counting){
-        .stream = stream,
-        .added = statistics.removed + span_count(stream->entries),
-        .first = first,
-        .last_hole = statistics.max_deleted,
-        .has_holes = span_count(stream->entries) > 0 && stream_id_compare(statistics.max_deleted, first) >= 0,
-    };
+    const uint32_t length = span_count(stream->entries);
+    return (struct counting){stream, statistics.removed + length, length, stream_first_id(stream),
+                             statistics.max_deleted};
 }
 
-static bool is_count_exact(const struct counting *counting, int64_t entries_read, struct stream_id id) {
-    return entries_read != ENTRIES_READ_UNKNOWN &&
-           !(counting->has_holes && stream_id_compare(id, counting->last_hole) <= 0);
+static bool has_holes(const struct counting *counting) {
+    return counting->length > 0 && stream_id_compare(counting->max_deleted, counting->first) >= 0;
+}
+
+/* A running count holds only if no entry from the group's position on has been trimmed or deleted. */
+static bool is_count_exact(const struct counting *counting, int64_t entries_read, struct stream_id position) {
+    return entries_read != ENTRIES_READ_UNKNOWN && counting->length > 0 &&
+           stream_id_compare(position, counting->first) >= 0 && stream_id_compare(position, counting->max_deleted) > 0;
 }
 
 static int64_t count_up_to(const struct counting *counting, struct stream_id id) {
@@ -139,10 +139,8 @@ static int64_t count_up_to(const struct counting *counting, struct stream_id id)
 
 /* Redis can work out how many entries were ever added up to an id only at the two ends of a stream. */
 static int64_t count_at_ends(const struct counting *counting, struct stream_id id) {
-    int against_last = stream_id_compare(id, counting->stream->last);
-    bool is_at_start = span_count(counting->stream->entries) == 0 ||
-                       (!counting->has_holes && stream_id_compare(id, counting->first) <= 0);
-    bool is_known = counting->added == 0 || against_last == 0 || (against_last < 0 && is_at_start);
+    const bool is_at_start = !has_holes(counting) && stream_id_compare(id, counting->first) <= 0;
+    const bool is_known = counting->length == 0 || is_at_start || stream_id_compare(id, counting->stream->last) == 0;
     return is_known ? count_up_to(counting, id) : ENTRIES_READ_UNKNOWN;
 }
 
@@ -154,9 +152,11 @@ int64_t group_count_delivery(const struct stream_cursor *cursor, const struct st
     if (count != ENTRIES_READ_UNKNOWN && (cursor->is_outdated || delivered->has_late)) {
         return count_up_to(&counting, delivered->reached);
     }
+    struct stream_id position = stream_cursor_top(cursor);
     for (uint32_t i = 0; i < delivered->count; i++) {
-        struct stream_id id = stream_id_of_name(delivered->entries[i].name);
-        count = is_count_exact(&counting, count, id) ? (int64_t)((uint64_t)count + 1) : count_at_ends(&counting, id);
+        const bool is_exact = is_count_exact(&counting, count, position);
+        position = stream_id_of_name(delivered->entries[i].name);
+        count = is_exact ? (int64_t)((uint64_t)count + 1) : count_at_ends(&counting, position);
     }
     return count;
 }
@@ -168,8 +168,7 @@ struct group_progress group_progress(const struct stream_group *group, const str
     const struct undelivered none = {.reached = position,
                                      .has_late = stream_id_compare(position, stream_cursor_top(&cursor)) < 0};
     const int64_t count = group_count_delivery(&cursor, stream, &none);
-    const int64_t passed =
-        counting.added > 0 && is_count_exact(&counting, count, position) ? count : count_at_ends(&counting, position);
+    const int64_t passed = is_count_exact(&counting, count, position) ? count : count_at_ends(&counting, position);
     return (struct group_progress){position, count, (int64_t)(counting.added - (uint64_t)passed),
                                    passed != ENTRIES_READ_UNKNOWN};
 }
@@ -177,30 +176,62 @@ struct group_progress group_progress(const struct stream_group *group, const str
 /* ---- consumers ---- */
 
 struct span group_consumers(const struct stream_group *group) {
-    return stream_records(group->elements, consumer_name(group, VIEW("")));
+    return stream_records(group->elements, consumer_name(group, SECTION_CONSUMERS, VIEW("")));
+}
+
+static uint64_t time_in(const struct item *record) {
+    struct reader bytes = reader_of(record->bytes);
+    return read_varint(&bytes);
+}
+
+static struct group_consumer read_consumer(const struct stream_group *group, const struct item *record) {
+    struct reader reader = skip_group_prefix(record->name);
+    (void)read_u8(&reader);
+    const struct view name = read_rest(&reader);
+    const uint64_t seen_ms = time_in(record);
+    const struct item *activity = collection_find(group->elements, consumer_name(group, SECTION_ACTIVITY, name));
+    return (struct group_consumer){name, seen_ms, activity != NULL ? time_in(activity) : seen_ms};
 }
 
 struct group_consumer group_consumer_at(const struct stream_group *group, uint32_t rank) {
     const struct item record = collection_at(group->elements, ORDER_BY_NAME, rank);
-    struct reader name = skip_group_prefix(record.name);
-    struct reader bytes = reader_of(record.bytes);
-    (void)read_u8(&name);
-    return (struct group_consumer){read_rest(&name), read_varint(&bytes)};
+    return read_consumer(group, &record);
 }
 
 bool group_has_consumer(const struct stream_group *group, struct view name) {
-    return collection_contains(group->elements, consumer_name(group, name));
+    return collection_contains(group->elements, consumer_name(group, SECTION_CONSUMERS, name));
 }
 
-bool group_set_consumer(const struct stream_group *group, struct group_consumer consumer) {
+static void set_time(const struct stream_group *group, struct view name, uint64_t ms) {
     uint8_t *bytes = arena_take(group->elements->arena, VARINT_BYTES_MOST);
-    size_t size = (size_t)(varint_store(bytes, consumer.seen_ms) - bytes);
-    return collection_set(group->elements, consumer_name(group, consumer.name), view_of(bytes, size));
+    (void)collection_set(group->elements, name, view_of(bytes, (size_t)(varint_store(bytes, ms) - bytes)));
+}
+
+void group_set_consumer(const struct stream_group *group, struct group_consumer consumer) {
+    const struct view activity = consumer_name(group, SECTION_ACTIVITY, consumer.name);
+    if (consumer.active_ms == consumer.seen_ms) {
+        (void)collection_remove_names(group->elements, &activity, 1);
+    } else {
+        set_time(group, activity, consumer.active_ms);
+    }
+    set_time(group, consumer_name(group, SECTION_CONSUMERS, consumer.name), consumer.seen_ms);
+}
+
+bool group_see_consumer(const struct stream_group *group, struct view name, struct wall_time now, bool is_active) {
+    enum { SEEN_INTERVAL_MS = 1000 };
+    const struct item *record = collection_find(group->elements, consumer_name(group, SECTION_CONSUMERS, name));
+    if (is_active || record == NULL) {
+        group_set_consumer(group, (struct group_consumer){name, now.ms, is_active ? now.ms : 0});
+    } else if (idle_since(time_in(record), now) >= SEEN_INTERVAL_MS) {
+        group_set_consumer(group, (struct group_consumer){name, now.ms, read_consumer(group, record).active_ms});
+    }
+    return record == NULL;
 }
 
 uint32_t group_remove_consumer(const struct stream_group *group, struct view name) {
     const struct span index = group_pending(group, &name, ALL_STREAM_IDS);
-    const struct view own_record = consumer_name(group, name);
+    const struct view own_records[] = {consumer_name(group, SECTION_ACTIVITY, name),
+                                       consumer_name(group, SECTION_CONSUMERS, name)};
     struct collection_cursor walk = collection_cursor(group->elements, ORDER_BY_NAME, index, FORWARDS);
     struct pending_entry entry;
     uint32_t removed = 0;
@@ -208,7 +239,7 @@ uint32_t group_remove_consumer(const struct stream_group *group, struct view nam
     for (const struct item *record; (record = collection_next(&walk)) != NULL;) {
         removed += group_read_pending(group, record, &entry) && group_remove_pending(group, entry.id) ? 1 : 0;
     }
-    (void)collection_remove_names(group->elements, &own_record, 1);
+    (void)collection_remove_names(group->elements, own_records, 2);
     return removed;
 }
 

@@ -2,10 +2,13 @@
  *
  *      name                                        bytes
  *      'c', group                                  the cursor (stream_cursor.h)
+ *      'g', sized group, 'a', consumer             varint ms when the consumer last got a pending entry, or 0
  *      'g', sized group, 'c', consumer             varint ms when the consumer was last seen
  *      'g', sized group, 'i', sized consumer, id   nothing; an index of the consumer's pending entries
  *      'g', sized group, 'p', id                   a pending entry: varint delivered ms, varint deliveries,
  *                                                  u64 actor and varint n of the entry's dot, consumer
+ *
+ * A consumer without an 'a' record got a pending entry when it was last seen. Release 0.3.0 ignores those records.
  *
  * A write of a pending entry always writes its index record too, so both win against the same concurrent removals.
  *
@@ -59,14 +62,17 @@ int64_t group_count_delivery(const struct stream_cursor *cursor, const struct st
 
 struct group_consumer {
     struct view name;
-    uint64_t seen_ms;
+    uint64_t seen_ms;   /* when it last tried to read or claim */
+    uint64_t active_ms; /* when it last got a pending entry; 0: never */
 };
 
 struct span group_consumers(const struct stream_group *group);
 struct group_consumer group_consumer_at(const struct stream_group *group, uint32_t rank);
 bool group_has_consumer(const struct stream_group *group, struct view name);
-/* Returns true if the consumer is new. */
-bool group_set_consumer(const struct stream_group *group, struct group_consumer consumer);
+void group_set_consumer(const struct stream_group *group, struct group_consumer consumer);
+/* Records a read or a claim, and returns true if the consumer is new. Unless the consumer got a pending entry, its time
+ * is stored at most once a second, so that polling a quiet stream seldom costs a write. */
+bool group_see_consumer(const struct stream_group *group, struct view name, struct wall_time now, bool is_active);
 /* Also removes the consumer's pending entries, and returns how many. This must be the command's first change. */
 uint32_t group_remove_consumer(const struct stream_group *group, struct view name);
 

@@ -151,11 +151,9 @@ static void claim_entry(struct type_call *call, struct claim *claim, struct stre
 }
 
 static void finish_claim(struct type_call *call, const struct claim *claim) {
-    if (claim->claimed_count > 0) {
-        bool is_new =
-            group_set_consumer(&claim->group, (struct group_consumer){call->arguments[CLAIM_CONSUMER], call->now.ms});
-        type_notify_if(call, is_new, KEY_EVENT_XGROUP_CREATECONSUMER);
-    }
+    bool is_new =
+        group_see_consumer(&claim->group, call->arguments[CLAIM_CONSUMER], call->now, claim->claimed_count > 0);
+    type_notify_if(call, is_new, KEY_EVENT_XGROUP_CREATECONSUMER);
     resp_write_array(call->reply, claim->claimed_count);
     for (uint32_t i = 0; i < claim->claimed_count; i++) {
         if (claim->wants_ids) {

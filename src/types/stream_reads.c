@@ -63,8 +63,10 @@ bool stream_read_parse(struct type_call *call, bool is_in_script, struct stream_
     ret->first_key = place + 1;
     ret->key_count = (call->count - ret->first_key) / 2;
     if ((call->count - ret->first_key) % 2 == 1) {
-        type_error(call, VIEW("ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be "
-                              "specified."));
+        const bool is_of_group = type_is(call, 0, VIEW("xreadgroup"));
+        TYPE_ERROR_OF(call, VIEW("ERR Unbalanced '"), is_of_group ? VIEW("xreadgroup") : VIEW("xread"),
+                      VIEW("' list of streams: for each stream key an ID or '"), is_of_group ? VIEW(">") : VIEW("$"),
+                      VIEW("' must be specified."));
     } else if (ret->group == 0 && type_is(call, 0, VIEW("xreadgroup"))) {
         type_error(call, VIEW("ERR Missing GROUP option for XREADGROUP"));
     }
@@ -133,10 +135,11 @@ static bool open_group_read(struct type_call *call, struct group_read *ret) {
         return false;
     }
     ret->first = STREAM_ID_MAX;
-    if (type_is(call, READ_AFTER, VIEW("$"))) {
-        type_error(call, VIEW("ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history "
-                              "of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ "
-                              "ID would just return an empty result set."));
+    if (type_is(call, READ_AFTER, VIEW("$")) || type_is(call, READ_AFTER, VIEW("+"))) {
+        TYPE_ERROR_OF(call, VIEW("ERR The "), call->arguments[READ_AFTER],
+                      VIEW(" ID is meaningless in the context of XREADGROUP: you want to read the history of this "
+                           "consumer by specifying a proper ID, or use the > ID to get new messages. The "),
+                      call->arguments[READ_AFTER], VIEW(" ID would just return an empty result set."));
     } else if (!type_is(call, READ_AFTER, VIEW(">"))) {
         (void)stream_read_id(call, READ_AFTER, &ret->first);
     }
@@ -144,19 +147,27 @@ static bool open_group_read(struct type_call *call, struct group_read *ret) {
     return !call->has_failed;
 }
 
+/* A command's first round must reach every key, because gramme.deliver also records that the consumer is alive. */
 static void type_undelivered(struct type_call *call) {
     struct group_read read;
-    if (open_group_read(call, &read)) {
+    if (!open_group_read(call, &read)) {
+        return;
+    }
+    bool has_work = !read.wants_new || !type_is(call, READ_WAS_BLOCKED, VIEW("1"));
+    if (!has_work) {
         const struct stream_cursor cursor = group_cursor(&read.group);
         const struct undelivered next = stream_cursor_next(&cursor, &read.stream, 1);
-        resp_write_integer(call->reply,
-                           !read.wants_new || next.count > 0 || next.is_paused || cursor.is_outdated ? 1 : 0);
+        has_work = next.count > 0 || next.is_paused || cursor.is_outdated;
     }
+    resp_write_integer(call->reply, has_work ? 1 : 0);
 }
 
-static void begin_delivery(struct type_call *call, const struct stream_group *group, uint32_t count) {
-    bool is_new = group_set_consumer(group, (struct group_consumer){call->arguments[READ_CONSUMER], call->now.ms});
+static void see_consumer(struct type_call *call, const struct stream_group *group, bool is_active) {
+    bool is_new = group_see_consumer(group, call->arguments[READ_CONSUMER], call->now, is_active);
     type_notify_if(call, is_new, KEY_EVENT_XGROUP_CREATECONSUMER);
+}
+
+static void begin_delivery(struct type_call *call, uint32_t count) {
     write_key(call, database_strip(call->arguments[1]));
     resp_write_array(call->reply, count);
 }
@@ -175,11 +186,12 @@ static void deliver_new(struct type_call *call, const struct group_read *read, i
         cursor.entries_read = group_count_delivery(&cursor, &read->stream, &next);
         group_set_cursor(&read->group, &cursor, &move);
     }
+    see_consumer(call, &read->group, next.count > 0 && is_pending);
     if (next.count == 0) {
         resp_write_integer(call->reply, next.is_paused ? 1 : 0);
         return;
     }
-    begin_delivery(call, &read->group, next.count);
+    begin_delivery(call, next.count);
     for (uint32_t i = 0; i < next.count; i++) {
         stream_write_entry(call, &next.entries[i]);
         if (is_pending && !MUTANT(GROUP_FORGETS_PENDING)) {
@@ -217,7 +229,8 @@ static void deliver_again(struct type_call *call, const struct group_read *read,
             group_set_pending(group, &pending);
         }
     }
-    begin_delivery(call, group, count);
+    see_consumer(call, group, false);
+    begin_delivery(call, count);
     for (uint32_t i = 0; i < count; i++) {
         stream_write_entry(call, &entries[i]);
     }

@@ -1,7 +1,7 @@
 /* XREAD and XREADGROUP. The client's node parses the options, and then sends each key an internal command:
  *
  *      gramme.news key shown after count                           XREAD
- *      gramme.undelivered key group after was_blocked              1 if gramme.deliver has anything to do
+ *      gramme.undelivered key group after was_blocked              0 if gramme.deliver has nothing to do
  *      gramme.deliver key group after was_blocked consumer count noack
  *
  * gramme.news and gramme.deliver reply with the key's part of the client's reply, or with 0 if there is nothing new.

@@ -114,7 +114,7 @@ static void type_createconsumer(struct type_call *call) {
     }
     bool is_new = !group_has_consumer(&xgroup.group, call->arguments[XGROUP_CONSUMER]);
     if (is_new) {
-        group_set_consumer(&xgroup.group, (struct group_consumer){call->arguments[XGROUP_CONSUMER], call->now.ms});
+        group_set_consumer(&xgroup.group, (struct group_consumer){call->arguments[XGROUP_CONSUMER], call->now.ms, 0});
     }
     type_notify_if(call, is_new, KEY_EVENT_XGROUP_CREATECONSUMER);
     resp_write_integer(call->reply, is_new ? 1 : 0);

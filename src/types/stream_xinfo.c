@@ -72,7 +72,7 @@ static void type_consumers(struct type_call *call) {
         begin_named_map(call, consumer.name, 3);
         write_number(call, "pending", span_count(group_pending(&group, &consumer.name, ALL_STREAM_IDS)));
         write_number(call, "idle", idle_since(consumer.seen_ms, call->now));
-        write_number(call, "inactive", idle_since(consumer.seen_ms, call->now));
+        write_number(call, "inactive", consumer.active_ms != 0 ? idle_since(consumer.active_ms, call->now) : -1);
     }
 }
 
@@ -109,7 +109,7 @@ static void write_full_group(struct type_call *call, const struct stream *stream
         const struct group_consumer consumer = group_consumer_at(group, rank);
         begin_named_map(call, consumer.name, 4);
         write_number(call, "seen-time", (int64_t)consumer.seen_ms);
-        write_number(call, "active-time", (int64_t)consumer.seen_ms);
+        write_number(call, "active-time", consumer.active_ms != 0 ? (int64_t)consumer.active_ms : -1);
         write_pending(call, group, &consumer.name, limit);
     }
 }

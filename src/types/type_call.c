@@ -142,6 +142,17 @@ void type_remove_named(struct type_call *call, enum value_type kind, enum key_ev
     }
 }
 
+bool type_signed_count(struct type_call *call, size_t argument, int64_t *ret) {
+    if (!type_integer(call, argument, ret)) {
+        return false;
+    }
+    if (*ret == INT64_MIN) {
+        type_error(call, VIEW("ERR value is out of range, value must between -9223372036854775807 and "
+                              "9223372036854775807"));
+    }
+    return *ret != INT64_MIN;
+}
+
 bool type_pop_count(struct type_call *call, uint64_t *ret) {
     int64_t count;
     if (!view_to_int64(call->arguments[2], &count) || count < 0) {

@@ -14,7 +14,7 @@ Usage: differential.py [--commands N] [--seed S] [--nodes N] [--scripts] [--tiny
 
 Each batch is one connection's, begins with no keys, and is sent in one go, in RESP2 or RESP3. It ends with a look
 at everything there is. Commands on collections are made in generated_collections.py; what may differ, and why, stands
-in same_replies.py.
+in same_replies.py. servers.py chooses the redis-server, and redis_versions.py adapts the test if that is not 7.4.
 """
 
 import argparse
@@ -22,11 +22,11 @@ import random
 import sys
 import time
 
-import later_redis
+import redis_versions
 from generated_collections import PAYLOADS as COLLECTIONS, FORMS, SCORES, WAITING, cleared_away, look_at
 from generated_recent import RECENT, sort_patterns
 from same_replies import differences, harness, read_reply
-from servers import MOVED_OFFSET, RedisCluster, Reference
+from servers import MOVED_OFFSET, REDIS, RedisCluster, Reference
 
 BATCH = 400
 PATIENCE_S = 60
@@ -299,7 +299,7 @@ class Generator:
                 commands += [["MULTI"], *inner, [self.any(["EXEC", "EXEC", "EXEC", "DISCARD"])]]
             else:
                 commands += self.command()
-        commands = later_redis.comparable(commands)
+        commands = redis_versions.comparable(commands)
         for key in KEYS:
             commands += [["TYPE", key], ["PTTL", key], ["GET", key], *self.look_at(key)]
         return commands + [["KEYS", "*"], ["DBSIZE"]]
@@ -362,7 +362,7 @@ def in_scripts(port, commands):
     """The commands in the order in which they are sent, and what is sent. Of twenty each, those of one key alone are one
     script's, and so are the others in their order: these name none of their keys, or some, or all."""
     commands = [command for command in commands if command[0] not in ("MULTI", "EXEC", "DISCARD")
-                and not later_redis.differs_in_scripts(command[0])]
+                and not redis_versions.differs_in_scripts(command[0])]
     keys = keys_of(port, commands)
     ordered, sent = [], []
     for first in range(0, len(commands), 20):
@@ -422,7 +422,7 @@ def run(count, seed, nodes, by_scripts=False, is_tiny=False, most_told=20, polic
         gramme.wait_in_sync()
         if policy:
             become_cache(gramme, policy)
-        redis = RedisCluster(1, program or "redis-server")
+        redis = RedisCluster(1, program or REDIS)
         try:
             while sent < count and len(told) < most_told:
                 port = gramme.nodes[seed % nodes].port
@@ -449,6 +449,7 @@ def main():
                      program=arguments.reference)
     for line in told:
         print(line)
+    print(redis_versions.report())
     print(f"{sent} commands in {time.monotonic() - began:.1f} s, {len(told)} replies that differ and are not documented")
     return 1 if told else 0
 

@@ -3,7 +3,7 @@
 import functools
 import itertools
 
-import later_redis
+import redis_versions
 from differential import Generator, ask
 from generated_collections import SCORES
 from same_replies import differences, harness, read_reply
@@ -178,7 +178,7 @@ class LargeGenerator(Generator):
 
 def compare(pair, seed, count):
     """What differs in a batch of about so many commands, as lines."""
-    commands = later_redis.comparable(LargeGenerator(seed).batch(count))
+    commands = redis_versions.comparable(LargeGenerator(seed).batch(count))
     sent = [["HELLO", str(2 + seed % 2)], *commands]
     ours = ask(pair.gramme.nodes[seed % 3].port, sent)[1:]
     theirs = ask(pair.redis.nodes[0].port, sent)[1:]

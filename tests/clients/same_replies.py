@@ -5,8 +5,8 @@ import os
 import re
 import sys
 
-import later_redis
 from dump_payload import value_of_dump
+from redis_versions import IS_NEWER, IS_OLDER, leave_out
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "cluster"))
 # pylint: disable=wrong-import-position
@@ -14,6 +14,7 @@ import harness
 
 CLOSE_MS = 30_000
 SCORE = re.compile(rb"-?0|-?\d{17,}|-?\d(\.\d+)?e[-+]\d+|-?(0|[1-9]\d*)\.\d*[1-9]")
+TIME_LABELS = (b"idle", b"inactive", b"seen-time", b"active-time")
 NULL_ARRAY = ("null array",)  # of RESP2, where a null is None
 
 
@@ -74,7 +75,7 @@ def with_coordinates_read(reply):
 
 
 def same_coordinates(_, ours, theirs):
-    return with_coordinates_read(ours) == with_coordinates_read(theirs)
+    return with_coordinates_read(ours) == with_coordinates_read(theirs) and leave_out("digits of coordinates")
 
 
 def shape(reply):
@@ -143,12 +144,12 @@ def same_dump(_, ours, theirs):
 def about_object(_, ours, theirs):
     if isinstance(ours, int):
         return isinstance(theirs, int)
-    if later_redis.IS_INSTALLED and theirs == b"listpack" and ours in (b"quicklist", b"intset", b"hashtable"):
-        return True  # Redis 7.2 keeps small lists and sets in a listpack
+    if IS_OLDER and (ours, theirs) == (b"listpack", b"quicklist"):
+        return leave_out("encodings of lists")
     texts = (b"int", b"embstr", b"raw")
     return (ours in texts and theirs in texts) or (ours, theirs) in (
         (b"listpack", b"listpackex"), (b"listpackex", b"hashtable"),
-        (b"listpack", b"hashtable"), (b"listpack", b"skiplist"), (b"intset", b"hashtable"))
+        (b"listpack", b"hashtable"), (b"listpack", b"skiplist"), (b"intset", b"hashtable"), (b"intset", b"listpack"))
 
 
 def nearly_equal(_, ours, theirs):
@@ -165,8 +166,12 @@ def put_in_order(_, ours, theirs):
     return seen(ours) == seen(theirs)
 
 
-def same_scores(_, ours, theirs):
-    return with_scores_read(ours) == with_scores_read(theirs)
+def same_scores(command, ours, theirs):
+    if isinstance(ours, (list, tuple)) and type(ours) is type(theirs) and len(ours) == len(theirs):
+        return all(our == their or same_scores(command, our, their) for our, their in zip(ours, theirs))
+    if with_scores_read(ours) != with_scores_read(theirs):
+        return False
+    return ours == b"-0" or (leave_out("digits of scores") if IS_OLDER else len(ours) <= len(theirs))
 
 
 def same_but_for_times(command, ours, theirs):
@@ -177,10 +182,10 @@ def same_but_for_times(command, ours, theirs):
 
     def is_same_at(place):
         label = ours[place - 1] if place % 2 == 1 else None
-        if label in (b"idle", b"seen-time") or (is_pending_entry and place == len(ours) - 2):
-            return abs(ours[place] - theirs[place]) <= CLOSE_MS
-        if label == b"lag" and later_redis.IS_INSTALLED and theirs[place] == 0 and (ours[place] or 0) < 0:
-            return True  # in Redis 7.0, an ENTRIESREAD that is too large makes the lag of an empty stream negative
+        if label in TIME_LABELS or (is_pending_entry and place == len(ours) - 2):
+            return (ours[place] < 0) == (theirs[place] < 0) and abs(ours[place] - theirs[place]) <= CLOSE_MS
+        if IS_OLDER and label in (b"lag", b"entries-read") and ours[place] != theirs[place]:
+            return leave_out("counts of consumer groups")
         is_estimate = label in (b"radix-tree-keys", b"radix-tree-nodes")
         return is_estimate or same_but_for_times(command, ours[place], theirs[place])
 
@@ -200,7 +205,10 @@ def without_activity(reply):
 
 
 def same_stream_info(command, ours, theirs):
-    return same_but_for_times(command, without_activity(ours), without_activity(theirs))
+    if IS_OLDER and without_activity(ours) != ours:
+        leave_out("activity of consumers")
+        ours = without_activity(ours)
+    return same_but_for_times(command, ours, theirs)
 
 
 NO_ORDER = (in_any_order, "sets and hashes have no order")
@@ -218,7 +226,7 @@ def found_places(command, ours, theirs):
 
 
 PLACES = (found_places, "places have no order unless one is asked for")
-SCORES = (same_scores, "Redis 7.0 writes 17 digits, and a small sorted set in Redis has no minus zero")
+SCORES = (same_scores, "Redis can write more digits than it needs, and a small sorted set there has no minus zero")
 
 ALLOWANCES = {
     **dict.fromkeys(("SORT", "SORT_RO"), (put_in_order, "Redis compares texts up to their first zero byte")),
@@ -243,17 +251,17 @@ ALLOWANCES = {
     "OBJECT": (about_object, "Redis keeps what APPEND and SETRANGE made as `raw`, and a collection in its long form "
                              "when what was long is gone; it shares small numbers, and remembers reads"),
 }
-if later_redis.IS_INSTALLED:
+if IS_NEWER:
     ALLOWANCES["GEOPOS"] = (same_coordinates, "Redis 8 writes coordinates with the fewest digits")
 
-# Gramme keeps the errors of Redis 7.0. Each of these maps to a pattern for the wording of later servers.
+# The start of one of Gramme's errors, and a pattern for its wording in other versions of Redis.
 REWORDED = {
-    "ERR Unbalanced XREAD": "ERR Unbalanced 'xread(group)?'",
+    "ERR Unbalanced 'xread": "ERR Unbalanced ('xread|XREAD)",
     "ERR could not decode requested zset member": "ERR member .* does not exist",
-    # The exception is HEXPIRE, whose errors are those of Redis 8.8. These map to the wording of 7.4.
-    **dict.fromkeys(("ERR unknown argument: ", "ERR wrong number of arguments", "ERR FIELDS requires"),
-                    "ERR The `numfields` parameter"),
-}
+} if IS_OLDER or IS_NEWER else {}
+# HEXPIRE has the errors of Redis 8.8. These map to the wording of 7.4.
+REWORDED.update(dict.fromkeys(("ERR unknown argument: ", "ERR wrong number of arguments", "ERR FIELDS requires"),
+                              "ERR The `numfields` parameter"))
 
 
 def is_same(command, ours, theirs):
@@ -261,9 +269,9 @@ def is_same(command, ours, theirs):
     if name in ("SORT", "SORT_RO") and isinstance(ours, list) and "into double" in str(theirs):
         # Redis takes a range error that an earlier command left behind (errno) for one of this number.
         return all(re.fullmatch(rb"[-+\d.]*", text.split(b"\0")[0]) for text in ours if text)
-    if isinstance(theirs, harness.ReplyError) and any(
-            re.match(later, str(theirs)) and str(ours).startswith(older) for older, later in REWORDED.items()):
-        return True
+    if isinstance(theirs, harness.ReplyError) and str(ours) != str(theirs) and any(
+            re.match(other, str(theirs)) and str(ours).startswith(own) for own, other in REWORDED.items()):
+        return leave_out("wordings of errors")
     if isinstance(theirs, harness.ReplyError) or isinstance(ours, harness.ReplyError):
         # Redis cuts an argument that it quotes at its first zero byte.
         return isinstance(ours, type(theirs)) and str(ours).split("\0")[0] == str(theirs).split("\0")[0]

@@ -2,11 +2,13 @@
 gives."""
 
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "cluster"))
+TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+sys.path.insert(0, os.path.join(TESTS, "cluster"))
 # pylint: disable=wrong-import-position
 import certificates
 import harness
@@ -14,6 +16,10 @@ import harness
 
 USER, PASSWORD = "matrix", "of-the-clients"
 MOVED_OFFSET = 8  # within the ports that the harness keeps for one cluster
+
+# The server that Gramme is compared with: the named one, Redis 7.4 from scripts/install-redis, or the system's.
+REDIS = (os.environ.get("GRAMME_TEST_REDIS") or shutil.which(os.path.join(TESTS, "../build/redis/bin/redis-server"))
+         or "redis-server")
 
 
 class RedisNode(harness.Node):
@@ -49,7 +55,7 @@ class RedisNode(harness.Node):
 
 
 class RedisCluster(harness.Cluster):
-    def __init__(self, nodes=3, program="redis-server"):
+    def __init__(self, nodes=3, program=REDIS):
         super().__init__(nodes=0, start=False)
         self.program = program
         self.base_port = harness.free_ports(nodes)

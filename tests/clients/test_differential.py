@@ -12,7 +12,7 @@ def agree(count, nodes, by_scripts=False):
     for seed, is_tiny in ((1, False), (1001, True)):
         sent, told = differential.run(count // 2, seed, nodes, by_scripts, is_tiny)
         print(f"     {sent} commands, {nodes} nodes, {'tiny' if is_tiny else 'normal'} tree nodes, "
-              f"{len(told)} replies that differ")
+              f"{len(told)} replies that differ; {differential.redis_versions.report()}")
         assert sent >= count // 2 and not told, "\n".join(told)
 
 
@@ -36,7 +36,7 @@ def test_a_cache_says_what_redis_says():
 
 
 def test_recent_commands_that_the_installed_server_has():
-    sent, told = differential.run(3000, 1, 1, program="redis-server")
+    sent, told = differential.run(3000, 1, 1, program=differential.REDIS)
     assert sent >= 3000 and not told, "\n".join(told)
 
 
@@ -66,6 +66,7 @@ def test_what_is_free_and_what_is_not():
             (["ZRANGE", "z", "0", "-1"], [b"a", b"b"], [b"b", b"a"], False),
             (["ZSCORE", "z", "a"], b"0.1", b"0.2", False),
             (["ZSCORE", "z", "a"], b"0.1", b"0.10000000000000001", True),
+            (["ZSCORE", "z", "a"], b"0.10000000000000001", b"0.1", differential.redis_versions.IS_OLDER),
             (["ZSCORE", "z", "a"], b"0.3", b"0.30000000000000004", False),
             (["SRANDMEMBER", "s", "2"], [b"a", b"b"], [b"c", b"b"], True),
             (["SRANDMEMBER", "s", "2"], [b"a", b"b"], [b"c"], False),
@@ -73,7 +74,7 @@ def test_what_is_free_and_what_is_not():
             (["XADD", "x", "5-1", "f", "v"], b"5-1", b"6-0", False),
             (["OBJECT", "ENCODING", "s"], b"listpack", b"hashtable", True),
             (["OBJECT", "ENCODING", "s"], b"skiplist", b"listpack", False),
-            (["OBJECT", "ENCODING", "s"], b"hashtable", b"listpack", differential.later_redis.IS_INSTALLED)):
+            (["OBJECT", "ENCODING", "s"], b"hashtable", b"listpack", False)):
         assert bool(list(differential.differences([command], [one], [another]))) != is_same, (command, one, another)
 
 

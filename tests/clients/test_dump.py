@@ -180,5 +180,19 @@ def test_restore_takes_groups_and_up_to_64_mib():
         redis.close()
 
 
+def test_restore_keeps_that_a_consumer_never_got_an_entry():
+    with RedisCluster(1) as redis, harness.Cluster(1) as gramme, gramme.nodes[0].connect() as ours, \
+            redis.nodes[0].connect() as theirs:
+        theirs.command("XGROUP", "CREATE", "s", "g", 0, "MKSTREAM")
+        theirs.command("XADD", "s", 1, "f", "v")
+        theirs.command("XREADGROUP", "GROUP", "g", "busy", "STREAMS", "s", ">")
+        theirs.command("XGROUP", "CREATECONSUMER", "s", "g", "new")
+        ours.command("RESTORE", "s", 0, theirs.command("DUMP", "s"))
+        # Redis 7.0 has no `inactive`, so a consumer from there was active when it was last seen.
+        never = [[row[6:] == [b"inactive", -1] for row in server.command("XINFO", "CONSUMERS", "s", "g")]
+                 for server in (ours, theirs)]
+        assert never[0] == never[1], never
+
+
 if __name__ == "__main__":
     sys.exit(harness.run_tests(globals()))

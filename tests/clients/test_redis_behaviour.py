@@ -5,14 +5,14 @@ first, which shows that it expects the right thing, and then against three Gramm
 import select
 import sys
 
-import later_redis
+import redis_versions
 from servers import MOVED_OFFSET, RedisCluster, harness
 
 KEYS = ["a", "b", "c", "d", "e", "f"]  # enough for every node to coordinate some
 
 
 def start_gramme():
-    settings = {"answers-for": "cluster", "moved-port-offset": MOVED_OFFSET, "shards": 2}
+    settings = {"answers-for": "cluster", "moved-port-offset": MOVED_OFFSET}
     return harness.Cluster(nodes=3, settings=settings, room=MOVED_OFFSET)
 
 
@@ -96,8 +96,8 @@ def sample_calls(name, entry):
 OPTION_CALLS = ["SET k v GET", "SET k v EX 1", "BITFIELD k GET u8 0", "BITFIELD k GET u8 0 SET u8 0 1",
                 "SORT k STORE to", "SORT k LIMIT 0 1 STORE first STORE last", "XREAD COUNT 1 STREAMS a b 0 0",
                 "EVAL script 0", "GEORADIUS k 0 0 1 m STORE to", "GEORADIUSBYMEMBER k m 1 m COUNT 1 STOREDIST to"]
-# These would take effect even in a run of the script that is then discarded.
-REFUSED_IN_SCRIPTS = {"flushall", "flushdb", "slowlog|reset"}
+# These would take effect even in a run of the script that is then discarded, or need the client's connection.
+REFUSED_IN_SCRIPTS = {"flushall", "flushdb", "slowlog|reset", "wait", "waitaof"}
 CALL = "return redis.call(unpack(ARGV))"
 
 
@@ -117,13 +117,13 @@ def test_the_command_table():
         known = command_table(theirs)
         table = {name: entry for name, entry in command_table(ours).items() if name in known and not entry[9]}
         calls = [call for name, entry in table.items() for call in sample_calls(name, entry)]
-        if later_redis.IS_INSTALLED:  # it accepts a bare name, and flags SINTERSTORE's destination as overwritten
+        if redis_versions.VERSION > (7, 0):  # it accepts a bare name, and flags SINTERSTORE's target as overwritten
             calls = [call for call in calls if len(call) > 1 and call[0] != "sinterstore"]
         differences = []
         for call in calls + [text.split() for text in OPTION_CALLS] + [["OBJECT", "nothing"]]:
             question = ("COMMAND", "GETKEYSANDFLAGS", *call)
             differences += difference(call, reply_to(ours, *question), reply_to(theirs, *question))
-        for name in table.keys() - REFUSED_IN_SCRIPTS - set(filter(later_redis.differs_in_scripts, table)):
+        for name in table.keys() - REFUSED_IN_SCRIPTS - set(filter(redis_versions.differs_in_scripts, table)):
             call = minimal_call(name, table[name])
             for command in "EVAL", "EVAL_RO":
                 refusals = script_refusal(ours, command, call), script_refusal(theirs, command, call)

@@ -9,7 +9,7 @@ import sys
 
 import differential
 from differential import harness, read_reply
-from servers import RedisCluster, Reference
+from servers import REDIS, RedisCluster, Reference
 
 BATCHES = int(os.environ.get("BATCHES", 12))
 PROGRAM = os.environ.get("REFERENCE")
@@ -47,8 +47,8 @@ def differences(commands, ours, theirs, are_misses):
 
 def compare(letters, first_seed, in_scripts=False):
     lines, count = [], 0
-    settings = {"storage": "memory", "partitions": 16, "shards": 1}
-    with harness.Cluster(1, settings=settings) as gramme, RedisCluster(1, PROGRAM or "redis-server") as redis:
+    settings = {"storage": "memory", "partitions": 16}
+    with harness.Cluster(1, settings=settings) as gramme, RedisCluster(1, PROGRAM or REDIS) as redis:
         for seed in range(first_seed, first_seed + BATCHES):
             draw = differential.RecentGenerator(seed, Reference(PROGRAM)) if PROGRAM else differential.Generator(seed)
             commands = [normalized(command) for command in draw.batch()

@@ -14,7 +14,7 @@ import django
 import redis
 from django.conf import settings
 
-import later_redis
+import redis_versions
 import runaway_scripts
 from same_replies import read_reply
 from servers import RedisCluster, harness, start_gramme
@@ -106,8 +106,8 @@ SCRIPTS = [
     ("return 1", 2, ["k"]),
     ("return 1", "x", []),
 ]
-if later_redis.IS_INSTALLED:  # it allows blocking commands in scripts
-    SCRIPTS = [script for script in SCRIPTS if "'blpop'" not in script[0] and "'block'" not in script[0]]
+SCRIPTS = [script for script in SCRIPTS
+           if not any(f"'{name.lower()}'" in script[0] for name in redis_versions.DIFFERENT_IN_SCRIPTS)]
 
 
 def answers(port, protocol):

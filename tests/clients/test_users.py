@@ -7,7 +7,7 @@ import sys
 
 import differential
 from differential import harness
-from later_redis import acl_reply_of_7_0, has_other_keys
+from redis_versions import acl_reply_of_7_0, has_other_keys
 from servers import RedisCluster
 
 SETTINGS = {"storage": "memory", "partitions": 16}

@@ -11,8 +11,6 @@
 #define OFFSET_LIMIT (UINT64_C(1) << 32)
 
 static const char offset_problem[] = "ERR bit offset is not an integer or out of range";
-static const char integer_problem[] = "ERR value is not an integer or out of range";
-static const char syntax_problem[] = "ERR syntax error";
 
 static bool read_offset(struct call *call, struct view text, uint8_t scale, uint64_t *ret) {
     int64_t number = 0;
@@ -81,28 +79,22 @@ void run_setbit(struct call *call) {
 
 /* ---- BITCOUNT, BITPOS ---- */
 
-/* The part of a value that is looked at. Redis looks at the key first: what is wrong with the arguments is said only of
- * a key that is there. */
+/* The part of a value that is looked at. */
 struct part_asked {
     int64_t first;
     int64_t last;
     bool in_bits;
     bool has_last;
     bool wanted; /* BITPOS */
-    const char *problem;
 };
 
-static void read_unit(const struct call *call, size_t argument, struct part_asked *part) {
+static bool read_unit(struct call *call, size_t argument, struct part_asked *part) {
     part->in_bits = call_is(call, argument, VIEW("bit"));
-    if (part->problem == NULL && !part->in_bits && !call_is(call, argument, VIEW("byte"))) {
-        part->problem = syntax_problem;
+    if (!part->in_bits && !call_is(call, argument, VIEW("byte"))) {
+        call_syntax_error(call);
+        return false;
     }
-}
-
-static void read_number(const struct call *call, size_t argument, int64_t *ret, struct part_asked *part) {
-    if (part->problem == NULL && !view_to_int64(call->arguments[argument], ret)) {
-        part->problem = integer_problem;
-    }
+    return true;
 }
 
 static struct part_asked part_of(struct answer *answer) {
@@ -136,10 +128,6 @@ static void finish_bitcount(struct answer *answer) {
         return;
     }
     answer_count_hit(answer, value != NULL);
-    if (value != NULL && part.problem != NULL) {
-        answer_error(answer, view_of_string(part.problem));
-        return;
-    }
     bool has_bits = value != NULL && bits_of_part(&part, value->bytes, &first, &last);
     resp_write_integer(answer->reply, has_bits ? (int64_t)bits_count(value->bytes, first, last) : 0);
 }
@@ -149,16 +137,16 @@ static const struct pending_kind bitcount_kind = {.finish = finish_bitcount};
 /* BITCOUNT key [start end [BYTE | BIT]] */
 void run_bitcount(struct call *call) {
     struct part_asked part = {.last = -1};
-    if (call->count == 4 || call->count == 5) {
-        read_number(call, 2, &part.first, &part);
-        read_number(call, 3, &part.last, &part);
-        if (part.first < 0 && part.last < 0 && part.first > part.last) {
-            part.first = INT64_MAX; /* nothing, whatever the value's size */
-        } else if (call->count == 5) {
-            read_unit(call, 4, &part);
-        }
-    } else if (call->count != 2) {
-        part.problem = syntax_problem;
+    if (call->count == 3 || call->count > 5) {
+        call_syntax_error(call);
+        return;
+    }
+    if ((call->count > 2 && (!call_integer(call, 2, &part.first) || !call_integer(call, 3, &part.last))) ||
+        (call->count == 5 && !read_unit(call, 4, &part))) {
+        return;
+    }
+    if (part.first < 0 && part.last < 0 && part.first > part.last) {
+        part.first = INT64_MAX; /* nothing, whatever the value's size */
     }
     call_submit_with(call, &bitcount_kind, view_of(&part, sizeof(part)),
                      &(struct operation){.kind = OPERATION_READ, .key = call->arguments[1]});
@@ -184,8 +172,6 @@ static void finish_bitpos(struct answer *answer) {
     answer_count_hit(answer, value != NULL);
     if (value == NULL) {
         resp_write_integer(answer->reply, part.wanted ? -1 : 0);
-    } else if (part.problem != NULL) {
-        answer_error(answer, view_of_string(part.problem));
     } else {
         resp_write_integer(answer->reply, position_in(&part, value->bytes));
     }
@@ -206,16 +192,12 @@ void run_bitpos(struct call *call) {
     }
     part.wanted = bit == 1;
     if (call->count > 6) {
-        part.problem = syntax_problem;
+        call_syntax_error(call);
+        return;
     }
-    if (call->count > 3) {
-        read_number(call, 3, &part.first, &part);
-    }
-    if (call->count == 6) {
-        read_unit(call, 5, &part);
-    }
-    if (call->count > 4) {
-        read_number(call, 4, &part.last, &part);
+    if ((call->count > 3 && !call_integer(call, 3, &part.first)) || (call->count == 6 && !read_unit(call, 5, &part)) ||
+        (call->count > 4 && !call_integer(call, 4, &part.last))) {
+        return;
     }
     call_submit_with(call, &bitpos_kind, view_of(&part, sizeof(part)),
                      &(struct operation){.kind = OPERATION_READ, .key = call->arguments[1]});

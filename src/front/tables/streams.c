@@ -37,8 +37,8 @@ static const struct command xinfo_rows[] = {
      PART_OF("xinfo")},
     {"consumers", run_on_type, 4, COMMAND_READONLY, GROUP_STREAM, SECOND_KEY(KEY_RO | KEY_ACCESS), TIP_RANDOM_OUTPUT,
      "5.0.0", "Lists a group's consumers", "O(M log N)",
-     "A read that finds nothing is not recorded, so `idle` equals `inactive`. Both count from the last delivery, or "
-     "else from the creation of the consumer.",
+     "`idle` can be up to a second too long, because a read that makes no entry pending is recorded at most once a "
+     "second.",
      PART_OF("xinfo")},
     {"help", run_help, 2, ANY_FLAGS, GROUP_STREAM, NO_KEYS, NULL, "5.0.0", "Lists the subcommands", UNDOCUMENTED,
      PART_OF("xinfo")},

@@ -85,7 +85,7 @@ static void test_expire_conditions(void **state) {
 }
 
 static void assert_encoding(struct world *world, const char *write, uint32_t count, const char *encoding) {
-    char line[64];
+    char line[128];
     ask(world, "DEL k", ":1\r\n");
     for (uint32_t i = 0; i < count; i++) {
         (void)snprintf(line, sizeof(line), write, i);
@@ -105,10 +105,12 @@ static void test_encodings_of_collections(void **state) {
     assert_encoding(world, "HSET k %u v\r\n", 513, "hashtable");
     assert_encoding(world, "SADD k %u\r\n", 512, "intset");
     assert_encoding(world, "SADD k %u\r\n", 513, "hashtable");
-    assert_encoding(world, "SADD k a%u\r\n", 1, "hashtable");
+    assert_encoding(world, "SADD k a%u\r\n", 128, "listpack");
+    assert_encoding(world, "SADD k a%u\r\n", 129, "hashtable");
     assert_encoding(world, "ZADD k 1 %u\r\n", 128, "listpack");
     assert_encoding(world, "ZADD k 1 %u\r\n", 129, "skiplist");
-    assert_encoding(world, "RPUSH k %u\r\n", 2, "quicklist");
+    assert_encoding(world, "RPUSH k %u\r\n", 2, "listpack");
+    assert_encoding(world, "RPUSH k %0100u\r\n", 90, "quicklist");
     assert_encoding(world, "XADD k 5-%u f v\r\n", 2, "stream");
     ask(world, "OBJECT REFCOUNT k", ":1\r\n");
     world->wall.ms += 3000;

@@ -80,7 +80,7 @@ static void test_errors(void **state) {
     ask(world, "XREAD BLOCK 0 STREAMS", "-ERR syntax error\r\n");
     ask(world, "XREAD COUNT 1 s 0", "-ERR syntax error\r\n");
     ask(world, "XREAD STREAMS s t 0",
-        "-ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.\r\n");
+        "-ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be specified.\r\n");
     ask(world, "XREAD GROUP g c STREAMS s 0",
         "-ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.\r\n");
     ask(world, "XREAD NOACK STREAMS s 0",

@@ -112,8 +112,9 @@ static void test_scans_and_chance(void **state) {
     rig->protocol = 3;
     RIG_EXPECT(rig, "HRANDFIELD k -2 withvalues", "[[\"b\", \"3\"], [\"b\", \"3\"]]");
     rig->protocol = 2;
-    RIG_EXPECT(rig, "HSCAN k \"\"", "[\"0\", [\"b\", \"3\"]]");
-    RIG_EXPECT(rig, "HSCAN k -1", "[\"0\", [\"b\", \"3\"]]");
+    RIG_EXPECT(rig, "HSCAN k \" 0\"", "[\"0\", [\"b\", \"3\"]]");
+    RIG_EXPECT(rig, "HSCAN k \"\"", "(error) ERR invalid cursor");
+    RIG_EXPECT(rig, "HSCAN k -1", "(error) ERR invalid cursor");
     RIG_EXPECT(rig, "HSCAN k -", "(error) ERR invalid cursor");
     RIG_EXPECT(rig, "HSCAN k 18446744073709551616", "(error) ERR invalid cursor");
 }

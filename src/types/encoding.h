@@ -1,0 +1,13 @@
+/* When Redis 7.4, with its default settings, keeps a hash, set or sorted set in a listpack or an intset. Clients see
+ * that in OBJECT ENCODING, and in scans, which return such a collection in one batch whatever COUNT says. */
+#ifndef GRAMME_TYPES_ENCODING_H
+#define GRAMME_TYPES_ENCODING_H
+
+#include "version/element.h"
+
+/* No compact collection has more elements. */
+uint32_t encoding_compact_count_max(enum value_type kind);
+/* A collection of `count` elements, within that limit, is compact if this holds for each of them. */
+bool encoding_fits_compact(enum value_type kind, uint32_t count, struct view name, struct view bytes);
+
+#endif
