@@ -40,6 +40,8 @@ _clusters = []
 _claims = []
 
 IS_TEST = os.path.basename(sys.argv[0]).startswith("test_")
+# An installed node has a shard for each processor, and a single shard hides some faults from clients.
+SHARDS = 2 if os.path.basename(os.path.dirname(os.path.abspath(sys.argv[0]))) == "clients" else 1
 # No test waits this long unless it is going to fail.
 WAIT_SECONDS = int(os.environ.get("GRAMME_TEST_WAIT_SECONDS", 120))
 
@@ -437,7 +439,7 @@ class Cluster:
         self.cluster_id = os.urandom(16).hex()
         self.secret = os.urandom(16).hex()
         self.host = host
-        self.settings = {"shards": 1, **(settings or {})}
+        self.settings = {"shards": SHARDS, **(settings or {})}
         self.nodes = [Node(self, index) for index in range(nodes)]
         for index, offset_ms in enumerate(clock_offsets_ms):
             self.nodes[index].environment["GRAMME_CLOCK_OFFSET_MS"] = str(offset_ms)
