@@ -19,6 +19,7 @@
 #include "ring/database.h"
 #include "version/token.h"
 #include "wire/operation.h"
+#include "wire/ordering.h"
 #include "wire/script_message.h"
 
 struct front;
@@ -97,6 +98,7 @@ struct front_options {
     uint32_t shard_index;
     uint32_t shard_count;
     uint32_t max_pipelined;        /* commands of one session in flight; further input waits */
+    enum ordering ordering;        /* how far those commands may overlap */
     size_t reply_bytes;            /* the longest reply of one command; 0: LIMIT_OUTPUT_BYTES */
     size_t command_bytes;          /* memory for the elements of one command (types/element_cost.h); 0: no limit */
     struct memory_budget *memory;  /* of the node; NULL: no limit */

@@ -17,6 +17,7 @@
 #include "ring/keyspace.h"
 #include "ring/ring.h"
 #include "version/token.h"
+#include "wire/ordering.h"
 
 /* In a data folder: it was made for a new node (`empty-folder stop`). */
 #define CONFIG_NEW_NODE_FILE "new-node"
@@ -119,6 +120,7 @@ struct config {
     uint32_t background_latency_ms;
     uint32_t moved_port_offset;
     enum config_answers answers_for;
+    enum ordering ordering;
     int64_t slow_us; /* negative: none is slow */
     uint32_t slow_most;
     uint32_t latency_threshold_ms;

@@ -385,6 +385,7 @@ static void set_sizes(struct shard_options *options, struct stage *stage) {
 static struct front_options front_options_of(const struct node *node, const struct config *config) {
     return (struct front_options){
         .max_pipelined = PIPELINED_MOST,
+        .ordering = config->ordering,
         .max_strangers = node->max_clients / STRANGERS_DIVISOR / node->shard_count + 1,
         .moved_port_offset = config->moved_port_offset,
         .answers_for_cluster = config->answers_for == CONFIG_ANSWERS_FOR_CLUSTER,
@@ -442,6 +443,7 @@ static bool make_loops(struct stage *stage) {
         .exchange_period_ms = config->exchange_period_ms,
         .scrub_period_ms = (uint64_t)config->scrub_period_s * 1000,
         .deadline_ms = config->deadline_ms,
+        .ordering = config->ordering,
         .extra_silence_ms = extra_silence_ms(),
         .max_requests = config->max_requests,
         .auto_join = config->auto_join != 0,

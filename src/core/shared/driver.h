@@ -14,6 +14,7 @@
 #include "tree/forest.h"
 #include "version/lineage.h"
 #include "version/token.h"
+#include "wire/ordering.h"
 
 struct link;
 struct shard;
@@ -104,6 +105,7 @@ struct shard_options {
     uint32_t scan_records;        /* that background work reads at once */
     uint32_t first_knock_ms; /* until it contacts a member that has not connected since the start; 0: KNOCK_LEAST_MS */
     uint32_t deadline_ms;
+    enum ordering ordering;
     uint32_t extra_silence_ms;      /* added to the silence after which a peer is unreachable; only tests set it */
     uint32_t script_slice_us;       /* that a transaction works before others get a turn; 0: the default */
     bool auto_join;                 /* admin/auto_join.h */

@@ -167,6 +167,10 @@ static const struct description network[] = {
     {"answers-for", .text = "What `SCAN`, `KEYS`, `DBSIZE`, `RANDOMKEY` and `PUBSUB` cover on the ordinary client "
                             "port: only this node's share, or the whole cluster. `cluster` needs `moved-port-offset`. "
                             "`gramme init` and `gramme dev` set both. See [Compatibility](../guide/compatibility.md)."},
+    {"ordering", .text = "How far the commands of one connection may overlap. With `strict`, they take effect in their "
+                         "order. With `bulk` they do too, except that consecutive plain writes with the same command "
+                         "on different keys may overlap. With `per-key`, only commands on the same key keep their "
+                         "order, and reads do not wait for commits, which is fastest."},
     {"notify-keyspace-events",
      .text = "Which [keyspace notifications](../guide/notifications.md) are published. Give all nodes the same value. "
              "`CONFIG SET` changes it for the whole cluster, and from then on overrides the files."},

@@ -14,6 +14,7 @@
 static const char *const storage_names[] = {"rocksdb", "memory", NULL};
 static const char *const log_level_names[] = {"debug", "info", "warning", "error", NULL};
 static const char *const answers_for_names[] = {"node", "cluster", NULL};
+static const char *const ordering_names[] = {"bulk", "strict", "per-key", NULL};
 static const char *const empty_folder_names[] = {"refill", "stop", "recover", NULL};
 static const char *const demand_names[] = {"no", "optional", "yes", NULL};
 static const char *const naming_names[] = {"off", "uri", NULL};
@@ -330,6 +331,7 @@ static const struct setting settings[] = {
      .hint = "SCAN, KEYS, DBSIZE, RANDOMKEY and PUBSUB cover only the node that is asked, so clearing a cache by "
              "pattern misses the other nodes' keys; add 'answers-for cluster' and 'moved-port-offset 5000' on all "
              "nodes to cover the whole cluster"},
+    {"ordering", CHOICE(config.ordering, ordering_names, ORDERING_BULK)},
     {"slowlog-log-slower-than", .read = read_microseconds, .show = show_microseconds, .unit_us = UNIT_US,
      RANGE(config.slow_us, 0, 0, 10000), .is_live = true},
     {"slowlog-max-len", NUMBER(config.slow_most, 0, 65536, 128), .is_live = true},
