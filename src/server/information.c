@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <sys/resource.h>
 #include <sys/utsname.h>
+#include <time.h>
 #include <unistd.h>
 
 enum { LINE_BYTES_MOST = 256 };
@@ -42,6 +43,8 @@ static void describe_server(const struct node *node, struct buffer *text) {
     const struct member *self = &node->config->members[node->config->self];
     uint64_t uptime_s = (uv_hrtime() - node->started.ns) / NS_PER_S;
     struct utsname machine;
+    struct timespec now;
+    (void)clock_gettime(CLOCK_REALTIME, &now);
     if (uname(&machine) == 0) {
         append_line(text, "os:%s %s %s", machine.sysname, machine.release, machine.machine);
     }
@@ -50,6 +53,8 @@ static void describe_server(const struct node *node, struct buffer *text) {
     append_line(text, "tcp_port:%u", port_of(self->client_address));
     append_line(text, "uptime_in_seconds:%llu", (unsigned long long)uptime_s);
     append_line(text, "uptime_in_days:%llu", (unsigned long long)(uptime_s / 86400));
+    append_line(text, "server_time_usec:%lld", (long long)now.tv_sec * 1000000 + now.tv_nsec / 1000);
+    append_line(text, "multiplexing_api:epoll\r\nhz:10\r\nconfigured_hz:10");
 }
 
 static void list_memory(const struct node *node, uint64_t maxmemory, const struct figure_list *list) {
@@ -61,11 +66,31 @@ static void list_memory(const struct node *node, uint64_t maxmemory, const struc
     figure_level(list, VIEW("gramme_memory_is_short"), atomic_load(&node->memory_is_short) ? 1 : 0);
 }
 
+/* As in Redis: 900B, 1.50K, 12.00M. */
+static void append_human_size(struct buffer *text, const char *name, uint64_t bytes) {
+    double size = (double)bytes;
+    const char *unit = "BKMGTP";
+    for (; size >= 1024 && unit[1] != '\0'; unit++) {
+        size /= 1024;
+    }
+    append_line(text, "%s_human:%.*f%c", name, *unit == 'B' ? 0 : 2, size, *unit);
+}
+
 static void describe_memory(const struct node *node, const struct keyspace *keyspace, struct buffer *text) {
     struct figure_list lines = text_figures(text);
     uint64_t resident = memory_resident_bytes();
     uint64_t allocated = memory_allocated_bytes(resident);
-    list_memory(node, keyspace->max_bytes != 0 ? keyspace->max_bytes : node->config->memory_limit_bytes, &lines);
+    uint64_t maxmemory = keyspace->max_bytes != 0 ? keyspace->max_bytes : node->config->memory_limit_bytes;
+    list_memory(node, maxmemory, &lines);
+    uint64_t peak = memory_peak_bytes();
+    figure_level(&lines, VIEW("used_memory_peak"), peak);
+    append_line(text, "used_memory_peak_perc:%.2f%%", peak > 0 ? 100 * (double)allocated / (double)peak : 0);
+    append_human_size(text, "used_memory", allocated);
+    append_human_size(text, "used_memory_rss", resident);
+    append_human_size(text, "used_memory_peak", peak);
+    append_human_size(text, "total_system_memory", memory_of_machine());
+    append_human_size(text, "maxmemory", maxmemory);
+    append_line(text, "mem_fragmentation_bytes:%lld", (long long)resident - (long long)allocated);
     figure_level(&lines, VIEW("gramme_memory_limit"), node->config->memory_limit_bytes);
     append_line(text, "mem_fragmentation_ratio:%.2f", allocated > 0 ? (double)resident / (double)allocated : 0);
     append_line(text, "maxmemory_policy:%s", policy_names[keyspace->policy]);
@@ -77,6 +102,7 @@ static void describe_cpu(struct buffer *text) {
     if (getrusage(RUSAGE_SELF, &usage) == 0) {
         append_line(text, "used_cpu_sys:%ld.%06ld", (long)usage.ru_stime.tv_sec, (long)usage.ru_stime.tv_usec);
         append_line(text, "used_cpu_user:%ld.%06ld", (long)usage.ru_utime.tv_sec, (long)usage.ru_utime.tv_usec);
+        append_line(text, "used_cpu_sys_children:0.000000\r\nused_cpu_user_children:0.000000");
     }
 }
 
@@ -124,8 +150,17 @@ static void list_storage(const struct node *node, const struct figure_list *list
     }
 }
 
-static void describe_storage(const struct node *node, struct buffer *text) {
+static bool has_durable_writes(const struct config *config, const struct keyspace *keyspace) {
+    return config->storage != CONFIG_STORAGE_MEMORY && keyspace->durability != DURABILITY_NONE;
+}
+
+/* The write-ahead log stands for Redis' append-only file. A node never forks to save or rewrite anything. */
+static void describe_storage(const struct node *node, const struct keyspace *keyspace, struct buffer *text) {
     struct figure_list lines = text_figures(text);
+    append_line(text, "rdb_changes_since_last_save:0\r\nrdb_bgsave_in_progress:0\r\nrdb_last_bgsave_status:ok");
+    append_line(text, "aof_enabled:%d", has_durable_writes(node->config, keyspace) ? 1 : 0);
+    append_line(text, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0\r\naof_last_bgrewrite_status:ok");
+    append_line(text, "aof_last_write_status:%s", node_leaf_state(node->leaf) == NODE_LEAF_OK ? "ok" : "err");
     append_line(text, "gramme_storage:%s", node->config->storage == CONFIG_STORAGE_MEMORY ? "memory" : "rocksdb");
     append_line(text, "gramme_store:%s", state_name(node_leaf_state(node->leaf)));
     list_storage(node, &lines);
@@ -212,7 +247,12 @@ void information_describe(const struct node *node, const struct keyspace *defaul
     } else if (view_equal_ignoring_case(section, VIEW("memory"))) {
         describe_memory(node, default_keyspace, text);
     } else if (view_equal_ignoring_case(section, VIEW("persistence"))) {
-        describe_storage(node, text);
+        describe_storage(node, default_keyspace, text);
+    } else if (view_equal_ignoring_case(section, VIEW("stats"))) {
+        append_line(text, "sync_full:0\r\nsync_partial_ok:0\r\nsync_partial_err:0");
+        append_line(text, "latest_fork_usec:0\r\ntotal_forks:0");
+    } else if (view_equal_ignoring_case(section, VIEW("replication"))) {
+        append_line(text, "master_repl_offset:0\r\nrepl_backlog_active:0");
     } else if (view_equal_ignoring_case(section, VIEW("cpu"))) {
         describe_cpu(text);
     } else if (view_equal_ignoring_case(section, VIEW("cluster"))) {
@@ -270,8 +310,7 @@ void configuration_describe(const struct node *node, void (*emit)(void *context,
     (void)snprintf(number, sizeof(number), "%u", node->max_clients);
     emit(context, VIEW("maxclients"), view_of_string(number));
     emit(context, VIEW("save"), VIEW(""));
-    bool is_kept =
-        config->storage != CONFIG_STORAGE_MEMORY && config->keyspaces.keyspaces[0].durability != DURABILITY_NONE;
+    bool is_kept = has_durable_writes(config, &config->keyspaces.keyspaces[0]);
     emit(context, VIEW("appendonly"), is_kept ? VIEW("yes") : VIEW("no"));
     emit(context, VIEW("appendfsync"),
          config->keyspaces.keyspaces[0].durability == DURABILITY_SYNC ? VIEW("always") : VIEW("everysec"));

@@ -592,6 +592,7 @@ static void look_at_memory(struct loop *loop) {
     loop->memory.resident = resident;
     if (loop->housekeepings % HOUSEKEEPINGS_PER_TIDY == 0) {
         memory_available(&loop->memory.machine_total, &loop->memory.machine_available);
+        (void)memory_allocated_bytes(resident); /* for memory_peak_bytes() */
     }
     atomic_store_explicit(&node->cache_room, cache_budget_room(loop->memory), memory_order_relaxed);
     bool is_short = resident > most;

@@ -2,6 +2,7 @@
 
 #include "server/control_group.h"
 
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -35,7 +36,7 @@ bool memory_is_jemalloc(void) {
     return mallctl != NULL;
 }
 
-uint64_t memory_allocated_bytes(uint64_t otherwise) {
+static uint64_t read_allocated_bytes(uint64_t otherwise) {
     if (mallctl == NULL) {
         return otherwise;
     }
@@ -45,6 +46,20 @@ uint64_t memory_allocated_bytes(uint64_t otherwise) {
     size_t allocated_size = sizeof(allocated);
     (void)mallctl("epoch", &epoch, &size, &epoch, size); /* its numbers are those of the last epoch */
     return mallctl("stats.allocated", &allocated, &allocated_size, NULL, 0) == 0 ? allocated : otherwise;
+}
+
+static _Atomic uint64_t peak_bytes;
+
+uint64_t memory_allocated_bytes(uint64_t otherwise) {
+    const uint64_t bytes = read_allocated_bytes(otherwise);
+    uint64_t peak = atomic_load(&peak_bytes);
+    while (bytes > peak && !atomic_compare_exchange_weak(&peak_bytes, &peak, bytes)) {
+    }
+    return bytes;
+}
+
+uint64_t memory_peak_bytes(void) {
+    return atomic_load(&peak_bytes);
 }
 
 static const uint64_t *thread_counter(const char *name) {

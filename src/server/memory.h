@@ -8,6 +8,8 @@
 uint64_t memory_resident_bytes(void);
 /* As the allocator counts, where it tells. */
 uint64_t memory_allocated_bytes(uint64_t otherwise);
+/* The most that memory_allocated_bytes() has returned. */
+uint64_t memory_peak_bytes(void);
 bool memory_is_jemalloc(void);
 /* Counters of the bytes that the calling thread has allocated and freed. They stay 0 without jemalloc. */
 void memory_thread_counters(const uint64_t **ret_allocated, const uint64_t **ret_freed);
