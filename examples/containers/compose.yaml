@@ -9,6 +9,7 @@ x-node: &node
     GRAMME_DISCOVERY: gramme
     GRAMME_FOUNDERS: "3"
     GRAMME_AUTO_JOIN: "yes"
+    GRAMME_REDIS_MODE: standalone # changes some replies, so leave it out for a cluster that ran without it
     GRAMME_CLUSTER_SECRET_FILE: /run/secrets/cluster-secret
     GRAMME_REQUIREPASS_FILE: /run/secrets/password
   secrets: [cluster-secret, password]

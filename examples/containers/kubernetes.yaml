@@ -50,6 +50,8 @@ spec:
               value: "3"
             - name: GRAMME_AUTO_JOIN
               value: "yes"
+            - name: GRAMME_REDIS_MODE # changes some replies, so leave it out for a cluster that ran without it
+              value: standalone
             - name: GRAMME_TLS_NAMES
               value: gramme,gramme.$(NAMESPACE),gramme.$(NAMESPACE).svc,gramme.$(NAMESPACE).svc.cluster.local
             - name: GRAMME_CLUSTER_SECRET_FILE

@@ -173,6 +173,25 @@ static void name_replicas(struct player *player, struct view *line) {
     ring_free(ring);
 }
 
+static void name_entry_node(struct player *player, struct view *line) {
+    struct cluster *cluster = &player->cluster;
+    const struct node *asked = play_take_node(player, line);
+    if (player->world.failed || !asked->is_up || !core_entry_node(asked->shards[0].shard).is_usable) {
+        play_fail(player, "the node knows of no entry node");
+        return;
+    }
+    const struct ring *ring = shard_ring(asked->shards[0].shard);
+    const struct member_index entry = core_entry_node(asked->shards[0].shard).member;
+    play_name_node(player, play_take_word(line), cluster_node_of(cluster, ring_member(ring, entry)->id)->index);
+    for (size_t nth = 0; nth < ring_present_count(ring) && line->size > 0; nth++) {
+        const struct member_index member = ring_nth_by_id(ring, nth);
+        if (ring_is_local(ring, member) && !member_index_equal(member, entry)) {
+            const struct node *node = cluster_node_of(cluster, ring_member(ring, member)->id);
+            play_name_node(player, play_take_word(line), node->index);
+        }
+    }
+}
+
 static void pass_time(struct player *player, struct view *line) {
     play_pass_ms(player, play_take_duration_ms(player, line));
 }
@@ -245,6 +264,7 @@ static void expect_nothing_reserved(struct player *player, struct node *node) {
 const struct verb play_cluster_verbs[] = {
     {"nodes", .run = create_cluster},
     {"replicas", .run = name_replicas},
+    {"entry-node", .run = name_entry_node},
     {"wait", .run = pass_time},
     {"converge", .run = converge},
     {"ready", .on_node = await_ready},

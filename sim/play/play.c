@@ -18,6 +18,10 @@ static void append_node_fact(struct player *player, struct view name, struct vie
     if (player->world.failed) {
         return;
     }
+    if (view_equal(fact, VIEW("port"))) {
+        buffer_append_view(text, view_of_string(strrchr(node->addresses.client, ':') + 1));
+        return;
+    }
     node_id_to_text(node->id, id);
     (void)snprintf(member, sizeof(member), "%s %sz%u 1 %s %s", id, node_zone_prefix(node), node->index % 3,
                    node->addresses.client, node->addresses.peer);
@@ -48,7 +52,7 @@ static void append_miss_count(struct player *player, struct view name, struct bu
 
 static void append_value(struct player *player, struct view expression, struct buffer *text) {
     const struct view name = play_take_word(&expression);
-    if (view_equal(name, VIEW("id")) || view_equal(name, VIEW("member"))) {
+    if (view_equal(name, VIEW("id")) || view_equal(name, VIEW("member")) || view_equal(name, VIEW("port"))) {
         append_node_fact(player, expression, name, text);
     } else if (view_equal(name, VIEW("records"))) {
         append_record_count(player, expression, text);

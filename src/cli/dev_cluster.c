@@ -180,7 +180,7 @@ static void write_config(FILE *file, const struct dev_cluster *cluster, const st
     fprintf(file, "object-buffer %llumb\n",
             (unsigned long long)(memory_of_machine() / 3 / cluster->node_count >> 20) + 1);
     fprintf(file, "empty-folder stop\n");
-    fprintf(file, "answers-for cluster\nmoved-port-offset %u\n", (unsigned)DEV_MOVED_PORT_STEP);
+    fprintf(file, "redis-mode standalone\nanswers-for cluster\nmoved-port-offset %u\n", (unsigned)DEV_MOVED_PORT_STEP);
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         fprintf(file, "member %s %s%slocal 1 127.0.0.1:%u 127.0.0.1:%u\n", birth->nodes[i], cluster->nodes[i].region,
                 cluster->region_count > 0 ? "/" : "", cluster->nodes[i].client_port, cluster->nodes[i].peer_port);

@@ -89,6 +89,9 @@ static const char *const shared_settings[] = {
     "keyspace",
     "moved-port-offset",
     "answers-for",
+    "redis-mode",
+    "sentinel-names",
+    "ordering",
     "cluster-secret",
     "previous-cluster-secret",
     "tls-clients",
@@ -210,7 +213,7 @@ static int write_founded(struct new_nodes *nodes, FILE *to) {
         return new_nodes_fail(nodes, EXIT_CODE_FAILURE, "cannot get random numbers: %s", strerror(errno));
     }
     (void)fprintf(to, "cluster-id %s\ncluster-secret %s\n", cluster, secret);
-    (void)fprintf(to, "answers-for cluster\nmoved-port-offset %d\n", DEV_MOVED_PORT_STEP);
+    (void)fprintf(to, "redis-mode standalone\nanswers-for cluster\nmoved-port-offset %d\n", DEV_MOVED_PORT_STEP);
     if (nodes->speaks_tls) {
         (void)fprintf(to, "tls-clients yes\ntls-auth-clients-user uri\ntls-peers require\nrequirepass %s\n",
                       nodes->password);

@@ -10,6 +10,7 @@
 #include "links/detector.h"
 #include "links/lane.h"
 #include "members/cluster_table.h"
+#include "members/entry_node.h"
 #include "queues/item_leases.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
@@ -109,7 +110,14 @@ struct member_view core_member(const struct shard *shard, struct member_index me
         .is_reachable = peer_is_alive(shard, member),
         .is_suspect = verdict == VERDICT_SUSPECT,
         .is_dead = verdict == VERDICT_DEAD,
+        .is_entry_candidate = shard->entry_election->is_candidate[member.value],
     };
+}
+
+/* The first shard may have chosen a new member that this shard has not heard of yet. */
+struct entry_node core_entry_node(const struct shard *shard) {
+    const struct entry_node entry = shard->entry_election->result;
+    return entry.member.value < ring_member_count(shard->ring) ? entry : (struct entry_node){0};
 }
 
 bool core_find_coordinator(const struct shard *shard, struct partition partition, struct member_index *ret_member) {

@@ -274,6 +274,14 @@ struct member_view {
     bool is_reachable;
     bool is_suspect;
     bool is_dead;
+    bool is_entry_candidate; /* it could become the entry node */
+};
+
+/* The node of this region that clients with a single address should use (members/entry_node.h). */
+struct entry_node {
+    struct member_index member;
+    bool is_chosen;
+    bool is_usable; /* false: no node that this one knows of can serve clients */
 };
 
 /* Of the keys that this shard coordinates. A partition is left out while its Merkle tree is being built. */
@@ -288,6 +296,7 @@ struct key_counts {
 
 struct cluster_view core_cluster(const struct shard *shard);
 struct member_view core_member(const struct shard *shard, struct member_index member);
+struct entry_node core_entry_node(const struct shard *shard);
 /* Finds the partition's first reachable replica, and returns false if there is none. */
 bool core_find_coordinator(const struct shard *shard, struct partition partition, struct member_index *ret_member);
 bool core_coordinates(const struct shard *shard, struct partition partition);

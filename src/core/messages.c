@@ -11,6 +11,7 @@
 #include "members/advance.h"
 #include "members/cluster_table.h"
 #include "members/council.h"
+#include "members/entry_node.h"
 #include "members/everyone.h"
 #include "admin/forced_removal.h"
 #include "members/keyspaces.h"
@@ -144,6 +145,8 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_PROBE_ASK] = {.of_several = detection_receive},
     [MESSAGE_PROBE_NACK] = {.of_several = detection_receive},
     [MESSAGE_VERDICTS] = {.of_several = detection_receive},
+    [MESSAGE_ENTRY_VOTE] = {.of_several = entry_node_receive},
+    [MESSAGE_ENTRY_CHOICE] = {.of_several = entry_node_receive},
     [MESSAGE_FENCE] = {.of_one = fence_receive},
     [MESSAGE_PROVE] = {.of_several = reaper_receive},
     [MESSAGE_PROVEN] = {.of_several = reaper_receive},

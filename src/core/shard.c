@@ -21,6 +21,7 @@
 #include "members/advance.h"
 #include "members/council.h"
 #include "members/data_loss.h"
+#include "members/entry_node.h"
 #include "members/everyone.h"
 #include "members/flush.h"
 #include "admin/forced_removal.h"
@@ -88,6 +89,7 @@ static void peer_lost(struct shard *shard, struct member_index member) {
     router_peer_lost(shard, member);
     redo_log_peer_lost(shard, member);
     redos_tick(shard);
+    entry_node_update(shard);
 }
 
 static void partition_lost(struct shard *shard, struct partition partition) {
@@ -141,6 +143,7 @@ static void allocate_modules(struct shard *shard) {
     ALLOCATE(roster);
     ALLOCATE(council);
     ALLOCATE(records);
+    ALLOCATE(entry_election);
     ALLOCATE(everyone);
     ALLOCATE(stage);
     ALLOCATE(flush);
@@ -316,6 +319,7 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     council_init(shard);
     addresses_init(shard);
     records_init(shard);
+    entry_node_init(shard);
     lanes_init(shard);
     requests_init(shard);
     conversions_init(shard);
@@ -411,6 +415,7 @@ void shard_free(struct shard *shard) {
 void shard_leave(struct shard *shard, struct moment moment) {
     shard_step_begin(shard, moment);
     leaving_begin(shard);
+    entry_node_update(shard);
 }
 
 uint32_t shard_requests_under_way(const struct shard *shard) {

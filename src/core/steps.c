@@ -17,6 +17,7 @@
 #include "members/cluster_table.h"
 #include "members/council.h"
 #include "members/data_loss.h"
+#include "members/entry_node.h"
 #include "members/flush.h"
 #include "admin/forced_removal.h"
 #include "members/keyspaces.h"
@@ -90,6 +91,7 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     }
     readiness_update(shard);
     detection_beat(shard);
+    entry_node_tick(shard, shard->readiness->state == READINESS_READY);
     redo_log_tick(shard);
     redos_tick(shard);
     uint64_t watched_epoch = listeners_oldest_epoch(shard, shard->label->now);

@@ -37,7 +37,7 @@ uint32_t command_categories(const struct command *command) {
     uint32_t categories = (flags & COMMAND_FAST) != 0 ? CATEGORY_FAST : CATEGORY_SLOW;
     categories |= (flags & COMMAND_READONLY) != 0 && command->group != GROUP_SCRIPTING ? CATEGORY_READ : 0U;
     categories |= (flags & COMMAND_WRITE) != 0 ? CATEGORY_WRITE : 0U;
-    categories |= (flags & COMMAND_ADMIN) != 0 ? CATEGORY_ADMIN | CATEGORY_DANGEROUS : 0U;
+    categories |= (flags & (COMMAND_ADMIN | COMMAND_ACL_ADMIN)) != 0 ? CATEGORY_ADMIN | CATEGORY_DANGEROUS : 0U;
     categories |= (flags & COMMAND_DANGEROUS) != 0 ? CATEGORY_DANGEROUS : 0U;
     categories |= (flags & COMMAND_BLOCKING) != 0 ? CATEGORY_BLOCKING : 0U;
     return categories | categories_by_subject(command);

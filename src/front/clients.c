@@ -138,7 +138,7 @@ static struct client_filter filter_read(struct reader *question) {
 static bool is_listed(const struct session *session, struct view ids) {
     struct reader list = reader_of(ids);
     bool is_there = ids.size == 0;
-    while (!is_there && reader_left(&list) > 0) {
+    while (!is_there && reader_left(&list) > 0 && !list.failed) {
         uint64_t id;
         is_there = view_to_uint64(read_sized(&list), &id) && id == session->id;
     }
@@ -173,7 +173,8 @@ uint64_t clients_kill(struct front *front, struct reader *question) {
     uint64_t count = 0;
     for (struct list_node *node = list_first(sessions); node != NULL; node = list_next(sessions, node)) {
         struct session *session = CONTAINER_OF(node, struct session, link);
-        if (is_meant(session, &filter) && seconds_since(session->opened, front->now) >= filter.age_min_s) {
+        if (!question->failed && is_meant(session, &filter) &&
+            seconds_since(session->opened, front->now) >= filter.age_min_s) {
             session_kill(front, session, session->id == filter.asker);
             count++;
         }

@@ -3,7 +3,46 @@
 #include "base/codec.h"
 #include "front/tracking/cache_clients.h"
 
+/* ---- rates ---- */
+
+static uint64_t per_second(uint64_t count, uint64_t elapsed_ms) {
+    return (count * 1000 + elapsed_ms / 2) / elapsed_ms;
+}
+
+void figures_tick(struct front *front, struct instant now) {
+    struct front_statistics *counts = &front->statistics;
+    const struct traffic_sample before = front->traffic;
+    const uint64_t elapsed_ms = (now.ns - before.at.ns) / NS_PER_MS;
+    if (elapsed_ms < 1000) {
+        return;
+    }
+    counts->commands_per_s = per_second(counts->commands - before.commands, elapsed_ms);
+    counts->input_bytes_per_s = per_second(counts->input_bytes - before.input_bytes, elapsed_ms);
+    counts->output_bytes_per_s = per_second(counts->output_bytes - before.output_bytes, elapsed_ms);
+    front->traffic = (struct traffic_sample){now, counts->commands, counts->input_bytes, counts->output_bytes};
+}
+
 /* ---- telling ---- */
+
+static void add_sessions(struct session_counts *to, struct session_counts more) {
+    to->subscribed += more.subscribed;
+    to->watching += more.watching;
+    to->input_bytes_max = more.input_bytes_max > to->input_bytes_max ? more.input_bytes_max : to->input_bytes_max;
+    to->output_bytes_max = more.output_bytes_max > to->output_bytes_max ? more.output_bytes_max : to->output_bytes_max;
+}
+
+static struct session_counts count_sessions(const struct front *front) {
+    struct session_counts counts = {0};
+    for (struct list_node *node = list_first(&front->sessions); node != NULL;
+         node = list_next(&front->sessions, node)) {
+        const struct session *session = CONTAINER_OF(node, struct session, link);
+        add_sessions(&counts, (struct session_counts){.subscribed = listening_count(&session->listening) > 0 ? 1 : 0,
+                                                      .watching = session->watched_count > 0 ? 1 : 0,
+                                                      .input_bytes_max = buffer_size(&session->input),
+                                                      .output_bytes_max = buffer_size(&session->output)});
+    }
+    return counts;
+}
 
 static uint64_t count_blocked(const struct front *front) {
     uint64_t blocked = front->blocked.size;
@@ -33,6 +72,7 @@ void figures_tell(const struct front *front, struct buffer *text) {
     struct key_counts keys = {0};
     const uint64_t numbers[] = {count_blocked(front), front->pending_pool.in_use};
     const struct tracking_counts tracking = cache_clients_count(front);
+    const struct session_counts sessions = count_sessions(front);
     if (front->port.core != NULL) {
         core_count_keys(front->port.core, &keys);
     }
@@ -44,6 +84,7 @@ void figures_tell(const struct front *front, struct buffer *text) {
     buffer_append(text, &front->subscriptions.counts, sizeof(front->subscriptions.counts));
     buffer_append(text, &keys, sizeof(keys));
     buffer_append(text, &tracking, sizeof(tracking));
+    buffer_append(text, &sessions, sizeof(sessions));
     texts_tell(&front->texts, text);
     tell_of_shard(front, text);
     write_u32(text, front->latency.error_names);
@@ -59,6 +100,7 @@ void figures_forget(struct front *front) {
     front->expired_before = keys.expired;
     front->evicted_before = keys.evicted;
     front->statistics = (struct front_statistics){.connections_now = front->statistics.connections_now};
+    front->traffic = (struct traffic_sample){.at = front->traffic.at};
 }
 
 /* ---- adding up ---- */
@@ -152,6 +194,7 @@ void figures_add(struct figures *figures, struct view told) {
     struct front_statistics statistics = {0};
     struct key_counts keys = {0};
     struct tracking_counts tracking = {0};
+    struct session_counts sessions = {0};
     uint64_t numbers[2] = {0};
     uint32_t channels[CHANNEL_KINDS] = {0};
     read_numbers(&reader, &statistics, sizeof(statistics));
@@ -159,6 +202,8 @@ void figures_add(struct figures *figures, struct view told) {
     read_numbers(&reader, channels, sizeof(channels));
     read_numbers(&reader, &keys, sizeof(keys));
     read_numbers(&reader, &tracking, sizeof(tracking));
+    read_numbers(&reader, &sessions, sizeof(sessions));
+    add_sessions(&figures->sessions, sessions);
     add_numbers((uint64_t *)&figures->tracking, (const uint64_t *)&tracking, sizeof(tracking));
     add_numbers((uint64_t *)&figures->statistics, (const uint64_t *)&statistics, sizeof(statistics));
     add_numbers((uint64_t *)&figures->keys, (const uint64_t *)&keys, sizeof(keys));

@@ -35,12 +35,17 @@ struct tracking_counts {
     uint64_t clients, keys, items, prefixes;
 };
 
+struct session_counts {
+    uint64_t subscribed, watching, input_bytes_max, output_bytes_max;
+};
+
 struct figures {
     struct front_statistics statistics;
     uint64_t blocked; /* clients that wait for a key, and those that CLIENT PAUSE holds */
     uint64_t operations_now;
     uint64_t channels[CHANNEL_KINDS];
     struct tracking_counts tracking;
+    struct session_counts sessions;
     struct key_counts keys;
     struct figures_command commands[FIGURES_COMMANDS_MOST];
     uint32_t command_count;
@@ -54,6 +59,8 @@ struct figures {
 /* In scratch memory; `seed` as for a name_index. Others, which begin as zeros, count no scripts. */
 struct figures *figures_new(uint64_t seed, struct arena *arena);
 
+/* Updates this thread's rates once a second. */
+void figures_tick(struct front *front, struct instant now);
 /* Of this thread, appended. */
 void figures_tell(const struct front *front, struct buffer *text);
 /* CONFIG RESETSTAT: what this thread counts begins anew, beside commands and errors (latency.h). */

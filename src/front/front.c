@@ -17,6 +17,7 @@ struct front *front_new(struct front_options options, struct front_port port) {
     front->options = options;
     front->options.reply_bytes = options.reply_bytes != 0 ? options.reply_bytes : LIMIT_OUTPUT_BYTES;
     front->options.command_bytes = options.command_bytes != 0 ? options.command_bytes : SIZE_MAX;
+    front->options.sentinel_names = options.sentinel_names != NULL ? options.sentinel_names : "";
     front->port = port;
     front->node_port = &front->port;
     front->next_session = options.client_id_base;
@@ -75,6 +76,7 @@ void front_free(struct front *front) {
     buffer_release(&front->encoding);
     buffer_release(&front->ids);
     buffer_release(&front->line);
+    buffer_release(&front->sentinel.asked_names);
     buffer_release(&front->report.entries);
     struct pool memory = front->memory;
     pool_release(&memory);

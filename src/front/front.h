@@ -109,6 +109,8 @@ struct front_options {
     uint32_t moved_port_offset;    /* ports of sessions that redirect lie so far above those that members tell */
     bool answers_for_cluster;      /* other sessions are told of all that the cluster has, and CLUSTER tells them of
                                       those ports */
+    bool is_standalone;            /* redis-mode: those other sessions see the cluster as one standalone server */
+    const char *sentinel_names;    /* separated by commas, and borrowed; NULL or empty: the default */
     int64_t slow_us;               /* a command that takes so long goes into the slow log; negative: none does */
     uint32_t slow_most;            /* entries that are kept */
     uint32_t latency_threshold_ms; /* of LATENCY's events; 0: none */
@@ -243,6 +245,7 @@ struct front_statistics {
     uint64_t denied_passwords, denied_commands, denied_keys, denied_channels;
     uint64_t unisolated_reads; /* transactions that read several keys and ran command by command */
     uint64_t connections_refused, input_bytes, output_bytes; /* the driver counts these, of clients */
+    uint64_t commands_per_s, input_bytes_per_s, output_bytes_per_s;
 };
 void front_statistics(const struct front *front, struct front_statistics *ret_statistics);
 /* For the driver, to count in. */

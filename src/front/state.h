@@ -20,6 +20,7 @@
 #include "front/front.h"
 #include "front/latency.h"
 #include "front/reservations.h"
+#include "front/sentinel.h"
 #include "front/subscriptions.h"
 #include "front/texts.h"
 #include "front/transaction_queue.h"
@@ -271,12 +272,19 @@ struct report {
     size_t command_bytes;
 };
 
+/* The counters at the start of the second that figures_tick() is measuring. */
+struct traffic_sample {
+    struct instant at;
+    uint64_t commands, input_bytes, output_bytes;
+};
+
 struct front {
     struct pool memory; /* of the front itself */
     struct front_options options;
     struct front_port port;
     const struct front_port *node_port; /* for INFO and CLUSTER: `port`, or that of the front which has the clients */
     struct front_statistics statistics;
+    struct traffic_sample traffic;
     uint64_t expired_before; /* CONFIG RESETSTAT: keys; those since are told */
     uint64_t evicted_before;
     struct command_index commands;
@@ -321,6 +329,7 @@ struct front {
     struct pool rights_pool;
     struct rights *rights_of_default;  /* ... and of `default` */
     struct rights *rights_of_operator; /* of no user */
+    struct sentinel sentinel;
     struct denials denials;
     struct report report;
     struct client_caches *caches; /* tracking/state.h; NULL until it is needed */

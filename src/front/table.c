@@ -18,6 +18,7 @@ static const struct table_entry {
     {.own = &administration_command_part},
     {.own = &script_management_command_part},
     {.own = &inspection_command_part},
+    {.own = &sentinel_command_part},
     {.on_collections = &hash_commands},
     {.on_collections = &hash_expiry_commands},
     {.on_collections = &set_commands},

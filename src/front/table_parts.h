@@ -38,6 +38,7 @@ extern const struct command_part transaction_command_part;
 extern const struct command_part administration_command_part;
 extern const struct command_part script_management_command_part;
 extern const struct command_part inspection_command_part;
+extern const struct command_part sentinel_command_part;
 extern const struct command_part queue_command_part;
 extern const struct command_part stream_command_part;
 extern const struct command_part hyperloglog_command_part;

@@ -20,6 +20,10 @@ bool call_is_for_cluster(const struct call *call) {
     return call->front->options.answers_for_cluster && !call->session->redirects;
 }
 
+bool call_is_standalone(const struct call *call) {
+    return call->front->options.is_standalone && !call->session->redirects;
+}
+
 void call_ask_threads(struct call *call, const struct pending_kind *kind, struct view question) {
     call_ask_threads_with(call, kind, 0, question);
 }
@@ -173,6 +177,9 @@ bool front_asked(struct front *front, struct view bytes, struct instant now, str
         break;
     case THREAD_UNBLOCK:
         write_u64(answer, unblock(front, &question, &(struct turn){now, wall, arena}));
+        break;
+    case THREAD_MASTER_NAME:
+        sentinel_remember_name(front, read_bytes(&question, reader_left(&question)));
         break;
     case THREAD_SETTING:
         while (reader_left(&question) > 0 && !question.failed) {

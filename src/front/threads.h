@@ -10,6 +10,8 @@
 /* The session came by the port whose clients know one address: what it asks is answered for the whole cluster. The
  * clients of the other port ask every node. */
 bool call_is_for_cluster(const struct call *call);
+/* The session came by the ordinary port of a node with `redis-mode standalone`. */
+bool call_is_standalone(const struct call *call);
 
 /* A kind of pending command that asks, with its own finish(). */
 #define ASKS_THREADS(own_finish)                                                                                       \

@@ -26,6 +26,8 @@ enum config_empty_folder { CONFIG_EMPTY_FOLDER_REFILL, CONFIG_EMPTY_FOLDER_STOP,
 
 enum config_answers { CONFIG_ANSWERS_FOR_NODE, CONFIG_ANSWERS_FOR_CLUSTER };
 
+enum config_mode { CONFIG_MODE_CLUSTER, CONFIG_MODE_STANDALONE };
+
 enum config_storage { CONFIG_STORAGE_ROCKSDB, CONFIG_STORAGE_MEMORY };
 
 enum config_log_level { CONFIG_LOG_DEBUG, CONFIG_LOG_INFO, CONFIG_LOG_WARNING, CONFIG_LOG_ERROR };
@@ -120,6 +122,8 @@ struct config {
     uint32_t background_latency_ms;
     uint32_t moved_port_offset;
     enum config_answers answers_for;
+    enum config_mode redis_mode;
+    char sentinel_names[CONFIG_PATH_SIZE]; /* separated by commas; empty: the default */
     enum ordering ordering;
     int64_t slow_us; /* negative: none is slow */
     uint32_t slow_most;

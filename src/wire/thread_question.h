@@ -33,7 +33,11 @@ enum thread_question {
     THREAD_LONG_FUNCTION,  /* commands/functions.h */
     THREAD_LIBRARY_WANTED, /* likewise */
     THREAD_COMMITS,        /* a commit_poll; the shard answers, not its front (queries/commit_polls.h) */
+    THREAD_MASTER_NAME,    /* a name that a Sentinel client has asked for (front/sentinel.h) */
 };
+
+/* Since this protocol, other nodes also ask THREAD_CLIENTS, THREAD_KILL, THREAD_UNBLOCK and THREAD_MASTER_NAME. */
+enum { PROTOCOL_WITH_CLIENT_QUESTIONS = 11 };
 
 /* Reads the next shard's answer. Returns false after the last. */
 static inline bool threads_read(struct reader *answers, struct view *ret_answer) {

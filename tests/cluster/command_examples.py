@@ -77,6 +77,8 @@ slowlog get -1; slowlog len; slowlog reset; debug sleep 0; module list
 latency histogram; latency history command; latency latest; latency reset
 command; command count; command docs get; command info get; command list; command getkeys get KEY
 command getkeysandflags get KEY
+role; sentinel get-master-addr-by-name m; sentinel master m; sentinel masters; sentinel replicas m; sentinel slaves m
+sentinel sentinels m; sentinel myid; sentinel ckquorum m
 waitaof 0 0 1; memory stats; cluster myshardid; cluster countkeysinslot 0; cluster getkeysinslot 0 1
 cluster info; cluster slots; cluster shards; cluster nodes; cluster myid; cluster keyslot KEY
 function flush; function list; function stats; function kill; function delete f; function load f; function dump

@@ -9,6 +9,7 @@
 #include "wire/compare_message.h"
 #include "wire/consensus_message.h"
 #include "wire/detector_message.h"
+#include "wire/entry_message.h"
 #include "wire/event_message.h"
 #include "wire/eviction_message.h"
 #include "wire/exchange_message.h"
@@ -535,6 +536,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_question(body);
     } else if (kind >= MESSAGE_FENCE && kind <= MESSAGE_REAP) {
         check_fence(kind, body);
+    } else if (kind == MESSAGE_ENTRY_VOTE) {
+        struct entry_vote vote;
+        ENSURE(!message_decode_entry_vote(body, &vote) || vote.fitness <= FITNESS_READY);
     } else if (kind == MESSAGE_REPLICA_STATES) {
         check_replica_states(body);
     } else if (kind == MESSAGE_REFILL || kind == MESSAGE_REFILLED) {

@@ -9,6 +9,7 @@
 #include "ring/page.h"
 #include "shared/shard_state.h"
 #include "types/collection.h"
+#include "wire/entry_message.h"
 #include "wire/fence_message.h"
 #include "wire/member_record.h"
 #include "wire/membership_message.h"
@@ -192,7 +193,8 @@ static void flush_mail(struct rig *rig, uint32_t to_shard) {
             rig->asked[rig->asked_count++] =
                 (struct asked){.peer = (char)('0' + to_shard), .kind = frame.kind, .request = message.request};
         }
-        if (frame.kind != MESSAGE_VERDICTS && frame.kind != MESSAGE_FENCE && frame.kind != MESSAGE_REPORT) {
+        if (frame.kind != MESSAGE_VERDICTS && frame.kind != MESSAGE_FENCE && frame.kind != MESSAGE_REPORT &&
+            frame.kind != MESSAGE_ENTRY_VOTE && frame.kind != MESSAGE_ENTRY_CHOICE) {
             line_of_frame(rig, who, &frame);
         }
     }

@@ -9,6 +9,7 @@
 #include "shared/hash_tree.h"
 #include "shared/shard_state.h"
 #include "version/object_codec.h"
+#include "wire/entry_message.h"
 #include "wire/exchange_message.h"
 #include "wire/fence_message.h"
 #include "wire/edit.h"
@@ -153,6 +154,7 @@ static void take_frame(struct rig *rig, struct fake_link *fake, const struct fra
     case MESSAGE_FENCE:
     case MESSAGE_STORES_BEFORE:
     case MESSAGE_REGION_REPORT:
+    case MESSAGE_ENTRY_VOTE:
         break;
     case MESSAGE_GOSSIP_SUMMARY:
     case MESSAGE_GOSSIP_DIGEST:

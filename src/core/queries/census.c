@@ -223,6 +223,10 @@ static const struct thread_rule thread_rules[] = {
     {.question = THREAD_KILL_FUNCTIONS},
     {.question = THREAD_LONG_FUNCTION, .takes_first = true},
     {.question = THREAD_LIBRARY_WANTED, .takes_first = true},
+    {.question = THREAD_CLIENTS, .protocol = PROTOCOL_WITH_CLIENT_QUESTIONS},
+    {.question = THREAD_KILL, .protocol = PROTOCOL_WITH_CLIENT_QUESTIONS},
+    {.question = THREAD_UNBLOCK, .protocol = PROTOCOL_WITH_CLIENT_QUESTIONS},
+    {.question = THREAD_MASTER_NAME, .protocol = PROTOCOL_WITH_CLIENT_QUESTIONS},
     {.question = THREAD_SHIPPING},
     {.question = THREAD_COMMITS, .protocol = PROTOCOL_WITH_COMMIT_POLLS, .awaits_all_regions = true},
 };

@@ -137,6 +137,7 @@ struct shard {
     struct roster *roster;
     struct council *council; /* first shard */
     struct records *records;
+    struct entry_election *entry_election;
     struct everyone *everyone;
     struct stage *stage;
     struct advance *advance;

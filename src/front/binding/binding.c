@@ -2,6 +2,7 @@
 #include "front/binding/binding.h"
 
 #include "front/binding/program.h"
+#include "front/figures.h"
 #include "front/notifications.h"
 #include "front/postponed.h"
 #include "front/reservations.h"
@@ -51,6 +52,8 @@ static const struct client_memory client_memory = {reserve_read, reserve_write, 
 
 static void on_tick(void *self) {
     front_beat(front_of(self), moment_of(self).now);
+    figures_tick(front_of(self), moment_of(self).now);
+    sentinel_tick(front_of(self), moment_of(self).now);
 }
 
 static uint64_t oldest_epoch(void *self, uint64_t epoch) {

@@ -3,32 +3,10 @@
 #include "front/binding/cluster_replies.h"
 
 #include "base/limits.h"
+#include "front/node_names.h"
 #include "ring/slot.h"
 #include "wire/resp_writer.h"
 #include "wire/text.h"
-
-struct address {
-    struct view host;
-    uint64_t port;
-};
-
-/* "host:port", or "[v6]:port"; configuration has checked it. */
-static struct address address_parse(const char *text, uint32_t port_offset) {
-    struct view whole = view_of_string(text);
-    size_t colon = whole.size;
-    while (colon > 0 && whole.data[colon - 1] != ':') {
-        colon--;
-    }
-    struct address address = {.host = view_slice(whole, 0, colon == 0 ? 0 : colon - 1)};
-    if (address.host.size >= 2 && address.host.data[0] == '[') {
-        address.host = view_slice(address.host, 1, address.host.size - 2);
-    }
-    uint64_t port = 0;
-    if (view_to_uint64(view_slice(whole, colon, whole.size - colon), &port)) {
-        address.port = port + port_offset;
-    }
-    return address;
-}
 
 static void append_address(struct buffer *text, const char *address, uint32_t port_offset) {
     struct view whole = view_of_string(address);
@@ -37,16 +15,7 @@ static void append_address(struct buffer *text, const char *address, uint32_t po
         port--;
     }
     buffer_append_view(text, view_slice(whole, 0, port));
-    text_append_number(text, address_parse(address, port_offset).port);
-}
-
-enum { CLUSTER_NAME_SIZE = 40 };
-
-/* Redis' node names have forty digits: ours, and eight zeros. */
-static struct view cluster_name(struct node_id id, char text[NODE_ID_TEXT_SIZE + 8]) {
-    node_id_to_text(id, text);
-    memset(text + NODE_ID_TEXT_SIZE - 1, '0', 8);
-    return view_of(text, CLUSTER_NAME_SIZE);
+    text_append_number(text, node_address_parse(address, port_offset).port);
 }
 
 /* ---- who serves what ---- */
@@ -115,25 +84,26 @@ static uint32_t served_slots(struct shard *shard) {
 static void reply_slots(struct shard *shard, uint32_t port_offset, int protocol, struct buffer *reply) {
     struct slot_range *ranges;
     size_t count = slot_ranges(shard, &ranges);
-    char name[NODE_ID_TEXT_SIZE + 8];
+    char name[NODE_NAME_BYTES];
     resp_write_array(reply, count);
     for (size_t index = 0; index < count; index++) {
-        struct address address = address_parse(core_member(shard, ranges[index].primary).client_address, port_offset);
+        struct node_address address =
+            node_address_parse(core_member(shard, ranges[index].primary).client_address, port_offset);
         resp_write_array(reply, 3);
         resp_write_integer(reply, ranges[index].first);
         resp_write_integer(reply, ranges[index].last);
         resp_write_array(reply, 4);
         resp_write_bulk(reply, address.host);
         resp_write_integer(reply, (int64_t)address.port);
-        resp_write_bulk(reply, cluster_name(ring_member(core_cluster(shard).ring, ranges[index].primary)->id, name));
+        resp_write_bulk(reply, node_name(ring_member(core_cluster(shard).ring, ranges[index].primary)->id, name));
         resp_write_map(reply, 0, protocol);
     }
 }
 
 static void reply_shard(struct shard *shard, struct member_index member, const struct slot_range *ranges, size_t count,
                         uint32_t port_offset, int protocol, struct buffer *reply) {
-    char name[NODE_ID_TEXT_SIZE + 8];
-    struct address address = address_parse(core_member(shard, member).client_address, port_offset);
+    char name[NODE_NAME_BYTES];
+    struct node_address address = node_address_parse(core_member(shard, member).client_address, port_offset);
     size_t own = 0;
     for (size_t index = 0; index < count; index++) {
         own += member_index_equal(ranges[index].primary, member) ? 1 : 0;
@@ -151,7 +121,7 @@ static void reply_shard(struct shard *shard, struct member_index member, const s
     resp_write_array(reply, 1);
     resp_write_map(reply, 7, protocol);
     resp_write_bulk(reply, VIEW("id"));
-    resp_write_bulk(reply, cluster_name(ring_member(core_cluster(shard).ring, member)->id, name));
+    resp_write_bulk(reply, node_name(ring_member(core_cluster(shard).ring, member)->id, name));
     resp_write_bulk(reply, VIEW("port"));
     resp_write_integer(reply, (int64_t)address.port);
     resp_write_bulk(reply, VIEW("ip"));
@@ -180,14 +150,14 @@ static void reply_shards(struct shard *shard, uint32_t port_offset, int protocol
 
 static void append_node_line(struct shard *shard, struct member_index member, const struct slot_range *ranges,
                              size_t count, uint32_t port_offset, struct buffer *text) {
-    char name[NODE_ID_TEXT_SIZE + 8];
+    char name[NODE_NAME_BYTES];
     const struct member_view state = core_member(shard, member);
     const struct member *described = ring_member(core_cluster(shard).ring, member);
-    buffer_append_view(text, cluster_name(described->id, name));
+    buffer_append_view(text, node_name(described->id, name));
     buffer_append_byte(text, ' ');
     append_address(text, core_member(shard, member).client_address, port_offset);
     buffer_append_byte(text, '@');
-    text_append_number(text, address_parse(core_member(shard, member).peer_address, 0).port);
+    text_append_number(text, node_address_parse(core_member(shard, member).peer_address, 0).port);
     buffer_append_view(text,
                        member_index_equal(member, core_cluster(shard).self) ? VIEW(" myself,master") : VIEW(" master"));
     /* As in Redis: a node that is unreachable or suspect is `fail?`, and a dead one is `fail`. */
@@ -250,7 +220,7 @@ static void reply_info(struct shard *shard, int protocol, struct buffer *reply) 
 
 bool cluster_reply(struct shard *shard, const struct view *arguments, size_t count, uint32_t port_offset, int protocol,
                    struct buffer *reply) {
-    char name[NODE_ID_TEXT_SIZE + 8];
+    char name[NODE_NAME_BYTES];
     struct view subcommand = count >= 2 ? arguments[1] : (struct view){0};
     if (count == 2 && view_equal_ignoring_case(subcommand, VIEW("slots"))) {
         reply_slots(shard, port_offset, protocol, reply);
@@ -262,7 +232,7 @@ bool cluster_reply(struct shard *shard, const struct view *arguments, size_t cou
         reply_info(shard, protocol, reply);
     } else if (count == 2 && (view_equal_ignoring_case(subcommand, VIEW("myid")) ||
                               view_equal_ignoring_case(subcommand, VIEW("myshardid")))) {
-        resp_write_bulk(reply, cluster_name(ring_member(core_cluster(shard).ring, core_cluster(shard).self)->id, name));
+        resp_write_bulk(reply, node_name(ring_member(core_cluster(shard).ring, core_cluster(shard).self)->id, name));
     } else if (count == 3 && view_equal_ignoring_case(subcommand, VIEW("keyslot"))) {
         resp_write_integer(reply, slot_of_key(arguments[2]).value);
     } else {
@@ -278,8 +248,8 @@ bool cluster_find_redirect(const struct shard *shard, struct view key, uint32_t 
         ring_is_owner(core_cluster(shard).ring, partition, core_cluster(shard).self)) {
         return false;
     }
-    struct address address =
-        address_parse(core_member(shard, primary).client_address, port_offset); /* as Redis, no brackets */
+    struct node_address address =
+        node_address_parse(core_member(shard, primary).client_address, port_offset); /* as Redis, no brackets */
     text_append_number(text, slot_of_key(key).value);
     buffer_append_byte(text, ' ');
     buffer_append_view(text, address.host);

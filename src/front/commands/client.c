@@ -119,14 +119,31 @@ static bool read_type(struct call *call, size_t argument, struct client_filter *
     return true;
 }
 
-static void ask(struct call *call, enum thread_question question, const struct pending_kind *kind,
+struct client_question {
+    struct pending_kind of_node;
+    struct pending_kind of_region;
+};
+
+#define CLIENT_QUESTION(finish)                                                                                        \
+    { ASKS_THREADS(finish), ASKS_ALL_THREADS(finish) }
+
+/* A standalone server has all the clients, whichever node they are connected to. */
+static void ask_about_clients(struct call *call, const struct client_question *kinds, struct view question) {
+    if (call_is_standalone(call)) {
+        call_ask_all_threads(call, &kinds->of_region, 0, question);
+    } else {
+        call_ask_threads(call, &kinds->of_node, question);
+    }
+}
+
+static void ask(struct call *call, enum thread_question question, const struct client_question *kinds,
                 struct client_filter *filter) {
     struct buffer *text = &call->front->encoding;
     filter->asker = call->session->id;
     buffer_clear(text);
     write_u8(text, (uint8_t)question);
     client_filter_write(text, filter);
-    call_ask_threads(call, kind, buffer_view(text));
+    ask_about_clients(call, kinds, buffer_view(text));
 }
 
 static void finish_list(struct answer *answer) {
@@ -143,7 +160,7 @@ static void finish_list(struct answer *answer) {
     resp_write_verbatim(answer->reply, "txt", buffer_view(text), answer->pending->protocol);
 }
 
-static const struct pending_kind list_kind = ASKS_THREADS(finish_list);
+static const struct client_question list_kind = CLIENT_QUESTION(finish_list);
 
 /* CLIENT LIST [TYPE type | ID id ...] */
 void run_client_list(struct call *call) {
@@ -194,8 +211,8 @@ static void finish_kill_at(struct answer *answer) {
     }
 }
 
-static const struct pending_kind count_kind = ASKS_THREADS(finish_count);
-static const struct pending_kind kill_at_kind = ASKS_THREADS(finish_kill_at);
+static const struct client_question count_kind = CLIENT_QUESTION(finish_count);
+static const struct client_question kill_at_kind = CLIENT_QUESTION(finish_kill_at);
 
 static bool read_max_age(struct call *call, struct view text, struct client_filter *filter) {
     int64_t seconds = 0;
@@ -293,7 +310,7 @@ void run_client_unblock(struct call *call) {
         write_u8(question, THREAD_UNBLOCK);
         write_u64(question, (uint64_t)id);
         write_u8(question, with_error ? 1 : 0);
-        call_ask_threads(call, &count_kind, buffer_view(question));
+        ask_about_clients(call, &count_kind, buffer_view(question));
     }
 }
 

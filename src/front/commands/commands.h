@@ -284,6 +284,7 @@ void run_config_resetstat(struct call *call);
 void run_config_rewrite(struct call *call);
 void run_time(struct call *call);
 void run_cluster(struct call *call);
+void run_cluster_nodes(struct call *call);
 
 /* documentation.c */
 void run_command(struct call *call);

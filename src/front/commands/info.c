@@ -50,6 +50,8 @@ enum {
     SECTIONS_OF_THREADS = 1 << SECTION_CLIENTS | 1 << SECTION_MEMORY | 1 << SECTION_STATS | 1 << SECTION_COMMANDSTATS |
                           1 << SECTION_ERRORSTATS | 1 << SECTION_LATENCYSTATS | 1 << SECTION_CLUSTER |
                           1 << SECTION_KEYSPACE,
+    /* Accompanies the sections that a client has asked for. */
+    AS_STANDALONE = 1 << SECTION_COUNT,
 };
 
 /* ---- lines of each section ---- */
@@ -65,6 +67,15 @@ static void append_hundredths(struct buffer *text, uint64_t hundredths) {
     buffer_append_byte(text, '.');
     buffer_append_byte(text, (uint8_t)('0' + hundredths / 10 % 10));
     buffer_append_byte(text, (uint8_t)('0' + hundredths % 10));
+}
+
+static void describe_rates(const struct front_statistics *statistics, struct buffer *text) {
+    text_append_line(text, VIEW("instantaneous_ops_per_sec"), statistics->commands_per_s);
+    buffer_append_view(text, VIEW("instantaneous_input_kbps:"));
+    append_hundredths(text, statistics->input_bytes_per_s * 100 / 1024);
+    buffer_append_view(text, VIEW("\r\ninstantaneous_output_kbps:"));
+    append_hundredths(text, statistics->output_bytes_per_s * 100 / 1024);
+    buffer_append_view(text, VIEW("\r\n"));
 }
 
 static void describe_commands(const struct figures *figures, struct buffer *text) {
@@ -139,18 +150,22 @@ static void describe_keyspace(const struct figures *figures, struct buffer *text
     }
 }
 
-static void describe(const struct front *front, enum section section, const struct figures *figures,
+static void describe(const struct front *front, enum section section, bool is_standalone, const struct figures *figures,
                      struct buffer *text) {
     struct figure_list lines = text_figures(text);
     switch (section) {
     case SECTION_SERVER:
         buffer_append_view(text, VIEW("redis_version:" REDIS_VERSION "\r\n"
-                                      "gramme_version:" GRAMME_VERSION "\r\n"
-                                      "redis_mode:cluster\r\n"
-                                      "arch_bits:64\r\n"));
+                                      "gramme_version:" GRAMME_VERSION "\r\n"));
+        buffer_append_view(text, is_standalone ? VIEW("redis_mode:standalone\r\n") : VIEW("redis_mode:cluster\r\n"));
+        buffer_append_view(text, VIEW("arch_bits:64\r\n"));
         break;
     case SECTION_CLIENTS:
         figures_list_clients(figures, &lines);
+        figure_level(&lines, VIEW("pubsub_clients"), figures->sessions.subscribed);
+        figure_level(&lines, VIEW("watching_clients"), figures->sessions.watching);
+        figure_level(&lines, VIEW("client_recent_max_input_buffer"), figures->sessions.input_bytes_max);
+        figure_level(&lines, VIEW("client_recent_max_output_buffer"), figures->sessions.output_bytes_max);
         break;
     case SECTION_MEMORY:
         figure_level(&lines, VIEW("number_of_cached_scripts"), figures->scripts.count);
@@ -163,6 +178,7 @@ static void describe(const struct front *front, enum section section, const stru
         break;
     case SECTION_STATS:
         figures_list_stats(figures, &lines);
+        describe_rates(&figures->statistics, text);
         figure_level(&lines, VIEW("gramme_shard"), front->options.shard_index);
         break;
     case SECTION_REPLICATION:
@@ -217,7 +233,7 @@ static void write_sections(struct front *front, uint32_t sections, const struct 
             buffer_append_view(text, buffer_size(text) > 0 ? VIEW("\r\n# ") : VIEW("# "));
             buffer_append_view(text, view_of_string(section_names[section]));
             buffer_append_view(text, VIEW("\r\n"));
-            describe(front, section, figures, text);
+            describe(front, section, (sections & AS_STANDALONE) != 0, figures, text);
         }
     }
     resp_write_verbatim(reply, "txt", buffer_view(text), protocol);
@@ -250,7 +266,7 @@ static const struct pending_kind info_kind = {
 
 void run_info(struct call *call) {
     struct front *front = call->front;
-    uint32_t sections = sections_asked(call);
+    uint32_t sections = sections_asked(call) | (call_is_standalone(call) ? AS_STANDALONE : 0);
     /* A script's commands have a front of their own, which counts nothing of the clients. */
     if ((sections & SECTIONS_OF_THREADS) != 0 && (front->options.shard_count > 1 || call->session->is_script)) {
         uint8_t question = THREAD_FIGURES;
@@ -288,7 +304,7 @@ static void finish_memory_stats(struct answer *answer) {
     const struct figures *figures = sum_of_threads(answer);
     struct buffer *text = &answer->front->encoding;
     buffer_clear(text);
-    describe(answer->front, SECTION_MEMORY, figures, text);
+    describe(answer->front, SECTION_MEMORY, false, figures, text);
     const int64_t allocated = number_in(buffer_view(text), VIEW("\nused_memory:"));
     const int64_t resident = number_in(buffer_view(text), VIEW("\nused_memory_rss:"));
     int64_t keys = 0;

@@ -307,6 +307,16 @@ void run_time(struct call *call) {
     write_number_text(call->reply, call->turn->wall.ms % 1000 * 1000);
 }
 
+/* StackExchange.Redis takes any server that answers for a cluster, whatever mode it reports. */
+void run_cluster_nodes(struct call *call) {
+    if (call_is_standalone(call)) {
+        call_error(call, VIEW("ERR CLUSTER NODES is not available on this port with redis-mode standalone; connect to "
+                              "the port for Redis Cluster clients, which CLUSTER SLOTS names"));
+    } else {
+        run_cluster(call);
+    }
+}
+
 void run_cluster(struct call *call) {
     struct front *front = call->front;
     bool is_of_moved_ports = call->session->redirects || front->options.answers_for_cluster;

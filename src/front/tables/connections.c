@@ -3,7 +3,10 @@
 
 #define COST_CLIENTS "O(N) for N connections"
 
-#define PASSWORDS    "The first time a node is given a password, checking it takes about 50 ms. This slows down guessing."
+#define OF_REGION                                                                                                      \
+    "With `redis-mode standalone`, covers the reachable nodes of the region. Otherwise, and on the port for Redis "    \
+    "Cluster clients, covers only this node."
+#define PASSWORDS "The first time a node is given a password, checking it takes about 50 ms. This slows down guessing."
 
 static const struct command client_table[] = {
     {"id", run_client_id, 2, SETUP_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "5.0.0", "Returns this connection's ID",
@@ -15,9 +18,9 @@ static const struct command client_table[] = {
     {"setinfo", run_client_setinfo, 4, SETUP_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "7.2.0",
      "Records the name or version of the client's library", COST_CONSTANT, NOTE_NONE, PART_OF("client")},
     {"list", run_client_list, -2, ADMIN_FLAGS, GROUP_CONNECTION, NO_KEYS, TIP_RANDOM_OUTPUT, "2.4.0",
-     "Lists this node's connections", COST_CLIENTS, NOTE_NONE, PART_OF("client")},
-    {"kill", run_client_kill, -3, ADMIN_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "2.4.0",
-     "Closes connections to this node", COST_CLIENTS, NOTE_NONE, PART_OF("client")},
+     "Lists connections", COST_CLIENTS, OF_REGION, PART_OF("client")},
+    {"kill", run_client_kill, -3, ADMIN_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "2.4.0", "Closes connections",
+     COST_CLIENTS, OF_REGION, PART_OF("client")},
     {"pause", run_client_pause, -3, ADMIN_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "2.9.50",
      "Pauses this node's clients for a number of milliseconds", COST_CONSTANT,
      "Clients of other nodes keep running. Commands about connections and the node itself are not paused.",
@@ -43,7 +46,7 @@ static const struct command client_table[] = {
     {"caching", run_client_caching, 3, SETUP_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "6.0.0",
      "Decides whether the next command's keys are tracked", COST_CONSTANT, NOTE_NONE, PART_OF("client")},
     {"unblock", run_client_unblock, -3, ADMIN_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL, "5.0.0",
-     "Wakes a client that is blocked in a command such as BLPOP", COST_CONSTANT, NOTE_NONE, PART_OF("client")},
+     "Wakes a client that is blocked in a command such as BLPOP", COST_CONSTANT, OF_REGION, PART_OF("client")},
     HELP_OF("client", COMMAND_ACL_CONNECTION),
 };
 

@@ -153,9 +153,10 @@ static const struct command cluster_table[] = {
      "Maps each range of slots to a node", COST_PARTITIONS, COORDINATORS, PART_OF("cluster")},
     {"shards", run_cluster, 2, COMMAND_STALE, GROUP_CLUSTER, NO_KEYS, TIP_RANDOM_OUTPUT, "7.0.0",
      "Lists each node with its ranges of slots", COST_PARTITIONS, COORDINATORS, PART_OF("cluster")},
-    {"nodes", run_cluster, 2, COMMAND_STALE, GROUP_CLUSTER, NO_KEYS, TIP_RANDOM_OUTPUT, "3.0.0",
+    {"nodes", run_cluster_nodes, 2, COMMAND_STALE, GROUP_CLUSTER, NO_KEYS, TIP_RANDOM_OUTPUT, "3.0.0",
      "Lists the members in Redis Cluster's format", COST_MEMBERS,
-     "Every member that stores data appears as a master. The flags show which members this node considers down.",
+     "Every member that stores data appears as a master. The flags show which members this node considers down. "
+     "With `redis-mode standalone`, only the port for Redis Cluster clients answers.",
      PART_OF("cluster")},
     {"myid", run_cluster, 2, COMMAND_STALE, GROUP_CLUSTER, NO_KEYS, NULL, "3.0.0", "Returns this node's ID",
      COST_CONSTANT, NOTE_NONE, PART_OF("cluster")},

@@ -167,6 +167,14 @@ static const struct description network[] = {
     {"answers-for", .text = "What `SCAN`, `KEYS`, `DBSIZE`, `RANDOMKEY` and `PUBSUB` cover on the ordinary client "
                             "port: only this node's share, or the whole cluster. `cluster` needs `moved-port-offset`. "
                             "`gramme init` and `gramme dev` set both. See [Compatibility](../guide/compatibility.md)."},
+    {"redis-mode",
+     .text = "What kind of Redis server the ordinary client port appears to be. With `standalone`, `INFO` and `HELLO` "
+             "report that mode, `CLUSTER NODES` fails, and `CLIENT LIST`, `KILL` and `UNBLOCK` cover all nodes of the "
+             "region. `gramme init` and `gramme dev` set `standalone`. Use the same value on all nodes. See "
+             "[Compatibility](../guide/compatibility.md#the-reported-mode)."},
+    {"sentinel-names", .syntax = "sentinel-names NAME[,NAME...]", .default_text = "`mymaster`",
+     .text = "The master names that `SENTINEL MASTERS` lists and that `+switch-master` always announces. Add the names "
+             "that your [Sentinel clients](../guide/sentinel.md) use, on all nodes."},
     {"ordering", .text = "How far the commands of one connection may overlap. With `strict`, they take effect in their "
                          "order. With `bulk` they do too, except that consecutive plain writes with the same command "
                          "on different keys may overlap. With `per-key`, only commands on the same key keep their "

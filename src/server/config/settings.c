@@ -2,6 +2,7 @@
 
 #include "base/ensure.h"
 #include "base/utf8.h"
+#include "front/sentinel.h"
 #include "server/config/environment.h"
 #include "server/config/quantities.h"
 #include "server/config/values.h"
@@ -14,6 +15,7 @@
 static const char *const storage_names[] = {"rocksdb", "memory", NULL};
 static const char *const log_level_names[] = {"debug", "info", "warning", "error", NULL};
 static const char *const answers_for_names[] = {"node", "cluster", NULL};
+static const char *const mode_names[] = {"cluster", "standalone", NULL};
 static const char *const ordering_names[] = {"bulk", "strict", "per-key", NULL};
 static const char *const empty_folder_names[] = {"refill", "stop", "recover", NULL};
 static const char *const demand_names[] = {"no", "optional", "yes", NULL};
@@ -227,6 +229,17 @@ static bool read_text(struct parser *parser, const struct setting *setting, stru
     return parse_text(parser, setting->name, word, (char *)parser + setting->place.at, setting->place.size);
 }
 
+static bool read_master_names(struct parser *parser, const struct setting *setting, struct view word) {
+    struct view name;
+    for (struct view rest = word; sentinel_next_name(&rest, &name);) {
+        if (!sentinel_name_is_plain(name)) {
+            return parser_fail(parser, "%s must be names of 1 to 128 bytes, separated by commas and without spaces",
+                               setting->name);
+        }
+    }
+    return read_text(parser, setting, word);
+}
+
 static bool read_home(struct parser *parser, const struct setting *setting, struct view word) {
     (void)setting;
     return parse_region_option(parser, &parser->defaults, REGION_OPTION_HOME, word);
@@ -331,6 +344,8 @@ static const struct setting settings[] = {
      .hint = "SCAN, KEYS, DBSIZE, RANDOMKEY and PUBSUB cover only the node that is asked, so clearing a cache by "
              "pattern misses the other nodes' keys; add 'answers-for cluster' and 'moved-port-offset 5000' on all "
              "nodes to cover the whole cluster"},
+    {"redis-mode", CHOICE(config.redis_mode, mode_names, CONFIG_MODE_CLUSTER)},
+    {"sentinel-names", .read = read_master_names, .show = show_text, .place = {PLACE(config.sentinel_names)}},
     {"ordering", CHOICE(config.ordering, ordering_names, ORDERING_BULK)},
     {"slowlog-log-slower-than", .read = read_microseconds, .show = show_microseconds, .unit_us = UNIT_US,
      RANGE(config.slow_us, 0, 0, 10000), .is_live = true},

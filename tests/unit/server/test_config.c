@@ -201,6 +201,8 @@ static void test_range(void **state) {
            "gramme.conf:5: slowlog-log-slower-than must be a number of microseconds, or -1, not '-2'");
     refuse(HEAD "moved-port-offset 60001\n" TAIL,
            "gramme.conf:5: moved-port-offset must be a number from 0 to 60000, not '60001'");
+    refuse(HEAD "sentinel-names jobs,,cache\n" TAIL,
+           "gramme.conf:5: sentinel-names must be names of 1 to 128 bytes, separated by commas and without spaces");
     refuse(HEAD "answers-for all\n" TAIL, "gramme.conf:5: answers-for must be node or cluster, not 'all'");
     refuse(HEAD "answers-for cluster\n" TAIL,
            "gramme.conf:5: answers-for cluster also needs moved-port-offset, for example 5000: Redis Cluster clients "

@@ -1,0 +1,28 @@
+/* Announces a new entry node (core_entry_node()) as Redis Sentinel announces a new master.
+ *
+ * Every master name stands for the entry node. Most clients ignore an announcement that has another name than theirs,
+ * so a thread announces the configured names, and those that clients have lately asked any node of the region for. */
+#ifndef GRAMME_FRONT_SENTINEL_H
+#define GRAMME_FRONT_SENTINEL_H
+
+#include "base/buffer.h"
+#include "ring/ring.h"
+
+struct front;
+
+struct sentinel {
+    struct buffer asked_names;                   /* each with a comma after it, the latest last */
+    struct instant announce_at;                  /* 0: the entry node has not changed */
+    char announced_address[MEMBER_ADDRESS_SIZE]; /* empty until there is an entry node */
+};
+
+/* The setting `sentinel-names`, or its default. */
+struct view sentinel_configured_names(const struct front *front);
+/* Takes the next name off a list with commas. Returns false after the last. */
+bool sentinel_next_name(struct view *names, struct view *ret_name);
+/* Whether the name is short enough to keep, and fits into a list and an announcement. */
+bool sentinel_name_is_plain(struct view name);
+void sentinel_remember_name(struct front *front, struct view name);
+void sentinel_tick(struct front *front, struct instant now);
+
+#endif
