@@ -8,6 +8,7 @@
 #include "links/leaving.h"
 #include "links/progress.h"
 #include "members/council.h"
+#include "members/entry_node.h"
 #include "members/flush.h"
 #include "admin/forced_removal.h"
 #include "members/keyspaces.h"
@@ -167,6 +168,7 @@ static void link_come_up(struct shard *shard, struct link *link) {
         cluster_tables_on_link_up(shard, link);
         recovery_link_up(shard, link);
         readiness_update(shard);
+        entry_node_update(shard);
     }
     if (shard->is_leaving) {
         leaving_tell(shard, link);

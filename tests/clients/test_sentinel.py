@@ -124,5 +124,14 @@ def test_tls_passwords_and_configured_names():
         assert client.set("k", "v") and client.acl_whoami() == USER
 
 
+def test_descriptions_are_maps_in_resp3():
+    with harness.Cluster(2, settings={"storage": "memory", "replicas": 2}) as cluster:
+        entry = entry_node(cluster.nodes)
+        other, = (node for node in cluster.nodes if node is not entry)
+        for words, node in (("masters", entry), ("replicas m", other), ("sentinels m", other)):
+            output = subprocess.check_output(["redis-cli", "--json", "-p", str(entry.port), "sentinel", *words.split()])
+            assert [description["port"] for description in json.loads(output)] == [str(node.port)], words
+
+
 if __name__ == "__main__":
     sys.exit(harness.run_tests(globals()))
